@@ -71,7 +71,7 @@ async function measureSequentialLatency(receiver: AlertReceiver, sink: Sink): Pr
     const startMs = performance.now()
     await receiver.post([makeAlert(id, id)])
     await sink.waitFor(id)
-    latencies.push(sink.arrivedAt(id) - startMs)
+    latencies.push(sink.getArrivalTimeMs(id) - startMs)
   }
   return latencies.sort((a, b) => a - b)
 }
@@ -83,7 +83,7 @@ async function measureBurstMs(receiver: AlertReceiver, sink: Sink): Promise<numb
     await receiver.post(ids.slice(index, index + 10).map((id) => makeAlert(id, `${receiver.name}-group-${index}`)))
   }
   for (const id of ids) await sink.waitFor(id)
-  return Math.max(...ids.map((id) => sink.arrivedAt(id))) - startMs
+  return Math.max(...ids.map((id) => sink.getArrivalTimeMs(id))) - startMs
 }
 
 function makeAlert(id: string, group: string): object {
@@ -147,7 +147,7 @@ class Sink {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/hook`
   }
 
-  arrivedAt(id: string): number {
+  getArrivalTimeMs(id: string): number {
     return this.#arrivalTimes.get(id) as number
   }
 

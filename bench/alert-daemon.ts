@@ -60,7 +60,7 @@ export class AlertDaemon {
   }
 
   /** Returns a memory figure from proc_pid_status(5) in megabytes. */
-  memoryMb(field: 'VmHWM' | 'VmRSS'): number {
+  readMemoryMb(field: 'VmHWM' | 'VmRSS'): number {
     const text = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8')
     return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(text)?.[1] ?? 0) / 1024
   }

@@ -28,12 +28,12 @@ export const benchAlertOutbox: BenchModule = async () => {
       return inbox === 0 && (channels[0]?.queued ?? 0) >= ALERT_COUNT / 50
     }
     while (!(await queued())) await sleep(100)
-    let peakMb = daemon.memoryMb('VmRSS')
+    let peakMb = daemon.readMemoryMb('VmRSS')
     sink.mode = 'up'
     const startMs = performance.now()
     while (countDeliveredAlerts(emulator) < ALERT_COUNT) {
       await sleep(100)
-      peakMb = Math.max(peakMb, daemon.memoryMb('VmRSS'))
+      peakMb = Math.max(peakMb, daemon.readMemoryMb('VmRSS'))
     }
     const drainMs = performance.now() - startMs
     const name = `memory with ${ALERT_COUNT.toLocaleString('en')} alerts behind a dead channel, and while it drains`

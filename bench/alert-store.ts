@@ -70,8 +70,8 @@ function measureStartup(directory: string): BenchRow {
   const store = openStoreOrThrow(directory)
   transactOrThrow(store.alerts, (rows) => {
     rows.requeueInFlightDeliveries(Date.now())
-    rows.nextDueMs(Date.now())
-    for (const channel of CHANNELS) rows.nextDelivery(channel, Date.now())
+    rows.nextDueAtMs(Date.now())
+    for (const channel of CHANNELS) rows.findNextDueDelivery(channel, Date.now())
   })
   store.alerts.queues()
   const ours = performance.now() - startMs
@@ -88,11 +88,11 @@ function medianDispatchMs(directory: string): number {
   const store = openStoreOrThrow(directory)
   const dispatchOnce = () =>
     transactOrThrow(store.alerts, (rows) => {
-      const next = rows.nextDelivery('discord', Date.now())
+      const next = rows.findNextDueDelivery('discord', Date.now())
       if (next !== undefined) rows.updateDelivery({ ...next, attempts: 1, dueMs: Date.now() + 60_000 })
-      rows.nextDeliveryMs('discord')
-      rows.dueHeldEvents(Date.now(), 100)
-      rows.nextDueMs(Date.now())
+      rows.nextDeliveryAtMs('discord')
+      rows.listDueHeldEvents(Date.now(), 100)
+      rows.nextDueAtMs(Date.now())
     })
   const times = Array.from({ length: DISPATCH_ITERATIONS }, () => {
     const startMs = performance.now()

@@ -26,7 +26,7 @@ export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
 
 async function measureOnce(): Promise<number> {
   const clock = new SystemClock()
-  const site = await LabSite.open({ realMs: () => clock.now().monoMs })
+  const site = await LabSite.open({ realNowMs: () => clock.now().monoMs })
   site.configure((configuration) => ({
     ...configuration,
     recovery: { ...configuration.recovery, startupGrace: '0s' },

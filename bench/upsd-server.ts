@@ -7,7 +7,7 @@ const upses = Array.from({ length: count }, (_, index) => ({ name: `ups${index}`
 const world = createWorld({ hosts: [], strips: [], upses })
 const server = await UpsdServer.open('127.0.0.1', 0, {
   world,
-  catchUp: () => advanceTo(world, performance.now()),
+  advanceToNow: () => advanceTo(world, performance.now()),
   onChange: () => {},
 })
 console.log(server.port)

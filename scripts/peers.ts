@@ -26,14 +26,14 @@ export async function installThirdPartyPrograms(report: (line: string) => void):
   // The programs are unpacked one at a time, because they share one download directory and one package cache.
   for (const recipe of RECIPES) {
     const mustUnpack =
-      recipe.needsRootFilesystem === true || recipe.alwaysUnpacked === true || process.env.PEERS_UNPACK === '1'
+      recipe.needsRootFilesystem === true || recipe.forceUnpack === true || process.env.PEERS_UNPACK === '1'
     const installedPath = mustUnpack ? undefined : findInstalledProgram(recipe.name)
     const found: ProgramInstallResult = installedPath
       ? { path: installedPath }
       : recipe.needsRootFilesystem && process.getuid?.() !== 0
         ? { reason: 'only root can run a separate Debian system' }
         : await unpackRecipe(recipe, CACHE_DIR, apt, signal, report)
-    for (const name of [recipe.name, ...(recipe.also ?? [])]) {
+    for (const name of [recipe.name, ...(recipe.extraPrograms ?? [])]) {
       // The programs in `recipe.also` are always in the same directory as the main program, even if they are installed
       // system-wide.
       paths[name] = 'path' in found ? join(dirname(found.path), name) : null

@@ -100,7 +100,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
       const { ups } = site.state.policy
       if (ups === undefined) throw new Error('there is no UPS')
       const run = new ForecastRun(site.state, ups, site.now(), {})
-      run.failMains(undefined)
+      run.simulateMainsFailure(undefined)
       return {
         run: () => {
           while (run.nowMs < ON_BATTERY_MS) run.step()

@@ -123,7 +123,7 @@ export const alertsDashboard = buildDashboard({
             queries: [{ expr: 'max by (severity) (proxmox_watchdog_alerts_firing)', legend: '{{severity}}' }],
             decimals: 0,
             min: 0,
-            colours: { emergency: 'dark-red', critical: 'red', warning: 'orange', info: 'blue' },
+            seriesColours: { emergency: 'dark-red', critical: 'red', warning: 'orange', info: 'blue' },
           },
           { stacked: true, stepped: true },
         ),

@@ -108,7 +108,7 @@ const SECTIONS = [
           ],
           unit: 'percentunit',
           min: 0,
-          colours: { cluster: 'text' },
+          seriesColours: { cluster: 'text' },
         },
       ),
       timeSeriesPanel('Memory', HALF_WIDTH, {
@@ -162,7 +162,7 @@ const SECTIONS = [
           ],
           decimals: 0,
           min: 0,
-          colours: { present: 'green', needed: 'red' },
+          seriesColours: { present: 'green', needed: 'red' },
           runbook: ['PveVotesMissing', 'PveQDeviceDown'],
         },
         { stepped: true },

@@ -21,7 +21,7 @@ export type FieldOptions = {
   readonly thresholds?: Thresholds
   readonly states?: StateMappings
   /** Fixed colours for individual series, keyed by legend. */
-  readonly colours?: Readonly<Record<string, string>>
+  readonly seriesColours?: Readonly<Record<string, string>>
 }
 
 export type PanelSpec = FieldOptions & {
@@ -187,7 +187,7 @@ function buildPanel<Name extends keyof PanelTypes>(
     options: { ...options },
     fieldConfig: {
       defaults: { ...buildFieldConfig(spec), color: { mode: COLOUR_MODES[type] }, custom: { ...style } },
-      overrides: Object.entries(spec.colours ?? {}).map(([name, fixedColor]) => ({
+      overrides: Object.entries(spec.seriesColours ?? {}).map(([name, fixedColor]) => ({
         matcher: { id: 'byName', options: name },
         properties: [{ id: 'color', value: { mode: 'fixed', fixedColor } }],
       })),

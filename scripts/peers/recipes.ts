@@ -3,7 +3,7 @@ export type Recipe = {
   /** The name of the program, which is also its key in `peers.json`. */
   readonly name: string
   /** Other programs from the same packages. Each gets its own key in `peers.json`. */
-  readonly also?: readonly string[]
+  readonly extraPrograms?: readonly string[]
   /**
    * Alternative groups of packages. The first group that is available in apt is unpacked, with all dependencies that
    * the system lacks.
@@ -24,12 +24,12 @@ export type Recipe = {
    * The name of an earlier recipe whose root file system is copied and extended. Copying is much faster than running
    * debootstrap again.
    */
-  readonly basedOn?: string
+  readonly baseRecipe?: string
   /**
    * Unpacks the program even if it is already installed. Use this to test against the oldest version in common use, or
    * if several programs need matching versions.
    */
-  readonly alwaysUnpacked?: true
+  readonly forceUnpack?: true
   /** Runs the program with the distribution's Python interpreter, for which its packages are built. */
   readonly usesSystemPython?: true
   /** Restricts the program to the fonts in its packages, so that a page looks the same on every machine. */
@@ -76,45 +76,45 @@ export const RECIPES: readonly Recipe[] = [
   // These are the fence agents for rack PDUs, the Net-SNMP programs that they run, and an snmpd that acts as the PDU.
   {
     name: 'fence_apc_snmp',
-    also: ['fence_eaton_snmp'],
+    extraPrograms: ['fence_eaton_snmp'],
     packages: [
       ['fence-agents-apc-snmp', 'fence-agents-eaton-snmp', 'python3-pexpect', 'python3-pycurl'],
       ['python3-pexpect', 'python3-pycurl'],
     ],
     packagesWithoutDeps: ['fence-agents'],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     usesSystemPython: true,
     check: { args: ['-o', 'metadata'], expectedOutput: /<resource-agent name="fence_apc_snmp"/ },
   },
   {
     name: 'snmpd',
-    also: ['snmpget', 'snmpset', 'snmpwalk'],
+    extraPrograms: ['snmpget', 'snmpset', 'snmpwalk'],
     packages: [['snmpd', 'snmp']],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     check: { args: ['--version'], expectedOutput: /NET-SNMP version/ },
   },
   // These packages are unpacked without their dependencies, which are needed only for web interfaces that the tests do
   // not use.
   {
     name: 'prometheus',
-    also: ['promtool'],
+    extraPrograms: ['promtool'],
     packages: [],
     packagesWithoutDeps: ['prometheus'],
     check: { args: ['--version'], expectedOutput: /prometheus, version/ },
   },
   {
     name: 'prometheus-alertmanager',
-    also: ['amtool'],
+    extraPrograms: ['amtool'],
     packages: [],
     packagesWithoutDeps: ['prometheus-alertmanager'],
     check: { args: ['--version'], expectedOutput: /alertmanager, version/ },
   },
   {
     name: 'etcd',
-    also: ['etcdctl'],
+    extraPrograms: ['etcdctl'],
     packages: [],
     packagesWithoutDeps: ['etcd-server', 'etcd-client'],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     check: { args: ['--version'], expectedOutput: /^etcd Version: 3/ },
   },
   // This recipe builds a Debian root file system that runs systemd. Tests install the watchdog in it just as a user
@@ -136,20 +136,20 @@ export const RECIPES: readonly Recipe[] = [
     name: 'apt-get',
     packages: [['openssh-server', 'dbus', 'python3', 'python3-apt', 'curl', 'iproute2', 'ifupdown2']],
     needsRootFilesystem: true,
-    basedOn: 'systemctl',
+    baseRecipe: 'systemctl',
     check: { args: ['--version'], expectedOutput: /^apt \d/ },
   },
   {
     name: 'kubectl',
     packages: [['kubernetes-client']],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     check: { args: ['version', '--client'], expectedOutput: /Client Version/ },
   },
   {
     name: 'ansible-playbook',
-    also: ['ansible', 'ansible-config', 'ansible-doc', 'ansible-galaxy', 'ansible-inventory', 'ansible-lint'],
+    extraPrograms: ['ansible', 'ansible-config', 'ansible-doc', 'ansible-galaxy', 'ansible-inventory', 'ansible-lint'],
     packages: [['ansible-core', 'ansible-lint']],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     usesSystemPython: true,
     check: { args: ['--version'], expectedOutput: /ansible-playbook \[core/ },
   },
@@ -157,17 +157,17 @@ export const RECIPES: readonly Recipe[] = [
   // These tools build, store and run container images.
   {
     name: 'podman',
-    also: ['buildah', 'skopeo', 'docker-registry', 'conmon', 'runc'],
+    extraPrograms: ['buildah', 'skopeo', 'docker-registry', 'conmon', 'runc'],
     packages: [['podman', 'buildah', 'skopeo', 'docker-registry', 'conmon', 'runc']],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     check: { args: ['--version'], expectedOutput: /podman version/ },
   },
   {
     name: 'qemu-system-x86_64',
-    also: ['qemu-ga'],
+    extraPrograms: ['qemu-ga'],
     packages: [['qemu-system-x86', 'qemu-guest-agent']],
     packagesWithoutDeps: ['qemu-guest-agent', 'qemu-system-common', 'qemu-system-data', 'seabios'],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     check: { args: ['--version'], expectedOutput: /QEMU emulator version/ },
   },
   // QEMU boots Debian's kernel and modules, with a static busybox as the whole userland.
@@ -177,7 +177,7 @@ export const RECIPES: readonly Recipe[] = [
     only: 'linux-image-',
     packagesWithoutDeps: ['busybox-static'],
     excludedGlobs: ['{usr/,}lib/modules/*/kernel/{sound,drivers/{gpu,media,iio,infiniband,staging,net/wireless}}'],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     check: { args: ['--help'], expectedOutput: /BusyBox v/ },
   },
   // This recipe provides boot loaders and related tools. Tests overlay these files on the root file system of the
@@ -197,7 +197,7 @@ export const RECIPES: readonly Recipe[] = [
       ],
       ...['ovmf', 'dosfstools', 'lvm2', 'libaio1', 'libdevmapper-event1.02.1', 'dkms'],
     ],
-    alwaysUnpacked: true,
+    forceUnpack: true,
     check: { args: ['--version'], expectedOutput: /\(GRUB\)/ },
   },
   { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], expectedOutput: /OpenSSH_/ } },
@@ -207,7 +207,7 @@ export const RECIPES: readonly Recipe[] = [
   // programs need no dependencies other than shared libraries.
   {
     name: 'upsd',
-    also: ['dummy-ups', 'upsmon', 'upsc', 'upsrw', 'upscmd'],
+    extraPrograms: ['dummy-ups', 'upsmon', 'upsc', 'upsrw', 'upscmd'],
     packages: [['libnss3', 'libwrap0', 'libltdl7']],
     packagesWithoutDeps: ['nut-server', 'nut-client', 'libupsclient6'],
     check: { args: ['-V'], expectedOutput: /Network UPS Tools upsd/ },

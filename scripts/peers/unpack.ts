@@ -83,7 +83,7 @@ async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{
   let reason = 'apt has no package lists'
   const base = baseRootPath(recipe, targetDir)
   const status = base ? join(base, 'var/lib/dpkg/status') : recipe.needsRootFilesystem && '/dev/null'
-  if (status && !existsSync(status)) return { reason: `it needs the root of ${recipe.basedOn}, which is missing` }
+  if (status && !existsSync(status)) return { reason: `it needs the root of ${recipe.baseRecipe}, which is missing` }
   for (const lists of ['system', 'own'] as const) {
     if (lists === 'system' && !Apt.systemHasPackageLists()) continue
     if (lists === 'own' && !(await apt.updatePrivateLists())) return { reason: 'apt could not fetch its package lists' }
@@ -110,7 +110,7 @@ async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{
 }
 
 function baseRootPath(recipe: Recipe, workDir: string): string | undefined {
-  return recipe.basedOn && join(workDir, '..', recipe.basedOn, 'root')
+  return recipe.baseRecipe && join(workDir, '..', recipe.baseRecipe, 'root')
 }
 
 async function installAndVerify(
@@ -130,7 +130,7 @@ async function installAndVerify(
     rmSync(join(root, path), { recursive: true })
   if (recipe.usesBundledFonts) writeFileSync(join(root, 'fonts.conf'), FONTS_CONF)
   mkdirSync(join(workDir, 'run'))
-  for (const name of [recipe.name, ...(recipe.also ?? [])]) {
+  for (const name of [recipe.name, ...(recipe.extraPrograms ?? [])]) {
     const program = PROGRAM_DIRS.map((dir) => join(dir, name)).find((path) => existsSync(join(root, path)))
     if (program === undefined) return { reason: `the packages do not contain the program ${name}` }
     writeFileSync(join(workDir, 'run', name), renderWrapperScript(recipe, program, root), { mode: 0o755 })

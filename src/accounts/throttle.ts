@@ -21,7 +21,7 @@ export const PAUSE_AFTER_FAILURE_MS = 500
 export class LoginThrottle {
   readonly #clock: Clock
   /** The failed logins per client address. The address with the most recent attempt comes last. */
-  readonly #failuresByAddress = new Map<string, { failures: number; lastAttemptMs: number }>()
+  readonly #failuresByAddress = new Map<string, { failures: number; lastAttemptAtMs: number }>()
   #queue: Promise<unknown> = Promise.resolve()
   #queuedCount = 0
 
@@ -32,13 +32,13 @@ export class LoginThrottle {
   async attempt(source: string, check: () => Promise<boolean>): Promise<Result<unknown, LoginFailure>> {
     const nowMs = this.#clock.now().monoMs
     this.#pruneOldFailures(nowMs)
-    const record = this.#failuresByAddress.get(source) ?? { failures: 0, lastAttemptMs: nowMs }
-    const waitMs = record.lastAttemptMs + delayAfterFailures(record.failures) - nowMs
+    const record = this.#failuresByAddress.get(source) ?? { failures: 0, lastAttemptAtMs: nowMs }
+    const waitMs = record.lastAttemptAtMs + delayAfterFailures(record.failures) - nowMs
     if (waitMs > 0) return createRateLimitFailure('Too many failed logins from this address.', waitMs)
     if (this.#queuedCount >= MAX_QUEUED_LOGINS) return createRateLimitFailure('Too many logins are in progress.', 1000)
     // Count the attempt as a failure before checking the password, so that concurrent guesses are throttled too.
     record.failures += 1
-    record.lastAttemptMs = nowMs
+    record.lastAttemptAtMs = nowMs
     this.#failuresByAddress.delete(source)
     this.#failuresByAddress.set(source, record)
     if (!(await this.#checkSerially(check))) return failure('unauthorized', 'Incorrect username or password.')
@@ -64,8 +64,8 @@ export class LoginThrottle {
   }
 
   #pruneOldFailures(nowMs: number): void {
-    for (const [source, { lastAttemptMs }] of this.#failuresByAddress) {
-      if (nowMs - lastAttemptMs < FAILURE_RETENTION_MS) return
+    for (const [source, { lastAttemptAtMs }] of this.#failuresByAddress) {
+      if (nowMs - lastAttemptAtMs < FAILURE_RETENTION_MS) return
       this.#failuresByAddress.delete(source)
     }
   }

@@ -67,11 +67,11 @@ export type DaemonDeps = {
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-export type ReloadedComponents = Result<{ components: DaemonComponents; recordApplied: () => ReloadResult }>
+export type ReloadedComponents = Result<{ components: DaemonComponents; markConfigurationApplied: () => ReloadResult }>
 
 type PreparedReload = Result<{
   components: DaemonComponents
-  recordApplied: () => ReloadResult
+  markConfigurationApplied: () => ReloadResult
   senders: AlertSenders
   activateServices: () => Promise<void>
 }>
@@ -88,7 +88,7 @@ const MAX_FIRING_ALERTS = 10_000
  */
 export class RunningDaemon implements Daemon {
   readonly info: DaemonInfo
-  readonly histories = new HostHistories()
+  readonly hostHistories = new HostHistories()
   readonly archive: HostArchive
   readonly #deps: DaemonDeps
   readonly #engine: Engine
@@ -138,8 +138,8 @@ export class RunningDaemon implements Daemon {
       actions: { run: (action) => this.loaded.then(() => this.#services.run(action)) },
       updates: () => this.#services.updates,
       state: initialState(journal.load(), components.policy, clock.now()),
-      onEvents: (event) => this.#publish(event),
-      onIncoming: (incoming, committed) => {
+      onEvent: (event) => this.#publish(event),
+      onInboxItems: (incoming, committed) => {
         if (this.#alertService !== undefined) this.#alertService.handleCoreAlerts(incoming, committed)
         else void this.loaded.then(() => this.#alerts.handleCoreAlerts(incoming, committed))
       },
@@ -147,7 +147,7 @@ export class RunningDaemon implements Daemon {
     this.#services = new OptionalServices(
       {
         clock,
-        tails: store.tails,
+        journalTails: store.journalTails,
         nodeAccess: deps.nodeAccess,
         gate: this.pair,
         store: store.alerts,
@@ -157,7 +157,7 @@ export class RunningDaemon implements Daemon {
         state: () => this.#engine.state,
         order: (order) => this.#engine.submitUpdateOrder(order),
         firingIncidents: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING_ALERTS }),
-        eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
+        listEventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
         log: deps.log,
       },
       components.configuration,
@@ -168,8 +168,8 @@ export class RunningDaemon implements Daemon {
       components.prober,
       (sentence, fatal) => this.#reportLateRound(sentence, fatal),
       () => {
-        this.histories.record(this.#engine.state, this.probeStats())
-        this.archive.record(this.#engine.state, (host) => this.histories.samples(host, 1)[0])
+        this.hostHistories.record(this.#engine.state, this.probeStats())
+        this.archive.record(this.#engine.state, (host) => this.hostHistories.samples(host, 1)[0])
       },
     )
     this.#breadcrumbRecovery = new BreadcrumbRecovery({
@@ -196,7 +196,7 @@ export class RunningDaemon implements Daemon {
       log,
       version: info.version,
       queues: this.#deviceQueues,
-      histories: this.histories,
+      hostHistories: this.hostHistories,
       state: () => this.#engine.state,
       dispatch: (input) => this.#engine.dispatch(input),
       alerts: () => this.alerting,
@@ -335,8 +335,8 @@ export class RunningDaemon implements Daemon {
     return this.#services.clusters()
   }
 
-  checkData() {
-    return this.#services.checkData()
+  checkDataProvider() {
+    return this.#services.checkDataProvider()
   }
 
   async audit(): Promise<readonly AuditFinding[]> {
@@ -353,8 +353,8 @@ export class RunningDaemon implements Daemon {
     return this.#services.proxmox.guestWatchdogs()
   }
 
-  guestOrders(): GuestOrders | undefined {
-    return this.#services.proxmox.guestOrders()
+  guestOrderService(): GuestOrders | undefined {
+    return this.#services.proxmox.guestOrderService()
   }
 
   async patching(): Promise<Patching> {
@@ -482,7 +482,7 @@ export class RunningDaemon implements Daemon {
     this.#pendingDevices = [...devices]
     await this.#replaceIdleDevices()
     await previousProber.close()
-    const result = next.recordApplied()
+    const result = next.markConfigurationApplied()
     this.#needsRestart = result.needsRestart ?? []
     return result
   }

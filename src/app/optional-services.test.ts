@@ -21,13 +21,13 @@ function servicesWith(alerts: object = {}, disarms: object = {}) {
   const services = new OptionalServices(
     {
       clock,
-      tails: store.tails,
+      journalTails: store.journalTails,
       store: store.alerts,
       alerting: () => expect.unreachable(),
       dispatch: (input) => inputs.push(input),
       state: () => ({ updateRuns: {}, powerOutages: {}, alerts, disarms, feeds: {} }) as State,
       write: () => true,
-      eventsSince: () => [],
+      listEventsSince: () => [],
       log: () => {},
     },
     NO_CLUSTER,

@@ -22,14 +22,14 @@ type OptionalServicesDeps = Omit<ClusterServiceDeps, 'configuration' | 'patchRun
   Pick<UpdateServiceDeps, 'order' | 'firingIncidents'>
 type ProxmoxServiceApi = Pick<
   ClusterService,
-  'findHostName' | 'nodeWatchdogs' | 'guestWatchdogs' | 'guestOrders' | 'reboots' | 'lastReboot' | 'stop'
+  'findHostName' | 'nodeWatchdogs' | 'guestWatchdogs' | 'guestOrderService' | 'reboots' | 'lastReboot' | 'stop'
 >
 type UpsServiceApi = Pick<UpsService, 'control' | 'configure' | 'close'>
 
 const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
   findHostName: () => undefined,
   guestWatchdogs: () => undefined,
-  guestOrders: () => undefined,
+  guestOrderService: () => undefined,
   nodeWatchdogs: () => undefined,
   reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),
   lastReboot: () => undefined,
@@ -74,8 +74,8 @@ export class OptionalServices {
     return this.#clients?.watches() ?? []
   }
 
-  checkData(): CheckDataProvider | undefined {
-    return this.#proxmox?.checkData()
+  checkDataProvider(): CheckDataProvider | undefined {
+    return this.#proxmox?.checkDataProvider()
   }
 
   readonly run: Actions['run'] = async (action) => (await this.#loadClients()).actions.run(action)

@@ -222,8 +222,8 @@ async function rebuildComponents(
   if (!loaded.ok) return loaded
   const { configuration } = loaded
   if (hasNothingToMonitor(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
-  const components = await createComponents(changes.effectiveConfiguration(configuration), clock)
-  return { ok: true, components, recordApplied: () => changes.record(configuration) }
+  const components = await createComponents(changes.computeEffectiveConfiguration(configuration), clock)
+  return { ok: true, components, markConfigurationApplied: () => changes.record(configuration) }
 }
 
 /**
@@ -269,7 +269,7 @@ async function startServerAndProbes(
     )
   const retryTimer = setInterval(async () => {
     if (http.tcp().ok) return
-    const retryResult = await http.retryTcp()
+    const retryResult = await http.retryTcpListen()
     if (retryResult.ok)
       daemon.reportEvent('http-available', `The HTTP server is now listening on port ${retryResult.port}.`)
   }, HTTP_RETRY_MS)

@@ -12,7 +12,7 @@ import type { Daemon, WhatIfRequest } from '../ports/daemon.ts'
 import { gatherAlertDependencies } from './proxmox/alert-dependencies.ts'
 import { buildFailoverFactsFromCache, readFailoverFacts } from './proxmox/failover-facts.ts'
 
-type WhatIfSources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkData'>
+type WhatIfSources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkDataProvider'>
 
 /**
  * How long to cache the list of services that alert delivery depends on. Without the cache, every request from the
@@ -59,7 +59,7 @@ async function buildWhatIfCluster(
   node?: string,
 ): Promise<WhatIfCluster> {
   const model = buildClusterModel(watch.views(), daemon.now(), watch.pollMs)
-  const polledReadings = daemon.checkData?.()?.getCheckInputs(watch.cluster)?.readings
+  const polledReadings = daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster)?.readings
   const facts = fresh
     ? await readFailoverFacts(watch.checkSource, model, { polledReadings, node })
     : buildFailoverFactsFromCache(model, polledReadings)

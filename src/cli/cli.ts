@@ -6,7 +6,7 @@ export type Cli = {
   readonly terminal: Terminal
   readonly env: NodeJS.ProcessEnv
   /** Returns the global options, which may appear before or after any command. */
-  globals(): { readonly stateDirectory?: string; readonly config?: string; readonly lab?: number }
+  globalOptions(): { readonly stateDirectory?: string; readonly config?: string; readonly lab?: number }
   /** Sets the exit status of the command. */
   setExitStatus(exit: ExitStatus): void
 }

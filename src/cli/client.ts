@@ -171,7 +171,7 @@ type StateDirectoryResult = Result<{ directory: string }, CliFailure>
  * An unreadable configuration file is ignored unless the user specified its path.
  */
 export async function resolveStateDirectory(cli: Cli, allowLab = true): Promise<StateDirectoryResult> {
-  const { stateDirectory: directoryOption, config, lab } = cli.globals()
+  const { stateDirectory: directoryOption, config, lab } = cli.globalOptions()
   if (directoryOption !== undefined) return { ok: true, directory: resolve(directoryOption) }
   if (lab !== undefined && allowLab) return resolveLabStateDirectory(cli)
   const located = locateConfigFile(config, cli.env, existsSync)

@@ -64,9 +64,9 @@ export async function discoverDevice(
   const username = options.username ?? (cli.env[login.usernameVariable ?? ''] || undefined)
   const target = { address, port: options.port, username, overrides: parsed.overrides }
   const hasSecretOverride = login.secretKind in parsed.overrides
-  const isOnDemand = login.requirement === 'on-demand'
+  const isOnDemand = login.credentialsPolicy === 'on-demand'
   const needsSecret =
-    login.requirement === 'always' || username !== undefined || (isOnDemand && process.env[login.secretVariable])
+    login.credentialsPolicy === 'always' || username !== undefined || (isOnDemand && process.env[login.secretVariable])
   const inspectWithSecret = async () =>
     (await promptForSecret(cli, login, username ?? address)) ??
     inspectDevice(loadedDriver, { ...target, secret: { env: login.secretVariable } })

@@ -136,10 +136,10 @@ describe('config', () => {
     const login = { legacyPort: strip.legacyPort, username: 'me@example.com', password: { env: 'KASA_PASSWORD' } }
     const stateDirectory = join(directory, 'none')
     writeFileSync(file, JSON.stringify({ stateDirectory, powerDevices: [{ ...device, ...login }], hosts }))
-    const asked = strip.handshakes
+    const asked = strip.handshakeCount
     const plain = await run(['config', 'check', file], withPassword)
     expect(plain).toMatchObject({ code: 0, out: expect.stringMatching(/^note: .*run `config check --devices`/m) })
-    expect(strip.handshakes).toBe(asked)
+    expect(strip.handshakeCount).toBe(asked)
     const { code, out } = await run(['config', 'check', '--devices', file], withPassword)
     expect(code).toBe(0)
     expect(out).toMatch(

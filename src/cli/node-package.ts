@@ -111,7 +111,7 @@ export async function showNodes(cli: Cli, names: readonly string[], options: Nod
 function selectNodes(cli: Cli, requestedNames: readonly string[], all: boolean): NodeSelection {
   if (all ? requestedNames.length > 0 : requestedNames.length === 0)
     return { ok: false, exit: 'usage', sentence: 'Specify either node names or --all.' }
-  const { stateDirectory } = cli.globals()
+  const { stateDirectory } = cli.globalOptions()
   const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded
   const configuration = { ...loaded.configuration, ...(stateDirectory && { stateDirectory: resolve(stateDirectory) }) }

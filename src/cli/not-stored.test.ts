@@ -21,7 +21,7 @@ test.each([
     await command({
       terminal: { ...NULL_CLI.terminal, err: (text) => void said.push(text), columns: () => 0 },
       env: {},
-      globals: () => ({ stateDirectory: served.directory }),
+      globalOptions: () => ({ stateDirectory: served.directory }),
       setExitStatus: (exit) => void said.push(exit),
     }).parseAsync(args, { from: 'user' })
     expect(said).toEqual([expect.stringContaining('not stored'), 'state'])

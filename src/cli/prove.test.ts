@@ -18,7 +18,7 @@ async function open<D extends FakeDaemon>(daemon: D) {
     await outletsCommand({
       terminal: { ...NULL_CLI.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
       env: {},
-      globals: () => ({ stateDirectory: served.directory }),
+      globalOptions: () => ({ stateDirectory: served.directory }),
       setExitStatus: (exit) => Object.assign(ended, { exit }),
     }).parseAsync(['verify', ...args.split(' ')], { from: 'user' })
     return ended

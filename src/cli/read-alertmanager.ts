@@ -90,7 +90,7 @@ const MAX_DIAGNOSTIC_INPUT_LENGTH = 64 * 1024
  */
 function explainProblems(text: string, file: string, problems: readonly ConfigurationProblem[]): string {
   if (text.length > MAX_DIAGNOSTIC_INPUT_LENGTH) return formatProblems(problems)
-  const checkText = {
+  const textChecker = {
     parse(candidateText: string) {
       const result = readDocument(candidateText, file, readAlertmanagerScalar)
       return { readable: result.document !== undefined, problems: result.problems }
@@ -111,12 +111,12 @@ function explainProblems(text: string, file: string, problems: readonly Configur
     },
   }
   const invisibleCharacterProblem =
-    checkText.parse(normalizePastedText(text)).problems.length === 0
+    textChecker.parse(normalizePastedText(text)).problems.length === 0
       ? findInvisibleCharacters(text, file, NON_SECRET_KEYS)
       : undefined
   if (invisibleCharacterProblem !== undefined) return formatProblems([invisibleCharacterProblem])
   // Only syntax errors are reported here. `alertmanager check` reports the other problems once the file parses.
-  const problemsFound = explainMistakes(text, { file, checkText, knownKeys: NON_SECRET_KEYS }).filter(
+  const problemsFound = explainMistakes(text, { file, textChecker, knownKeys: NON_SECRET_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )
   return formatProblems(problemsFound)

@@ -45,7 +45,7 @@ export const NULL_CLI: Cli = {
     rows: () => 0,
   },
   env: {},
-  globals: () => ({}),
+  globalOptions: () => ({}),
   setExitStatus: () => {},
 }
 

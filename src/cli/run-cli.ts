@@ -19,7 +19,7 @@ export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = p
   const cli: Cli = {
     terminal,
     env,
-    globals: () => program.opts(),
+    globalOptions: () => program.opts(),
     setExitStatus: (status) => {
       exit = status
     },

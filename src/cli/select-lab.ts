@@ -12,7 +12,7 @@ export async function selectLab(
   cli: Cli,
   getSocketPath: (paths: LabPaths) => string,
 ): Promise<Result<{ paths: LabPaths }, CliFailure>> {
-  const { lab } = cli.globals()
+  const { lab } = cli.globalOptions()
   const { running, warnings } = await findRunningLabs(cli.env, getSocketPath)
   const [first, ...others] = running
   const number = lab ?? first

@@ -20,7 +20,7 @@ async function open<D extends FakeDaemon>(daemon: D) {
     await updatesCommand({
       terminal: { ...NULL_CLI.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
       env: { SUDO_USER: 'anna' },
-      globals: () => ({ stateDirectory: servedCertificate.directory }),
+      globalOptions: () => ({ stateDirectory: servedCertificate.directory }),
       setExitStatus: (exit) => Object.assign(ended, { exit }),
     }).parseAsync(args, { from: 'user' })
     return ended

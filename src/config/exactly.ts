@@ -16,7 +16,7 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
  * If a compiler error mentions this type, a configuration field is missing from the policy type in `core`. Add the
  * field to the policy type, or remove it from the object that is passed to `exactTypeChecker`.
  */
-type UnexpectedFieldMarker = { readonly notInThePolicyType: never }
+type UnexpectedFieldMarker = { readonly missingFromPolicyType: never }
 
 /**
  * Returns an identity function that rejects extra fields at compile time. A field is extra if `Type` does not declare

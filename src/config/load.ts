@@ -78,7 +78,10 @@ export function parseConfiguration(source: ConfigurationSource, registries: Regi
     },
   }
   const knownKeys = getSchemas(registries).keys()
-  return { ok: false, problems: sortProblems(explainMistakes(normalizedText, { file, checkText: checker, knownKeys })) }
+  return {
+    ok: false,
+    problems: sortProblems(explainMistakes(normalizedText, { file, textChecker: checker, knownKeys })),
+  }
 }
 
 function parseAndValidate({ file, text, env }: ConfigurationSource, registries: Registries): LoadResult {

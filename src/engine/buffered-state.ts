@@ -67,7 +67,7 @@ export class BufferedStateStore {
   saveToReserveFile({ changes }: Decision): boolean {
     for (const change of changes.filter(isOperatorCommandRow)) this.#orderRowKeys.add(rowKey(change))
     const rows = [...this.#orderRowKeys].flatMap((key) => this.#unwrittenChanges.get(key) ?? [])
-    return rows.length === 0 || this.#journal.commitToReserve?.(rows).ok === true
+    return rows.length === 0 || this.#journal.commitToReservedSpace?.(rows).ok === true
   }
 
   /** Replaces the policy. It is configuration rather than state, so it is never written to disk. */

@@ -36,12 +36,12 @@ function setUp(policy = POLICY) {
   const queues = new DeviceQueues([device], clock)
   const events: Event[] = []
   const state = initialState(EMPTY_SNAPSHOT, policy, clock.now())
-  const onEvents = (each: Event) => void events.push(each)
+  const onEvent = (each: Event) => void events.push(each)
   const isBodySent: (readonly [boolean, string])[] = []
-  const onIncoming = (incoming: readonly InboxItem[], committed: boolean) => {
+  const onInboxItems = (incoming: readonly InboxItem[], committed: boolean) => {
     for (const each of incoming) if (each.kind === 'alert') isBodySent.push([committed, wordOf(each)])
   }
-  const engine = new Engine({ clock, journal, breadcrumbs, prober, queues, state, onEvents, onIncoming })
+  const engine = new Engine({ clock, journal, breadcrumbs, prober, queues, state, onEvent, onInboxItems })
   engines.push(engine)
   const codes = () => events.map(({ code }) => code)
   return {
@@ -293,7 +293,7 @@ function setUpWithoutAlertPath() {
   const journal = new FakeJournal([])
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
   const parts = { clock, journal, state, breadcrumbs: new FakeBreadcrumbs([]), prober: new FakeProber(clock) }
-  const engine = new Engine({ ...parts, queues: new DeviceQueues([], clock), onEvents: () => undefined })
+  const engine = new Engine({ ...parts, queues: new DeviceQueues([], clock), onEvent: () => undefined })
   engines.push(engine)
   return { engine, journal }
 }

@@ -43,12 +43,12 @@ export type EngineDeps = {
   readonly leadership?: Leadership
   readonly state: State
   /** Called for each event after the engine has tried to store it, whether or not the write succeeded. */
-  readonly onEvents: (event: Event) => void
+  readonly onEvent: (event: Event) => void
   /**
    * Called with new alerts after the engine has tried to store them in the inbox. If the write failed, `committed` is
    * false, and the alerts are passed again once they have been stored. The callback must not throw.
    */
-  readonly onIncoming?: (incoming: readonly InboxItem[], committed: boolean) => void
+  readonly onInboxItems?: (incoming: readonly InboxItem[], committed: boolean) => void
 }
 
 const STORE_RETRY_MS = 5_000
@@ -200,11 +200,11 @@ export class Engine {
       isPersistentOperatorCommand(input) &&
       (isPostponement || !this.#stateKeeper.saveToReserveFile(decision))
     this.#deps.queues.abortUnwantedPowerOffs()
-    for (const event of decision.events) this.#deps.onEvents(event)
+    for (const event of decision.events) this.#deps.onEvent(event)
     for (const effect of decision.effects)
       this.#runEffect(isNotStored ? withNotStoredWarning(effect) : effect, outcome.ok)
     this.#wakeTimer.set(decision.wakeAt)
-    if (incoming.length > 0) this.#deps.onIncoming?.(incoming, outcome.ok)
+    if (incoming.length > 0) this.#deps.onInboxItems?.(incoming, outcome.ok)
     if (outcome.ok && previous) return
     if (outcome.ok) this.#recordStoreHealth(true, 'The state database is writable again.')
     else this.#recordStoreHealth(false, outcome.sentence)
@@ -266,7 +266,7 @@ export class Engine {
     const refusal = cutsPower ? this.#preparePowerOff(command, committed) : undefined
     const { queues, leadership } = this.#deps
     const isInTerm = this.#createTermCheck()
-    const permit = leadership && (async () => (isInTerm() ? leadership.permitCommand(command) : NO_LONGER_LEADER))
+    const permit = leadership && (async () => (isInTerm() ? leadership.authorizeCommand(command) : NO_LONGER_LEADER))
     const isWanted = () => !this.#closing.signal.aborted && isInTerm() && this.#isStillWanted(command)
     const running = refusal === undefined ? queues.run(command, isWanted, permit) : Promise.resolve(refusal)
     void running.then((result) => isInTerm() && this.dispatch({ kind: 'command-result', command: command.id, result }))
@@ -364,7 +364,7 @@ export class Engine {
   #retryStore(): void {
     const { outcome, incoming } = this.#stateKeeper.retry()
     if (!outcome.ok) return this.#storeRetryTimer.scheduleIn(STORE_RETRY_MS)
-    if (incoming.length > 0) this.#deps.onIncoming?.(incoming, true)
+    if (incoming.length > 0) this.#deps.onInboxItems?.(incoming, true)
     this.#removeBreadcrumbs()
     this.#reportStoreHealth(true, 'The state database is writable again.')
   }

@@ -29,7 +29,7 @@ type HostAccumulator = {
   pastDays?: readonly HostDay[]
   slotIndex?: number
   means: RunningMean[]
-  wasPlanned?: boolean
+  wasDowntimePlanned?: boolean
 }
 
 /** Keeps 30 days of availability, response times and power draw for every host, stored as one row per host per day. */
@@ -67,12 +67,13 @@ export class HostArchive implements HostArchiveSource {
         const wasUp = today.upSinceMs !== undefined && Math.abs(at.wallMs - today.lastSeenMs) <= MAX_OBSERVATION_GAP_MS
         const upSinceMs = wasUp ? today.upSinceMs : at.wallMs
         accumulator.today = { ...today, upMs: today.upMs + countedMs, lastSeenMs: at.wallMs, upSinceMs }
-        accumulator.wasPlanned = false
+        accumulator.wasDowntimePlanned = false
         continue
       }
       this.#hasHostGoneDown ||= today.upSinceMs !== undefined
-      accumulator.wasPlanned = isPlannedDowntime(state, host) || (accumulator.wasPlanned && isBooting(state, host, at))
-      const field = accumulator.wasPlanned ? 'plannedMs' : 'downMs'
+      accumulator.wasDowntimePlanned =
+        isPlannedDowntime(state, host) || (accumulator.wasDowntimePlanned && isBooting(state, host, at))
+      const field = accumulator.wasDowntimePlanned ? 'plannedMs' : 'downMs'
       accumulator.today = { ...today, [field]: today[field] + countedMs, lastSeenMs: at.wallMs, upSinceMs: undefined }
     }
     if (this.#accumulators.size === state.policy.hosts.length) return
@@ -141,7 +142,7 @@ export class HostArchive implements HostArchiveSource {
     const samples = new Float32Array(2 * SLOTS_PER_DAY).fill(Number.NaN)
     const emptyDay = { host, day, upMs: 0, downMs: 0, plannedMs: 0, samples }
     const today = { ...(storedDays.find((storedDay) => storedDay.day === day) ?? emptyDay), lastSeenMs, upSinceMs }
-    const accumulator = { today, means: [], wasPlanned: existing?.wasPlanned }
+    const accumulator = { today, means: [], wasDowntimePlanned: existing?.wasDowntimePlanned }
     this.#accumulators.set(host, accumulator)
     return accumulator
   }

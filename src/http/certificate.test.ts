@@ -71,7 +71,9 @@ it('until the TLS files are usable, the port stays closed and the socket works',
   expect(http.socket.ok).toBe(true)
   expect(http.tcp()).toMatchObject({ sentence: expect.stringContaining('key.pem cannot be read (ENOENT)') })
   writeFileSync(tls.keyFile, '')
-  expect(await http.retryTcp()).toMatchObject({ sentence: expect.stringContaining('unencrypted key in PEM format') })
+  expect(await http.retryTcpListen()).toMatchObject({
+    sentence: expect.stringContaining('unencrypted key in PEM format'),
+  })
   writeFileSync(tls.keyFile, first.key)
-  expect((await http.retryTcp()).ok).toBe(true)
+  expect((await http.retryTcpListen()).ok).toBe(true)
 })

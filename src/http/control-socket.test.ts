@@ -154,7 +154,7 @@ describe('obstacles to listening', () => {
     expect(!tcp.ok && tcp.sentence).toContain(`Port ${port} is in use`)
     expect(http.socket.ok).toBe(true)
     await new Promise((resolve) => other.close(resolve))
-    expect(await http.retryTcp()).toEqual({ ok: true, port })
+    expect(await http.retryTcpListen()).toEqual({ ok: true, port })
     expect((await fetch(`http://127.0.0.1:${port}/healthz`)).status).toBe(200)
     await http.close()
   })

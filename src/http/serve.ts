@@ -43,7 +43,7 @@ export type HttpServers = {
   readonly socket: ListenResult<{ readonly path: string }>
   tcp(): ListenResult<{ readonly port: number }>
   /** Retries listening on the TCP port if the previous attempt failed. Returns the current result, as `tcp()` does. */
-  retryTcp(): Promise<ListenResult<{ readonly port: number }>>
+  retryTcpListen(): Promise<ListenResult<{ readonly port: number }>>
   /** Shuts down gracefully: it ends event streams, finishes in-flight responses and removes the socket file. */
   close(): Promise<void>
 }
@@ -86,7 +86,7 @@ export async function serveHttp(options: HttpOptions): Promise<HttpServers> {
   return {
     socket: socketResult.ok ? { ok: true, path: socketPath } : socketResult,
     tcp: () => tcp,
-    retryTcp: async () => {
+    retryTcpListen: async () => {
       if (!tcp.ok && !closing.signal.aborted) tcp = await tryTcp()
       return tcp
     },

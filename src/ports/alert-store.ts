@@ -12,7 +12,7 @@ import type { CodedFailure, Result } from '../core/result.ts'
 import type { CommitOutcome } from './journal.ts'
 
 /** A batch of alerts that were received and stored together. Rows are dispatched in ID order. */
-export type InboxRow = { readonly id: number; readonly receivedMs: number; readonly incoming: readonly InboxItem[] }
+export type InboxRow = { readonly id: number; readonly receivedAtMs: number; readonly incoming: readonly InboxItem[] }
 
 /**
  * The kinds of key-value record in the alert store. Each record holds a small JSON value, whose format is defined by
@@ -43,19 +43,19 @@ export interface AlertRows {
   removeInboxRows(ids: readonly number[]): void
 
   /** Returns the firing incident with this fingerprint. There is at most one. */
-  firingIncident(fingerprint: string): Incident | undefined
+  findFiringIncident(fingerprint: string): Incident | undefined
   /** Returns the newest incident with this fingerprint, whatever its status. */
-  lastIncident(fingerprint: string): Incident | undefined
+  findLatestIncident(fingerprint: string): Incident | undefined
   incidents(ids: readonly number[]): readonly Incident[]
   /** Returns one page of firing incidents in ID order. The dispatcher uses it at startup to fill its cache. */
   firingIncidents(afterId: number, limit: number): readonly Incident[]
   /** Returns the firing incidents that the watchdog itself raised about this host or device. */
   findWatchdogIncidents(subject: { readonly host?: string; readonly device?: string }): readonly Incident[]
-  mutedIncidents(afterId: number, limit: number): readonly Incident[]
+  listMutedIncidents(afterId: number, limit: number): readonly Incident[]
   /**
    * Returns the incidents that are due for a reminder: firing, already notified, and neither acknowledged nor muted.
    */
-  incidentsDueForReminder(nowMs: number, limit: number): readonly Incident[]
+  listIncidentsDueForReminder(nowMs: number, limit: number): readonly Incident[]
   insertIncident(incident: WithoutId<Incident>): Incident
   updateIncident(incident: Incident): void
   addTimelineEntries(entries: readonly TimelineEntry[]): void
@@ -78,7 +78,7 @@ export interface AlertRows {
    * Returns the buffered events of all alert groups that are due. A group is due if any of its events is due. Groups
    * are sorted by urgency and then by due time.
    */
-  dueHeldEvents(nowMs: number, limit: number): readonly DeferredAlertEvent[]
+  listDueHeldEvents(nowMs: number, limit: number): readonly DeferredAlertEvent[]
   removeHeldEvents(ids: readonly number[]): void
   /** Reports whether the alert event with this key has already been buffered for the receiver or routed to it. */
   hasReceiverEvent(receiver: string, key: string): boolean
@@ -86,9 +86,9 @@ export interface AlertRows {
   insertNotification(notification: WithoutId<Notification>, events: readonly AlertEvent[]): Notification
   updateNotification(notification: Notification): void
   notification(id: number): Notification | undefined
-  notificationEvents(id: number): readonly AlertEvent[]
+  listNotificationEvents(id: number): readonly AlertEvent[]
   /** Returns the open notifications whose next escalation step is due. */
-  dueNotifications(nowMs: number, limit: number): readonly Notification[]
+  listDueNotifications(nowMs: number, limit: number): readonly Notification[]
   listOpenNotifications(incident: number): readonly Notification[]
 
   /**
@@ -100,20 +100,20 @@ export interface AlertRows {
   updateDelivery(delivery: Delivery): void
   deliveries(ids: readonly number[]): readonly Delivery[]
   listNotificationDeliveries(notification: number): readonly Delivery[]
-  deliveryEvents(id: number): readonly AlertEvent[]
+  listDeliveryEvents(id: number): readonly AlertEvent[]
   /**
    * Returns the channel's next due delivery. Deliveries are ordered by ascending priority number, then oldest first.
    */
-  nextDelivery(channel: string, nowMs: number): Delivery | undefined
+  findNextDueDelivery(channel: string, nowMs: number): Delivery | undefined
   /** Returns the time at which the channel's next queued delivery is due. */
-  nextDeliveryMs(channel: string): number | undefined
+  nextDeliveryAtMs(channel: string): number | undefined
   /**
    * Requeues the deliveries that were being sent when the previous process exited, and makes them due now. Returns the
    * number of requeued deliveries.
    */
   requeueInFlightDeliveries(nowMs: number): number
   /** Returns the channel's queued deliveries for the given incidents, except the delivery with the ID `excludedId`. */
-  queuedDeliveriesForIncidents(
+  listQueuedIncidentDeliveries(
     channel: string,
     incidents: readonly number[],
     excludedId: number,
@@ -126,7 +126,7 @@ export interface AlertRows {
    */
   removeDeliveryEvents(delivery: number, incidents: readonly number[], targetDelivery?: number): number
   /** Returns the queued deliveries that have expired. */
-  expiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
+  listExpiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
   /**
    * Returns the delivery state of an alert event on one channel, or undefined if the event was never routed there. The
    * state is `dropped` if `removeDeliveryEvents` removed the event without moving it to another delivery.
@@ -156,7 +156,7 @@ export interface AlertRows {
    * - A silence starts or ends.
    * - A queued delivery expires.
    */
-  nextDueMs(nowMs: number): number | undefined
+  nextDueAtMs(nowMs: number): number | undefined
   /**
    * Compensates for a jump of the wall clock by adding `byMs` to the timestamps of all rows written since `sinceMs`.
    * `sinceMs` must have been read from the clock before the jump.

@@ -84,7 +84,7 @@ export type IncomingHeartbeatStatus = {
 export type OutgoingHeartbeatStatus = {
   readonly name: string
   readonly type: string
-  readonly lastSentMs?: number
+  readonly lastSentAtMs?: number
   readonly lastOk?: boolean
   readonly sentence?: string
 }
@@ -95,8 +95,8 @@ export type AlertingStatus = {
   readonly firing: Readonly<Record<string, number>>
   readonly drill?: DrillReport
   /** The start time of the last delivery test that succeeded on every channel. */
-  readonly lastSuccessfulDrillMs?: number
-  readonly drillDueMs?: number
+  readonly lastSuccessfulDrillAtMs?: number
+  readonly drillDueAtMs?: number
   readonly heartbeatsOut: readonly OutgoingHeartbeatStatus[]
   readonly heartbeatsIn: readonly IncomingHeartbeatStatus[]
   readonly hookRequestCounts: Readonly<Record<string, Readonly<Record<string, number>>>>
@@ -118,7 +118,7 @@ export interface Alerting {
   /**
    * Returns the guests that were on each failed host before the failure. The keys are problem IDs such as `host/pve1`.
    */
-  formerGuests?(): Readonly<Record<string, readonly string[]>>
+  previousGuestsByCause?(): Readonly<Record<string, readonly string[]>>
   getIncident(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
   acknowledge(id: number, by: string, comment: string): AlertingResponse
@@ -138,7 +138,7 @@ export interface Alerting {
    * Returns the delivery states of the alert events with these keys. A second watchdog instance may relay the same
    * alerts. That instance uses the states to find out which events have already been delivered.
    */
-  relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>>
+  getEventDeliveryStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>>
   /**
    * Counts a webhook response for the metrics. The result is `accepted`, `unauthorized`, `invalid`, `too-large` or
    * `unavailable`.

@@ -121,7 +121,7 @@ export interface ClusterWatch {
    * the status if the log cannot be read.
    */
   explainTask?(upid: string, status: string, signal?: AbortSignal): Promise<string>
-  restorePoints?(guest: GuestLocation, signal?: AbortSignal): RestorePoints
+  getRestorePoints?(guest: GuestLocation, signal?: AbortSignal): RestorePoints
 
   close(): Promise<void>
 }

@@ -25,7 +25,7 @@ export interface Daemon {
   /** The alerting service. Undefined if it is not running. */
   readonly alerting?: Alerting
   /** The recent probe results of each host. Undefined if no history is kept. */
-  readonly histories?: HostHistorySource
+  readonly hostHistories?: HostHistorySource
   /** The history of each host over the last 30 days. Undefined if no history is kept. */
   readonly archive?: HostArchiveSource
   /** Provides access to the leader election. Undefined on a standalone instance. */
@@ -54,7 +54,7 @@ export interface Daemon {
   /** Returns the monitored Proxmox clusters. Undefined if none is configured. */
   clusters?(): readonly ClusterWatch[]
   /** Returns the data collected for the health checks, or undefined if no cluster is monitored. */
-  checkData?(): CheckDataProvider | undefined
+  checkDataProvider?(): CheckDataProvider | undefined
   /**
    * Returns the known reboots of a Proxmox node with their causes. `node` is a node name, `CLUSTER/NODE` or a host
    * name. `boot` selects a single reboot, where -1 is the newest. Fails with `no-such-node` if no cluster is
@@ -80,7 +80,7 @@ export interface Daemon {
   nodeWatchdogs?(): NodeWatchdogs | undefined
   guestWatchdogs?(): GuestWatchdogs | undefined
   /** Returns the service that starts and resumes guests, or undefined if no cluster is configured. */
-  guestOrders?(): GuestOrders | undefined
+  guestOrderService?(): GuestOrders | undefined
   /** Returns the UPS controls, or undefined if no UPS is configured. */
   upsControl?(): UpsControl | undefined
   /** Returns the controls for rolling updates, or undefined if those are not configured. */

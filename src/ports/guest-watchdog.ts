@@ -54,5 +54,5 @@ export interface GuestWatchdogs {
    * guest's name.
    */
   test(order: GuestCommandRequest & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>>
-  lastTest(name: GuestSelector): GuestWatchdogResult<GuestWatchdogTest>
+  getLastHangTest(name: GuestSelector): GuestWatchdogResult<GuestWatchdogTest>
 }

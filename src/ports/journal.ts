@@ -15,7 +15,7 @@ export interface Journal {
   /** Writes state changes, events and incoming alerts in one transaction. */
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome
   /** Saves changes to preallocated disk space after `commit` has failed. The next `load` includes these changes. */
-  commitToReserve?(changes: readonly Change[]): CommitOutcome
+  commitToReservedSpace?(changes: readonly Change[]): CommitOutcome
   close(): void
 }
 

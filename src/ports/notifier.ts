@@ -41,7 +41,7 @@ export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
  * On success:
  * - `ref` is an opaque message reference for `SendRequest.edit` and `Notifier.readBack`.
  * - `note` tells users about a partial success, for example that only one of two recipients got the message.
- * - `remainingRecipients` is set if the send should be retried for some recipients. The retry receives this value as
+ * - `serializedRetryRecipients` is set if the send should be retried for some recipients. The retry receives this value as
  *   `progress` and skips the recipients who already have the message.
  *
  * On failure, `retryAdvice` says what to do next:
@@ -53,7 +53,7 @@ export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
  * The error message is shown to users and contains no secrets, not even inside a URL.
  */
 export type SendOutcome = Result<
-  { ref?: string; note?: string; remainingRecipients?: string },
+  { ref?: string; note?: string; serializedRetryRecipients?: string },
   Failure<{
     code: NotifyFailure
     retryAdvice: 'later' | 'plain' | 'anew' | 'never'

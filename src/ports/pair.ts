@@ -75,7 +75,7 @@ export interface Leadership extends LeaderGate {
    * Checks whether this instance may send a power command. Called when the command reaches the front of its device's
    * queue.
    */
-  permitCommand(command: Command): Promise<LeadershipCheckResult>
+  authorizeCommand(command: Command): Promise<LeadershipCheckResult>
   /**
    * Shuts down the leader election and gives up the leadership without waiting for the etcd lease to expire.
    *
@@ -107,7 +107,7 @@ export type PairStatus = {
   readonly mismatch?: string
   readonly unreplicatedRowCount: number
   /** The duration of the last etcd transaction. Undefined if this instance is not the leader. */
-  readonly transactionMs?: number
+  readonly lastTransactionDurationMs?: number
   /** All instances including this one, sorted by name. */
   readonly instances: readonly InstanceStatus[]
 }

@@ -232,7 +232,7 @@ export interface DeviceSetup<Settings = unknown> {
      * Specifies when the secret is required: always, when a user name is given (`with-username`), or when the device
      * asks for authentication (`on-demand`).
      */
-    readonly requirement: 'always' | 'with-username' | 'on-demand'
+    readonly credentialsPolicy: 'always' | 'with-username' | 'on-demand'
     readonly usernameVariable?: string
     /** The hint that is shown when the device requires authentication and no credentials were given. */
     readonly hint: string

@@ -9,5 +9,5 @@ export type RelayResponse = Result<{ states: Readonly<Record<string, EventDelive
  * which alert events the peer has delivered. It never throws.
  */
 export interface RelayPeer {
-  queryDelivered(keys: readonly string[], signal: AbortSignal): Promise<RelayResponse>
+  queryDeliveredKeys(keys: readonly string[], signal: AbortSignal): Promise<RelayResponse>
 }

@@ -24,7 +24,7 @@ export interface UpdatesControl {
   /** Rechecks the preconditions of a host's outlet test, and starts the test unless something blocks it. */
   startOutletTest(options: OutletTestOptions, by: string): Promise<OrderResponse>
   /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
-  windowOpensInMs(): number
+  msUntilWindowOpens(): number
 }
 
 /** The interface through which the engine calls the rolling update code, which is loaded separately. */

@@ -16,7 +16,7 @@ export interface UpsWatch {
    * Logs in to upsd on behalf of a host that the UPS powers. The login makes the primary upsmon wait for that host to
    * shut down. Call `release` to log out.
    */
-  holdLogin(ups: string, host: string): void
+  acquireLogin(ups: string, host: string): void
   release(ups: string, host: string): void
   /** Returns whether each host is logged in to upsd, along with the reason if upsd refused the login. */
   logins(ups: string): Readonly<Record<string, { readonly isLoggedIn: boolean; readonly rejectionReason?: string }>>

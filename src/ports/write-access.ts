@@ -23,7 +23,7 @@ export interface WritableCluster extends ClusterWatch {
    */
   runAction(action: ClusterAction, signal?: AbortSignal): Promise<ClusterActionOutcome>
   vms?(signal: AbortSignal): WritableVmApi
-  restorePoints?(guest: GuestLocation, signal?: AbortSignal): WritableRestorePoints
+  getRestorePoints?(guest: GuestLocation, signal?: AbortSignal): WritableRestorePoints
 }
 
 /** Extends `VmApi` with the methods that modify VMs. A request that may have reached the server is never retried. */

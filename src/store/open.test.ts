@@ -72,7 +72,7 @@ function expectRecovered(kept: Record<string, Buffer>): void {
   const opening = open()
   if (!opening.ok) throw new Error(opening.sentence)
   const { store, found } = opening
-  expect(found).toMatchObject({ created: true, recovered: 'corrupt', movedAsideTo: join(directory, ASIDE) })
+  expect(found).toMatchObject({ created: true, recovered: 'corrupt', quarantinedFilePath: join(directory, ASIDE) })
   expect(found.sentence).toContain(`It was moved to ${join(directory, ASIDE)}`)
   for (const [name, content] of Object.entries(kept)) {
     expect(readFileSync(join(directory, name)).equals(content), name).toBe(true)

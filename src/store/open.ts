@@ -37,11 +37,11 @@ export type StoreOpenReport = {
   /** True if a new state file was created, either on the first start or because the previous file was lost. */
   readonly created: boolean
   /**
-   * Set if the state was lost. The old file was moved to `movedAsideTo` and a new one was created. The caller must
-   * start in dry-run mode and report the data loss.
+   * Set if the state was lost. The old file was moved to `quarantinedFilePath` and a new one was created. The caller
+   * must start in dry-run mode and report the data loss.
    */
   readonly recovered?: 'corrupt'
-  readonly movedAsideTo?: string
+  readonly quarantinedFilePath?: string
   /** Explains to users what was lost and why. */
   readonly sentence?: string
   /** The unreadable rows, which are omitted from `load()` and moved to the `quarantine` table. */
@@ -114,7 +114,7 @@ function replaceDamagedState(
   return createAndOpen(options, file, migrations, {
     created: true,
     recovered: 'corrupt',
-    movedAsideTo: moved.movedTo,
+    quarantinedFilePath: moved.movedTo,
     sentence,
   })
 }
@@ -129,7 +129,8 @@ function createAndOpen(
   const openResult: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
   if (openResult.ok) return buildStore(openResult.database, options, file, report)
   openResult.damagedDatabase?.close()
-  const prefix = report.movedAsideTo === undefined ? '' : `The previous state was moved to ${report.movedAsideTo}. `
+  const prefix =
+    report.quarantinedFilePath === undefined ? '' : `The previous state was moved to ${report.quarantinedFilePath}. `
   return failure(openResult.code, prefix + openResult.sentence)
 }
 

@@ -45,7 +45,7 @@ function site() {
       prober: new FakeProber(clock),
       queues: new DeviceQueues([], clock),
       state: initialState(journal.load(), POLICY, clock.now()),
-      onEvents: () => {},
+      onEvent: () => {},
     })
     engine.start([])
     return engine

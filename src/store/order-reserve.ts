@@ -83,7 +83,7 @@ export class DiskFullFallbackJournal implements Journal {
     return outcome
   }
 
-  commitToReserve(changes: readonly Change[]): CommitOutcome {
+  commitToReservedSpace(changes: readonly Change[]): CommitOutcome {
     // Use an empty commit to test whether the database was opened. If it was not, `changes` was computed from an empty
     // state. Saving such changes would later overwrite the real rows.
     const opened = this.#journal.commit([], [])

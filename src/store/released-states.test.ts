@@ -65,8 +65,8 @@ test.each([
     expect(snapshot).toHaveProperty([name, String(key)], fromStoredRow(name, JSON.parse(String(value))))
   }
   expect(store.events(ALL)).toHaveProperty('events.length', counts.events)
-  expect(NODES.map((node) => store.tails.getObservation(node))).toMatchObject(NODES)
-  expect(NODES.flatMap((node) => store.tails.listReboots(node, ALL.limit))).toHaveLength(counts.reboots)
+  expect(NODES.map((node) => store.journalTails.getObservation(node))).toMatchObject(NODES)
+  expect(NODES.flatMap((node) => store.journalTails.listReboots(node, ALL.limit))).toHaveLength(counts.reboots)
 
   // Alert rows are only quarantined when a transaction reads them.
   const read = store.alerts.transact((rows) => {

@@ -28,7 +28,7 @@ export type Store = Journal & {
   /** The alert tables in the same database. */
   readonly alerts: AlertStore
   /** The most recent lines of each node's system journal, which are stored in the same database. */
-  readonly tails: JournalTailStore
+  readonly journalTails: JournalTailStore
   readonly hostDays: HostDayStore
   /** Returns the matching events, newest first. */
   events(query: EventQuery): EventsOutcome
@@ -62,7 +62,7 @@ type CommitData = { readonly rows: readonly RowWrite[]; readonly events: readonl
 export class SqliteStore implements Store {
   readonly file: string
   readonly alerts: SqliteAlertStore
-  readonly tails: SqliteJournalTailStore
+  readonly journalTails: SqliteJournalTailStore
   readonly hostDays: HostDayStore
   readonly #database: DatabaseSync
   readonly #writer: Writer
@@ -88,7 +88,7 @@ export class SqliteStore implements Store {
     this.#events = new EventWriter(database)
     this.#retention = new EventRetention(database, options)
     this.#alertRetention = new AlertRetention(this.#writer, { retentionMs, maxAlerts })
-    this.tails = new SqliteJournalTailStore(this.#writer)
+    this.journalTails = new SqliteJournalTailStore(this.#writer)
     this.hostDays = new SqliteHostDayStore(this.#writer)
     const wallMs = () => this.#now().wallMs
     this.alerts = new SqliteAlertStore(this.#writer, { wallMs, onUnreadable: onUnreadableAlert })
@@ -178,7 +178,7 @@ export class SqliteStore implements Store {
   close(): void {
     if (this.#writer.closed) return
     this.alerts.flush()
-    while (this.tails.flush().hasMore === true);
+    while (this.journalTails.flush().hasMore === true);
     this.#writer.close()
   }
 }

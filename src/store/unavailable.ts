@@ -13,7 +13,7 @@ export function createUnavailableStore(file: string, failure: StoreFailure): Sto
   return {
     file,
     alerts: createUnavailableAlertStore(failure),
-    tails: new MemoryJournalTailStore(failure),
+    journalTails: new MemoryJournalTailStore(failure),
     hostDays: { days: () => [], save: () => false },
     load: () => EMPTY_SNAPSHOT,
     commit: () => failure,

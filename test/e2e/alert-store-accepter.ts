@@ -60,7 +60,7 @@ async function dispatcher(): Promise<void> {
           rows.insertDelivery(sampleDelivery({ notification: made.id }), events)
         }
       rows.removeInboxRows(found.map(({ id }) => id))
-      const sent = rows.nextDelivery('discord', now().wallMs)
+      const sent = rows.findNextDueDelivery('discord', now().wallMs)
       if (sent !== undefined) rows.updateDelivery({ ...sent, state: 'sending' })
     })
     if (!done.ok) fail(done.sentence)

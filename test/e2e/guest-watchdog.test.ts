@@ -21,7 +21,7 @@ async function command(stateDirectory: string, line: string) {
   }
   const terminal = { ...createProcessTerminal({ NO_COLOR: '1' }), out: write, raw: write, err: write, canPrompt: false }
   const setExitStatus = (exit: ExitStatus) => Object.assign(ended, { exit })
-  const program = buildProgram({ terminal, env: {}, globals: () => ({ stateDirectory }), setExitStatus })
+  const program = buildProgram({ terminal, env: {}, globalOptions: () => ({ stateDirectory }), setExitStatus })
   await program.parseAsync(line.split(' '), { from: 'user' })
   return ended
 }

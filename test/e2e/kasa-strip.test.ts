@@ -129,14 +129,14 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
   })
 
   test.for<[string, Parameters<Bench['strip']['set']>[0]]>([
-    ['two-digit child ids', { twoDigitChildIds: true }],
+    ['two-digit child ids', { usesTwoDigitChildIds: true }],
     ['small fragments', { fragmentsResponses: true }],
     ['a new connection for each response', { closesConnections: true }],
     ['slowness', { responseDelayMs: 150 }],
     [
       'all quirks together, and sessions that die',
       {
-        twoDigitChildIds: true,
+        usesTwoDigitChildIds: true,
         fragmentsResponses: true,
         closesConnections: true,
         responseDelayMs: 30,
@@ -245,10 +245,10 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test('the driver reads a strip that has no meter, or a meter that reports floats', async (context) => {
     const on = await bench(context, { transport })
-    on.strip.set({ meter: 'floats' })
+    on.strip.set({ meterFormat: 'floats' })
     const floats = await on.device.readAll(never())
     expect(floats.ok && floats.value.map(({ watts }) => watts)).toEqual([60, 60, 60, 0])
-    on.strip.set({ meter: 'none' })
+    on.strip.set({ meterFormat: 'none' })
     const none = await on.device.readAll(never())
     expect(none.ok && none.value.map(({ watts }) => watts)).toEqual([undefined, undefined, undefined, undefined])
     behaved(on)

@@ -40,7 +40,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
   })
   const { id, secret } = LAB_API_TOKEN
   const proxmox = { tokens: { [id]: { secret, grants: { '/': privileges } } } }
-  const lab = await startLab({ spec, network: NETWORK, ports: EPHEMERAL_PORTS, realMs: () => nowMs, proxmox })
+  const lab = await startLab({ spec, network: NETWORK, ports: EPHEMERAL_PORTS, realNowMs: () => nowMs, proxmox })
   const cluster = lab.world.clusters[0] as Cluster
   const endpoints = lab
     .state()
@@ -67,7 +67,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     state: initialState(EMPTY_SNAPSHOT, policy, clock.now()),
     updates: () => loop,
     actions: { run: (action) => runner.run(action) },
-    onEvents: () => {},
+    onEvent: () => {},
   })
   const runs = () => Object.values(engine.state.updateRuns)
   const isActing = () => runs().some(({ lastAction }) => lastAction !== undefined && lastAction.result === undefined)
@@ -123,8 +123,8 @@ test.each(['8.4', '9.2'] as const)('the plan reads what ties guests to their nod
   const { lab, loop } = await open({
     cluster: { version },
     guests: [
-      { vmid: 100, name: 'gpu', node: 'pve1', passthrough: true },
-      { vmid: 101, name: 'media', node: 'pve1', type: 'lxc', passthrough: true },
+      { vmid: 100, name: 'gpu', node: 'pve1', hasPassthrough: true },
+      { vmid: 101, name: 'media', node: 'pve1', type: 'lxc', hasPassthrough: true },
       { vmid: 102, name: 'db', node: 'pve1', type: 'lxc', storage: 'local' },
       { vmid: 103, name: 'pinned', node: 'pve1', ha: 'started', haNodes: ['pve1'] },
       { vmid: 104, name: 'web', node: 'pve1', ha: 'started', haNodes: ['pve1', 'pve3'] },
@@ -142,7 +142,7 @@ test.each(['8.4', '9.2'] as const)('the plan reads what ties guests to their nod
     lab
       .proxmox()
       .calls()
-      .filter(({ verb }) => verb !== 'GET'),
+      .filter(({ httpMethod }) => httpMethod !== 'GET'),
   ).toEqual([])
 })
 

@@ -35,7 +35,7 @@ test('the NUT client can read the UPS of the lab', async (context) => {
   expect(await shows(({ hearing }) => hearing === 'stale')).toBe(true)
   await lab.applyAction({ kind: 'ups-heard', ups: 'ups' })
   expect(await shows(({ status }) => status.includes('OL'))).toBe(true)
-  watch.holdLogin('rack', 'pve1')
+  watch.acquireLogin('rack', 'pve1')
   expect(await until(async () => watch.logins('rack').pve1?.isLoggedIn === true)).toBe(true)
   expect((await watch.commands('rack')).commands).toContain('test.battery.start.quick')
   expect(await watch.command('rack', 'test.battery.start.quick')).toMatchObject({ ok: true, code: 'done' })

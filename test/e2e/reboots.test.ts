@@ -54,7 +54,7 @@ async function start() {
   const reboots = new RebootWatch({
     clock,
     clusters: [{ watch, canReadJournals: true, findHostName: (node) => node }],
-    tails: new MemoryJournalTailStore(),
+    journalTails: new MemoryJournalTailStore(),
     rebootCallbacks: {
       onReboot: (one) => rebooted.push(one),
       onFenceWarning: ({ node }, _, holds, sentence) => messages.push(`${node} ${holds} ${sentence}`),

@@ -76,8 +76,8 @@ async function update(context: TestContext, names: readonly string[], rebootDead
   await expect.poll(() => cluster()?.guests).toEqual(guestsBefore)
   const history = `exec 2>/dev/null
     echo tool: $(cat /var/log/tool), booted: $(cat /var/log/booted-kernels), pinned: $(cat /etc/kernel/*-pin)`
-  const histories = await Promise.all(hosts.map((host) => host.must(history)))
-  return { run: await run(), cuts: site.lab.state().cuts, histories }
+  const hostHistories = await Promise.all(hosts.map((host) => host.must(history)))
+  return { run: await run(), cuts: site.lab.state().cuts, hostHistories }
 }
 
 describe.skipIf(cannotBootProxmox)('the daemon with real Debians as its nodes', () => {
@@ -86,7 +86,7 @@ describe.skipIf(cannotBootProxmox)('the daemon with real Debians as its nodes', 
   test('an update goes on to the new kernel after the watchdog is killed while dpkg runs', async (context) => {
     expect(await update(context, ['pve1'], '15m')).toMatchObject({
       run: { state: 'finished', hosts: [{ result: 'updated', packages: 3 }] },
-      histories: [updated],
+      hostHistories: [updated],
       cuts: [],
     })
   })
@@ -96,7 +96,7 @@ describe.skipIf(cannotBootProxmox)('the daemon with real Debians as its nodes', 
     const hosts = ['updated', 'incomplete', 'not-updated'].map((result) => ({ result }))
     expect(await update(context, ['pve1', 'pve2', 'pve3'], '1m')).toMatchObject({
       run: { state: 'stopped', code: 'wrong-kernel', hosts },
-      histories: [updated, `tool: ran, booted: ${NEW} ${OLD}, pinned: ${OLD}`, 'tool: , booted: , pinned:'],
+      hostHistories: [updated, `tool: ran, booted: ${NEW} ${OLD}, pinned: ${OLD}`, 'tool: , booted: , pinned:'],
       cuts: [{ host: 'pve2', previousHostState: 'hung', byOutlet: 'strip/1' }],
     })
   })

@@ -84,11 +84,11 @@ export function busyAlertingStatus(over: Partial<AlertingStatus> = {}): Alerting
     inbox: 4,
     firing: { critical: 1, warning: 2 },
     drill: { startedMs: at(6 * HOUR), ok: false, legs: LEGS },
-    lastSuccessfulDrillMs: at(30 * HOUR),
-    drillDueMs: at(-18 * HOUR),
+    lastSuccessfulDrillAtMs: at(30 * HOUR),
+    drillDueAtMs: at(-18 * HOUR),
     heartbeatsOut: [
-      { name: 'healthchecks', type: 'healthchecks', lastSentMs: at(20 * SECOND), lastOk: true },
-      { name: 'attic', type: 'watchdog', lastSentMs: at(40 * SECOND), lastOk: false, sentence: 'it answered 401' },
+      { name: 'healthchecks', type: 'healthchecks', lastSentAtMs: at(20 * SECOND), lastOk: true },
+      { name: 'attic', type: 'watchdog', lastSentAtMs: at(40 * SECOND), lastOk: false, sentence: 'it answered 401' },
       { name: 'new', type: 'url' },
     ],
     heartbeatsIn: [

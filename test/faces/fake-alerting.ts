@@ -129,7 +129,7 @@ export class FakeAlerting implements Alerting {
     return { ok: true, code: 'taken', sentence: 'Taken.' }
   }
 
-  relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>> {
+  getEventDeliveryStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>> {
     return Object.fromEntries(keys.map((key) => [key, this.keys[key] ?? 'unknown']))
   }
 

@@ -17,8 +17,8 @@ async function restartVm(site: GuestSite) {
 
 async function tested({ commands }: GuestSite) {
   expect(await commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: true })
-  await commands.waitForTests()
-  return commands.lastTest(ORDER)
+  await commands.waitForHangTests()
+  return commands.getLastHangTest(ORDER)
 }
 
 test.for(['7.4', '8.4', '9.2'] as const)(

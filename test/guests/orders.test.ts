@@ -67,7 +67,7 @@ function siteWith(situation: Situation, state = healthySiteState()) {
     perform: (action) => runner.perform(action),
     toHoldTarget: ({ node }) => ({ node, host: node }),
   })
-  const daemon = Object.assign(new FakeDaemon(state), { watched: [watch], guestOrders: () => orders })
+  const daemon = Object.assign(new FakeDaemon(state), { watched: [watch], guestOrderService: () => orders })
   return { orders, log, vm, watch, daemon }
 }
 

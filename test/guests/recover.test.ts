@@ -28,7 +28,7 @@ const resets = (site: GuestSite) => site.calls(/reset$/).length
 const lock: Happening = ({ lab }) => lab.applyAction({ kind: 'guest-lock', guest: WEB, lock: 'snapshot' })
 const task = (type: string, id: string) => (site: GuestSite) =>
   addTask(site.lab.world, site.cluster, { node: 'pve1', type, id, forMs: 3_600_000 })
-const halt = (halted: string, id?: string) => (site: GuestSite) => Object.assign(site.system(id), { halted })
+const halt = (haltReason: string, id?: string) => (site: GuestSite) => Object.assign(site.system(id), { haltReason })
 const handsOff =
   (target: string, purpose: PowerRequest['purpose']) =>
   ({ core }: GuestSite) => {

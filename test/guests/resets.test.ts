@@ -76,7 +76,7 @@ test.for<[string, boolean, (site: GuestSite) => unknown]>([
     true,
     (site) =>
       Object.assign(site.system(), {
-        processCount: 7,
+        processStartCount: 7,
         bootCount: 9,
         bootedByWatchdog: true,
         bootedMs: site.lab.nowMs(),
@@ -129,7 +129,7 @@ test.for([true, false])(
     expect(site.calls(/reset$/)).toEqual([])
     expect(await site.commands.status({ guest: 'web' })).toMatchObject({ value: { verdict: 'paused' } })
 
-    site.system().halted = undefined
+    site.system().haltReason = undefined
     resetGuest(site.lab.world, site.cluster, site.guest(), true)
     await site.pass(1)
     expect(site.isHungAlertFiring()).toBe(false)

@@ -61,7 +61,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
   const { signal } = new AbortController()
   const advance = async (ms: number) => {
     core.pass(ms)
-    lab.catchUp()
+    lab.advanceToNow()
   }
   const clock = { pace: 1, now: () => core.now, sleep: advance }
   const vms = watch.vms!(signal)
@@ -121,7 +121,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
       lab
         .proxmox()
         .calls()
-        .filter(({ verb, path }) => pattern.test(`${verb} ${path}`)),
+        .filter(({ httpMethod, path }) => pattern.test(`${httpMethod} ${path}`)),
     handleRoleChange: () => monitor.handleRoleChange(),
     restartWatchdog() {
       monitor = new GuestMonitor(parts)
@@ -146,7 +146,7 @@ async function startCluster(spec: SiteSpec, core: Rig) {
     name: 'main',
     version,
     nodes: nodes.map((host) => ({ host })),
-    storages: [{ name: 'nas', type: 'nfs', content: 'images', shared: true, servedBy: 'nas' }],
+    storages: [{ name: 'nas', type: 'nfs', content: 'images', shared: true, serverHost: 'nas' }],
     guests: [{ vmid: 100, name: 'web', node: 'pve1', agent: true, ...web }, ...others],
   }
   const lab = await startLab({
@@ -157,8 +157,8 @@ async function startCluster(spec: SiteSpec, core: Rig) {
     },
     network: NETWORK,
     ports: EPHEMERAL_PORTS,
-    realMs: () => core.now.monoMs,
-    proxmox: { wallStartMs: () => core.now.wallMs, tokens: { [id]: { secret, grants: { '/': privileges } } } },
+    realNowMs: () => core.now.monoMs,
+    proxmox: { getWallClockStartMs: () => core.now.wallMs, tokens: { [id]: { secret, grants: { '/': privileges } } } },
   })
   // With this clock the watch neither polls nor times out by itself.
   const clock: Clock = {

@@ -179,7 +179,7 @@ test('a replay takes 10,000 dead letters and says so, and the next takes the res
     minuteOfDay: () => 0,
     random: () => 0.5,
     sender: 'watchdog',
-    onObserved: () => {},
+    onObservation: () => {},
     log: () => {},
   })
   expect(path.replay({}, 'root').sentence).toMatch(

@@ -47,9 +47,9 @@ export class PageSite {
   private constructor(lab: Lab, channel: LabChannel, clock: PacedClock, address: string) {
     const paths = labPaths(mkdtempSync(join(tmpdir(), 'watchdog-page-')))
     writeFileSync(paths.password, LAB_CREDENTIALS.password, { mode: 0o600 })
-    writeFileSync(paths.apiToken, LAB_API_TOKEN.secret, { mode: 0o600 })
-    writeFileSync(paths.upsPassword, LAB_UPSD_USER.password, { mode: 0o600 })
-    channel.writeWebhook(paths.webhook)
+    writeFileSync(paths.apiTokenFile, LAB_API_TOKEN.secret, { mode: 0o600 })
+    writeFileSync(paths.upsPasswordFile, LAB_UPSD_USER.password, { mode: 0o600 })
+    channel.writeWebhookUrlFile(paths.webhook)
     this.#clock = clock
     this.#paths = paths
     this.lab = lab
@@ -66,7 +66,7 @@ export class PageSite {
   static async open({ pace = 15, spec = homeLabWithUps(), configure }: SiteOptions = {}): Promise<PageSite> {
     const network = await reserveSubnet()
     const clock = new PacedClock(Math.ceil(await paceFor(pace)))
-    const proxmox = { wallStartMs: () => clock.now().wallMs, wallScale: 1 }
+    const proxmox = { getWallClockStartMs: () => clock.now().wallMs, wallClockScale: 1 }
     const lab = await startLab({ spec, timeScale: clock.pace, network, ports: EPHEMERAL_PORTS, proxmox })
     const site = new PageSite(lab, await LabChannel.open(`${network}.250`), clock, `${network}.2`)
     try {

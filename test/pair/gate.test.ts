@@ -42,7 +42,7 @@ test.each([
     prober: new FakeProber(clock),
     queues: new DeviceQueues([], clock),
     state: initialState(EMPTY_SNAPSHOT, POLICY, clock.now()),
-    onEvents: () => {},
+    onEvent: () => {},
     actions: { run },
     updates: () => ({ step: () => {} }),
     wakeOnLan: run,
@@ -57,7 +57,7 @@ test.each([
       }),
       getRefusalReason: () => undefined,
       permit: () => new Promise((resolve) => asking.push(resolve)),
-      permitCommand: vi.fn(),
+      authorizeCommand: vi.fn(),
       stop: vi.fn(),
     },
   })

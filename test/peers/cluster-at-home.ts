@@ -13,7 +13,7 @@ const lab = await startLab({
   spec: homeLabWithUps(),
   network: '127.77.1',
   timeScale: 20,
-  proxmox: { nodeCertificates: true },
+  proxmox: { hasPerNodeCertificates: true },
 })
 const discord = new DiscordEmulator()
 const server = await ChannelServer.open(discord)

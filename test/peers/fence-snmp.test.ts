@@ -38,7 +38,7 @@ async function init(model: 'apc' | 'eaton', ...more: string[]) {
     ended[key] += text
   }
   const terminal = { ...createProcessTerminal({}), canPrompt: false, out: to('out'), raw: to('out'), err: to('err') }
-  const cli: Cli = { terminal, env: {}, globals: () => ({}), setExitStatus: to('exit') }
+  const cli: Cli = { terminal, env: {}, globalOptions: () => ({}), setExitStatus: to('exit') }
   const args = [
     ...['127.0.0.1', '--driver', 'fence', '--port', `${await startPdu(model)}`, '-o', '-', '--gateway', '127.0.0.1'],
     ...['--set', `agent=${agentOf(model)}`, '--set', `options=${JSON.stringify(programs())}`],

@@ -87,7 +87,9 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
   }
 }
 
-/** Maps the device in slot 4, sets both of its stages to 50 ticks of 1 ms, and starts it (hw/watchdog/wdt_i6300esb.c). */
+/**
+ * Maps the device in slot 4, sets both of its stages to 50 ticks of 1 ms, and starts it (hw/watchdog/wdt_i6300esb.c).
+ */
 const ARM = [
   ...['outl 0xcf8 0x80002010', 'outl 0xcfc 0xfeb00000', 'outl 0xcf8 0x80002004', 'outw 0xcfc 2'],
   ...[0, 4].flatMap((timer) => ['writew 0xfeb0000c 0x80', 'writew 0xfeb0000c 0x86', `writel 0xfeb0000${timer} 50`]),
@@ -143,8 +145,8 @@ async function bootGuest({ init, modules = [], files }: Initramfs, args: readonl
   const vm = watching(bridge({ qmp, agent, agentRuns }), qmp, 'i6300esb')
   const passesTest = async () => {
     expect(await vm.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: true })
-    await vm.commands.waitForTests()
-    expect(vm.commands.lastTest(ORDER)).toMatchObject({ value: { state: 'passed' } })
+    await vm.commands.waitForHangTests()
+    expect(vm.commands.getLastHangTest(ORDER)).toMatchObject({ value: { state: 'passed' } })
     expect(machine.output()).toContain('Kernel panic - not syncing: sysrq triggered crash')
     expect(qmp.events).toContain('WATCHDOG')
     vm.logEvents()

@@ -96,7 +96,7 @@ describe.skipIf(reason)('a real upsd', () => {
   test('a LOGIN that upsd refuses is reported at the next poll', async () => {
     const held = begin({ password: new InMemorySecret('wrong') })
     await heard('OL')
-    held.holdLogin('rack', 'pve1')
+    held.acquireLogin('rack', 'pve1')
     const reading = await until(({ loginRefused }) => loginRefused !== undefined)
     expect(reading).toMatchObject({
       hearing: 'heard',
@@ -164,9 +164,9 @@ describe.skipIf(reason)('a real upsd', () => {
 
   test('upsd lists the clients that still draw power until they log out', async () => {
     const held = begin()
-    held.holdLogin('rack', 'pve1')
-    held.holdLogin('rack', 'pve2')
-    held.holdLogin('rack', 'pve2')
+    held.acquireLogin('rack', 'pve1')
+    held.acquireLogin('rack', 'pve2')
+    held.acquireLogin('rack', 'pve2')
     while ((await listed()) !== '2') await sleep(50)
     held.release('rack', 'pve1')
     while ((await listed()) !== '1') await sleep(50)
@@ -203,7 +203,7 @@ describe.skipIf(unsealed)('a real upsd with TLS', () => {
     const { fingerprint256 } = new X509Certificate(upsd.certificate)
     const held = begin({ tls: { fingerprint: fingerprint256 } })
     await heard('OL')
-    held.holdLogin('rack', 'pve1')
+    held.acquireLogin('rack', 'pve1')
     while (held.logins('rack').pve1?.isLoggedIn !== true) await sleep(20)
     await held.close()
     const caFile = join(upsd.directory, 'ca.pem')

@@ -22,7 +22,7 @@ describe('Home Assistant', () => {
         return super.switchRelay(outlet, on)
       }
     }
-    const { rig, server } = await rigWith(context, DroppingOut, { integration: 'push' })
+    const { rig, server } = await rigWith(context, DroppingOut, { integrationType: 'push' })
     await rig.act({ kind: 'hang', host: 'pve1' })
     await rig.until('on-failed')
     server.restart()
@@ -40,7 +40,7 @@ describe('Home Assistant', () => {
   test('after an OFF without effect, only its power sensor can show that the plug is still on', async (context) => {
     const ends = { 'cycle-failed': {}, 'on-failed': { powerSensor: undefined } }
     for (const [end, device] of Object.entries(ends)) {
-      const { rig, server } = await rigWith(context, HomeAssistantServer, { integration: 'push' }, { device })
+      const { rig, server } = await rigWith(context, HomeAssistantServer, { integrationType: 'push' }, { device })
       server.scheduleFault({ kind: 'ack-without-applying', count: 99 })
       rig.order('cycle')
       await rig.until(() => rig.codes.some((code) => code in ends))
@@ -64,7 +64,7 @@ describe('Home Assistant', () => {
     const { rig } = await rigWith(
       context,
       HomeAssistantServer,
-      { isAdministrator: false, integration: 'push' },
+      { isAdministrator: false, integrationType: 'push' },
       { device },
     )
     rig.order('cycle')

@@ -102,7 +102,7 @@ describe('Tasmota', () => {
   test.for([true, false])(
     'a strip with its own words for ON and OFF is cycled (old firmware: %s)',
     async (hasOldFirmware, context) => {
-      const { rig } = await rigWith(context, TasmotaServer, { hasOldFirmware, stateText: { on: 'AN', off: 'AUS' } })
+      const { rig } = await rigWith(context, TasmotaServer, { hasOldFirmware, stateLabels: { on: 'AN', off: 'AUS' } })
       rig.order('cycle')
       await rig.until('cycle-done')
       expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
@@ -125,7 +125,7 @@ describe('Tasmota', () => {
       {},
       { site: { ...site, strip: { ...site.strip, outlets: site.strip.outlets.slice(0, 1) } } },
     )
-    const strip = await rigWith(context, TasmotaServer, { sharesMeter: true })
+    const strip = await rigWith(context, TasmotaServer, { hasSharedMeter: true })
     expect([plug, strip].map(({ rig }) => rig.state.liveDevices.strip?.readings['1']?.watts)).toEqual([60, undefined])
   })
 

@@ -46,7 +46,7 @@ export function createSite(pve1: Partial<HostSpec> = {}): SwitchEnvironment {
       { name: 'nas', supplies: [{ strip: 'strip', outlet: 1 }] },
     ],
   })
-  return { world, strip: world.strips[0] as Strip, catchUp: () => {}, onChange: () => {} }
+  return { world, strip: world.strips[0] as Strip, advanceToNow: () => {}, onChange: () => {} }
 }
 
 export type RigOptions = {

@@ -48,7 +48,7 @@ function commands(driver: string, port: number, login: readonly string[]) {
       raw: to('out'),
       err: to('err'),
     }
-    const cli: Cli = { terminal, env: {}, globals: () => ({}), setExitStatus: to('exit') }
+    const cli: Cli = { terminal, env: {}, globalOptions: () => ({}), setExitStatus: to('exit') }
     await command(cli)
       .exitOverride()
       .parseAsync([...target, ...login, ...args], { from: 'user' })

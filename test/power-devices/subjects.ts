@@ -68,7 +68,7 @@ function kasa(options: Omit<StripOptions, 'address' | 'ports' | 'credentials'>):
   return async (site, address) => {
     const server = await StripServer.open(
       site.strip,
-      { ...site, realMs: () => performance.now(), randomBytes },
+      { ...site, realNowMs: () => performance.now(), randomBytes },
       { ...options, address, ports: { klap: 0, legacy: 0, klapDiscovery: 0 }, credentials: LOGIN },
     )
     const { klap: port, legacy: legacyPort } = server.ports

@@ -87,7 +87,7 @@ test('the reserve has the released names', () => {
   const directory = createDirectory()
   const store = openOrFail(directory)
   onTestFinished(() => store.close())
-  expect(new DiskFullFallbackJournal(store, directory).commitToReserve(CHANGES)).toEqual({ ok: true })
+  expect(new DiskFullFallbackJournal(store, directory).commitToReservedSpace(CHANGES)).toEqual({ ok: true })
   const file = readFileSync(join(directory, 'orders.reserve'))
   const slot = file.subarray(file.length / 2)
   expect(JSON.parse(gunzipSync(slot.subarray(4, 4 + slot.readUInt32BE())).toString()).rows).toEqual([

@@ -23,7 +23,7 @@ const publiclySigned = (name: string) =>
     issuer: { name: 'Public authority' },
     issuerKey: createPrivateKey(authority.key),
     subjectAltNames: [name],
-    isAuthority: false,
+    isCertificateAuthority: false,
     fromMs: Date.UTC(2020, 0),
     untilMs: Date.UTC(2049, 0),
   })

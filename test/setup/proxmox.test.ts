@@ -146,7 +146,7 @@ describe('connecting a cluster', () => {
   })
 
   test('a certificate that no authority vouches for is pinned, with a warning about its renewal', async () => {
-    const site = await SetupSite.open({ proxmox: { nodeCertificates: false } })
+    const site = await SetupSite.open({ proxmox: { hasPerNodeCertificates: false } })
     const { output } = await site.setup('proxmox', site.asRoot())
     expect(output).toContain('After the certificate is renewed')
     expect(await site.check()).toMatchObject({ ok: true, endpoints: Array(4).fill({ trust: 'fingerprint' }) })

@@ -39,7 +39,7 @@ export class SetupSite {
   static async open(options: Partial<LabOptions> = {}): Promise<SetupSite> {
     const network = options.network ?? (await reserveSubnet())
     const proxmox = {
-      nodeCertificates: true,
+      hasPerNodeCertificates: true,
       delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0 },
       ...options.proxmox,
     }
@@ -129,7 +129,7 @@ export class SetupSite {
       print: (_, text) => print(text),
     }
     const terminal = { ...NULL_CLI.terminal, out: print, raw: print, err: print }
-    const cli = { ...NULL_CLI, env: {}, terminal, globals: () => ({ config: this.file }) }
+    const cli = { ...NULL_CLI, env: {}, terminal, globalOptions: () => ({ config: this.file }) }
     const exit = await runSetup(cli, step, options, script && prompts, this.environment)
     if (left.length > 0) throw new Error(`"${left[0]?.[0]}" was not asked:\n${output}`)
     return { exit, output }

@@ -32,7 +32,7 @@ describe('setup notifications', () => {
     const [discord, ntfy] = [new DiscordEmulator(), new NtfyEmulator()]
     const healthchecks = new HealthchecksEmulator({
       pingKey: '',
-      bodyLimit: 100,
+      maxBodyBytes: 100,
       returnsOkOnError: true,
       nowMs: Date.now,
     })
@@ -178,7 +178,7 @@ describe('setup ups', () => {
     const { address, port } = site.lab.state().upsd!
     site.environment = {
       ...site.environment,
-      macAddresses: () => new Map([[site.address('pve2'), 'bc:24:11:00:00:02']]),
+      readMacAddresses: () => new Map([[site.address('pve2'), 'bc:24:11:00:00:02']]),
     }
     const unit = (password: string): Exchange[] => [
       ['NUT server', `${address}:${port}`],

@@ -39,8 +39,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'HA that deals with a dead node holds the node itself',
     edits: edit(
       'cluster/peer-view.ts',
-      'fencedNodes: toHosts(fenced),',
-      'fencedNodes: toHosts(fenced.slice(fenced.length)),',
+      'fencedNodes: toHosts(fencedNodes),',
+      'fencedNodes: toHosts(fencedNodes.slice(fencedNodes.length)),',
     ),
     first: 'cluster: the fence of a hung node',
   },

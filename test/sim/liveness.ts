@@ -58,7 +58,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
   const unresponsive = new Set<string>()
   for (const host of sim.world.hosts) {
     host.isNetworkDown = false
-    host.failingBoots = 0
+    host.remainingBootFailures = 0
     host.bootMs = Math.min(host.bootMs, 60_000)
     if (host.state === 'standby') applyLabAction(sim.world, { kind: 'press-power-button', host: host.name })
     if (host.state !== 'hung' && host.state !== 'wedged') continue

@@ -135,7 +135,7 @@ export class Safety implements Watch {
   }
 
   decided(before: State, decision: Decision, after: State, _input: Input, now: Instant): void {
-    if (this.#sim.meter.busiestSecond > MAX_DECISIONS_PER_SECOND)
+    if (this.#sim.meterFormat.busiestSecond > MAX_DECISIONS_PER_SECOND)
       this.fail('a busy loop: too many decisions in one second')
     for (const operation of Object.values(after.operations)) {
       this.#operation(operation, before.operations[operation.id], now)

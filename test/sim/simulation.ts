@@ -46,7 +46,7 @@ export class Simulation extends Onlooker {
   /** The alert inbox as stored on disk. */
   readonly inbox = new Inbox()
   /** Counts decisions. */
-  readonly meter = new BusyMeter()
+  readonly meterFormat = new BusyMeter()
   policy: Policy
   durable: Snapshot = EMPTY_SNAPSHOT
   crumbs: LoadedBreadcrumb[] = []
@@ -240,7 +240,7 @@ export class Simulation extends Onlooker {
   }
 
   step(endMs: number): boolean {
-    const nextMs = this.#timeline.nextMs()
+    const nextMs = this.#timeline.nextEventAtMs()
     if (nextMs === undefined || nextMs > endMs) return false
     const entry = this.#timeline.take()
     if (entry === undefined) return false
@@ -267,7 +267,7 @@ export class Simulation extends Onlooker {
     const now = this.now()
     this.#watch.event?.(input, now)
     const decision = this.#core.decide(before, input, now)
-    this.meter.count(this.nowMs)
+    this.meterFormat.count(this.nowMs)
     const busy = decision.effects.some(({ kind }) => kind === 'command')
     if (this.#flaws.sendsBeforeCommit === true) this.#carryOut(decision.effects, true)
     if (busy && this.#diesAt('before-commit')) return

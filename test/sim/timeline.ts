@@ -21,7 +21,7 @@ export class Timeline {
     heap[at] = entry
   }
 
-  nextMs(): number | undefined {
+  nextEventAtMs(): number | undefined {
     return this.#heap[0]?.atMs
   }
 

@@ -25,7 +25,7 @@ export function selfSigned(
     issuer: { name },
     issuerKey: privateKey,
     subjectAltNames: [address],
-    isAuthority: true,
+    isCertificateAuthority: true,
     fromMs: aroundMs - DAY_MS,
     untilMs: aroundMs + DAY_MS,
   })

@@ -102,7 +102,7 @@ export class AlertService {
       minuteOfDay,
       heartbeatsIn: this.#incomingHeartbeats,
       heartbeatsOut: () => this.#outgoingHeartbeats.status(),
-      onObserved: (observation) => this.#handleObservation(observation),
+      onObservation: (observation) => this.#handleObservation(observation),
       log,
       ...buildDeliverySettings(configuration, senders, deps.pageUrl),
     })

@@ -35,13 +35,14 @@ export function collectHealthFacts(sources: HealthSources): HealthFacts {
     rounds: {
       intervalMs: state.policy.intervalMs,
       skippedRounds: missedProbeRounds,
-      lastFinishedMs: round === undefined || round.round === 0 ? undefined : round.at.monoMs,
+      lastFinishedAtMs: round === undefined || round.round === 0 ? undefined : round.at.monoMs,
     },
     storeWritable: storeOk,
     outbox: {
-      oldestCriticalMs:
+      oldestCriticalCreatedAtMs:
         oldestPendingTimes.criticalMs === undefined ? undefined : toMonoMs(oldestPendingTimes.criticalMs),
-      oldestInboxMs: oldestPendingTimes.inboxMs === undefined ? undefined : toMonoMs(oldestPendingTimes.inboxMs),
+      oldestInboxReceivedAtMs:
+        oldestPendingTimes.inboxMs === undefined ? undefined : toMonoMs(oldestPendingTimes.inboxMs),
     },
     devices: Object.values(state.liveDevices).map(({ device, reachable, since }) => {
       return { name: device, ...(reachable === false ? { unreachableSinceMs: since.monoMs } : {}) }

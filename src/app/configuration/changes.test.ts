@@ -21,7 +21,7 @@ test('a reload names the sections that changed since the previous reload', () =>
 test('a changed listener needs a restart at every reload, until it is changed back', () => {
   const changes = new ConfigurationChanges(configuration())
   const next = configuration('http: { listen: 10.0.0.7 }\n')
-  expect(changes.effectiveConfiguration(next).http.listen).toBe(configuration().http.listen)
+  expect(changes.computeEffectiveConfiguration(next).http.listen).toBe(configuration().http.listen)
   changes.record(next)
   expect(changes.record(next)).toEqual({
     ok: true,

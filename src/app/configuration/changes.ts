@@ -23,7 +23,7 @@ export class ConfigurationChanges {
    * Returns the configuration that is in effect after a reload, so that the audit checks the settings actually in use.
    * The HTTP listener and `pair` keep their startup values, because changing them requires a restart.
    */
-  effectiveConfiguration(newConfiguration: Configuration): Configuration {
+  computeEffectiveConfiguration(newConfiguration: Configuration): Configuration {
     const { listen, port, tls } = this.#startupConfiguration.http
     return {
       ...newConfiguration,

@@ -19,7 +19,7 @@ export function inspectMachine(): MachineFacts {
     hostName: hostname(),
     guest: detectGuestType(),
     gateway: defaultGateway() ?? 'none',
-    fileMode,
+    getFileMode: fileMode,
     isMissing,
     canServiceUserRead: serviceUserCanRead,
     findEnvironmentFileProblem: checkEnvironmentFile,

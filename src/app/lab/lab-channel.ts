@@ -36,7 +36,7 @@ export class LabChannel {
   }
 
   /** Writes the webhook URL to a private file, because the URL is a secret. */
-  writeWebhook(file: string): void {
+  writeWebhookUrlFile(file: string): void {
     writeFileSync(file, `${this.#server.url}${this.#discord.path}\n`, { mode: 0o600 })
   }
 
@@ -51,7 +51,7 @@ export class LabChannel {
   }
 
   /** Calls `report` for each new or edited message. Returns a function that unsubscribes. */
-  onArrival(report: (update: ChannelUpdate) => void): () => void {
+  onChannelUpdate(report: (update: ChannelUpdate) => void): () => void {
     return this.#server.watch(() => {
       for (const { id, content, embeds } of this.#discord.messages) {
         const previousText = this.#headlines.get(id)

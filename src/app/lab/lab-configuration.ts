@@ -21,8 +21,8 @@ const NAS_HOST_NAME = 'nas'
 /** Returns the watchdog's configuration file for the lab, written as it would be for real hardware. */
 export function renderLabConfiguration(
   lab: Lab,
-  paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiToken' | 'upsPassword'> &
-    Partial<Pick<LabPaths, 'pbsToken'>>,
+  paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiTokenFile' | 'upsPasswordFile'> &
+    Partial<Pick<LabPaths, 'pbsTokenFile'>>,
   httpPort: number,
   pace: number,
 ): string {
@@ -39,10 +39,10 @@ export function renderLabConfiguration(
     'references:',
     `  - { name: gateway, address: ${gateway.address}, probes: [{ tcp: { port: ${gateway.port}, ${timeout(PROBE_TIMEOUT_MS)} } }] }`,
     stringify({ powerDevices: power }, { aliasDuplicateObjects: false }).trimEnd(),
-    ...proxmoxSection(lab, paths.apiToken),
-    ...pbsSection(lab, paths.pbsToken),
+    ...proxmoxSection(lab, paths.apiTokenFile),
+    ...pbsSection(lab, paths.pbsTokenFile),
     ...updatesSection(lab),
-    ...upsSection(lab, paths.upsPassword),
+    ...upsSection(lab, paths.upsPasswordFile),
     'channels:',
     `  - { name: discord, type: discord, webhook: { file: ${paths.webhook} }, ${timeout(CHANNEL_TIMEOUT_MS)} }`,
     'hosts:',

@@ -62,9 +62,9 @@ export type LabPaths = {
   readonly state: string
   readonly password: string
   readonly webhook: string
-  readonly apiToken: string
-  readonly pbsToken: string
-  readonly upsPassword: string
+  readonly apiTokenFile: string
+  readonly pbsTokenFile: string
+  readonly upsPasswordFile: string
   readonly configuration: string
   readonly socket: string
 }
@@ -75,9 +75,9 @@ export function labPaths(directory: string): LabPaths {
     state: join(directory, 'state'),
     password: join(directory, 'strip-password'),
     webhook: join(directory, 'discord-webhook'),
-    apiToken: join(directory, 'proxmox-token'),
-    pbsToken: join(directory, 'pbs-token'),
-    upsPassword: join(directory, 'ups-password'),
+    apiTokenFile: join(directory, 'proxmox-token'),
+    pbsTokenFile: join(directory, 'pbs-token'),
+    upsPasswordFile: join(directory, 'ups-password'),
     configuration: join(directory, 'proxmox-watchdog.yaml'),
     socket: join(directory, 'lab.sock'),
   }

@@ -59,7 +59,7 @@ function stripProbeDetails(sentence: string): string {
 /** Prints one line per event, with a timestamp in simulated time. */
 export class Narrator {
   /** Whether edits of Discord messages are printed. The guided tour hides them to keep its output short. */
-  showEdits = true
+  showMessageEdits = true
   readonly #write: (text: string) => void
   readonly #paint: ColourFunction
   readonly #columns: number
@@ -80,7 +80,7 @@ export class Narrator {
   }
 
   /** Prints a single line once all of the given hosts are up, instead of the first `host-up` event of each host. */
-  groupFirstHostUp(hosts: readonly string[]): void {
+  groupInitialHostUpEvents(hosts: readonly string[]): void {
     this.#groupedHosts = hosts
     this.#pendingHosts = new Set(hosts)
   }
@@ -108,7 +108,7 @@ export class Narrator {
 
   /** Prints a message that was posted or edited in the lab's Discord channel. */
   printChannelMessage(atMs: number, { kind, text }: ChannelUpdate): void {
-    if (kind === 'changed' && !this.showEdits) return
+    if (kind === 'changed' && !this.showMessageEdits) return
     this.#printLine(atMs, this.#paint('magenta', kind === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
   }
 

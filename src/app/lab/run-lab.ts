@@ -138,7 +138,7 @@ async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedCl
         timeScale: clock.pace,
         network: getLabSubnet(number),
         // The nodes and the watchdog share the same accelerated clock.
-        proxmox: { wallStartMs: () => clock.now().wallMs, wallScale: 1, nodeCertificates: true },
+        proxmox: { getWallClockStartMs: () => clock.now().wallMs, wallClockScale: 1, hasPerNodeCertificates: true },
       })
       return { lab, number, paths }
     } catch (error) {
@@ -176,10 +176,10 @@ async function runWatchdogInLab(
   const { lab, channel, clock, number } = session
   const problem = prepareLabDirectory(paths, LAB_CREDENTIALS.password)
   if (problem !== undefined) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${problem}` }
-  channel.writeWebhook(paths.webhook)
-  writeFileSync(paths.apiToken, `${LAB_API_TOKEN.secret}\n`, { mode: 0o600 })
-  if (options.pbs === true) writeFileSync(paths.pbsToken, `${LAB_PBS_TOKEN.secret}\n`, { mode: 0o600 })
-  writeFileSync(paths.upsPassword, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
+  channel.writeWebhookUrlFile(paths.webhook)
+  writeFileSync(paths.apiTokenFile, `${LAB_API_TOKEN.secret}\n`, { mode: 0o600 })
+  if (options.pbs === true) writeFileSync(paths.pbsTokenFile, `${LAB_PBS_TOKEN.secret}\n`, { mode: 0o600 })
+  writeFileSync(paths.upsPasswordFile, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
   writeFileSync(paths.configuration, renderLabConfiguration(lab, paths, BASE_HTTP_PORT + number - 1, clock.pace))
   const user = await addUser(paths.state, { name: STATUS_PAGE_USER, password: session.password, role: 'operator' })
   if (!user.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${user.sentence}` }
@@ -203,7 +203,7 @@ async function runWatchdogInLab(
     }
   }
   const control = await serveLabControl(lab, channel, nodes, paths.socket)
-  channel.onArrival((update) => narrator.printChannelMessage(clock.now().monoMs, update))
+  channel.onChannelUpdate((update) => narrator.printChannelMessage(clock.now().monoMs, update))
   started.daemon.subscribe((event: Event) => narrator.narrate(event))
   try {
     const outcome = await runTourAndWait(session, started, narrator, options, interruptController.signal)
@@ -266,7 +266,7 @@ function printIntroduction(session: LabSession, started: StartedDaemon, narrator
   const { lab, channel, clock } = session
   const { hosts, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
-  narrator.groupFirstHostUp(hosts.map(({ name }) => name))
+  narrator.groupInitialHostUpEvents(hosts.map(({ name }) => name))
   narrator.printHeading('The real watchdog is running against a simulated lab')
   narrator.printWithoutTimestamp(
     `  Nothing outside this machine is affected. One real second is ${formatDurationText(clock.pace * 1000)} in the lab.`,

@@ -27,7 +27,7 @@ const STEP_TIMEOUT_MS = 40 * 60_000
 export async function runTour(context: TourContext): Promise<TourOutcome> {
   const events: Event[] = []
   const unsubscribe = context.daemon.subscribe((event) => events.push(event))
-  context.narrator.showEdits = false
+  context.narrator.showMessageEdits = false
   try {
     if (!(await waitUntilAllUp(context))) return stopTour(context)
     // The watchdog does not switch any outlet until its startup grace period has passed.
@@ -45,7 +45,7 @@ export async function runTour(context: TourContext): Promise<TourOutcome> {
     printTourSummary(context, events, hungAt)
     return 'done'
   } finally {
-    context.narrator.showEdits = true
+    context.narrator.showMessageEdits = true
     unsubscribe()
   }
 }

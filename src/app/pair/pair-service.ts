@@ -21,7 +21,7 @@ export type PairServiceDeps = Pick<PairDeps, 'clock' | 'breadcrumbs' | 'queues' 
   readonly version: string
   readonly store: Store
   readonly configuration: Configuration
-  readonly histories: HostHistorySource
+  readonly hostHistories: HostHistorySource
   readonly alerts: () => AlertPath
   readonly onRoleChange: () => void
   readonly log: (level: 'info' | 'warn', sentence: string) => void
@@ -48,7 +48,7 @@ export class PairService {
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
       validateRow: rowValidationError,
-      extraRows: createSilenceReplicator(store.alerts, clock, () => deps.alerts().handleSilencesChanged()),
+      replicatedSilences: createSilenceReplicator(store.alerts, clock, () => deps.alerts().handleSilencesChanged()),
       position: {
         load: () => this.#loadPosition(),
         save: (position) => store.alerts.transact((rows) => rows.putRecord('pair', 'position', position)),
@@ -102,11 +102,11 @@ export class PairService {
   }
 
   #measureReachability(host: string): ReturnType<PairDeps['measureReachability']> {
-    const { histories } = this.#deps
-    const replies = histories.replies(host, PACKET_LOSS_WINDOW_SIZE).filter((reply) => reply !== 'unknown')
+    const { hostHistories } = this.#deps
+    const replies = hostHistories.replies(host, PACKET_LOSS_WINDOW_SIZE).filter((reply) => reply !== 'unknown')
     const lostCount = replies.filter((reply) => reply === 'none').length
     return {
-      answerMs: histories.samples(host).at(-1)?.responseTimeMs,
+      answerMs: hostHistories.samples(host).at(-1)?.responseTimeMs,
       loss: Math.round((100 * lostCount) / (replies.length || 1)) / 100,
     }
   }

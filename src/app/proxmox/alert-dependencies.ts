@@ -29,7 +29,7 @@ export async function gatherAlertDependencies(
   const image = process.env[IMAGE_ENV_VAR]
   const drill = alerting && {
     ...(alerting.drill === undefined ? {} : { lastMs: alerting.drill.startedMs, lastOk: alerting.drill.ok }),
-    ...(alerting.lastSuccessfulDrillMs === undefined ? {} : { lastOkMs: alerting.lastSuccessfulDrillMs }),
+    ...(alerting.lastSuccessfulDrillAtMs === undefined ? {} : { lastOkMs: alerting.lastSuccessfulDrillAtMs }),
   }
   return {
     nowMs,

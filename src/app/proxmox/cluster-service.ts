@@ -61,7 +61,7 @@ export class ClusterService {
   #reboots: RebootWatch | undefined
 
   constructor(deps: ClusterServiceDeps) {
-    const { clock, configuration, tails, log, clients } = deps
+    const { clock, configuration, journalTails, log, clients } = deps
     this.#deps = deps
     this.#configuration = configuration
     this.#checkSettings = toCheckSettings(configuration.thresholds)
@@ -74,7 +74,7 @@ export class ClusterService {
       configuration: () => this.#configuration,
       findHostName: (cluster, node) => this.findHostName(cluster, node),
     })
-    this.#netconsole = new NetconsoleService({ clock, tails, log })
+    this.#netconsole = new NetconsoleService({ clock, journalTails, log })
     const { watches, shells, actions } = clients
     this.#nodeWatchdogs = new NodeWatchdogService({ ...deps, watches, shells, actions })
   }
@@ -83,7 +83,7 @@ export class ClusterService {
     this.#clients.configure(this.#clusters)
     this.#monitor = this.#createMonitor()
     this.#monitor.start()
-    await this.#monitor.useBackupServers(await this.#backupServers.configure(this.#configuration))
+    await this.#monitor.setBackupServers(await this.#backupServers.configure(this.#configuration))
     await this.#guests.configure(this.#clients.watches())
     this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
@@ -98,7 +98,7 @@ export class ClusterService {
     const obsoleteWatches = this.#clients.configure(this.#clusters)
     await this.#reboots?.stop()
     await this.#monitor?.reconfigure(this.#monitoredClusters())
-    await this.#monitor?.useBackupServers(await this.#backupServers.configure(configuration))
+    await this.#monitor?.setBackupServers(await this.#backupServers.configure(configuration))
     await this.#guests.configure(this.#clients.watches())
     await Promise.all(obsoleteWatches.map((watch) => watch.close()))
     this.#reboots = this.#createRebootWatch()
@@ -131,7 +131,7 @@ export class ClusterService {
     return this.#reboots?.reboots(node, boot) ?? Promise.resolve({ ok: false, code: 'unavailable', sentence })
   }
 
-  checkData(): CheckDataProvider | undefined {
+  checkDataProvider(): CheckDataProvider | undefined {
     return this.#monitor
   }
 
@@ -139,7 +139,7 @@ export class ClusterService {
     return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarmService
   }
 
-  guestOrders(): GuestOrders | undefined {
+  guestOrderService(): GuestOrders | undefined {
     return this.#clusters.length === 0 ? undefined : this.#guests.orders
   }
 
@@ -166,7 +166,7 @@ export class ClusterService {
   }
 
   readonly #backupServers = new BackupServerClients()
-  readonly #findWatchdogOutage = createWatchdogOutageLookup((wallMs) => this.#deps.eventsSince(wallMs))
+  readonly #findWatchdogOutage = createWatchdogOutageLookup((wallMs) => this.#deps.listEventsSince(wallMs))
 
   #createMonitor(): ClusterMonitor {
     const { clock, dispatch, state } = this.#deps
@@ -181,7 +181,7 @@ export class ClusterService {
         listClusterHosts: (cluster) => this.#hostMatcher.listClusterHosts(cluster),
         externalHosts: () => this.#hostMatcher.externalHosts(),
         ownAddresses: listLocalAddresses,
-        hostsOutOfService: () => hostsOutOfService(state()),
+        listHostsOutOfService: () => hostsOutOfService(state()),
         powerFailure: (cluster) => powerPlanActiveMessage(state(), cluster),
         actions: this.#clients.actions,
         isGuestStartBlocked: (cluster, node) =>
@@ -189,7 +189,7 @@ export class ClusterService {
             .length > 0,
         evidence: (cluster) => ({
           ...this.#journalFindings.getFacts(cluster),
-          ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustUndo }) => mustUndo),
+          ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustRevertSetting }) => mustRevertSetting),
           intermittentBackupServers: this.#backupServers.listIntermittentServers(),
           ignoresJournals: this.#clusters.some(
             ({ settings, features }) => settings.cluster === cluster && !features.includes('journals'),
@@ -214,10 +214,10 @@ export class ClusterService {
   }
 
   #createRebootWatch(): RebootWatch {
-    const { clock, tails, log } = this.#deps
+    const { clock, journalTails, log } = this.#deps
     return new RebootWatch({
       clock,
-      tails,
+      journalTails,
       log,
       clusters: this.#clusters.flatMap(({ settings, features }) => {
         const watch = this.#clients.getWatch(settings.cluster)
@@ -231,7 +231,7 @@ export class ClusterService {
         this.#monitor?.processJournalLines(key.cluster, key.node, lines)
         this.#guests.getMonitor(key.cluster)?.processJournalLines(key.node, lines)
       },
-      onRecentLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines),
+      onInitialLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines),
       listEvents: (window) => this.#eventsInWindow(window),
     })
   }
@@ -274,7 +274,7 @@ export class ClusterService {
   }
 
   #eventsInWindow(window: RebootWindow): readonly Event[] {
-    return this.#deps.eventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
+    return this.#deps.listEventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
   }
 }
 

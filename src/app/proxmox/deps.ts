@@ -13,7 +13,7 @@ import type { ClusterClients } from './clients.ts'
 export type ClusterServiceDeps = {
   readonly clock: Clock
   readonly configuration: Configuration
-  readonly tails: JournalTailStore
+  readonly journalTails: JournalTailStore
   readonly clients: ClusterClients
   /** Checks whether this instance is the leader. Undefined if this is the only instance. */
   readonly gate?: LeaderGate
@@ -25,6 +25,6 @@ export type ClusterServiceDeps = {
   readonly state: () => State
   readonly patchRuns: () => PatchRuns
   /** Returns the events since the given time, oldest first. */
-  readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
+  readonly listEventsSince: (wallMs: number) => readonly StoredEvent[]
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }

@@ -84,7 +84,7 @@ export class GuestService {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#runningMonitors.values()].map(({ stop }) => stop()))
-    await Promise.all([this.commands.waitForTests(), this.#probes.close()])
+    await Promise.all([this.commands.waitForHangTests(), this.#probes.close()])
   }
 
   #monitors(): readonly GuestMonitor[] {

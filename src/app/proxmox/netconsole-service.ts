@@ -5,7 +5,7 @@ import type { JournalTailStore } from '../../ports/journal-tails.ts'
 
 export type NetconsoleServiceDeps = {
   readonly clock: Clock
-  readonly tails: JournalTailStore
+  readonly journalTails: JournalTailStore
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
@@ -28,12 +28,12 @@ export class NetconsoleService {
     if (settingsKey === this.#settingsKey) return
     await this.close()
     if (netconsole === undefined) return
-    const { clock, tails, log } = this.#deps
+    const { clock, journalTails, log } = this.#deps
     const opened = await openNetconsole(
       { ...netconsole, hosts: hostAddresses },
       {
         wallMs: () => clock.now().wallMs,
-        onLine: (host, line) => tails.addKernelLine(host, line),
+        onLine: (host, line) => journalTails.addKernelLine(host, line),
         onFailure: (sentence) => log('warn', sentence),
       },
     )

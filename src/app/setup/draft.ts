@@ -92,7 +92,7 @@ export class ConfigurationDraft {
   }
 
   /** Removes the matching entries of a list. */
-  removeFrom(path: Path, matches: (entry: unknown) => boolean): void {
+  removeListEntries(path: Path, matches: (entry: unknown) => boolean): void {
     const list = this.get(path)
     if (!Array.isArray(list)) return
     for (let index = list.length - 1; index >= 0; index--) if (matches(list[index])) this.remove([...path, index])

@@ -87,7 +87,7 @@ hosts:
   test('an undone edit leaves the text exactly as it was', () => {
     const draft = new ConfigurationDraft(original)
     const undo = draft.checkpoint()
-    draft.removeFrom(['hosts'], () => true)
+    draft.removeListEntries(['hosts'], () => true)
     undo()
     expect(draft.text()).toBe(original)
   })

@@ -112,7 +112,7 @@ export class UpsService {
       const isOff = outage?.hosts[host]?.step === 'off'
       for (const unit of units) {
         if (isOff) this.#watch?.release(unit, host)
-        else this.#watch?.holdLogin(unit, host)
+        else this.#watch?.acquireLogin(unit, host)
       }
     }
   }

@@ -41,7 +41,7 @@ export function configCommand(cli: Cli): Command {
 
 async function loadConfigFile(cli: Cli, file: string | undefined) {
   const { loadConfiguration } = await import('../../app/configuration/load.ts')
-  const configFile = file ?? cli.globals().config
+  const configFile = file ?? cli.globalOptions().config
   return loadConfiguration({ env: cli.env, file: configFile })
 }
 

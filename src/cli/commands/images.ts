@@ -76,7 +76,7 @@ async function runImageCheck(cli: Cli, paths: readonly string[], options: Option
  * file.
  */
 async function loadImageSettings(cli: Cli) {
-  if (cli.globals().config === undefined) return { ok: true, settings: undefined } as const
+  if (cli.globalOptions().config === undefined) return { ok: true, settings: undefined } as const
   const { loadCliConfiguration } = await import('../configuration.ts')
   const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded

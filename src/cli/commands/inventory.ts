@@ -21,7 +21,7 @@ async function printInventory(cli: Cli, hostName: string | undefined): Promise<E
   const { resolveClient } = await import('../client.ts')
   // Use a simulated cluster only if `--lab` is given. Otherwise Ansible could connect to real machines that share a
   // name with a simulated guest.
-  const found = await resolveClient(cli, cli.globals().lab !== undefined)
+  const found = await resolveClient(cli, cli.globalOptions().lab !== undefined)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('inventory', { timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)

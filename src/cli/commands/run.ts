@@ -22,6 +22,6 @@ export function runCommand(cli: Cli): Command {
 
 export async function run(cli: Cli): Promise<ExitStatus> {
   const { runDaemon } = await import('../../app/run.ts')
-  const { config, stateDirectory } = cli.globals()
+  const { config, stateDirectory } = cli.globalOptions()
   return EXIT_STATUS_BY_OUTCOME[await runDaemon({ env: cli.env, config, stateDirectory })]
 }

@@ -23,7 +23,8 @@ export function startCommand(cli: Cli): Command {
 async function startWatchdogOrLab(cli: Cli, strip: string | undefined): Promise<ExitStatus> {
   const { existsSync } = await import('node:fs')
   const { detectConfigurationSource } = await import('../../config/locate.ts')
-  const isConfigured = cli.globals().config !== undefined || detectConfigurationSource(cli.env, existsSync) !== 'none'
+  const isConfigured =
+    cli.globalOptions().config !== undefined || detectConfigurationSource(cli.env, existsSync) !== 'none'
   if (isConfigured && strip === undefined) return run(cli)
   return startLabRun(cli, { strip, tour: true, stay: cli.terminal.canPrompt })
 }

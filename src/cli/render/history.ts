@@ -122,10 +122,10 @@ function drawSeriesChart(history: History, line: HistorySeriesResponse, canvas: 
   ]
   const margin = Math.max(...axisLabels.map((label) => label.length))
   const width = Math.min(MAX_WIDTH, Math.max(MIN_WIDTH, columns - margin - 2))
-  const fromS = Date.parse(history.from) / 1000
-  const toS = Date.parse(history.to) / 1000
+  const fromSeconds = Date.parse(history.from) / 1000
+  const toSeconds = Date.parse(history.to) / 1000
   const samples = line.points.map(({ timeS, value }) => (value === null ? { timeS } : { timeS, value }))
-  const values = chartColumnValues(samples, { fromS, toS, stepS: history.resolutionS }, width)
+  const values = chartColumnValues(samples, { fromSeconds, toSeconds, stepSeconds: history.resolutionS }, width)
   const height = history.lines.length > 1 ? COMPACT_CHART_HEIGHT : CHART_HEIGHT
   const rows = renderChartRows(values, axisMaximum, height, isAscii ? ASCII_CHARACTERS : BLOCK_CHARACTERS)
   const [tick, corner, floor] = isAscii ? ['|', '+', '-'] : ['┤', '└', '─']
@@ -137,8 +137,8 @@ function drawSeriesChart(history: History, line: HistorySeriesResponse, canvas: 
   return [
     ...plotLines,
     paint('dim', `${(axisLabels[2] ?? '').padStart(margin)} ${corner}${floor.repeat(width)}`),
-    ...(atMs === undefined ? [] : [`${indent}${timeMarkerLine(atMs / 1000, fromS, toS, width, isAscii)}`]),
-    paint('dim', `${indent}${timeAxis(fromS * 1000, toS * 1000, width)}`.trimEnd()),
+    ...(atMs === undefined ? [] : [`${indent}${timeMarkerLine(atMs / 1000, fromSeconds, toSeconds, width, isAscii)}`]),
+    paint('dim', `${indent}${timeAxis(fromSeconds * 1000, toSeconds * 1000, width)}`.trimEnd()),
   ]
 }
 

@@ -6,7 +6,7 @@ import type { SetupSession } from './session.ts'
  * Prints the unfinished setup tasks that the running watchdog reports, such as unverified outlets. Then it turns off
  * dry-run mode in the draft configuration. The user confirms the change later, before it is saved.
  */
-export async function turnOffDryRun(session: SetupSession): Promise<{ readonly isProven: boolean }> {
+export async function turnOffDryRun(session: SetupSession): Promise<{ readonly isReadyForActMode: boolean }> {
   const { dialogue, draft } = session
   const status = await createSessionClient(session).call('status')
   if (!status.ok) {
@@ -27,5 +27,5 @@ export async function turnOffDryRun(session: SetupSession): Promise<{ readonly i
       'In act mode, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.',
     )
   draft.set(['mode'], 'act')
-  return { isProven: gaps.length === 0 }
+  return { isReadyForActMode: gaps.length === 0 }
 }

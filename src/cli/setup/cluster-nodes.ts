@@ -82,10 +82,10 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
     if (nodesWithoutEndpoint.includes(node)) printEndpointStatus(session, node, endpoint)
   }
   if (settings !== undefined && addedNodes.length > 0 && before.powerDevices.length > 0) {
-    session.nextCommands.set('setup power', `assigns an outlet to ${formatList(addedNodes)}`)
+    session.suggestedCommands.set('setup power', `assigns an outlet to ${formatList(addedNodes)}`)
   }
   if (settings !== undefined && addedNodes.length > 0 && before.ups !== undefined) {
-    session.nextCommands.set('setup ups', `adds ${formatList(addedNodes)} to the power failure plan`)
+    session.suggestedCommands.set('setup ups', `adds ${formatList(addedNodes)} to the power failure plan`)
   }
   const departedEndpoints = configuredEndpoints.filter(
     ({ node }) => node !== undefined && !survey.nodes.some(({ name }) => name === node),
@@ -310,7 +310,7 @@ async function offerToRemoveNode(
     .configuration()
     .hosts.filter((host) => host.cluster === cluster && !currentHosts.has(host.name))
   const host = matchNodesToHosts([{ name: node, ip: parseHostAndPort(url).host }], candidates).get(node)
-  draft.removeFrom([...path, 'endpoints'], (entry) => isRecord(entry) && entry.url === url)
+  draft.removeListEntries([...path, 'endpoints'], (entry) => isRecord(entry) && entry.url === url)
   if (host !== undefined) removeHost(draft, host)
   dialogue.print('good', `Removed ${node}.`)
 }
@@ -318,17 +318,18 @@ async function offerToRemoveNode(
 /** Removes a host and every mention of it. */
 export function removeHost(draft: ConfigurationDraft, name: string): void {
   const isHost = (entry: unknown) => entry === name
-  draft.removeFrom(['hosts'], (entry) => isRecord(entry) && entry.name === name)
-  draft.removeFrom(['ups', 'hosts'], (entry) => isRecord(entry) && entry.host === name)
-  draft.removeFrom(['ups', 'primary'], isHost)
+  draft.removeListEntries(['hosts'], (entry) => isRecord(entry) && entry.name === name)
+  draft.removeListEntries(['ups', 'hosts'], (entry) => isRecord(entry) && entry.host === name)
+  draft.removeListEntries(['ups', 'primary'], isHost)
   for (const key of ['stages', 'phases']) {
-    for (const index of draft.entries(['ups', key]).keys()) draft.removeFrom(['ups', key, index, 'hosts'], isHost)
+    for (const index of draft.entries(['ups', key]).keys())
+      draft.removeListEntries(['ups', key, index, 'hosts'], isHost)
   }
   if (draft.get(['updates', 'canary', 'host']) === name) draft.remove(['updates', 'canary'])
   for (const section of ['updates', 'nodes']) {
     // When the last listed host is removed, remove the whole section, because a section without a host list would apply
     // to all hosts.
     if (isDeepStrictEqual(draft.get([section, 'hosts']), [name])) draft.remove([section])
-    else draft.removeFrom([section, 'hosts'], isHost)
+    else draft.removeListEntries([section, 'hosts'], isHost)
   }
 }

@@ -79,7 +79,7 @@ export class Dialogue {
     return this.#unusedOptions[option] !== undefined
   }
 
-  hasAny(...options: readonly (keyof SetupOptions)[]): boolean {
+  hasAnyOption(...options: readonly (keyof SetupOptions)[]): boolean {
     return options.some((option) => this.has(option))
   }
 
@@ -97,10 +97,10 @@ export class Dialogue {
     else this.#terminal.out(tone === 'heading' ? `\n${text}` : text)
   }
 
-  async text(message: string, question: Question<OptionsOfType<string>, string> & { initial?: string } = {}) {
+  async text(message: string, question: Question<OptionsOfType<string>, string> & { initialValue?: string } = {}) {
     const answer =
       this.consumeOption(question.option) ??
-      (await this.#prompt(message, question, (prompts) => prompts.text(message, question.initial)))
+      (await this.#prompt(message, question, (prompts) => prompts.text(message, question.initialValue)))
     return answer.trim()
   }
 
@@ -124,25 +124,25 @@ export class Dialogue {
   async select<const Value extends string>(
     message: string,
     choices: readonly Choice<Value>[],
-    question: Question<OptionsOfType<string>, Value> & { initial?: Value } = {},
+    question: Question<OptionsOfType<string>, Value> & { initialValue?: Value } = {},
   ): Promise<Value> {
     const flagValue = this.consumeOption(question.option)
     if (flagValue !== undefined) return this.#validateChoice(choices, flagValue, question.option)
     return (await this.#prompt<string>(message, question, (prompts) =>
-      prompts.select(message, choices, question.initial),
+      prompts.select(message, choices, question.initialValue),
     )) as Value
   }
 
   async multiselect<const Value extends string>(
     message: string,
     choices: readonly Choice<Value>[],
-    question: Question<OptionsOfType<string>, readonly Value[]> & { initial: readonly Value[] },
+    question: Question<OptionsOfType<string>, readonly Value[]> & { initialValue: readonly Value[] },
   ): Promise<readonly Value[]> {
     const flagValue = this.consumeOption(question.option)
     if (flagValue !== undefined)
       return splitList(flagValue).map((item) => this.#validateChoice(choices, item, question.option))
     return (await this.#prompt<readonly string[]>(message, question, (prompts) =>
-      prompts.multiselect(message, choices, question.initial),
+      prompts.multiselect(message, choices, question.initialValue),
     )) as Value[]
   }
 

@@ -79,7 +79,7 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   if (isChanged && configuration.pair !== undefined) {
     dialogue.print('warning', 'Apply the same changes and secrets to the other watchdog instances.')
   }
-  const next = [...session.nextCommands].map(([args, purpose]) => `${session.command(args)}\n    ${purpose}`)
+  const next = [...session.suggestedCommands].map(([args, purpose]) => `${session.command(args)}\n    ${purpose}`)
   if (next.length > 0) dialogue.print('plain', ['Next:', ...next].join('\n'))
   dialogue.print(
     'end',

@@ -129,7 +129,7 @@ async function buildChannelEntry(
     ]
     if (!found.ok || problem !== undefined) return setupFailure(`That URL cannot be used: ${problem}.`)
     const name = found.driver.type
-    return { ok: true, name, entry: { type: 'url', url: session.secretFile(`${name}-url`, address) } }
+    return { ok: true, name, entry: { type: 'url', url: session.storeSecret(`${name}-url`, address) } }
   }
   const guessedType = session.dialogue.has('channelType') ? undefined : guessChannelType(url)
   const type =
@@ -145,7 +145,7 @@ async function buildChannelEntry(
       { option: 'channelType' },
     ))
   if (type !== 'ntfy') {
-    const secret = session.secretFile(`${type}-url`, address)
+    const secret = session.storeSecret(`${type}-url`, address)
     return { ok: true, name: type, entry: { type, [type === 'webhook' ? 'url' : 'webhook']: secret } }
   }
   const [, base = '', topic] = /^(.*)\/([\w-]+)\/?$/.exec(url.pathname) ?? []
@@ -154,12 +154,12 @@ async function buildChannelEntry(
     (part) => new URLSearchParams(`_=${part.replaceAll('+', '%2B')}`).get('_') ?? '',
   )
   // If the URL has a password but no user name, the password is an ntfy access token.
-  const secret = password ? session.secretFile('ntfy-password', password) : undefined
+  const secret = password ? session.storeSecret('ntfy-password', password) : undefined
   const login = username ? { username, password: secret } : { token: secret }
   return {
     ok: true,
     name: type,
-    entry: { type, server: url.origin + base, topic: session.secretFile('ntfy-topic', topic), ...login },
+    entry: { type, server: url.origin + base, topic: session.storeSecret('ntfy-topic', topic), ...login },
   }
 }
 
@@ -185,7 +185,7 @@ async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
   if (url === null || !/^https?:$/.test(url.protocol))
     return setupFailure('That is not a valid URL. It should begin with https://.')
   const type = guessHeartbeatType(url)
-  const entry = { type, url: session.secretFile('heartbeat-url', address) }
+  const entry = { type, url: session.storeSecret('heartbeat-url', address) }
   const name = addEntry(session, 'heartbeats', type === 'url' ? 'heartbeat' : type, entry)
   const { heartbeats, alerts } = session.configuration().alerting
   const sender = await lookUpDriver(REGISTRIES.heartbeats, type).create(

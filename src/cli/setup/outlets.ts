@@ -47,7 +47,7 @@ export async function assignOutlets(session: SetupSession, found: IdentifiedDevi
   for (const { name, outlet, ref } of existingAssignments) {
     if (outlets.some((entry) => entry.outlet === outlet && entry.host === name)) continue
     for (const level of OUTLET_LEVELS)
-      draft.removeFrom(['hosts', indexOfHost(session, name), level], (entry) => matchesOutletRef(entry, ref))
+      draft.removeListEntries(['hosts', indexOfHost(session, name), level], (entry) => matchesOutletRef(entry, ref))
   }
   for (const { device, name, index } of writtenDevices) await protectOutlets(session, index, name, device)
   return assignedCount + existingAssignments.length
@@ -127,14 +127,14 @@ async function askForMapping(
     const selectedIds =
       proposedIds.length > 1
         ? await dialogue.multiselect(`Which outlets power ${name}?`, freeOutlets.map(toOutletChoice), {
-            initial: proposedIds,
+            initialValue: proposedIds,
           })
         : [
             await dialogue.select(
               `Which outlet powers ${name}?`,
               [...freeOutlets.map(toOutletChoice), { value: NO_OUTLET, label: 'None of these' }],
               {
-                initial: proposedIds[0] ?? NO_OUTLET,
+                initialValue: proposedIds[0] ?? NO_OUTLET,
               },
             ),
           ]
@@ -251,7 +251,7 @@ async function protectOutlets(
   const message = `Which other outlets of ${name} must never be switched, such as one that powers a NAS?`
   const selectedIds = await dialogue.multiselect(message, candidates.map(toOutletChoice), {
     option: 'protect',
-    initial: inUse,
+    initialValue: inUse,
     unattendedDefault: inUse,
   })
   for (const { outlet, alias } of candidates.filter((candidate) => selectedIds.includes(candidate.outlet))) {

@@ -59,7 +59,7 @@ async function addDevice(session: SetupSession): Promise<SetupResult<{ hosts: nu
 async function chooseDevice(session: SetupSession): Promise<SetupResult<{ target?: DeviceTarget }>> {
   const { dialogue } = session
   const isScripted = dialogue.has('device')
-  if (!dialogue.canPrompt && !dialogue.hasAny(...OPTIONS_BY_OPTIONAL_STEP.power)) return { ok: true }
+  if (!dialogue.canPrompt && !dialogue.hasAnyOption(...OPTIONS_BY_OPTIONAL_STEP.power)) return { ok: true }
   let input = await dialogue.text('Address of the strip, plug, PDU or BMC (Enter to search the network)', {
     option: 'device',
   })
@@ -114,7 +114,7 @@ async function readDevice(
   const set = [...(options.set ?? [])]
   if (driver === 'fence' && !set.some((pair) => pair.startsWith('agent='))) {
     const agent = await dialogue.text('Fence agent (for scripts, --set agent=NAME)', {
-      initial: 'fence_apc_snmp',
+      initialValue: 'fence_apc_snmp',
       unattendedDefault: '',
     })
     if (agent !== '') set.push(`agent=${agent}`)
@@ -124,24 +124,28 @@ async function readDevice(
   // stores the secret in a file, because the service cannot see this shell's environment.
   const nonInteractiveCli = { ...cli, env: {}, terminal: { ...cli.terminal, canPrompt: false } }
   const envSecret = cli.env[login.secretVariable] || undefined
-  if (login.requirement !== 'always' && !dialogue.hasAny('username', 'devicePasswordFile') && envSecret === undefined) {
+  if (
+    login.credentialsPolicy !== 'always' &&
+    !dialogue.hasAnyOption('username', 'devicePasswordFile') &&
+    envSecret === undefined
+  ) {
     const anonymousResult = await discoverDevice(nonInteractiveCli, address, deviceOptions)
     if (
       anonymousResult.ok ||
       (anonymousResult.exit !== 'noPermission' &&
-        (anonymousResult.exit !== 'usage' || login.requirement === 'on-demand'))
+        (anonymousResult.exit !== 'usage' || login.credentialsPolicy === 'on-demand'))
     )
       return anonymousResult
   }
   const usernamePrompt = driver === 'kasa' ? 'E-mail address of your TP-Link account' : 'User name on the device'
   const username =
-    login.requirement === 'with-username'
+    login.credentialsPolicy === 'with-username'
       ? await dialogue.text(usernamePrompt, { option: 'username' })
       : dialogue.consumeOption('username')
   const message = `${login.secretKind === 'token' ? 'Access token' : 'Password'} for ${username || address}`
   const secret = await dialogue.secret(message, { option: 'devicePasswordFile', unattendedDefault: envSecret })
   if (secret === '') return setupFailure(`No ${login.secretKind} was entered.`)
-  const file = session.secretFile(`${name}-${login.secretKind}`, secret)
+  const file = session.storeSecret(`${name}-${login.secretKind}`, secret)
   return discoverDevice(nonInteractiveCli, address, {
     ...deviceOptions,
     username: username || undefined,

@@ -137,7 +137,7 @@ async function grantMissingPrivileges(
     if (method === 'commands') return grantManually(session, principal)
     const question = {
       option: 'admin',
-      initial: DEFAULT_ADMINISTRATOR,
+      initialValue: DEFAULT_ADMINISTRATOR,
       unattendedDefault: DEFAULT_ADMINISTRATOR,
     } as const
     const login = await logIn(session, principal.endpoint, await dialogue.text('Administrator', question))
@@ -170,7 +170,7 @@ function postponeGrant(session: SetupSession, { id, major }: Principal, missingN
   }
   session.dialogue.print('warning', `${missingNotice} The features that need them will not work until you grant them.`)
   const roleCommand = `proxmox role --user ${user} ${token === undefined ? '--no-token' : `--token ${token}`} --pve ${major}`
-  session.nextCommands.set(roleCommand, 'prints the commands that grant the missing privileges')
+  session.suggestedCommands.set(roleCommand, 'prints the commands that grant the missing privileges')
   return { ok: true }
 }
 

@@ -61,7 +61,7 @@ export async function obtainAccess(session: SetupSession, node: ConfirmedNode): 
   if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
     throw new SetupAbortedError('usage', `--token-id: expected an ID such as ${DEFAULT_TOKEN_ID}.`)
   }
-  const existingAccess = dialogue.hasAny('tokenFile', 'passwordFile')
+  const existingAccess = dialogue.hasAnyOption('tokenFile', 'passwordFile')
     ? undefined
     : await tryExistingCredentials(session, node)
   if (existingAccess !== undefined) return existingAccess
@@ -87,7 +87,7 @@ export async function obtainAccess(session: SetupSession, node: ConfirmedNode): 
  * undefined if prompting is not possible or the command-line options already specify how to obtain the token.
  */
 async function askForRootPassword({ dialogue }: SetupSession): Promise<string | undefined> {
-  if (!dialogue.canPrompt || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
+  if (!dialogue.canPrompt || dialogue.hasAnyOption('tokenFile', 'admin', 'passwordFile')) return undefined
   dialogue.print('plain', 'Log in once to create an API token for the watchdog. The password will not be stored.')
   return dialogue.secret(`Password for ${DEFAULT_ADMINISTRATOR} (Enter for other ways to get a token)`)
 }
@@ -149,7 +149,7 @@ async function usePastedToken(session: SetupSession, node: ConfirmedNode): Promi
     return setupFailure('That is not a valid token secret. A secret looks like 01234567-89ab-cdef-0123-456789abcdef.')
   const knownId = parsed.id ?? options.tokenId ?? (isFromFile ? DEFAULT_TOKEN_ID : undefined)
   const token = {
-    id: knownId ?? (await dialogue.text('Token ID', { initial: DEFAULT_TOKEN_ID })),
+    id: knownId ?? (await dialogue.text('Token ID', { initialValue: DEFAULT_TOKEN_ID })),
     secret: parsed.secret,
   }
   if (!isTokenId(token.id)) return setupFailure(`A token ID looks like ${DEFAULT_TOKEN_ID}.`)

@@ -71,7 +71,7 @@ async function connect(session: SetupSession): Promise<ConnectedCluster> {
     throw new SetupAbortedError('usage', `${name} is not a valid cluster name. Choose a different name with --cluster.`)
   }
   if (admin !== undefined) session.adminSessions.set(name, admin)
-  const tokenEntry = token && { id: token.id, secret: session.secretFile(`${name}-token`, token.secret) }
+  const tokenEntry = token && { id: token.id, secret: session.storeSecret(`${name}-token`, token.secret) }
   if (existingName !== undefined && tokenEntry !== undefined) {
     draft.set(['proxmox', names.indexOf(name), 'token'], tokenEntry)
     draft.remove(['proxmox', names.indexOf(name), 'login'])

@@ -44,7 +44,7 @@ export async function runSetup(
   surroundings: SetupEnvironment = {
     machine: inspectMachine(),
     networks: listLocalNetworks(DISCOVERY_TIMEOUT_MS),
-    macAddresses: readArpTable,
+    readMacAddresses: readArpTable,
   },
 ): Promise<ExitStatus> {
   const skippedSteps = splitList(options.skip ?? '')
@@ -52,7 +52,7 @@ export async function runSetup(
   if (unknownStep !== undefined) {
     return fail(cli, { exit: 'usage', sentence: `--skip ${unknownStep}: expected one of ${SETUP_STEPS.join(', ')}.` })
   }
-  const found = findInstallation(cli.globals().config, cli.env)
+  const found = findInstallation(cli.globalOptions().config, cli.env)
   if (!found.ok) return fail(cli, { exit: 'noPermission', sentence: found.sentence })
   const { installation } = found
   addServiceEnvironment(installation.file, cli.env)
@@ -124,12 +124,14 @@ async function runWizard(
   dialogue.print('title', 'proxmox-watchdog setup')
   const previousConfiguration = session.configuration()
   if (steps === 'act') {
-    const { isProven } = await turnOffDryRun(session)
-    const question = isProven ? 'Allow the watchdog to take action?' : 'Allow the watchdog to take action anyway?'
+    const { isReadyForActMode } = await turnOffDryRun(session)
+    const question = isReadyForActMode
+      ? 'Allow the watchdog to take action?'
+      : 'Allow the watchdog to take action anyway?'
     return finishSetup(session, {
       previousConfiguration,
       question,
-      confirmByDefault: isProven,
+      confirmByDefault: isReadyForActMode,
       showPageUrl: false,
       showStatus: false,
       runUninterrupted,
@@ -170,11 +172,11 @@ async function chooseOptionalSteps(
     { value: 'updates', label: 'SSH access', hint: 'for rolling updates and the node package' },
   ] as const
   const offeredChoices = choices.filter(
-    ({ value }) => steps.includes(value) && !dialogue.hasAny(...OPTIONS_BY_OPTIONAL_STEP[value]),
+    ({ value }) => steps.includes(value) && !dialogue.hasAnyOption(...OPTIONS_BY_OPTIONAL_STEP[value]),
   )
   if (offeredChoices.length === 0) return steps
   const message = 'What else do you want to set up? (Space to select, Enter to continue)'
-  const selectedSteps = await dialogue.multiselect(message, offeredChoices, { initial: [], unattendedDefault: [] })
+  const selectedSteps = await dialogue.multiselect(message, offeredChoices, { initialValue: [], unattendedDefault: [] })
   const declinedSteps: readonly SetupStep[] = offeredChoices
     .map(({ value }) => value)
     .filter((step) => !selectedSteps.includes(step))

@@ -66,7 +66,7 @@ export async function showInitialStatus(session: SetupSession, withUpsPlan: bool
     const { showPowerFailurePlan } = await import('../ups/plan.ts')
     const { stateDirectory } = session.configuration()
     cli.terminal.out('')
-    await showPowerFailurePlan({ ...cli, globals: () => ({ stateDirectory }) }, undefined, { summary: true })
+    await showPowerFailurePlan({ ...cli, globalOptions: () => ({ stateDirectory }) }, undefined, { summary: true })
   }
   cli.terminal.out(`\n${reply.ok ? renderStatus(reply.value, createCanvas(cli.terminal)) : reply.sentence}`)
 }

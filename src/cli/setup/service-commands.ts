@@ -11,7 +11,8 @@ const SERVICE_INSTALL_DIRECTORY = '/opt/proxmox-watchdog'
  * the first prompt, because a service installed later would not read the configuration that this run writes.
  */
 export function suggestServiceInstall({ cli, dialogue, installation }: SetupSession): void {
-  if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return
+  if (installation.kind !== 'manual' || cli.globalOptions().config !== undefined || !existsSync('/run/systemd/system'))
+    return
   dialogue.print(
     'warning',
     'The watchdog is not installed as a service, so you will have to start it manually. To install a service that starts at boot, exit setup and run:',

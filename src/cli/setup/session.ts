@@ -32,7 +32,7 @@ export type SetupEnvironment = {
   readonly machine: MachineFacts
   readonly networks: readonly DiscoveryNetwork[]
   /** Returns the ARP cache as a map from IP address to MAC address. */
-  readonly macAddresses?: () => ReadonlyMap<string, string>
+  readonly readMacAddresses?: () => ReadonlyMap<string, string>
 }
 
 export type SetupResult<Value = unknown> = Result<Value, Failure<{ exit?: ExitStatus }>>
@@ -65,7 +65,7 @@ export class SetupSession {
    */
   readonly visitedClusters = new Set<string>()
   /** The commands to suggest at the end, each with its purpose. */
-  readonly nextCommands = new Map<string, string>()
+  readonly suggestedCommands = new Map<string, string>()
   /** The host on which `setup` is running, either directly or inside a guest. */
   localHostName: string | undefined
   /** The web UI account to create when the changes are saved. */
@@ -92,7 +92,7 @@ export class SetupSession {
     // configuration file.
     const defaultStateDirectory =
       installation.file === SERVICE_CONFIG_FILE ? undefined : join(dirname(installation.file), 'state')
-    const stateDirectory = cli.globals().stateDirectory ?? defaultStateDirectory
+    const stateDirectory = cli.globalOptions().stateDirectory ?? defaultStateDirectory
     if (stateDirectory !== undefined) this.draft.set(['stateDirectory'], resolve(stateDirectory))
   }
 
@@ -129,14 +129,14 @@ export class SetupSession {
   }
 
   /** Stores a secret and returns the `{ file }` reference to put in the configuration. */
-  secretFile(name: string, secret: string): { readonly file: string } {
+  storeSecret(name: string, secret: string): { readonly file: string } {
     return { file: this.installation.addFile(name, secret) }
   }
 
   /** Returns the command line that the user must type to run proxmox-watchdog with `args` on this installation. */
   command(args: string): string {
     const { kind, file } = this.installation
-    const configFlag = this.cli.globals().config === undefined ? '' : ` --config ${quotePath(file)}`
+    const configFlag = this.cli.globalOptions().config === undefined ? '' : ` --config ${quotePath(file)}`
     if (kind === 'container') return `docker compose exec watchdog proxmox-watchdog ${args}`
     return `${kind === 'service' && this.cli.env.SUDO_USER ? 'sudo ' : ''}proxmox-watchdog ${args}${configFlag}`
   }
@@ -166,7 +166,7 @@ export class SetupSession {
     }
     const { result } = this.#lastLoad
     if (!result.ok) return setupFailure(formatProblems(result.problems), 'configuration')
-    const { stateDirectory = result.configuration.stateDirectory } = this.cli.globals()
+    const { stateDirectory = result.configuration.stateDirectory } = this.cli.globalOptions()
     return { ok: true, configuration: { ...result.configuration, stateDirectory: resolve(stateDirectory) } }
   }
 }

@@ -26,17 +26,17 @@ export async function setUpUpdates(session: SetupSession): Promise<void> {
         hint: 'makes nodes wait for storage at boot and repair their network',
       },
     ],
-    { option: 'sshFor', initial: [], unattendedDefault: [] },
+    { option: 'sshFor', initialValue: [], unattendedDefault: [] },
   )
   if (features.length === 0) return
   for (const index of proxmox.keys()) await setUpClusterSsh(session, index)
   if (features.includes('updates')) {
     draft.set(['updates'], draft.get(['updates']) ?? {})
-    session.nextCommands.set('updates plan', 'previews a rolling update')
+    session.suggestedCommands.set('updates plan', 'previews a rolling update')
   }
   if (features.includes('node-package')) {
     draft.set(['nodes'], draft.get(['nodes']) ?? {})
-    session.nextCommands.set('nodes install --all', 'installs the node package on every node')
+    session.suggestedCommands.set('nodes install --all', 'installs the node package on every node')
   }
 }
 

@@ -19,7 +19,7 @@ export async function setUpUps(session: SetupSession): Promise<void> {
     const sentence = 'The UPS will only be monitored. To shut down hosts during a power failure, set up Proxmox first.'
     return dialogue.print('warning', sentence)
   }
-  if (dialogue.hasAny('upsHosts', 'upsLast', 'upsAfter') || !(await proposeShutdownPlan(session, name))) {
+  if (dialogue.hasAnyOption('upsHosts', 'upsLast', 'upsAfter') || !(await proposeShutdownPlan(session, name))) {
     await session.attempt(() => chooseHosts(session, name))
     await session.attempt(() => chooseStages(session))
     showStages(session)
@@ -63,7 +63,7 @@ function describeUps({ description, variables }: DiscoveredUps): string {
 async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: string }>> {
   const { dialogue, draft } = session
   const message = 'NUT server (upsd) address for your UPS (leave empty to skip)'
-  const isRequested = dialogue.hasAny(...OPTIONS_BY_OPTIONAL_STEP.ups)
+  const isRequested = dialogue.hasAnyOption(...OPTIONS_BY_OPTIONAL_STEP.ups)
   const input = await dialogue.text(message, { option: 'ups', unattendedDefault: isRequested ? undefined : '' })
   if (input === '') throw new StepSkippedError()
   const address = parseAddress(input)
@@ -118,7 +118,7 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
     if (!loginResult.ok)
       return setupFailure(`${loginResult.sentence} The user needs \`upsmon secondary\` in upsd.users.`, 'noPermission')
   }
-  const login = username === '' ? undefined : { username, password: session.secretFile('ups-password', password) }
+  const login = username === '' ? undefined : { username, password: session.storeSecret('ups-password', password) }
   const units = session.configuration().ups?.units ?? []
   const existingIndex = units.findIndex(
     (candidate) => candidate.server === host && candidate.port === port && candidate.upsName === upsName,
@@ -156,9 +156,9 @@ function suggestHosts(session: SetupSession, unit: string): string[] {
 }
 
 async function chooseHosts(session: SetupSession, unit: string): Promise<SetupResult> {
-  const initial = suggestHosts(session, unit)
+  const initialValue = suggestHosts(session, unit)
   const choices = listClusterHosts(session).map((name) => ({ value: name, label: name }))
-  const question = { option: 'upsHosts', initial, unattendedDefault: initial } as const
+  const question = { option: 'upsHosts', initialValue, unattendedDefault: initialValue } as const
   addHosts(
     session.draft,
     unit,
@@ -197,8 +197,8 @@ function setPrimaryHost(draft: ConfigurationDraft, host: string): void {
 /** Asks how to split the hosts into two shutdown stages. Stages that the user wrote by hand are left unchanged. */
 async function chooseStages(session: SetupSession): Promise<SetupResult> {
   const { dialogue, draft } = session
-  const [hosts, initial] = [listUpsHosts(draft), suggestPrimaryHost(session)]
-  if (initial === undefined || hasCustomStages(draft)) return { ok: true }
+  const [hosts, initialValue] = [listUpsHosts(draft), suggestPrimaryHost(session)]
+  if (initialValue === undefined || hasCustomStages(draft)) return { ok: true }
   const ownHost = findLocalHost(session)
   const choices = hosts.map((host) => ({
     value: host,
@@ -209,12 +209,12 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
   setPrimaryHost(
     draft,
     hosts.length === 1
-      ? initial
-      : await dialogue.select(message, choices, { option: 'upsLast', initial, unattendedDefault: initial }),
+      ? initialValue
+      : await dialogue.select(message, choices, { option: 'upsLast', initialValue, unattendedDefault: initialValue }),
   )
   const question = 'Time on battery before shutdown (one duration for the other hosts, then one for the last host)'
   const times = splitList(
-    await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m', unattendedDefault: '' }),
+    await dialogue.text(question, { option: 'upsAfter', initialValue: '5m, 15m', unattendedDefault: '' }),
   )
   if (times.length === 0) return { ok: true }
   const [firstMs, lastMs] = times.map(parseDuration)
@@ -251,13 +251,13 @@ async function askForMacAddresses(session: SetupSession): Promise<SetupResult> {
       `No power device is configured to turn on ${names} when mains power returns. You can use Wake-on-LAN instead if it is enabled in the firmware.`,
     )
   }
-  const arpCache = environment.macAddresses?.()
-  const initial = unwakeableHosts
+  const arpCache = environment.readMacAddresses?.()
+  const initialValue = unwakeableHosts
     .flatMap(({ name, address }) => (arpCache?.has(address) ? `${name}=${arpCache.get(address)}` : []))
     .join(', ')
   const input = await dialogue.text('MAC addresses, as HOST=MAC (leave empty for none)', {
     option: 'upsWake',
-    initial,
+    initialValue,
   })
   for (const [host = '', mac] of splitList(input).map((pair) => pair.split('='))) {
     if (!poweredHostNames.includes(host) || !macAddress().safeParse(mac).success) {

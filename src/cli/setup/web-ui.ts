@@ -33,8 +33,8 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
     { value: 'network', label: 'Every machine on my network', hint: 'login required' },
     { value: 'local', label: 'Only this machine' },
   ] as const
-  const initial = session.installation.original === undefined ? 'network' : currentScope
-  const question = { option: 'listen', initial, unattendedDefault: currentScope } as const
+  const initialValue = session.installation.original === undefined ? 'network' : currentScope
+  const question = { option: 'listen', initialValue, unattendedDefault: currentScope } as const
   const scope =
     listenAddress ??
     (hasLogin || dialogue.has('listen')

@@ -74,7 +74,7 @@ export class YamlEntry {
     return ['string', 'number', 'boolean'].includes(typeof this.value) ? String(this.value) : undefined
   }
 
-  stringItems(): string[] {
+  asStringList(): string[] {
     return this.items().flatMap((item) => item.text() ?? [])
   }
 

@@ -121,7 +121,7 @@ function parseInhibitRules(root: YamlEntry, collector: FindingCollector): readon
       entry,
       source: parseInhibitMatchers(entry, 'source', collector),
       target: parseInhibitMatchers(entry, 'target', collector),
-      equal: entry.get('equal').stringItems(),
+      equal: entry.get('equal').asStringList(),
     }))
 }
 

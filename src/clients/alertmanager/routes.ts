@@ -49,8 +49,8 @@ export function buildRouteTree(
       ...parseMatcherEntries(entry.get('matchers'), collector),
     ],
     shouldContinue: entry.get('continue').asBoolean() === true,
-    muteTimeIntervals: entry.get('mute_time_intervals').stringItems(),
-    activeTimeIntervals: entry.get('active_time_intervals').stringItems(),
+    muteTimeIntervals: entry.get('mute_time_intervals').asStringList(),
+    activeTimeIntervals: entry.get('active_time_intervals').asStringList(),
     routes: entry
       .get('routes')
       .items()

@@ -117,10 +117,10 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
   const [major = 0, minor] = currentNumbers
   const higherTags = tags
     .filter((other) => toTagPattern(other) === pattern)
-    .map((text) => ({ text, numbers: extractTagNumbers(text) }))
-    .filter(({ numbers }) => compareVersionNumbers(numbers, currentNumbers) > 0)
-    .sort((a, b) => compareVersionNumbers(a.numbers, b.numbers))
-  const getMajor = (candidate?: { numbers: number[] }) => candidate?.numbers[0] ?? major
+    .map((text) => ({ text, versionNumbers: extractTagNumbers(text) }))
+    .filter(({ versionNumbers }) => compareVersionNumbers(versionNumbers, currentNumbers) > 0)
+    .sort((a, b) => compareVersionNumbers(a.versionNumbers, b.versionNumbers))
+  const getMajor = (candidate?: { versionNumbers: number[] }) => candidate?.versionNumbers[0] ?? major
   const jumpIndex = higherTags.findIndex(
     (candidate, index) => getMajor(candidate) - getMajor(higherTags[index - 1]) > MAX_MAJOR_VERSION_GAP,
   )
@@ -155,7 +155,7 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
   }
   const sameMajorTags = higherTags.filter((candidate) => getMajor(candidate) === major)
   const closerCandidates = [
-    sameMajorTags.findLast(({ numbers }) => numbers[1] === minor),
+    sameMajorTags.findLast(({ versionNumbers }) => versionNumbers[1] === minor),
     sameMajorTags.at(-1),
     tagsBeforeJump.at(-1),
   ]

@@ -19,7 +19,7 @@ export type NetconsoleHeader = {
   /** The syslog priority: the level plus 8 times the facility. The kernel's facility is 0. */
   readonly priority: number
   readonly sequence: string
-  readonly timeUs: number
+  readonly uptimeMicroseconds: number
 }
 
 /** Matches a header such as `2,471,28773688,-;` or `6.14.8-2-pve,2,471,28773688,-,ncfrag=0/1135;`. */
@@ -35,7 +35,7 @@ export function parseNetconsoleDatagram(bytes: Buffer): Datagram {
   const fragment = FRAGMENT_PATTERN.exec(flags)
   const datagram = {
     kind: 'extended' as const,
-    header: { priority: Number(priority), sequence, timeUs: Number(timeUs) },
+    header: { priority: Number(priority), sequence, uptimeMicroseconds: Number(timeUs) },
     body: bytes.subarray(headerText.length),
   }
   if (fragment === null) return datagram
@@ -43,12 +43,12 @@ export function parseNetconsoleDatagram(bytes: Buffer): Datagram {
 }
 
 /** Formats the message without its key-value metadata, as the kernel prints it on a console. */
-export function formatKernelMessage({ priority, timeUs }: NetconsoleHeader, body: Buffer): string {
+export function formatKernelMessage({ priority, uptimeMicroseconds }: NetconsoleHeader, body: Buffer): string {
   const end = body.indexOf('\n')
   const message = body.subarray(0, end < 0 ? body.length : end).toString('utf8')
   // Messages that a program wrote to /dev/kmsg are marked, so that they are not mistaken for kernel messages.
   const sourcePrefix = priority < MIN_USERSPACE_PRIORITY ? '' : '(a program) '
-  return sanitizeKernelLine(`[${(timeUs / 1_000_000).toFixed(6).padStart(12)}] ${sourcePrefix}${message}`)
+  return sanitizeKernelLine(`[${(uptimeMicroseconds / 1_000_000).toFixed(6).padStart(12)}] ${sourcePrefix}${message}`)
 }
 
 function splitKernelLines(text: string): readonly string[] {

@@ -4,7 +4,7 @@ type ExtendedDatagram = Extract<Datagram, { kind: 'extended' }>
 type PartialMessage = {
   readonly header: NetconsoleHeader
   readonly body: Buffer
-  readonly firstReceivedMs: number
+  readonly firstReceivedAtMs: number
   receivedRanges: [number, number][]
 }
 
@@ -38,7 +38,7 @@ export class FragmentAssembler {
     const assembly = this.#partialMessages.get(header.sequence) ?? {
       header,
       body: Buffer.alloc(total),
-      firstReceivedMs: nowMs,
+      firstReceivedAtMs: nowMs,
       receivedRanges: [],
     }
     this.#partialMessages.set(header.sequence, assembly)
@@ -55,7 +55,7 @@ export class FragmentAssembler {
    */
   flush(nowMs: number | 'all'): readonly string[] {
     const expired = [...this.#partialMessages].filter(
-      ([, { firstReceivedMs }]) => nowMs === 'all' || nowMs - firstReceivedMs >= REASSEMBLY_TIMEOUT_MS,
+      ([, { firstReceivedAtMs }]) => nowMs === 'all' || nowMs - firstReceivedAtMs >= REASSEMBLY_TIMEOUT_MS,
     )
     return expired.flatMap(([sequence]) => this.#finishMessage(sequence))
   }

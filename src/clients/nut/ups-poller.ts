@@ -17,7 +17,7 @@ export type UpsPollerDeps = {
   readonly random: () => number
   readonly timeoutMs: number
   /** Returns the next connection number, which is unique within the process. */
-  readonly nextConnection: () => number
+  readonly nextConnectionNumber: () => number
 }
 
 /**
@@ -63,7 +63,7 @@ export class UpsPoller {
   }
 
   async #ensureConnected(): Promise<NutOutcome<NutConnection>> {
-    const { clock, timeoutMs, nextConnection } = this.#deps
+    const { clock, timeoutMs, nextConnectionNumber } = this.#deps
     if (this.#connection !== undefined && !this.#connection.closed) return { ok: true, value: this.#connection }
     if (clock.now().monoMs < this.#reconnectAtMs) return this.#lastFailure
     const opened = await NutConnection.open(this.unit, timeoutMs)
@@ -74,7 +74,7 @@ export class UpsPoller {
     }
     this.#connection = opened.value
     this.#failures = 0
-    this.#connectionNumber = nextConnection()
+    this.#connectionNumber = nextConnectionNumber()
     return opened
   }
 

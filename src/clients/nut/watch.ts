@@ -27,11 +27,11 @@ class NutWatch implements UpsWatch {
     this.#settings = settings
     this.#deps = deps
     const { units, timeoutMs } = settings
-    const nextConnection = () => {
+    const nextConnectionNumber = () => {
       this.#connectionCount += 1
       return this.#connectionCount
     }
-    this.#pollers = units.map((unit) => new UpsPoller(unit, { ...deps, timeoutMs, nextConnection }))
+    this.#pollers = units.map((unit) => new UpsPoller(unit, { ...deps, timeoutMs, nextConnectionNumber }))
   }
 
   start(listener: (readings: readonly UpsReading[]) => void): void {
@@ -47,7 +47,7 @@ class NutWatch implements UpsWatch {
     return this.#pollers.find(({ unit }) => unit.name === ups)?.variables ?? {}
   }
 
-  holdLogin(ups: string, host: string): void {
+  acquireLogin(ups: string, host: string): void {
     const unit = this.#findUnit(ups)
     const key = `${ups}/${host}`
     // upsd does not accept a LOGIN without a user.

@@ -11,7 +11,7 @@ export type EndpointRoles = {
    * The active endpoint of each node. If a node has several endpoints, the others are used only when the active one
    * fails.
    */
-  readonly activeByNode: ReadonlyMap<string, EndpointPoller>
+  readonly activePollersByNode: ReadonlyMap<string, EndpointPoller>
 }
 
 export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
@@ -23,7 +23,7 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
   })
   const foreignReasons = findForeignEndpoints(statuses)
   const foreignEndpoints = new Map<EndpointPoller, ReadError>()
-  const activeByNode = new Map<string, EndpointPoller>()
+  const activePollersByNode = new Map<string, EndpointPoller>()
   for (const poller of pollers) {
     const sentence = foreignReasons.get(poller.endpoint.name)
     const status = poller.readings.status
@@ -33,10 +33,10 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
     }
     const { node } = poller
     if (node === undefined || (status === undefined && !poller.up)) continue
-    const activePoller = activeByNode.get(node)
-    if (activePoller === undefined || (poller.up && !activePoller.up)) activeByNode.set(node, poller)
+    const activePoller = activePollersByNode.get(node)
+    if (activePoller === undefined || (poller.up && !activePoller.up)) activePollersByNode.set(node, poller)
   }
-  return { foreignEndpoints, activeByNode }
+  return { foreignEndpoints, activePollersByNode }
 }
 
 /** A node's quorum status is considered stale once it is older than this many poll intervals. */
@@ -47,12 +47,12 @@ const MAX_STATUS_AGE_POLLS = 2.5
  * Otherwise, the first endpoint with quorum is chosen. If no endpoint has quorum, any responding endpoint is used.
  */
 export function chooseClusterWidePoller(
-  { activeByNode }: EndpointRoles,
+  { activePollersByNode }: EndpointRoles,
   current: EndpointPoller | undefined,
   now: Instant,
   pollMs: number,
 ): EndpointPoller | undefined {
-  const reachablePollers = [...activeByNode.values()].filter(({ up }) => up)
+  const reachablePollers = [...activePollersByNode.values()].filter(({ up }) => up)
   const quoratePollers = reachablePollers.filter(({ readings: { status } }) => {
     return status?.value.quorate === true && elapsedMs(status.at, now) <= MAX_STATUS_AGE_POLLS * pollMs
   })
@@ -67,7 +67,7 @@ export function collectClusterViews(
 ): ClusterViews {
   const views: Record<string, NodeView> = {}
   let ownName: string | undefined
-  for (const [node, poller] of roles.activeByNode) {
+  for (const [node, poller] of roles.activePollersByNode) {
     views[node] = buildNodeView(node, poller)
     ownName ??= poller.readings.status?.value.name
   }
@@ -112,7 +112,7 @@ export function listEndpointStates(pollers: readonly EndpointPoller[], roles: En
 function listMembersWithoutEndpoint(pollers: readonly EndpointPoller[], roles: EndpointRoles): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()
-  for (const poller of roles.activeByNode.values()) {
+  for (const poller of roles.activePollersByNode.values()) {
     for (const { name, ip } of poller.readings.status?.value.members ?? []) members.set(name, ip)
   }
   const polledNodes = new Set(pollers.map(({ node }) => node))

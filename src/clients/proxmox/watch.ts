@@ -161,7 +161,7 @@ class PollingClusterWatch implements WritableCluster {
     return createVmApi(this.#client, signal)
   }
 
-  restorePoints(guest: GuestLocation, signal?: AbortSignal) {
+  getRestorePoints(guest: GuestLocation, signal?: AbortSignal) {
     return createRestorePointApi(this.#client, guest, signal)
   }
 
@@ -221,7 +221,7 @@ class PollingClusterWatch implements WritableCluster {
       this.#clock.now(),
       this.pollMs,
     )
-    const isActive = poller.node !== undefined && this.#roles.activeByNode.get(poller.node) === poller
+    const isActive = poller.node !== undefined && this.#roles.activePollersByNode.get(poller.node) === poller
     return { includesNodeData: isActive, pollsClusterData: this.#clusterWidePoller === poller }
   }
 

@@ -41,24 +41,24 @@ describe('the other relay', () => {
     alerting.keys = { 'a:firing:1': 'delivered', 'b:firing:1': 'held' }
     const keys = ['a:firing:1', 'b:firing:1', 'c:firing:1', 'a:firing:1']
     const states = { 'a:firing:1': 'delivered', 'b:firing:1': 'held', 'c:firing:1': 'unknown' }
-    expect(await peerAt(peer).queryDelivered(keys, NEVER)).toEqual({ ok: true, states })
-    expect(await peerAt(`${peer}/`).queryDelivered(keys, NEVER)).toEqual({ ok: true, states })
+    expect(await peerAt(peer).queryDeliveredKeys(keys, NEVER)).toEqual({ ok: true, states })
+    expect(await peerAt(`${peer}/`).queryDeliveredKeys(keys, NEVER)).toEqual({ ok: true, states })
   })
 
   it('many keys are queried in batches, and no keys cause no request', async () => {
     const { alerting, peer } = await other()
     const keys = Array.from({ length: 2500 }, (_, index) => `key-${index}`)
     alerting.keys = { 'key-2400': 'delivered' }
-    const answer = await peerAt(peer).queryDelivered(keys, NEVER)
+    const answer = await peerAt(peer).queryDeliveredKeys(keys, NEVER)
     expect(answer.ok && Object.keys(answer.states)).toHaveLength(2500)
     expect(answer.ok && answer.states['key-2400']).toBe('delivered')
     expect(alerting.counted).toEqual({ relay: { accepted: 3 } })
-    expect(await peerAt('http://127.0.0.1:1').queryDelivered([], NEVER)).toEqual({ ok: true, states: {} })
+    expect(await peerAt('http://127.0.0.1:1').queryDeliveredKeys([], NEVER)).toEqual({ ok: true, states: {} })
   })
 
   it('a rejected relay token is reported without being revealed', async () => {
     const { peer } = await other()
-    const answer = await peerAt(peer, 'another-token').queryDelivered(['a'], NEVER)
+    const answer = await peerAt(peer, 'another-token').queryDeliveredKeys(['a'], NEVER)
     expect(answer).toMatchObject({ ok: false, code: 'credentials-refused' })
     expect(JSON.stringify(answer)).not.toContain('another-token')
   })
@@ -67,12 +67,12 @@ describe('the other relay', () => {
     const daemon = new FakeDaemon()
     const served = await startTestServer(daemon)
     closing.push(() => served.close())
-    expect(await peerAt(served.url).queryDelivered(['a'], NEVER)).toMatchObject({ ok: false, code: 'not-found' })
+    expect(await peerAt(served.url).queryDeliveredKeys(['a'], NEVER)).toMatchObject({ ok: false, code: 'not-found' })
     const token = new Secret({ env: 'NO_SUCH_VARIABLE_AT_ALL' })
-    expect(await createRelayPeer({ peer: served.url, token }).queryDelivered(['a'], NEVER)).toMatchObject({
+    expect(await createRelayPeer({ peer: served.url, token }).queryDeliveredKeys(['a'], NEVER)).toMatchObject({
       code: 'secret-missing',
     })
-    expect(await peerAt(served.url, 'with\r\nbreak').queryDelivered(['a'], NEVER)).toMatchObject({
+    expect(await peerAt(served.url, 'with\r\nbreak').queryDeliveredKeys(['a'], NEVER)).toMatchObject({
       ok: false,
       code: 'unreachable',
     })
@@ -95,30 +95,30 @@ describe('the other relay', () => {
       listener(incoming, answer)
       if (code === 'unreachable') setImmediate(() => answer.destroy())
     })
-    expect(await peerAt(peer).queryDelivered(['a'], NEVER)).toMatchObject({ ok: false, code })
+    expect(await peerAt(peer).queryDeliveredKeys(['a'], NEVER)).toMatchObject({ ok: false, code })
   })
 
   it("keys that were not requested are ignored in the relay's response", async () => {
     const peer = await stranger((_, answer) => answer.end('{"states":{"b":"delivered","toString":"delivered"}}'))
-    expect(await peerAt(peer).queryDelivered(['a'], NEVER)).toEqual({ ok: true, states: { a: 'unknown' } })
+    expect(await peerAt(peer).queryDeliveredKeys(['a'], NEVER)).toEqual({ ok: true, states: { a: 'unknown' } })
   })
 
   it('a relay query never throws if the peer is down or hangs, or if the query is aborted', async () => {
-    expect(await peerAt('http://127.0.0.1:1').queryDelivered(['a'], NEVER)).toMatchObject({
+    expect(await peerAt('http://127.0.0.1:1').queryDeliveredKeys(['a'], NEVER)).toMatchObject({
       ok: false,
       code: 'unreachable',
     })
-    expect(await peerAt('nonsense').queryDelivered(['a'], NEVER)).toMatchObject({ ok: false, code: 'unreachable' })
+    expect(await peerAt('nonsense').queryDeliveredKeys(['a'], NEVER)).toMatchObject({ ok: false, code: 'unreachable' })
     const unresponsive = createSocket((socket) => socket.resume().on('error', () => {}))
     await new Promise<void>((resolve) => unresponsive.listen(0, '127.0.0.1', resolve))
     closing.push(() => new Promise((resolve) => unresponsive.close(resolve)))
     const peer = `http://127.0.0.1:${(unresponsive.address() as AddressInfo).port}`
-    expect(await peerAt(peer, RELAY_TOKEN, 50).queryDelivered(['a'], NEVER)).toMatchObject({
+    expect(await peerAt(peer, RELAY_TOKEN, 50).queryDeliveredKeys(['a'], NEVER)).toMatchObject({
       ok: false,
       code: 'timeout',
     })
     const stop = new AbortController()
-    const asked = peerAt(peer).queryDelivered(['a'], stop.signal)
+    const asked = peerAt(peer).queryDeliveredKeys(['a'], stop.signal)
     stop.abort()
     expect(await asked).toMatchObject({ ok: false, code: 'aborted' })
   })

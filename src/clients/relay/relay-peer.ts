@@ -23,7 +23,7 @@ const TIMEOUT_MS = 5_000
  * unreachable or its response is invalid.
  */
 export function createRelayPeer(settings: RelaySettings): RelayPeer {
-  return { queryDelivered: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }
+  return { queryDeliveredKeys: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }
 }
 
 async function queryInBatches(

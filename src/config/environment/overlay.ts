@@ -38,7 +38,7 @@ export function overlayEnvironment(data: unknown, env: Environment): OverlayResu
   const overlay = new EnvironmentOverlay(data, env)
   const definedNames = definedVariableNames(env)
   if (data !== undefined && !isRecord(data)) return overlay.result(data)
-  if (data === undefined) overlay.configureWithoutFile(definedNames)
+  if (data === undefined) overlay.buildConfigFromVariables(definedNames)
   overlay.rejectPlaceholders(definedNames)
   overlay.applyNumericVariables()
   const device = overlay.applyKasaVariables(definedNames)
@@ -69,7 +69,7 @@ class EnvironmentOverlay {
    * Sets the mode and checks for required environment variables when there is no configuration file. Missing variables
    * are errors, because an incomplete configuration would leave hosts unprotected.
    */
-  configureWithoutFile(definedNames: readonly VariableName[]): void {
+  buildConfigFromVariables(definedNames: readonly VariableName[]): void {
     // MODE is read only when there is no configuration file, because it may have been set for another program. The
     // schema validates its value later.
     const mode = readVariable(this.#env, 'MODE')
@@ -158,7 +158,7 @@ class EnvironmentOverlay {
       this.root.powerDevices !== undefined && this.root.powerDevices !== null && !Array.isArray(this.root.powerDevices)
     if (kasaVariables.length === 0 || isDeviceListInvalid)
       return kasaIndexes.length === 1 ? nameAt(kasaIndexes[0] as number) : undefined
-    // `configureWithoutFile` has already reported the missing KASA_* variables. Adding an incomplete device would
+    // `buildConfigFromVariables` has already reported the missing KASA_* variables. Adding an incomplete device would
     // produce duplicate errors.
     if (this.#hasNoFile && kasaVariables.length < KASA_VARIABLES.length) return undefined
     const index = kasaIndexes[0] ?? devices.length

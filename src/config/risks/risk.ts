@@ -63,7 +63,7 @@ export type MachineFacts = {
   /** The address of the default gateway, or `none` if there is no gateway. */
   readonly gateway?: string
   /** Returns the permission bits of a file, or undefined if they cannot be read. */
-  readonly fileMode?: (file: string) => number | undefined
+  readonly getFileMode?: (file: string) => number | undefined
   /** Returns true if a file does not exist, and false if it exists or its status is unknown. */
   readonly isMissing?: (file: string) => boolean
   /** Reports whether the service user may read a file. Returns undefined if there is no such user. */

@@ -76,12 +76,12 @@ function inspectSecret(secret: Secret): ReturnType<typeof findSecretProblem> {
   }
 }
 
-export const worldReadableSecretRisk: RiskRule = (configuration, { fileMode }) => {
+export const worldReadableSecretRisk: RiskRule = (configuration, { getFileMode }) => {
   const files = configuredComponents(configuration).flatMap(({ settings }) =>
     collectSecrets(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
   )
   return [...new Set(files)].flatMap((file): Risk[] => {
-    if (((fileMode?.(file) ?? 0) & WORLD_READABLE_BIT) === 0) return []
+    if (((getFileMode?.(file) ?? 0) & WORLD_READABLE_BIT) === 0) return []
     return [
       {
         code: 'secret-readable',
@@ -92,8 +92,8 @@ export const worldReadableSecretRisk: RiskRule = (configuration, { fileMode }) =
   })
 }
 
-export const worldWritableConfigRisk: RiskRule = ({ file }, { fileMode }) => {
-  if (file === undefined || ((fileMode?.(file) ?? 0) & WORLD_WRITABLE_BIT) === 0) return []
+export const worldWritableConfigRisk: RiskRule = ({ file }, { getFileMode }) => {
+  if (file === undefined || ((getFileMode?.(file) ?? 0) & WORLD_WRITABLE_BIT) === 0) return []
   return [
     {
       code: 'file-writable',

@@ -7,7 +7,7 @@ import { repairMistakes, type TextChecker, type ValidationOutcome } from './repa
 
 export type ExplainOptions = {
   readonly file: string
-  readonly checkText: TextChecker
+  readonly textChecker: TextChecker
   /** The keys that the schema defines. Messages may show their values, unless the key name suggests a secret. */
   readonly knownKeys: ReadonlySet<string>
 }
@@ -19,23 +19,23 @@ export type ExplainOptions = {
  */
 export function explainMistakes(
   text: string,
-  { file, checkText, knownKeys }: ExplainOptions,
+  { file, textChecker, knownKeys }: ExplainOptions,
 ): readonly ConfigurationProblem[] {
   const conflictLine = findMergeConflict(text)
   if (conflictLine !== undefined)
     return [{ file, line: conflictLine, column: 1, path: '', message: MERGE_CONFLICT_MESSAGE }]
-  const fixed = fixRecurringMistakes(text, checkText)
-  const recurringProblems = fixed.fixes.map(({ otherLineCount, ...edit }): ConfigurationProblem => {
+  const fixed = fixRecurringMistakes(text, textChecker)
+  const recurringProblems = fixed.fixes.map(({ additionalOccurrences, ...edit }): ConfigurationProblem => {
     const { message, ...location } = editToProblem(edit, text, file, knownKeys)
     const countSuffix =
-      otherLineCount === 0
+      additionalOccurrences === 0
         ? ''
-        : otherLineCount === 1
+        : additionalOccurrences === 1
           ? ' (also on 1 other line)'
-          : ` (also on ${otherLineCount} other lines)`
+          : ` (also on ${additionalOccurrences} other lines)`
     return { ...location, message: message + countSuffix }
   })
-  const { edits, checkResult } = repairMistakes(fixed.text, checkText)
+  const { edits, checkResult } = repairMistakes(fixed.text, textChecker)
   const typoProblems = edits.map((edit) => editToProblem(edit, fixed.text, file, knownKeys))
   return [...recurringProblems, ...typoProblems, ...remainingProblems(checkResult)]
 }

@@ -7,10 +7,10 @@ import { isImprovement, type TextChecker, type ValidationOutcome } from './repai
 type RecurringMistake = { readonly description: string; readonly fix: (lines: readonly string[]) => readonly string[] }
 
 /**
- * The fix for the first occurrence of a recurring mistake. `otherLineCount` is the number of other lines with the same
- * mistake.
+ * The fix for the first occurrence of a recurring mistake. `additionalOccurrences` is the number of other lines with
+ * the same mistake.
  */
-export type RecurringFix = Edit & { readonly otherLineCount: number }
+export type RecurringFix = Edit & { readonly additionalOccurrences: number }
 
 const replaceInEachLine = (pattern: RegExp, replacement: string) => (lines: readonly string[]) =>
   lines.map((line) => line.replace(pattern, replacement))
@@ -58,7 +58,12 @@ export function fixRecurringMistakes(
     currentResult ??= checker.load(text)
     const editedResult = checker.load(fixedLines.join('\n'))
     if (!isImprovement(editedResult, currentResult)) continue
-    fixes.push({ index, line: fixedLines[index] as string, description, otherLineCount: changedIndexes.length - 1 })
+    fixes.push({
+      index,
+      line: fixedLines[index] as string,
+      description,
+      additionalOccurrences: changedIndexes.length - 1,
+    })
     lines = fixedLines
     currentResult = editedResult
   }

@@ -70,6 +70,6 @@ test.each<[string, SharedSetting, string, State, string]>([
 test('a setting that no feature has applied has no owner that would undo it', () => {
   const state = stateOf(outage('on-battery', { ha: 'free', ceph: 'clear' }), disarm({ mustRearmHa: false }), update({}))
   for (const setting of ['ha-disarmed', 'ha-maintenance', 'noout'] as const) {
-    expect(listSettingOwners(state, 'home', setting).filter(({ mustUndo }) => mustUndo)).toEqual([])
+    expect(listSettingOwners(state, 'home', setting).filter(({ mustRevertSetting }) => mustRevertSetting)).toEqual([])
   }
 })

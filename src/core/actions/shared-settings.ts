@@ -21,9 +21,9 @@ export type SettingOwner = {
   readonly needsSetting: boolean
   /**
    * Whether this owner must undo the setting. An owner must do so if it applied the setting, or shares it with the
-   * owner that applied it. If `mustUndo` is false for all owners, the setting was applied manually.
+   * owner that applied it. If `mustRevertSetting` is false for all owners, the setting was applied manually.
    */
-  readonly mustUndo: boolean
+  readonly mustRevertSetting: boolean
   /** True if the command to undo the setting has already been sent. The setting may then be reverted at any moment. */
   readonly isUndoing?: boolean
   /** How Proxmox HA treats its resources while HA is disarmed. */
@@ -44,7 +44,7 @@ export function listSettingOwners(
   ]
   return owners.filter(
     (owner): owner is SettingOwner =>
-      owner !== undefined && owner.id !== excludedId && (owner.needsSetting || owner.mustUndo),
+      owner !== undefined && owner.id !== excludedId && (owner.needsSetting || owner.mustRevertSetting),
   )
 }
 
@@ -61,7 +61,7 @@ export function decideWhetherToRevert(others: readonly SettingOwner[]): {
   const activeOwners = others.filter(({ needsSetting }) => needsSetting)
   const reason = formatList(activeOwners.map((owner) => owner.reason))
   if (activeOwners.length === 0) return { action: 'undo', reason }
-  return { action: activeOwners.some(({ mustUndo }) => mustUndo) ? 'leave' : 'wait', reason }
+  return { action: activeOwners.some(({ mustRevertSetting }) => mustRevertSetting) ? 'leave' : 'wait', reason }
 }
 
 function listDisarmOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
@@ -71,7 +71,7 @@ function listDisarmOwners({ disarms }: State, cluster: string): readonly Setting
       id: `disarm/${node}`,
       reason: `work on ${node}`,
       needsSetting: goal === 'disarmed',
-      mustUndo: true,
+      mustRevertSetting: true,
       isUndoing: goal === 'armed' && askedAt !== undefined,
       mode,
     }))
@@ -86,9 +86,9 @@ function findPowerPlanOwner(state: State, cluster: string, setting: SharedSettin
   if (outage === undefined || setting === 'ha-maintenance') return undefined
   const { ha, haMethod, ceph = 'clear' } = outage.clusters[cluster] ?? {}
   const base = { id: 'ups', reason: 'the power failure', needsSetting: mustKeepHaDisarmed(state, cluster) }
-  if (setting === 'noout') return { ...base, mustUndo: ceph !== 'clear', isUndoing: ceph === 'clearing' }
-  const mustUndo = haMethod === 'disarm' && ha !== 'rearmed' && ha !== 'free'
-  return { ...base, mustUndo, isUndoing: mustUndo && ha === 'arming', mode: 'ignore' }
+  if (setting === 'noout') return { ...base, mustRevertSetting: ceph !== 'clear', isUndoing: ceph === 'clearing' }
+  const mustRevertSetting = haMethod === 'disarm' && ha !== 'rearmed' && ha !== 'free'
+  return { ...base, mustRevertSetting, isUndoing: mustRevertSetting && ha === 'arming', mode: 'ignore' }
 }
 
 function findUpdateOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
@@ -100,9 +100,9 @@ function findUpdateOwner(state: State, cluster: string, setting: SharedSetting):
     const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
     // During `returning-guests`, the update may already have cleared `noout`. Set `needsSetting` to false, so that
     // other features do not rely on the update to clear the flag later.
-    return { ...base, needsSetting: isSet && host.step !== 'returning-guests', mustUndo: isSet }
+    return { ...base, needsSetting: isSet && host.step !== 'returning-guests', mustRevertSetting: isSet }
   }
   if (host.haRelease?.method !== 'disarm') return undefined
   const isUndoing = host.haRelease.isUndoing === true
-  return { ...base, needsSetting: !isUndoing, mustUndo: true, isUndoing, mode: 'ignore' }
+  return { ...base, needsSetting: !isUndoing, mustRevertSetting: true, isUndoing, mode: 'ignore' }
 }

@@ -18,7 +18,7 @@ describe('the watchdog state in the journal', () => {
       lrm: 'active',
       crm: 'unknown',
       clients: [144],
-      softdog: { marginS: 60, nowayout: false, noboot: false },
+      softdog: { marginSeconds: 60, nowayout: false, noboot: false },
     })
     const closed = parseWatchdogMuxJournal('pve3', [
       START,

@@ -16,7 +16,7 @@ export type WatchdogMuxJournalState = {
    * disconnected, because watchdog-mux does not log disconnects.
    */
   readonly clients: readonly number[]
-  readonly softdog?: { readonly marginS?: number; readonly nowayout?: boolean; readonly noboot?: boolean }
+  readonly softdog?: { readonly marginSeconds?: number; readonly nowayout?: boolean; readonly noboot?: boolean }
   readonly fence?: NonNullable<LiveJournalWarnings['fence']>
 }
 
@@ -73,7 +73,7 @@ function parseSoftdogOptions(message: string): WatchdogMuxJournalState['softdog'
   const nowayout = readOption('nowayout')
   const noboot = readOption('soft_noboot')
   return {
-    ...(margin === undefined ? {} : { marginS: Number(margin) }),
+    ...(margin === undefined ? {} : { marginSeconds: Number(margin) }),
     ...(nowayout === undefined ? {} : { nowayout: nowayout !== '0' }),
     ...(noboot === undefined ? {} : { noboot: noboot !== '0' }),
   }

@@ -28,7 +28,7 @@ describe('the trusted view', () => {
     const alone = Object.fromEntries(names.slice(0, 3).map((node) => [node, { sees: [node] }]))
     expect(compareViews(buildClusterViews({ specs: alone }), NOW)).toMatchObject({
       trustedNode: undefined,
-      splitBrain: undefined,
+      splitBrainMessage: undefined,
     })
   })
 
@@ -49,7 +49,7 @@ describe('differences between views', () => {
     expect(compareViews(buildClusterViews(), NOW)).toMatchObject({
       differences: [],
       uncertaintyReason: undefined,
-      splitBrain: undefined,
+      splitBrainMessage: undefined,
     })
   })
 
@@ -83,9 +83,12 @@ describe('differences between views', () => {
 
   it('two quorate partitions that exclude each other are reported as a split brain', () => {
     const specs = { pve1: { sees: ['pve1'], quorate: true }, pve2: { sees: ['pve2'], quorate: true } }
-    const { splitBrain, uncertaintyReason } = compareViews(buildClusterViews({ nodes: ['pve1', 'pve2'], specs }), NOW)
-    expect(splitBrain).toBe('Split brain: nodes report quorum but cannot see each other (pve1 and pve2).')
-    expect(uncertaintyReason).toBe(splitBrain)
+    const { splitBrainMessage, uncertaintyReason } = compareViews(
+      buildClusterViews({ nodes: ['pve1', 'pve2'], specs }),
+      NOW,
+    )
+    expect(splitBrainMessage).toBe('Split brain: nodes report quorum but cannot see each other (pve1 and pve2).')
+    expect(uncertaintyReason).toBe(splitBrainMessage)
   })
 
   it('different versions of corosync.conf are reported', () => {

@@ -34,7 +34,7 @@ export type ViewComparison = {
    * A description of the split brain, if two nodes report quorum but cannot see each other. The watchdog must not cut
    * power during a split brain.
    */
-  readonly splitBrain?: string
+  readonly splitBrainMessage?: string
   /**
    * Explains why the cluster state from `trustedNode` may be wrong. It is set in two cases:
    *
@@ -52,13 +52,13 @@ export function compareViews(views: ClusterViews, now: Instant, pollMs = DEFAULT
   ratedViews.sort((a, b) => (a.node < b.node ? -1 : 1))
   const comparables = ratedViews.flatMap(({ node, viewQuality }) => toComparableView(views.views[node], viewQuality))
   const { differences, uncertaintyReason } = findViewDifferences(comparables)
-  const splitBrain = detectSplitBrain(comparables)
+  const splitBrainMessage = detectSplitBrain(comparables)
   return {
     views: Object.fromEntries(ratedViews.map((view) => [view.node, view])),
     trustedNode: freshestQuorateNode(ratedViews),
     differences,
-    splitBrain,
-    uncertaintyReason: splitBrain ?? uncertaintyReason,
+    splitBrainMessage,
+    uncertaintyReason: splitBrainMessage ?? uncertaintyReason,
   }
 }
 
@@ -117,5 +117,7 @@ export function viewsAgree(agreement: ViewComparison): boolean | undefined {
   const recentViews = Object.values(agreement.views).filter(
     ({ viewQuality }) => viewQuality === 'fresh' || viewQuality === 'no-quorum',
   )
-  return recentViews.length < 2 ? undefined : agreement.differences.length === 0 && agreement.splitBrain === undefined
+  return recentViews.length < 2
+    ? undefined
+    : agreement.differences.length === 0 && agreement.splitBrainMessage === undefined
 }

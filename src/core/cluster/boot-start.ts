@@ -91,8 +91,8 @@ const CREATION_TASKS = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'
 const STATE_PRESERVING_TASKS = new Set([...CONSOLE_AND_BACKUP_TASKS, ...CREATION_TASKS, 'qmclone', 'vzclone'])
 
 /**
- * Returns when a guest was created or restored, as a Unix time in seconds. The tasks are checked too, because a
- * restored guest reports the creation time of the guest that was backed up.
+ * Returns the time at which a guest was created or restored, as a Unix time in seconds. The tasks are checked too,
+ * because a restored guest reports the creation time of the guest that was backed up.
  */
 function getGuestCreationTimeS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): number {
   const creationTasks = tasks.filter((task) => CREATION_TASKS.has(task.type) && isTaskForGuest(task, vmid))
@@ -195,7 +195,7 @@ export type NodeBoot = {
   /** True if the node has finished starting its guests. */
   readonly isStartupComplete: boolean
   /** The guests that have run, been stopped or been moved since the boot. The watchdog does not need to start them. */
-  readonly settledGuests: readonly string[]
+  readonly bootStartExemptGuestIds: readonly string[]
   /** The boot time in seconds, on the node's own clock. */
   readonly bootedAtS: number
   /**
@@ -207,5 +207,5 @@ export type NodeBoot = {
    * The guests that have been in use since the boot: seen running, started or stopped. Also includes guests that came
    * from another node where they were expected to run.
    */
-  readonly usedGuestIds: readonly string[]
+  readonly guestIdsUsedSinceBoot: readonly string[]
 }

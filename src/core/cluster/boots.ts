@@ -56,12 +56,12 @@ function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterMo
     at: own.at,
     isWatchedSinceBoot,
     isStartupComplete: hasFinishedStartingGuests(node.name, uptimeS, bootedAtS, model),
-    settledGuests: isWatchedSinceBoot
-      ? listGuestsExemptFromBootStart(isSame ? previous.settledGuests : [], node.name, bootedAtS, model)
+    bootStartExemptGuestIds: isWatchedSinceBoot
+      ? listGuestsExemptFromBootStart(isSame ? previous.bootStartExemptGuestIds : [], node.name, bootedAtS, model)
       : [],
     bootedAtS,
     onbootGuestIds: listOnbootGuestsSinceBoot(isSame ? previous.onbootGuestIds : undefined, node.name, model),
-    usedGuestIds: listGuestsUsedSinceBoot(isSame ? previous : undefined, node.name, bootedAtS, before, model),
+    guestIdsUsedSinceBoot: listGuestsUsedSinceBoot(isSame ? previous : undefined, node.name, bootedAtS, before, model),
   }
   return model.sections.tasks?.fresh === true ? excludeGuestsAddedSinceBoot(boot, node.name, model) : boot
 }
@@ -70,8 +70,8 @@ function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterMo
  * Reports whether a stopped guest has yet to be started for the first time. This applies to guests that were added, or
  * had `onboot` enabled, after their node booted.
  */
-export function isFirstStartPending({ id }: GuestModel, { onbootGuestIds, usedGuestIds }: NodeBoot): boolean {
-  return !onbootGuestIds.includes(id) && !usedGuestIds.includes(id)
+export function isFirstStartPending({ id }: GuestModel, { onbootGuestIds, guestIdsUsedSinceBoot }: NodeBoot): boolean {
+  return !onbootGuestIds.includes(id) && !guestIdsUsedSinceBoot.includes(id)
 }
 
 /**
@@ -82,7 +82,7 @@ function excludeGuestsAddedSinceBoot(boot: NodeBoot, name: string, { guests, tas
   const isNew = (guest: GuestModel) =>
     guest.node === name &&
     guest.running === false &&
-    !boot.usedGuestIds.includes(guest.id) &&
+    !boot.guestIdsUsedSinceBoot.includes(guest.id) &&
     isNewSinceBoot(guest, boot, tasks)
   const newGuestIds = new Set(guests.filter(isNew).map(({ id }) => id))
   return newGuestIds.size === 0
@@ -152,14 +152,15 @@ function listGuestsUsedSinceBoot(
 ): readonly string[] {
   const listedIds = new Set(guests.map(({ id }) => id))
   const retainedIds = [
-    ...(previous?.usedGuestIds ?? []),
+    ...(previous?.guestIdsUsedSinceBoot ?? []),
     ...(previous?.onbootGuestIds ?? []).filter((id) => !listedIds.has(id)),
   ]
   const otherNodeBoots = Object.entries(before).flatMap(([name, boot]) => (name === node ? [] : [boot]))
   const isInUse = (guest: GuestModel) =>
     guest.running === true ||
     otherNodeBoots.some(
-      ({ onbootGuestIds, usedGuestIds }) => onbootGuestIds.includes(guest.id) || usedGuestIds.includes(guest.id),
+      ({ onbootGuestIds, guestIdsUsedSinceBoot }) =>
+        onbootGuestIds.includes(guest.id) || guestIdsUsedSinceBoot.includes(guest.id),
     ) ||
     wasStartedStoppedOrMovedSince(guest, bootedS, tasks)
   const newlyUsedGuests = guests.filter(

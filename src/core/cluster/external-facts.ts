@@ -24,7 +24,7 @@ export type ExternalFacts = {
   /** The configured hosts of the cluster. */
   readonly hosts?: readonly ClusterHost[]
   /** The hosts that have been matched to a cluster node since the watchdog started. */
-  readonly knownNodeHosts?: readonly string[]
+  readonly hostsMatchedToNodes?: readonly string[]
   /** The configured endpoints, each with its node if known. A node that has no endpoint has an empty `endpoint`. */
   readonly endpoints?: readonly { readonly endpoint: string; readonly node?: string }[]
   /** The Backup Servers that are sometimes switched off on purpose. */

@@ -12,7 +12,7 @@ export type HaTransition = {
    * The offline nodes that HA is fencing or moving services away from. Cutting power to these nodes does not interfere
    * with HA.
    */
-  readonly fenced: readonly string[]
+  readonly fencedNodes: readonly string[]
 }
 
 /**
@@ -28,9 +28,9 @@ export function detectHaTransition(model: ClusterModel): HaTransition {
   // If this Proxmox version has no HA API, there is no HA activity that a power cycle could interfere with.
   const isHaUnsupported = model.nodes.some(({ errors }) => errors.ha?.code === 'not-supported')
   if (ha === undefined)
-    return isHaUnsupported ? { fenced: [] } : { busy: 'The HA status has not been read yet.', fenced: [] }
+    return isHaUnsupported ? { fencedNodes: [] } : { busy: 'The HA status has not been read yet.', fencedNodes: [] }
   if (!ha.fresh) {
-    return { busy: `The HA status was last read ${formatDurationText(ha.ageMs)} ago.`, fenced: [] }
+    return { busy: `The HA status was last read ${formatDurationText(ha.ageMs)} ago.`, fencedNodes: [] }
   }
   return haTransitionFromStatus(ha.value, (node) =>
     model.nodes.some(({ name, online }) => name === node && online === true),
@@ -58,7 +58,7 @@ function haTransitionFromStatus(ha: HaStatus, isOnline: (node: string) => boolea
   ]
   return {
     busy: activities.length === 0 ? undefined : `HA is busy: ${formatList(activities)}.`,
-    fenced: [...new Set(failoverNodes)].filter((node) => !isOnline(node)).sort(),
+    fencedNodes: [...new Set(failoverNodes)].filter((node) => !isOnline(node)).sort(),
   }
 }
 

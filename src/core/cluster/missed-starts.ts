@@ -138,13 +138,13 @@ export function describeSkippedStart({ guest, node }: MissedStart, reason: strin
   return `${formatGuestName(guest)} has not run since ${node} booted. The watchdog will not start it: ${reason}.`
 }
 
-function hasMissedBootStart(guest: GuestModel, { settledGuests }: NodeBoot): boolean {
+function hasMissedBootStart(guest: GuestModel, { bootStartExemptGuestIds }: NodeBoot): boolean {
   const { onboot, running, template, id } = guest
   return (
     onboot === true &&
     running === false &&
     !template &&
-    !settledGuests.includes(id) &&
+    !bootStartExemptGuestIds.includes(id) &&
     !isManagedByHa(guest) &&
     !isSilenced(guest)
   )
@@ -156,7 +156,7 @@ function hasMissedBootStart(guest: GuestModel, { settledGuests }: NodeBoot): boo
 function clusterAllowsGuestStarts({ trusted, viewComparison, sections }: ClusterModel): boolean {
   return (
     trusted &&
-    viewComparison.splitBrain === undefined &&
+    viewComparison.splitBrainMessage === undefined &&
     [sections.resources, sections.ha, sections.tasks].every((section) => section?.fresh === true)
   )
 }

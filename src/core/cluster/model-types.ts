@@ -55,7 +55,7 @@ export type ClusterModel = {
   /** For each kind of cluster-wide data, the age of the newest reading and whether that reading is fresh. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
-  readonly unreachedEndpoints: Readonly<Record<string, ReadError>>
+  readonly unreachableEndpointErrors: Readonly<Record<string, ReadError>>
 }
 
 export type SectionState = { readonly node?: string; readonly ageMs?: number; readonly fresh: boolean }

@@ -65,7 +65,7 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
       trustedStatus,
       margin,
       ha,
-      lastHa: lastKnownHaStatus(viewContext) ?? ha?.value,
+      lastKnownHaStatus: lastKnownHaStatus(viewContext) ?? ha?.value,
       resources,
     }),
     guests,
@@ -75,7 +75,7 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
     tasks,
     ceph: newestTrustedReading(viewContext, 'ceph'),
     sections: buildSectionStates(viewContext),
-    unreachedEndpoints: views.unreached,
+    unreachableEndpointErrors: views.unreached,
   }
 }
 

@@ -16,7 +16,7 @@ export type NodeModelInputs = {
    * The last known HA status, which may come from a node without quorum. Such a node reports the status as it was when
    * quorum was lost.
    */
-  readonly lastHa: HaStatus | undefined
+  readonly lastKnownHaStatus: HaStatus | undefined
   readonly resources: TrustedReading<Resources> | undefined
 }
 
@@ -36,7 +36,7 @@ export function buildNodeModels(sources: NodeModelInputs): readonly NodeModel[] 
 }
 
 function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
-  const { viewContext, trustedStatus, margin, ha, lastHa, resources } = sources
+  const { viewContext, trustedStatus, margin, ha, lastKnownHaStatus, resources } = sources
   const view = viewContext.views.views[name]
   const ratedView = viewContext.viewComparison.views[name]
   const member =
@@ -59,9 +59,9 @@ function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
     costsQuorum: margin?.isQuorumCritical[name],
     haState,
     lrm,
-    inMaintenance: isInHaMaintenance(name, lastHa, isPresent),
+    inMaintenance: isInHaMaintenance(name, lastKnownHaStatus, isPresent),
     isPresent,
-    stopping: inferShutdownKindFromLrmMode(name, lastHa, isPresent, isLeavingMaintenance(name, viewContext)),
+    stopping: inferShutdownKindFromLrmMode(name, lastKnownHaStatus, isPresent, isLeavingMaintenance(name, viewContext)),
     resourceRow,
     ...selfReportedFields(viewContext, view, online, resourceRow?.uptimeS),
     errors: view?.errors ?? {},

@@ -55,7 +55,7 @@ export function buildPeerViewFromModel(
     )
   const hostsMatching = (predicate: (node: NodeModel) => boolean) =>
     toHosts(model.nodes.filter(predicate).map(({ name }) => name))
-  const { busy, fenced } = detectHaTransition(model)
+  const { busy, fencedNodes } = detectHaTransition(model)
   const stops = excludePresentNodes(cleanStops, model.nodes)
   const isStopped = (node: string) => stops[node]?.kind === 'shut-down'
   const peerReports = model.nodes.map(({ name }) => [
@@ -77,7 +77,7 @@ export function buildPeerViewFromModel(
     members: hostsMatching(({ online }) => online === true),
     viewsDisagree: uncertaintyReason,
     haBusy: busy,
-    fencedNodes: toHosts(fenced),
+    fencedNodes: toHosts(fencedNodes),
     // The hosts that the cluster needs to keep quorum. Offline hosts are never listed, because they do not vote.
     costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),
     storageTrouble: findBlockingStorageProblem(model),

@@ -51,7 +51,7 @@ type SectionDeclaration = {
    */
   readonly isPolledOnOneNode?: true
   /** Delays the first poll by up to a minute, to avoid a burst of requests at startup. */
-  readonly staggered?: true
+  readonly isFirstPollStaggered?: true
   readonly requiredPrivileges: readonly RequiredPrivilege[]
 }
 
@@ -107,7 +107,7 @@ const SECTION_DECLARATIONS = {
     dataScope: 'cluster',
     ...minuteBasedSchedule(5, 30),
     isPolledOnOneNode: true,
-    staggered: true,
+    isFirstPollStaggered: true,
     requiredPrivileges: [CLUSTER_AUDIT],
   },
   replication: {
@@ -132,21 +132,21 @@ const SECTION_DECLARATIONS = {
     description: 'the services',
     dataScope: 'node',
     ...minuteBasedSchedule(5, 30),
-    staggered: true,
+    isFirstPollStaggered: true,
     requiredPrivileges: [NODE_AUDIT],
   },
   updates: {
     description: 'the updates',
     dataScope: 'node',
     ...minuteBasedSchedule(60, 240),
-    staggered: true,
+    isFirstPollStaggered: true,
     requiredPrivileges: [NODE_AUDIT],
   },
   certificates: {
     description: 'the certificates',
     dataScope: 'node',
     ...minuteBasedSchedule(60, 240),
-    staggered: true,
+    isFirstPollStaggered: true,
     requiredPrivileges: [],
   },
   // The interval is 0, so this section is polled on every pass of the polling loop. Each poll fetches only the guests

@@ -3,15 +3,15 @@ import type { HistorySample } from './series.ts'
 /** Returns one value for each column of a chart, or undefined for columns without data. */
 export function chartColumnValues(
   samples: readonly HistorySample[],
-  span: { readonly fromS: number; readonly toS: number; readonly stepS: number },
+  span: { readonly fromSeconds: number; readonly toSeconds: number; readonly stepSeconds: number },
   width: number,
 ): readonly (number | undefined)[] {
-  const { fromS, toS, stepS } = span
-  const columnS = (toS - fromS) / width
+  const { fromSeconds, toSeconds, stepSeconds } = span
+  const columnS = (toSeconds - fromSeconds) / width
   return Array.from({ length: width }, (_, index) => {
-    const beginS = fromS + index * columnS
+    const beginS = fromSeconds + index * columnS
     // A sample applies to its whole time step, so a low-resolution sample fills several columns.
-    const columnSamples = samples.filter(({ timeS }) => timeS < beginS + columnS && timeS + stepS > beginS)
+    const columnSamples = samples.filter(({ timeS }) => timeS < beginS + columnS && timeS + stepSeconds > beginS)
     const values = columnSamples.flatMap(({ value }) => (value === undefined ? [] : [value]))
     return values.length === 0 ? undefined : values.reduce((sum, value) => sum + value, 0) / values.length
   })

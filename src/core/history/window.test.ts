@@ -44,10 +44,10 @@ describe('the time range', () => {
 describe('a chart', () => {
   it('a coarse sample fills all chart columns that it covers, and gaps stay empty', () => {
     const samples = [{ timeS: 0, value: 1 }, { timeS: 10 }, { timeS: 20, value: 3 }]
-    const span = { fromS: 0, toS: 30, stepS: 10 }
+    const span = { fromSeconds: 0, toSeconds: 30, stepSeconds: 10 }
     expect(chartColumnValues(samples, span, 6)).toEqual([1, 1, undefined, undefined, 3, 3])
     expect(chartColumnValues(samples, span, 3)).toEqual([1, undefined, 3])
-    expect(chartColumnValues([...samples, { timeS: 25, value: 5 }], { ...span, stepS: 5 }, 3)).toEqual([
+    expect(chartColumnValues([...samples, { timeS: 25, value: 5 }], { ...span, stepSeconds: 5 }, 3)).toEqual([
       1,
       undefined,
       4,

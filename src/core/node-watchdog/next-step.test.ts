@@ -18,7 +18,7 @@ const looked = (facts = nodeFactsFixture(), agoMs = 1_000) => ({
   inside: { ok: true as const, at: addMs(NOW, -agoMs), facts },
 })
 const released = { armedState: 'disarmed', nodesHoldingWatchdog: [] } as const
-const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needsSetting: true, mustUndo: true }
+const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needsSetting: true, mustRevertSetting: true }
 const closed = { holders: [], units: maskedMuxUnit(0), devices: [], modules: [], deviceNode: false }
 const softdogLeft = { holders: [], units: maskedMuxUnit(0), devices: [{ name: 'watchdog0', state: 'inactive' }] }
 const good = (more: Partial<DisarmRow> = {}) => disarmRowFixture({ permanent: true, ...more })

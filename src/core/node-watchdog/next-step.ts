@@ -57,7 +57,7 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
   if (waitStep !== undefined) return waitStep
   if (row.permanent) return stepPermanentDisarm(row, observation)
   const warning = 'Until HA is re-armed, nodes will not fence themselves, and HA will not start or move guests.'
-  const mode = observation.owners.find(({ mustUndo }) => mustUndo)?.mode
+  const mode = observation.owners.find(({ mustRevertSetting }) => mustRevertSetting)?.mode
   const alreadyDisarmedNote = isManuallyDisarmed
     ? ' HA had already been disarmed manually, so it will not be re-armed automatically.'
     : mode === undefined

@@ -15,7 +15,10 @@ export function needsHaDisarm({ armedState, services }: DisarmObservation): bool
 
 /** Reports whether someone other than proxmox-watchdog has disarmed HA or is disarming it. */
 export function isDisarmedManually({ armedState, owners }: DisarmObservation): boolean {
-  return (armedState === 'disarmed' || armedState === 'disarming') && !owners.some(({ mustUndo }) => mustUndo)
+  return (
+    (armedState === 'disarmed' || armedState === 'disarming') &&
+    !owners.some(({ mustRevertSetting }) => mustRevertSetting)
+  )
 }
 
 /**

@@ -134,26 +134,26 @@ const isNumber = (word: string | undefined) => word !== undefined && /^\p{N}/u.t
 
 type HostNameIndex = {
   /** Host names by normalized name. For example, `PVE-02` is stored under `pve 2`. */
-  readonly byNormalizedName: ReadonlyMap<string, readonly string[]>
-  readonly maxWords: number
+  readonly hostsByNormalizedName: ReadonlyMap<string, readonly string[]>
+  readonly maxNameWordCount: number
 }
 
 const getHostNameIndex = memoizeByIdentity((policy: Policy): HostNameIndex => {
-  const byNormalizedName = new Map<string, string[]>()
-  let maxWords = 0
+  const hostsByNormalizedName = new Map<string, string[]>()
+  let maxNameWordCount = 0
   for (const { name } of policy.hosts) {
     // The short name is indexed too, because outlet names rarely include the domain.
     for (const form of name.includes('.') ? [name, name.slice(0, name.indexOf('.'))] : [name]) {
       const words = normalizedWords(form)
       const key = words.join(' ')
-      const hostNames = byNormalizedName.get(key) ?? []
+      const hostNames = hostsByNormalizedName.get(key) ?? []
       if (words.every(isNumber) || hostNames.at(-1) === name) continue
       hostNames.push(name)
-      byNormalizedName.set(key, hostNames)
-      maxWords = Math.max(maxWords, words.length)
+      hostsByNormalizedName.set(key, hostNames)
+      maxNameWordCount = Math.max(maxNameWordCount, words.length)
     }
   }
-  return { byNormalizedName, maxWords }
+  return { hostsByNormalizedName, maxNameWordCount }
 })
 
 /**
@@ -161,14 +161,14 @@ const getHostNameIndex = memoizeByIdentity((policy: Policy): HostNameIndex => {
  * `pve1`. If matches overlap, the longest one wins.
  */
 export function matchHostsByAlias(policy: Policy, alias: string): string[] {
-  const { byNormalizedName, maxWords } = getHostNameIndex(policy)
+  const { hostsByNormalizedName, maxNameWordCount } = getHostNameIndex(policy)
   const words = normalizedWords(alias)
   const found: string[] = []
   for (let from = 0; from < words.length; from += 1) {
-    for (let to = Math.min(words.length, from + maxWords); to > from; to -= 1) {
+    for (let to = Math.min(words.length, from + maxNameWordCount); to > from; to -= 1) {
       // A name that is followed by a number does not match, because `nas 2` is a different machine from `nas`.
       if (!isNumber(words[to - 1]) && isNumber(words[to])) continue
-      const hosts = byNormalizedName.get(words.slice(from, to).join(' '))
+      const hosts = hostsByNormalizedName.get(words.slice(from, to).join(' '))
       if (hosts === undefined) continue
       found.push(...hosts)
       from = to - 1

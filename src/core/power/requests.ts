@@ -12,7 +12,7 @@ import { listOperations, listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 
-/** Returns when a request expires, or undefined if only its owner can end it. */
+/** Returns the time at which a request expires, or undefined if only its owner can end it. */
 export function getRequestExpiry(until: RequestExpiry): Instant | undefined {
   if (until === 'release') return undefined
   return 'at' in until ? until.at : addMs(until.renewedAt, until.ttlMs)

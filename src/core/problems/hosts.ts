@@ -349,7 +349,7 @@ export function listExpectedGuests(site: ProblemContext, host: string, cluster: 
 /** Returns the consequences of a host failure for its guests: moved by HA, waiting to be moved by HA, or down. */
 export function describeGuestEffects(site: ProblemContext, host: string, cluster: string): readonly Consequence[] {
   const node = hostToNodeName(site, cluster, host)
-  const formerGuests = (site.formerGuests?.[`host/${host}`] ?? []).flatMap(
+  const formerGuests = (site.previousGuestsByCause?.[`host/${host}`] ?? []).flatMap(
     (id) => findAlertGuest(site, { cluster, guest: id.slice(cluster.length + 1) }) ?? [],
   )
   const moved = formerGuests.filter((guest) => guest.node !== node && isManagedByHa(guest))

@@ -11,13 +11,13 @@ import type { Problem, ProblemMember } from './types.ts'
 // This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
 
 /**
- * An alert event that has been routed to the notification channel. `isUnmuted` marks the reminder that is sent when a
- * silence expires.
+ * An alert event that has been routed to the notification channel. `isUnmuteReminder` marks the reminder that is sent
+ * when a silence expires.
  */
 export type RoutedAlertEvent = {
   readonly incident: number
   readonly kind: AlertEventKind
-  readonly isUnmuted?: boolean
+  readonly isUnmuteReminder?: boolean
 }
 
 export type NotificationContext = {
@@ -27,7 +27,7 @@ export type NotificationContext = {
   /** The alert events to notify the channel about. Empty if an existing message is only being refreshed. */
   readonly events: readonly RoutedAlertEvent[]
   readonly channelRecord: ChannelRecord | undefined
-  readonly editSupport: boolean | 'end'
+  readonly messageEditSupport: boolean | 'end'
   /** The number of alerts inhibited by this problem's alerts. */
   readonly inhibitedCount: number
   readonly remindEveryMs: number
@@ -43,7 +43,7 @@ export type ProblemText = {
   readonly planned: boolean
   readonly isReminder: boolean
   /** The ID of the incident that the message links to. */
-  readonly leadIncidentId?: number
+  readonly primaryIncidentId?: number
   readonly acknowledgedBy?: string
 }
 
@@ -78,14 +78,14 @@ const BATTERY_REFRESH_MS = 5 * 60_000
 
 /** Returns the next message to send to the channel, or undefined if the channel is up to date. */
 export function nextProblemMessage(context: NotificationContext): ProblemMessage | undefined {
-  const { record, events, channelRecord, editSupport } = context
+  const { record, events, channelRecord, messageEditSupport } = context
   if (record.ending !== undefined) return buildFinalMessage(context, record.ending)
   const text = buildProblemText(context)
   const news = listSignificantChangeKeys(context)
   const ref = channelRecord?.refs.at(-1)
   // Record that this message already shows the acknowledgement. Otherwise a later update would treat the
   // acknowledgement as new, and withdraw the message on channels that cannot edit.
-  const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.leadIncidentId}`]
+  const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.primaryIncidentId}`]
   const sending = {
     news: [...news, ...acknowledgement],
     severity: text.severity,
@@ -93,8 +93,8 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
     isEnd: false,
   }
   if (shouldPostNewMessage(context, text, news))
-    return { text, sendOptions: { ...sending, how: 'post', ref: editSupport === 'end' ? ref : undefined } }
-  if (channelRecord === undefined || ref === undefined || editSupport === false) return undefined
+    return { text, sendOptions: { ...sending, how: 'post', ref: messageEditSupport === 'end' ? ref : undefined } }
+  if (channelRecord === undefined || ref === undefined || messageEditSupport === false) return undefined
   const isDeescalated =
     acknowledgement.some((key) => !channelRecord.news.includes(key)) ||
     severityRank(text.severity) < severityRank(channelRecord.severity)
@@ -104,10 +104,10 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
   )
   const shouldRefresh =
     events.length === 0 ? record.goneMs === undefined && !isPostPending : events.some(({ kind }) => kind !== 'resolved')
-  const isStale = editSupport === 'end' ? isDeescalated : shouldRefresh && sending.shown !== channelRecord.shown
+  const isStale = messageEditSupport === 'end' ? isDeescalated : shouldRefresh && sending.shown !== channelRecord.shown
   if (isStale) return { text, sendOptions: { ...sending, how: 'edit', ref } }
   const earlierRef = channelRecord.refs.slice(0, -1).find((key) => channelRecord.superseded?.includes(key) !== true)
-  if (earlierRef === undefined || editSupport !== true || events.length > 0) return undefined
+  if (earlierRef === undefined || messageEditSupport !== true || events.length > 0) return undefined
   return {
     text: { ...text, title: record.cause.title, lines: [SUPERSEDED_MESSAGE] },
     sendOptions: { ...sending, how: 'edit', ref: earlierRef, shown: `superseded ${earlierRef}`, isSuperseded: true },
@@ -119,13 +119,13 @@ function shouldPostNewMessage(
   text: ProblemText,
   developmentKeys: readonly string[],
 ): boolean {
-  const { record, events, channelRecord, editSupport } = context
+  const { record, events, channelRecord, messageEditSupport } = context
   // The channel has had no message about this problem yet. Post one, unless the cause has cleared and all events are
   // `resolved`. In that case, the channel receives only the final summary.
   if (channelRecord === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
   if (text.isReminder) return true
   if (!events.some(({ kind }) => START_EVENT_KINDS.includes(kind))) return false
-  const isMessageLost = editSupport === true && channelRecord.refs.length === 0
+  const isMessageLost = messageEditSupport === true && channelRecord.refs.length === 0
   const isWorse = severityRank(text.severity) > severityRank(channelRecord.severity)
   return isMessageLost || isWorse || developmentKeys.some((key) => !channelRecord.news.includes(key))
 }
@@ -164,9 +164,9 @@ function isReminderDue(context: NotificationContext, { acknowledgedBy }: Problem
   const { events, members, channelRecord, remindEveryMs, nowMs } = context
   if (acknowledgedBy !== undefined) return false
   const hasIntervalElapsed = Math.abs(nowMs - (channelRecord?.postedMs ?? 0)) >= remindEveryMs / 2
-  return events.some(({ kind, incident, isUnmuted }) => {
+  return events.some(({ kind, incident, isUnmuteReminder }) => {
     const isFiring = members.some(({ alert }) => alert.id === incident && alert.status === 'firing')
-    return kind === 'reminder' && isFiring && (hasIntervalElapsed || isUnmuted === true)
+    return kind === 'reminder' && isFiring && (hasIntervalElapsed || isUnmuteReminder === true)
   })
 }
 
@@ -215,7 +215,7 @@ function buildProblemText(context: NotificationContext): ProblemText {
     lines: [...new Set(lines)].filter((line) => line !== ''),
     severity: isCapped ? maxSeverity : problem.severity,
     isReminder: isReminderDue(context, problem),
-    leadIncidentId: problem.alerts[0],
+    primaryIncidentId: problem.alerts[0],
   }
 }
 
@@ -249,7 +249,7 @@ function buildFinalMessage(
   context: NotificationContext,
   { title, lines, isClean }: ResolutionSummary,
 ): ProblemMessage | undefined {
-  const { members, events, channelRecord, editSupport } = context
+  const { members, events, channelRecord, messageEditSupport } = context
   const { cause } = context.record
   const ref = channelRecord?.refs.at(-1)
   const news = listSignificantChangeKeys(context).filter((key) => key.startsWith('#'))
@@ -257,7 +257,7 @@ function buildFinalMessage(
     !isClean || (channelRecord !== undefined && news.some((key) => !channelRecord.news.includes(key)))
   const shouldNotify =
     channelRecord?.ended !== true && members.length > 0 && (channelRecord !== undefined || events.length > 0)
-  const isPost = shouldNotify && (editSupport !== true || ref === undefined || hasNewInformation)
+  const isPost = shouldNotify && (messageEditSupport !== true || ref === undefined || hasNewInformation)
   if (!isPost && ref === undefined) return undefined
   const severity = isClean ? 'info' : 'warning'
   const summary = cause.isGroup ? describeOutcomes(members) : [...lines, ...summarizeConsequences(members)]
@@ -267,13 +267,13 @@ function buildFinalMessage(
       severity,
       planned: isClean && cause.planned && cause.kind !== 'power',
       isReminder: false,
-      leadIncidentId: members[0]?.alert.id,
+      primaryIncidentId: members[0]?.alert.id,
     },
     status: isClean ? 'resolved' : 'notice',
     lines: channelRecord?.ended === true ? [SUPERSEDED_MESSAGE] : summary,
   }
   const how = isPost ? 'post' : 'edit'
-  const replacedRef = isPost && editSupport === true ? undefined : ref
+  const replacedRef = isPost && messageEditSupport === true ? undefined : ref
   return { text, sendOptions: { how, ref: replacedRef, news, severity, shown: `end of ${ref}`, isEnd: true } }
 }
 

@@ -45,7 +45,7 @@ export function listAlertHosts(site: ProblemContext, labels: Labels): readonly s
   const { host, device, outlet, cluster } = labels
   if (host !== undefined) return [host]
   if (device !== undefined) return [`${OUTLET_PREFIX}${device}/${outlet}`]
-  const formerHosts = Object.entries(site.formerGuests ?? {}).flatMap(([id, guests]) =>
+  const formerHosts = Object.entries(site.previousGuestsByCause ?? {}).flatMap(([id, guests]) =>
     guests.includes(`${cluster}/${labels.guest}`) ? [id.slice('host/'.length)] : [],
   )
   return [...listAlertNodes(site, labels).map((node) => nodeToHostName(site, cluster, node)), ...formerHosts]

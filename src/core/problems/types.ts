@@ -20,7 +20,7 @@ export type ProblemContext = {
    * The guests that were on each failed host, in the form `main/qemu/100`, keyed by problem ID. The watchdog tracks
    * them because Proxmox does not record where a guest ran before HA moved it.
    */
-  readonly formerGuests?: Readonly<Record<string, readonly string[]>>
+  readonly previousGuestsByCause?: Readonly<Record<string, readonly string[]>>
   /** Returns the time of a node's last reboot and its cause, as the `why` command determines it. */
   readonly lastReboot?: (
     cluster: string,

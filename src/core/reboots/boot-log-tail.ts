@@ -12,7 +12,7 @@ export type BootLogTail = {
    * Returns the milliseconds between a matched log line and the last line, or undefined if the clock went backwards in
    * between.
    */
-  readonly timeBeforeEndMs: (match: LogMatch) => number | undefined
+  readonly getTimeToLogEndMs: (match: LogMatch) => number | undefined
 }
 
 /** The tolerance for log lines whose timestamps are slightly out of order. */
@@ -62,7 +62,7 @@ function buildBootLogTail(lines: readonly string[], endMissing: boolean, diskLin
     endMissing,
     evidence: findLogMatches(lines),
     getLineSource: (index) => (index < diskLineCount ? 'previous' : 'copy'),
-    timeBeforeEndMs: ({ line }) => {
+    getTimeToLogEndMs: ({ line }) => {
       const ms = lastLine === undefined ? 0 : msBetweenLines(line, lastLine)
       return ms >= -REORDER_TOLERANCE_MS ? Math.max(0, ms) : undefined
     },

@@ -28,13 +28,13 @@ export function detectHungNetworkCard(tail: BootLogTail): { diagnosis: RebootDia
   const linkUp = tail.evidence.find(
     (match) => match.kind === 'link-up' && match.index > lastHang.index && isAboutPort(match),
   )
-  if (linkUp !== undefined && (tail.timeBeforeEndMs(linkUp) ?? Infinity) > HANG_RECURRENCE_WINDOW_MS) return undefined
+  if (linkUp !== undefined && (tail.getTimeToLogEndMs(linkUp) ?? Infinity) > HANG_RECURRENCE_WINDOW_MS) return undefined
   // Older kernels log `NETDEV WATCHDOG` only once per boot. On those kernels, a lasting loss of quorum is the only
   // evidence that the hang continued.
   const quorumLoss = findUnrecoveredQuorumLoss(tail)
   const isCutOff =
     quorumLoss !== undefined && Math.abs(msBetweenLines(lastHang.line, quorumLoss.line)) < HANG_RECURRENCE_WINDOW_MS
-  if (!isCutOff && (tail.timeBeforeEndMs(lastHang) ?? Infinity) > HANG_EVIDENCE_WINDOW_MS) return undefined
+  if (!isCutOff && (tail.getTimeToLogEndMs(lastHang) ?? Infinity) > HANG_EVIDENCE_WINDOW_MS) return undefined
 
   const reports = tail.evidence.filter((match) => match.kind === 'card-hang' && isAboutPort(match))
   const start = reports.findLastIndex((match, index) => {

@@ -42,7 +42,7 @@ function getIndirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence 
 function detectCleanStop(tail: BootLogTail, { currentBoot, external }: RebootEvidence): RebootDiagnosis | undefined {
   const journalStop = matchIfAtEndOfLog(tail, findLastMatch(tail.evidence, 'journal-stopped'))
   const target = findLastMatch(tail.evidence, 'rebooting', 'powering-off')
-  const isTargetRecent = target !== undefined && (tail.timeBeforeEndMs(target) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS
+  const isTargetRecent = target !== undefined && (tail.getTimeToLogEndMs(target) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS
   // During a shutdown, rsyslog stops long before systemd finishes. A syslog file therefore ends with the reboot request
   // and rsyslog's exit message.
   const syslogStop = matchIfAtEndOfLog(tail, findLastMatch(tail.evidence, 'syslog-stopped'))
@@ -76,7 +76,7 @@ const parseKernelVersion = (match: LogMatch | undefined) => match?.line.message.
 
 function detectPanicOrSysrq(tail: BootLogTail): RebootDiagnosis | undefined {
   // The kernel logs nothing after a panic or a SysRq reset, so ignore such messages if the log continues after them.
-  const recentMatches = tail.evidence.filter((match) => (tail.timeBeforeEndMs(match) ?? 0) < FENCE_EVIDENCE_WINDOW_MS)
+  const recentMatches = tail.evidence.filter((match) => (tail.getTimeToLogEndMs(match) ?? 0) < FENCE_EVIDENCE_WINDOW_MS)
   const panic = findLastMatch(recentMatches, 'panic')
   if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: toEvidenceLines(tail, panic) }
   const reset = findLastMatch(recentMatches, 'sysrq-reset')
@@ -89,7 +89,7 @@ function detectSelfFence(tail: BootLogTail): RebootDiagnosis | undefined {
   // Ignore the messages from before the last restart of watchdog-mux.
   const muxStartIndex = findLastMatch(evidence, 'mux-started')?.index ?? -1
   const recentMatches = evidence.filter(
-    (match) => match.index > muxStartIndex && (tail.timeBeforeEndMs(match) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS,
+    (match) => match.index > muxStartIndex && (tail.getTimeToLogEndMs(match) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS,
   )
   const quorumLoss = findUnrecoveredQuorumLoss(tail)
   const cause = quorumLoss === undefined ? 'ha-client-expired' : 'quorum-loss-fence'
@@ -104,7 +104,7 @@ function detectSelfFence(tail: BootLogTail): RebootDiagnosis | undefined {
     return { cause: 'ha-client-died', confidence: 'certain', lines: toEvidenceLines(tail, clientDeath) }
   const muxExit = detectWatchdogMuxExit(tail, recentMatches)
   if (muxExit !== undefined) return muxExit
-  if (expiryWarning === undefined || (tail.timeBeforeEndMs(expiryWarning) ?? Infinity) > EXPIRY_WARNING_WINDOW_MS)
+  if (expiryWarning === undefined || (tail.getTimeToLogEndMs(expiryWarning) ?? Infinity) > EXPIRY_WARNING_WINDOW_MS)
     return undefined
   return {
     cause,
@@ -166,7 +166,7 @@ export function findUnrecoveredQuorumLoss({ evidence }: BootLogTail): LogMatch |
  */
 function inferUnloggedSelfFence(tail: BootLogTail, { external }: RebootEvidence): RebootDiagnosis | undefined {
   const quorumLoss = findUnrecoveredQuorumLoss(tail)
-  if (quorumLoss === undefined || (tail.timeBeforeEndMs(quorumLoss) ?? Infinity) > QUORUM_LOSS_WINDOW_MS)
+  if (quorumLoss === undefined || (tail.getTimeToLogEndMs(quorumLoss) ?? Infinity) > QUORUM_LOSS_WINDOW_MS)
     return undefined
   if (!wasWatchdogOpen(tail) && external.haActive !== true) return undefined
   const lines = toEvidenceLines(
@@ -191,7 +191,7 @@ export function wasWatchdogOpen({ evidence }: BootLogTail): boolean {
 
 function detectStall(tail: BootLogTail): RebootDiagnosis | undefined {
   const stalls = tail.evidence.filter((match) => {
-    return match.kind === 'stall' && (tail.timeBeforeEndMs(match) ?? Infinity) < STALL_EVIDENCE_WINDOW_MS
+    return match.kind === 'stall' && (tail.getTimeToLogEndMs(match) ?? Infinity) < STALL_EVIDENCE_WINDOW_MS
   })
   if (stalls.length === 0) return undefined
   return {

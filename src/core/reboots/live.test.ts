@@ -55,9 +55,9 @@ describe('the journal of a running node', () => {
 
   it('no HA message ends a countdown after watchdog-mux has stopped feeding the device', () => {
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
-    expect(scanLiveJournal('pve3', [expired, ACTIVE]).fence).toMatchObject({ line: expired, isCertain: true })
+    expect(scanLiveJournal('pve3', [expired, ACTIVE]).fence).toMatchObject({ line: expired, isResetInevitable: true })
     const restart = at('watchdog-mux[900]', "Watchdog driver 'Software Watchdog', version 0")
-    expect(scanLiveJournal('pve3', [expired, restart])).toEqual({ isFenceAverted: true, muxRestarted: true })
+    expect(scanLiveJournal('pve3', [expired, restart])).toEqual({ isFenceAverted: true, wasWatchdogMuxRestarted: true })
   })
 
   it('a reboot is distinguished from a shutdown, and an ambiguous stop counts as a shutdown', () => {

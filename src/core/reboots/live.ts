@@ -8,7 +8,7 @@ export type LiveJournalWarnings = {
   /** True if HA recovered after the last warning of an imminent reset. */
   readonly isFenceAverted?: true
   /** True if watchdog-mux was restarted. A restart cancels a pending reset. */
-  readonly muxRestarted?: true
+  readonly wasWatchdogMuxRestarted?: true
   /** Set if the node is rebooting or shutting down cleanly. `line` is the log line that shows it. */
   readonly stop?: { readonly kind: 'rebooting' | 'shut-down'; readonly line: string }
 }
@@ -22,7 +22,7 @@ export type FenceWarning = {
    */
   readonly requiresActiveLrm?: true
   /** True if HA can no longer prevent the reset. */
-  readonly isCertain?: true
+  readonly isResetInevitable?: true
 }
 
 /**
@@ -49,7 +49,7 @@ export function scanLiveJournal(node: string, lines: readonly string[]): LiveJou
   return {
     ...(resetWarning === undefined ? {} : { fence: buildFenceWarning(node, resetWarning) }),
     ...(resetWarning === undefined && recovery !== undefined ? { isFenceAverted: true as const } : {}),
-    ...(restart === undefined ? {} : { muxRestarted: true as const }),
+    ...(restart === undefined ? {} : { wasWatchdogMuxRestarted: true as const }),
     stop,
   }
 }
@@ -72,7 +72,7 @@ function buildFenceWarning(node: string, resetWarning: LogMatch): FenceWarning {
     sentence: describeImminentReset(node, resetWarning),
     line: resetWarning.line.text,
     ...(resetWarning.kind === 'lock-lost' ? { requiresActiveLrm: true as const } : {}),
-    ...(IRREVERSIBLE_RESET_KINDS.includes(resetWarning.kind) ? { isCertain: true as const } : {}),
+    ...(IRREVERSIBLE_RESET_KINDS.includes(resetWarning.kind) ? { isResetInevitable: true as const } : {}),
   }
 }
 

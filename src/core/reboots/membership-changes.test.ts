@@ -9,27 +9,27 @@ const JOINED = said('[TOTEM ] A new membership (1.19) was formed. Members joined
 
 describe('a member that leaves', () => {
   it('a member left cleanly if no failure message follows by the next poll', () => {
-    expect(parseMembershipChanges([LEFT], [])).toEqual({ departed: [], joined: [], pending: [2] })
-    expect(parseMembershipChanges([], [2])).toEqual({ departed: [2], joined: [], pending: [] })
+    expect(parseMembershipChanges([LEFT], [])).toEqual({ departedNodeIds: [], joined: [], pending: [2] })
+    expect(parseMembershipChanges([], [2])).toEqual({ departedNodeIds: [2], joined: [], pending: [] })
   })
 
   it('a member without a leave message died, however the lines are split between polls', () => {
-    expect(parseMembershipChanges([LEFT, FAILED], [])).toEqual({ departed: [], joined: [], pending: [] })
-    expect(parseMembershipChanges([FAILED], [2])).toEqual({ departed: [], joined: [], pending: [] })
+    expect(parseMembershipChanges([LEFT, FAILED], [])).toEqual({ departedNodeIds: [], joined: [], pending: [] })
+    expect(parseMembershipChanges([FAILED], [2])).toEqual({ departedNodeIds: [], joined: [], pending: [] })
   })
 
   it('a member that leaves and rejoins at once was only restarted', () => {
-    expect(parseMembershipChanges([LEFT, JOINED], [])).toEqual({ departed: [], joined: [2], pending: [] })
-    expect(parseMembershipChanges([JOINED], [2])).toEqual({ departed: [], joined: [2], pending: [] })
+    expect(parseMembershipChanges([LEFT, JOINED], [])).toEqual({ departedNodeIds: [], joined: [2], pending: [] })
+    expect(parseMembershipChanges([JOINED], [2])).toEqual({ departedNodeIds: [], joined: [2], pending: [] })
     const both = said('[TOTEM ] A new membership (1.19) was formed. Members joined: 3 left: 2 4')
-    expect(parseMembershipChanges([both], [])).toEqual({ departed: [], joined: [3], pending: [2, 4] })
+    expect(parseMembershipChanges([both], [])).toEqual({ departedNodeIds: [], joined: [3], pending: [2, 4] })
   })
 
   it("only corosync's lines count as membership changes", () => {
     expect(
       parseMembershipChanges([said('[TOTEM ] A new membership (1.15) was formed. Members left: 2', 'app[1]')], []),
     ).toEqual({
-      departed: [],
+      departedNodeIds: [],
       joined: [],
       pending: [],
     })
@@ -38,6 +38,6 @@ describe('a member that leaves', () => {
   it('the recorded quorum loss shows a member that was cut off', () => {
     const recorded = new URL('../../../test/golden/reboots/recorded-quorum-loss-fence/prev.txt', import.meta.url)
     const lines = readFileSync(recorded, 'utf8').split('\n')
-    expect(parseMembershipChanges(lines, [])).toMatchObject({ departed: [], pending: [] })
+    expect(parseMembershipChanges(lines, [])).toMatchObject({ departedNodeIds: [], pending: [] })
   })
 })

@@ -3,7 +3,7 @@ import { parseJournalLine } from './journal-line.ts'
 /** The membership changes in one node's corosync log, by node ID. */
 export type MembershipChanges = {
   /** The nodes that left the cluster cleanly (with a leave message) and had not rejoined one poll later. */
-  readonly departed: readonly number[]
+  readonly departedNodeIds: readonly number[]
   readonly joined: readonly number[]
   /**
    * The nodes that left but are not yet known to have left cleanly. Pass them as `previousPending` to the next call of
@@ -51,7 +51,7 @@ export function parseMembershipChanges(
       pendingIds.delete(id)
     }
   }
-  return { departed: [...pendingIds], joined: [...joined], pending: [...newlyLeftIds] }
+  return { departedNodeIds: [...pendingIds], joined: [...joined], pending: [...newlyLeftIds] }
 }
 
 function parseNodeIds(text: string | undefined): number[] {

@@ -166,7 +166,7 @@ export class UpdateRunEditor {
    * Makes the run wait for at most `BRIEF_WAIT_MS`, and then stops it. Use this if the host may be down, because the
    * update suppresses the host's alerts and a long wait would hide the outage.
    */
-  waitBriefly(code: string, sentence: string): void {
+  waitWithShortDeadline(code: string, sentence: string): void {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
     const briefSince = waiting?.briefSince ?? this.draft.now
@@ -202,7 +202,7 @@ export class UpdateRunEditor {
   }
 
   /** Reports whether the effect of the last action may not be visible yet. */
-  isSettling(): boolean {
+  isAwaitingActionEffect(): boolean {
     const { lastAction } = this.run
     return lastAction !== undefined && !mayRetry(this.draft, lastAction)
   }

@@ -212,7 +212,7 @@ function runHostStep(
   const result = buildInspectedHostContext(editor.draft.state, observation, editor.host)
   if (result.ok) step(editor, result.context)
   else if (result.lasting) editor.stop(result.code, result.sentence)
-  else editor.waitBriefly(result.code, result.sentence)
+  else editor.waitWithShortDeadline(result.code, result.sentence)
 }
 
 /** Runs a disruptive step, such as draining, upgrading or rebooting the host. */
@@ -238,8 +238,8 @@ function runRestoreStep(
 ): void {
   if (!mayAct(editor)) return
   const result = buildHostContext(editor.draft.state, observation, editor.host)
-  if (!result.ok) editor.waitBriefly(result.code, result.sentence)
-  else if (!result.context.node.online) editor.waitBriefly('node-offline', `${editor.host.host} is offline.`)
+  if (!result.ok) editor.waitWithShortDeadline(result.code, result.sentence)
+  else if (!result.context.node.online) editor.waitWithShortDeadline('node-offline', `${editor.host.host} is offline.`)
   else step(editor, result.context)
 }
 

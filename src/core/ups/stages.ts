@@ -55,12 +55,12 @@ function runStage(edit: OutageEditor, index: number): void {
   if (stage === undefined || !mayStageBegin(edit, index)) return
   const due = edit
     .hosts()
-    .map((host) => ({ host, dueReason: findHostStageTrigger(edit, host, index) }))
-    .filter((entry): entry is { host: HostProgress; dueReason: StageStartReason } => entry.dueReason !== undefined)
+    .map((host) => ({ host, startReason: findHostStageTrigger(edit, host, index) }))
+    .filter((entry): entry is { host: HostProgress; startReason: StageStartReason } => entry.startReason !== undefined)
   const dueStageHosts = due.filter(({ host }) => host.stage === index && host.step === 'running')
   const isShedding = stage.plan.shedTags.length > 0 && due.length > 0 && stage.begunAt === undefined
   if (dueStageHosts.length === 0 && !isShedding) return
-  const dueReason = dueStageHosts[0]?.dueReason ?? due[0]?.dueReason
+  const dueReason = dueStageHosts[0]?.startReason ?? due[0]?.startReason
   if (dueReason !== undefined && stage.begunAt === undefined) {
     // A plan that began in dry-run mode still steps through its stages, so that they are reported.
     const holds = edit.outage.dryRun ? [] : listActiveHolds(edit.state, 'power-stage', {}, edit.now, ['dry-run'])

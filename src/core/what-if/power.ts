@@ -21,7 +21,7 @@ import type { PredictionLine, RecoveryPrediction, WhatIfCluster, WhatIfInput } f
 export type SimulatedFailure = {
   readonly host: HostPolicy
   readonly membership?: { readonly cluster: WhatIfCluster; readonly node: string; readonly keepsQuorum: boolean }
-  readonly isLost: (address: string) => boolean
+  readonly isAddressUnreachable: (address: string) => boolean
   /**
    * Whether HA would move the watchdog to another node, because the watchdog runs in an HA guest on the failed host.
    */
@@ -71,17 +71,17 @@ export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): 
  * the time of the failure into the past.
  */
 function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFailure, noticeMs: number): State {
-  const { host, isLost } = failure
+  const { host, isAddressUnreachable } = failure
   const draft = new Draft(state, now)
   // Hosts that are guests of the failed host fail with it. Hosts that merely share its address, for example behind a
   // proxy, are not assumed to fail.
   const failedHosts = state.policy.hosts.filter(
-    (other) => other === host || (other.address !== host.address && isLost(other.address)),
+    (other) => other === host || (other.address !== host.address && isAddressUnreachable(other.address)),
   )
   for (const other of failedHosts) markDown(draft, other)
   for (const { kind, name, addresses } of path.relied) {
     const device = kind === 'power-device' ? state.liveDevices[name] : undefined
-    if (device === undefined || !addresses.some(isLost)) continue
+    if (device === undefined || !addresses.some(isAddressUnreachable)) continue
     const lastError = { code: 'unreachable', sentence: `it would fail together with ${host.name}` }
     draft.put('liveDevices', name, { ...device, reachable: false, lastError })
   }
@@ -93,7 +93,8 @@ function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFa
     ...failedHosts.map(({ name }) => [name, false] as const),
     ...(survivor === undefined ? [] : [[survivor.name, true] as const]),
     ...state.policy.references.map(
-      ({ name, address }) => [REFERENCE_PREFIX + name, round.referencesAnswer !== false && !isLost(address)] as const,
+      ({ name, address }) =>
+        [REFERENCE_PREFIX + name, round.referencesAnswer !== false && !isAddressUnreachable(address)] as const,
     ),
   ]
   const evidence = replies.map(

@@ -52,13 +52,13 @@ export function predictHostFailure(input: WhatIfInput, host: HostPolicy): WhatIf
     host,
     membership:
       cluster && node !== undefined ? { cluster, node, keepsQuorum: prediction?.quorum !== 'lost' } : undefined,
-    isLost: (address) => lostAddresses.has(address),
+    isAddressUnreachable: (address) => lostAddresses.has(address),
     relocatesWatchdog: watchdogMachine?.isRestartedByHa === true,
   }
   const recovery = predictRecovery(input, failure)
   const statements = [
     describeRecovery(input, failure, recovery),
-    ...(prediction?.statements ?? []),
+    ...(prediction?.predictionLines ?? []),
     ...input.clusters.flatMap((otherCluster) => describeStorageLoss(otherCluster, failedMachines)),
     ...describeDependencies(input, failedMachines, host.runsHere ? machine : watchdogMachine),
   ]
@@ -105,7 +105,7 @@ function listHostCaveats(input: WhatIfInput, host: HostPolicy, cluster?: WhatIfC
 
 type ClusterPrediction = Pick<WhatIfResult, 'quorum' | 'ceph' | 'unseen'> & {
   readonly guests: readonly GuestPrediction[]
-  readonly statements: readonly PredictionLine[]
+  readonly predictionLines: readonly PredictionLine[]
 }
 
 function predictCluster(cluster: WhatIfCluster, node: string, host: string): ClusterPrediction {
@@ -118,10 +118,10 @@ function predictCluster(cluster: WhatIfCluster, node: string, host: string): Clu
         ? `${node} is not currently a cluster member`
         : 'no node with quorum has reported recently'
     const sentence = `The effect on the cluster is unknown, because ${reason}.`
-    const statements = [
+    const predictionLines = [
       { topic: 'quorum', severity: 'warning', sentence, brief: 'effect on the cluster unknown' },
     ] as const
-    return { quorum: 'unknown', guests: [], statements, unseen: [] }
+    return { quorum: 'unknown', guests: [], predictionLines, unseen: [] }
   }
   const isSingleNode = model.nodes.length === 1
   const isDisarmed = ['disarmed', 'disarming'].includes(model.ha?.value.armed ?? '')
@@ -138,7 +138,7 @@ function predictCluster(cluster: WhatIfCluster, node: string, host: string): Clu
     guests,
     quorum: isSingleNode ? undefined : costsQuorum ? 'lost' : 'holds',
     ceph: ceph?.outcome,
-    statements: [
+    predictionLines: [
       ...(isSingleNode ? [] : describeQuorum(cluster, node, costsQuorum)),
       ...(qdevice === undefined ? [] : [qdevice.statement]),
       ...(ceph === undefined ? [] : [describeCeph(ceph)]),

@@ -20,7 +20,7 @@ test.each<[string, () => unknown, string]>([
   ['a webhook or command', () => JSON.parse(serializePayload(message)), `"pageUrl":"${CARD}"`],
   [
     'Alertmanager',
-    () => toPostableAlerts(message, { nowMs: message.createdMs, firingTtlMs: 1, isMinimal: false }),
+    () => toPostableAlerts(message, { nowMs: message.createdMs, firingTtlMs: 1, useMinimalPayload: false }),
     `"generatorURL":"${CARD}"`,
   ],
 ])('a notification by %s links to the card of its alert', async (_, render, link) => {

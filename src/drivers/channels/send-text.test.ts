@@ -6,7 +6,7 @@ import { expectFailure, neverAborted } from './testing/faults.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import type { TextLimits } from './text-parts.ts'
 
-const LIMITS: TextLimits = { maxTitle: 100, maxText: 400, measure: (text) => text.length }
+const LIMITS: TextLimits = { maxTitleSize: 100, maxText: 400, measure: (text) => text.length }
 const way = { timeLimitMs: 60_000, signal: neverAborted }
 const alerts = Array.from({ length: 7 }, (_, index) => sampleAlert({ summary: `alert ${index}.` }))
 const request: SendRequest = { message: sampleMessage({ alerts }), isPlainText: false }

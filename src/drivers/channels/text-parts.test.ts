@@ -4,9 +4,9 @@ import { hostileMessage, missingAlertIndexes } from './testing/hostile-message.t
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import { splitIntoTextParts, type TextLimits } from './text-parts.ts'
 
-const characters: TextLimits = { maxTitle: 100, maxText: 1000, measure: (text) => text.length }
+const characters: TextLimits = { maxTitleSize: 100, maxText: 1000, measure: (text) => text.length }
 const bytes: TextLimits = {
-  maxTitle: 250,
+  maxTitleSize: 250,
   maxText: 4096,
   measure: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
 }
@@ -80,7 +80,7 @@ describe('text parts', () => {
       fc.property(hostileMessage, (message) => {
         const parts = splitIntoTextParts(message, limits)
         for (const { title, text } of parts) {
-          expect(limits.measure(title)).toBeLessThanOrEqual(limits.maxTitle)
+          expect(limits.measure(title)).toBeLessThanOrEqual(limits.maxTitleSize)
           expect(limits.measure(text)).toBeLessThanOrEqual(limits.maxText)
           expect(text.trim()).not.toBe('')
           expect(title).not.toMatch(/[\r\n]/)

@@ -7,7 +7,7 @@ import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } f
  * least `text.length`, and must not decrease as the text grows.
  */
 export type TextLimits = {
-  readonly maxTitle: number
+  readonly maxTitleSize: number
   readonly maxText: number
   measure(text: string): number
 }
@@ -90,10 +90,10 @@ function renderAlertLines(alert: MessageAlert, message: Message): string[] {
   return titleContainsSummary(message) ? lines : [oneLine(`${severityLabel(alert)} ${alert.summary}`), ...lines]
 }
 
-function formatPartTitle(message: Message, first: number, next: number, { maxTitle, measure }: TextLimits): string {
+function formatPartTitle(message: Message, first: number, next: number, { maxTitleSize, measure }: TextLimits): string {
   const alertCount = message.alerts.length
   const rangeSuffix = first === 0 && next === alertCount ? '' : ` (${first + 1}–${next} of ${alertCount})`
-  return `${truncateToSize(titleLine(message), maxTitle - measure(rangeSuffix), measure)}${rangeSuffix}`
+  return `${truncateToSize(titleLine(message), maxTitleSize - measure(rangeSuffix), measure)}${rangeSuffix}`
 }
 
 function truncateToSize(text: string, max: number, size: TextLimits['measure']): string {

@@ -25,7 +25,7 @@ async function open(options: Partial<HealthchecksOptions> = {}): Promise<void> {
   nowMs = 1e12
   manners = new HealthchecksEmulator({
     pingKey: KEY,
-    bodyLimit: 10_000,
+    maxBodyBytes: 10_000,
     returnsOkOnError: false,
     nowMs: () => nowMs,
     ...options,
@@ -113,12 +113,12 @@ describe('the body', () => {
     expect(sentBytes()).toBeGreaterThan(9_900)
     expect(server.requests.at(-1)?.text.endsWith('…')).toBe(true)
     expect(server.requests.at(-1)?.text).not.toContain('\uFFFD')
-    await reopen({ bodyLimit: 500 })
+    await reopen({ maxBodyBytes: 500 })
     const elsewhere = await byUuid()
     await elsewhere.send(HEALTHY, never)
     await elsewhere.send(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(500)
-    await reopen({ bodyLimit: 100_000 })
+    await reopen({ maxBodyBytes: 100_000 })
     const hosted = await byUuid()
     await hosted.send(HEALTHY, never)
     await hosted.send(long, never)
@@ -127,12 +127,12 @@ describe('the body', () => {
   })
 
   test('the ping body keeps the default limit if the server announces none or an invalid one', async () => {
-    await reopen({ bodyLimit: undefined })
+    await reopen({ maxBodyBytes: undefined })
     const outside = await byUuid()
     await outside.send(HEALTHY, never)
     await outside.send(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(10_000)
-    await reopen({ bodyLimit: 0 })
+    await reopen({ maxBodyBytes: 0 })
     const none = await byUuid()
     await none.send(HEALTHY, never)
     await none.send(long, never)

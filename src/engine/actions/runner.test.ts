@@ -333,7 +333,7 @@ describe('the gate', () => {
       runAction: write,
       runCommand: write,
       vms: () => ({ reset: write, setWatchdog: write }),
-      restorePoints: () => ({ remove: write }),
+      getRestorePoints: () => ({ remove: write }),
     }
     const clients = () => [client as never]
     const clock = new ManualClock()

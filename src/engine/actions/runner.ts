@@ -146,8 +146,8 @@ export class ActionRunner implements Actions {
       case 'take-snapshot':
       case 'roll-back':
       case 'remove-snapshot': {
-        if (watch?.restorePoints === undefined) return notConfiguredResult
-        const outcome = await executeSnapshotAction(watch.restorePoints(request, signal), request)
+        if (watch?.getRestorePoints === undefined) return notConfiguredResult
+        const outcome = await executeSnapshotAction(watch.getRestorePoints(request, signal), request)
         if (!outcome.ok) return failureToActionResult(outcome)
         return outcome.value.ok ? DONE : failedResult('task-failed', `${outcome.value.exitStatus}.`)
       }

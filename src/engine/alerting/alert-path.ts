@@ -24,9 +24,9 @@ import { MutingSweep } from './intake/incidents.ts'
 import { MuteTracker } from './intake/muting.ts'
 import {
   executeAcknowledge,
-  executeEndSilence,
   executeReplay,
   executeSilence,
+  executeUnsilence,
   unwrapCommandResult,
 } from './operator-commands.ts'
 import { indexGuestsByCause, readRecords } from './problems/records.ts'
@@ -78,7 +78,7 @@ export class AlertPath implements Alerting {
     this.#setup = buildAlertingSetup(deps)
     const { clock, store, random, log } = deps
     const setup = () => this.#setup
-    this.#healthReporter = new AlertHealthReporter(clock, (observation) => this.#deps.onObserved(observation))
+    this.#healthReporter = new AlertHealthReporter(clock, (observation) => this.#deps.onObservation(observation))
     const observe = this.#healthReporter.observe
     this.#transactions = new TransactionRunner({
       clock,
@@ -127,7 +127,7 @@ export class AlertPath implements Alerting {
       random,
       observe,
       log,
-      otherPaths: {
+      otherDeliveryPaths: {
         relay: this.#relay,
         wasSentDirectly: (channel, event) => this.#directDelivery.wasSent(channel, event),
       },
@@ -178,7 +178,7 @@ export class AlertPath implements Alerting {
     this.#deps = { ...this.#deps, ...changes }
     this.#setup = buildAlertingSetup(this.#deps)
     this.#muting.invalidate()
-    this.#relay.usePeer(this.#deps.peer)
+    this.#relay.setPeer(this.#deps.peer)
     this.#uplink.pruneChannels(this.#setup.isPresent)
     // Nothing is sent before startup has finished, because the deliveries of the previous process have not been
     // recovered yet.
@@ -228,14 +228,14 @@ export class AlertPath implements Alerting {
 
   status(): AlertingStatus {
     const { store, heartbeatsIn, heartbeatsOut } = this.#deps
-    const { lastReport, lastSuccessMs: okMs, dueMs } = this.#drills
+    const { lastReport, lastSuccessAtMs: okMs, dueMs } = this.#drills
     return {
       channels: listChannelStatuses(this.#setup, this.#workers, store.queues()),
       inbox: store.inboxSize(),
       firing: this.#muting.countFiring(),
       drill: lastReport,
-      lastSuccessfulDrillMs: okMs,
-      drillDueMs: dueMs,
+      lastSuccessfulDrillAtMs: okMs,
+      drillDueAtMs: dueMs,
       heartbeatsOut: heartbeatsOut?.() ?? [],
       heartbeatsIn: heartbeatsIn?.status() ?? [],
       hookRequestCounts: this.#hookCounts.all(),
@@ -246,7 +246,7 @@ export class AlertPath implements Alerting {
     return this.#deps.store.listIncidents(query)
   }
 
-  formerGuests(): Readonly<Record<string, readonly string[]>> {
+  previousGuestsByCause(): Readonly<Record<string, readonly string[]>> {
     // Bypass the transaction runner, which would treat a successful read as proof that the store is writable.
     const result = this.#deps.store.transact((rows) => indexGuestsByCause(readRecords(rows)))
     return result.ok ? result.value : {}
@@ -288,7 +288,7 @@ export class AlertPath implements Alerting {
   }
 
   endSilence(id: number, by: string): AlertingResponse {
-    return unwrapCommandResult(this.#transactions.run((tx) => executeEndSilence(tx, id, by)))
+    return unwrapCommandResult(this.#transactions.run((tx) => executeUnsilence(tx, id, by)))
   }
 
   replay(filter: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertingResponse {
@@ -312,7 +312,7 @@ export class AlertPath implements Alerting {
     return this.#drills.drill(channel)
   }
 
-  relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>> {
+  getEventDeliveryStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>> {
     const result = this.#transactions.run(({ rows }) =>
       keys.slice(0, MAX_RELAY_KEYS).map((key) => [key, rows.getEventDeliveryState(key)] as const),
     )
@@ -376,7 +376,7 @@ export class AlertPath implements Alerting {
         this.#mutingSweep.schedule(offset)
         this.#dispatcher.wake()
       },
-      onDrillAlertReceived: (update: AlertUpdate) => this.#testMessageSender.handleReturnedAlert(update),
+      onDrillAlertReceived: (update: AlertUpdate) => this.#testMessageSender.handleDrillAlert(update),
     }
   }
 }

@@ -67,7 +67,7 @@ export type AlertPathDeps = {
    * function is not set, alerts are not grouped into problems.
    */
   readonly site?: () => ProblemContext
-  readonly onObserved: (observation: AlertingObservation) => void
+  readonly onObservation: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
@@ -98,7 +98,7 @@ export type AlertingSetup = {
   /** Reports whether a channel expires alerts unless they are resent, as Alertmanager does. */
   readonly requiresResend: (channel: string) => boolean
   /** Returns the minutes since midnight in the time zone that is configured for quiet hours. */
-  readonly quietHoursMinuteOfDay: (nowMs: number) => number
+  readonly getQuietHoursMinuteOfDay: (nowMs: number) => number
 }
 
 const MACHINE_READABLE_CHANNEL_TYPES = ['webhook', 'command', 'alertmanager']
@@ -135,6 +135,6 @@ export function buildAlertingSetup(
     forwardsToWatchdog: (name) => channels.get(name)?.forwardsToWatchdog === true,
     getEditSupport: (name) => notifiers.get(name)?.edits ?? false,
     requiresResend: (name) => notifiers.get(name)?.servers !== undefined,
-    quietHoursMinuteOfDay: (nowMs) => minuteOfDay(nowMs, policy.quietHours?.timeZone ?? timeZone),
+    getQuietHoursMinuteOfDay: (nowMs) => minuteOfDay(nowMs, policy.quietHours?.timeZone ?? timeZone),
   }
 }

@@ -138,14 +138,14 @@ export class Dispatcher {
   #timeUntilNextDueMs(): number {
     let dueMs: number | undefined
     try {
-      const due = this.#deps.transactions.run((tx) => tx.rows.nextDueMs(tx.nowMs))
+      const due = this.#deps.transactions.run((tx) => tx.rows.nextDueAtMs(tx.nowMs))
       if (!due.ok) return STORE_RETRY_MS
       dueMs = due.value
     } catch (error) {
       this.#reportInternalError('next-due', error)
     }
     const delayMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#deps.transactions.nowMs()
-    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, delayMs, this.#problems.sleepMs))
+    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, delayMs, this.#problems.maxSleepMs))
   }
 
   /** Reports an internal error only once per dispatch step, because it would recur on every iteration. */

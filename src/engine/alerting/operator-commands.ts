@@ -75,7 +75,7 @@ export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comm
 }
 
 /** Ends a silence early. Notifications are then sent for any alerts that it muted and that are still firing. */
-export function executeEndSilence(tx: AlertTransaction, id: number, by: string): AlertingResponse {
+export function executeUnsilence(tx: AlertTransaction, id: number, by: string): AlertingResponse {
   const { rows, nowMs, effects } = tx
   const found = rows.silences(nowMs).find((candidate) => candidate.id === id && candidate.endsMs > nowMs)
   if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
@@ -189,7 +189,7 @@ function requeueDeadLetters(tx: AlertTransaction, deadLetters: readonly Delivery
       plain: false,
     })
     const sentence = `${by} queued the message again for ${deadLetter.channel}.`
-    addTimelineEntries(tx, listIncidentIds(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
+    addTimelineEntries(tx, listIncidentIds(rows.listDeliveryEvents(id)), [{ kind: 'note', sentence }])
     tx.afterCommit(() => tx.effects.wakeChannel(deadLetter.channel, true))
     count += 1
   }

@@ -47,7 +47,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
     prober: new FakeProber(clock),
     queues: new DeviceQueues([new FakeDevice([])], clock),
     state: initialState(snapshot, policy, clock.now()),
-    onEvents: (each) => void events.push(each),
+    onEvent: (each) => void events.push(each),
   })
   const watch = new ScriptedWatch(buildClusterViews({ ...spec, now: clock.now() }))
   const fed: Input[] = []
@@ -224,7 +224,7 @@ describe('alerts', () => {
 
   it('no cluster alert fires for a host that is down on purpose', async () => {
     const { monitor, live, inbox } = setUp({
-      parts: { hostsOutOfService: () => ['pve3'], listClusterHosts: () => [{ name: 'pve3', address: 'x' }] },
+      parts: { listHostsOutOfService: () => ['pve3'], listClusterHosts: () => [{ name: 'pve3', address: 'x' }] },
     })
     monitor.start()
     await live(dead3, 300)
@@ -252,7 +252,7 @@ describe('guests that did not start at boot', () => {
     expect(watch.started).toEqual(['qemu/102'])
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
-    expect(watch.refreshed).toContain('resources')
+    expect(watch.refreshedSections).toContain('resources')
     expect(events.filter(({ code }) => code === 'guest-started')).toHaveLength(2)
   })
 

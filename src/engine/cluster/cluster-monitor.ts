@@ -71,9 +71,9 @@ export class ClusterMonitor implements CheckDataProvider {
    * Replaces the monitored Backup Servers. A server whose configuration has not changed must be passed as the same
    * object as before. Call this after `start`.
    */
-  async useBackupServers(servers: readonly BackupServer[]): Promise<void> {
+  async setBackupServers(servers: readonly BackupServer[]): Promise<void> {
     const previous = this.#backupServers
-    const clusters = () => this.#clusters.map((cluster) => cluster.lastModel())
+    const clusters = () => this.#clusters.map((cluster) => cluster.getLatestModel())
     this.#backupServers = servers.map(
       (server) =>
         previous.find((source) => source.server === server) ??

@@ -40,7 +40,7 @@ export type ClusterMonitorDeps = {
   /**
    * Returns the hosts that are in maintenance, being updated, or switched off by an operator or the power failure plan.
    */
-  readonly hostsOutOfService?: () => readonly string[]
+  readonly listHostsOutOfService?: () => readonly string[]
   /** Describes what the power failure plan is doing in a cluster, or returns undefined if it is idle. */
   readonly powerFailure?: (cluster: string) => string | undefined
   /**

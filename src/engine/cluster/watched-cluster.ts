@@ -80,7 +80,7 @@ export class WatchedCluster {
         ...{ clock: deps.clock, source, readings: READINGS, journals: this.#journals },
         store: deps.createReadingStore?.(cluster.watch.cluster),
         targets: () => this.#readTargets(),
-        clusters: () => [this.lastModel()],
+        clusters: () => [this.getLatestModel()],
       })
   }
 
@@ -119,7 +119,7 @@ export class WatchedCluster {
   }
 
   /** Returns the model of the last evaluation, which is at most a few seconds old. */
-  lastModel(): ClusterModel {
+  getLatestModel(): ClusterModel {
     return this.#model ?? this.#rebuildModel()
   }
 
@@ -145,7 +145,7 @@ export class WatchedCluster {
         ...deps.evidence?.(name),
         hosts,
         watchedSince: this.#watchedSince,
-        knownNodeHosts: [...this.#knownNodeHosts],
+        hostsMatchedToNodes: [...this.#knownNodeHosts],
         endpoints: this.#cluster.watch.endpoints(),
         nodesExpectedDown: this.#nodesExpectedDown(model),
         powerFailure: deps.powerFailure?.(name),
@@ -194,7 +194,11 @@ export class WatchedCluster {
   }
 
   #nodesExpectedDown({ nodes }: ClusterModel): readonly string[] {
-    return listNodeNamesForHosts(this.#deps.hostsOutOfService?.() ?? [], nodes, this.#deps.listClusterHosts(this.name))
+    return listNodeNamesForHosts(
+      this.#deps.listHostsOutOfService?.() ?? [],
+      nodes,
+      this.#deps.listClusterHosts(this.name),
+    )
   }
 }
 

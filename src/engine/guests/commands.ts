@@ -99,7 +99,7 @@ export class GuestCommands implements GuestWatchdogs {
     return test.start(order.by)
   }
 
-  lastTest(name: GuestSelector): GuestWatchdogResult<GuestWatchdogTest> {
+  getLastHangTest(name: GuestSelector): GuestWatchdogResult<GuestWatchdogTest> {
     const found = this.#find(name)
     if (!found.ok) return found
     const { monitor, guest } = found.value
@@ -108,7 +108,7 @@ export class GuestCommands implements GuestWatchdogs {
     return failure('no-such-target', `${formatGuestName(guest)} has not been tested since the watchdog started.`)
   }
 
-  async waitForTests(): Promise<void> {
+  async waitForHangTests(): Promise<void> {
     await Promise.all([...this.#tests.values()].map(({ completion }) => completion))
   }
 

@@ -328,7 +328,7 @@ describe('a crash', () => {
       left -= 1
       return left < 0 ? true : does()
     }
-    const watch = ha.clientForProcess(() => left > 0)
+    const watch = ha.createProcessClient(() => left > 0)
     const service = new DisarmService({
       clock,
       store: {

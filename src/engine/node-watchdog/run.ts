@@ -161,7 +161,9 @@ export class DisarmRun {
     // If another operation has already disarmed HA, use the disarm mode of that operation, because HA ignores a second
     // request.
     const existingOwner =
-      observation.armedState === 'disarmed' ? observation.owners.find(({ mustUndo }) => mustUndo) : undefined
+      observation.armedState === 'disarmed'
+        ? observation.owners.find(({ mustRevertSetting }) => mustRevertSetting)
+        : undefined
     const requestedRow = {
       ...row,
       mode: existingOwner?.mode ?? row.mode,

@@ -39,7 +39,7 @@ export type PairDeps = {
   readonly state: () => State
   readonly dispatch: (input: Input) => void
   readonly validateRow: RowValidator
-  readonly extraRows: ReplicatedSilenceStore
+  readonly replicatedSilences: ReplicatedSilenceStore
   readonly position: { load(): ReplicationPosition | undefined; save(position: ReplicationPosition): void }
   /** Describes this instance. `settings` holds a digest of each section of the current configuration. */
   readonly describeInstance: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }

@@ -140,7 +140,8 @@ export class Election {
     this.head = parseHead(entries.get(HEAD_KEY))
     const hasJoined = this.roster.update(entries, lease)
     if (this.term === undefined) this.replica.syncClock(this.head, requestedAt)
-    this.roster.countAheadOfEtcd = this.term === undefined ? this.replica.countIfAheadOfEtcd(this.head) : undefined
+    this.roster.transactionCountIfAhead =
+      this.term === undefined ? this.replica.getTransactionCountIfAhead(this.head) : undefined
     const result = await (this.term === undefined ? this.#follow(lease) : this.#lead(this.term, entries, hasJoined))
     return result.ok && this.#lease === lease ? this.roster.publish(entries, lease) : result
   }
@@ -175,7 +176,7 @@ export class Election {
     const { replica, leader, head } = this
     // This instance may already hold the leader key, for example if it won an election but the response was lost.
     if (leader?.lease === lease) return this.#takeOver(lease)
-    if (leader === undefined || !replica.canAdopt(head)) {
+    if (leader === undefined || !replica.canLoadSnapshot(head)) {
       this.#isSyncedWithLeader = false
       return leader === undefined && this.#mayCampaign() ? this.#campaign(lease) : OK
     }
@@ -183,8 +184,8 @@ export class Election {
       const snapshot = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
       if (!snapshot.ok) return snapshot
       const latestHead = parseHead(snapshot.entries.get(HEAD_KEY))
-      if (!replica.canAdopt(latestHead)) return OK
-      this.#setRole('follower', { rows: replica.adopt(snapshot.entries, latestHead).changes })
+      if (!replica.canLoadSnapshot(latestHead)) return OK
+      this.#setRole('follower', { rows: replica.loadSnapshot(snapshot.entries, latestHead).changes })
     }
     replica.advanceTo(head.count)
     this.#isSyncedWithLeader = true
@@ -242,7 +243,7 @@ export class Election {
     this.#etcdError = undefined
     this.#stateLossReason = undefined
     this.#isSyncedWithLeader = false
-    this.roster.countAheadOfEtcd = undefined
+    this.roster.transactionCountIfAhead = undefined
     this.#leaderSeenMs = this.#nowMs()
     this.#lastHealthiestMs = this.#leaderSeenMs
     const { name, leaseMs } = settings

@@ -50,7 +50,7 @@ export class LeadershipCoordinator implements Leadership, PairControl {
   async stop(signal: AbortSignal): Promise<void> {
     const { clock, settings, store } = this.#deps
     await this.term?.permit()
-    while (this.#election.pendingPowerOns.expedite() && !signal.aborted)
+    while (this.#election.pendingPowerOns.skipRemainingOffTime() && !signal.aborted)
       await clock.sleep(etcdPollIntervalMs(settings), signal)
     this.#closing.abort()
     await this.#running
@@ -86,7 +86,7 @@ export class LeadershipCoordinator implements Leadership, PairControl {
     return this.term?.permit() ?? failure('not-leader', this.#election.getRefusalReason() ?? '')
   }
 
-  async permitCommand({ op, operation }: Command): Promise<LeadershipCheckResult> {
+  async authorizeCommand({ op, operation }: Command): Promise<LeadershipCheckResult> {
     if (op === 'identify' || op === 'read') return { ok: true }
     if (op === 'on' || op === 'disarm') return this.#permitPowerOn()
     const permit = await this.permit()
@@ -110,7 +110,7 @@ export class LeadershipCoordinator implements Leadership, PairControl {
       degradation: etcdError === undefined ? roster.degradation() : undefined,
       mismatch: etcdError === undefined ? roster.describeMismatch() : undefined,
       unreplicatedRowCount: term?.unreplicatedRowCount ?? 0,
-      transactionMs: term?.lastTransactionMs,
+      lastTransactionDurationMs: term?.lastTransactionDurationMs,
       instances: roster.instances(role, leader?.name, etcdError === undefined),
     }
   }

@@ -131,7 +131,7 @@ export class PendingPowerOns {
    * Makes the pending power-ons skip their remaining off time, because this process is about to exit. Returns true if
    * this instance must still switch an outlet on. Outlets that the leader will switch on are not counted.
    */
-  expedite(): boolean {
+  skipRemainingOffTime(): boolean {
     this.#isStopping = true
     return [...this.#pending].some((powerOn) => this.#decideNextAction(powerOn) === 'pay')
   }

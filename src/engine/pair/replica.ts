@@ -51,12 +51,12 @@ export class Replica {
   }
 
   /** Returns the local transaction count if it is higher than the count in etcd. Otherwise returns undefined. */
-  countIfAheadOfEtcd(head: HeadRecord | undefined): number | undefined {
+  getTransactionCountIfAhead(head: HeadRecord | undefined): number | undefined {
     return (head?.count ?? 0) < this.#transactionCount ? this.#transactionCount : undefined
   }
 
   /** Reports whether the data in etcd is complete and at least as new as the local copy. */
-  canAdopt(head: HeadRecord | undefined): head is HeadRecord {
+  canLoadSnapshot(head: HeadRecord | undefined): head is HeadRecord {
     return head?.whole === true && head.count >= this.#transactionCount
   }
 
@@ -68,7 +68,7 @@ export class Replica {
     const now = this.#deps.clock.now()
     const lastRead = this.#lastRead
     this.#lastRead = { transactionCount: head?.count ?? 0, requestedAt }
-    if (!this.canAdopt(head)) return
+    if (!this.canLoadSnapshot(head)) return
     const sinceMs =
       lastRead === undefined || lastRead.transactionCount === head.count
         ? undefined
@@ -85,7 +85,7 @@ export class Replica {
     return this.#adoptedRows?.rowsAt === head.rowsAt
   }
 
-  /** Marks the local rows as out of sync with etcd, so that the next `adopt` call reloads all of them. */
+  /** Marks the local rows as out of sync with etcd, so that the next `loadSnapshot` call reloads all of them. */
   discard(): void {
     this.#adoptedRows = undefined
   }
@@ -93,19 +93,21 @@ export class Replica {
   /**
    * Replaces the local silences with those from etcd. Returns the changes needed to sync the core's state with etcd.
    */
-  adopt(
+  loadSnapshot(
     entries: EtcdEntries,
     head: HeadRecord,
   ): { readonly changes: readonly Change[]; readonly unreadable: readonly string[] } {
-    const { clock, state, validateRow, extraRows } = this.#deps
+    const { clock, state, validateRow, replicatedSilences } = this.#deps
     const now = clock.now()
     const anchor = updateClockMapping(this.#timeAnchor, head, now, undefined)
     const previousEntries = anchor === this.#timeAnchor ? this.#adoptedRows?.entries : undefined
     const decode = (text: string) => decodeRow(text, anchor, now)
     this.#timeAnchor = anchor
     this.#adoptedRows = { entries, rowsAt: head.rowsAt }
-    extraRows.replace(
-      new Map([...entries].filter(([path]) => extraRows.ownsPath(path)).map(([path, text]) => [path, decode(text)])),
+    replicatedSilences.replace(
+      new Map(
+        [...entries].filter(([path]) => replicatedSilences.ownsPath(path)).map(([path, text]) => [path, decode(text)]),
+      ),
     )
     return diffAgainstEtcdRows(state(), entries, previousEntries ?? new Map(), decode, validateRow)
   }
@@ -119,7 +121,7 @@ export class Replica {
     const head = parseHead(entries.get(HEAD_KEY))
     const etcdCount = head?.count ?? 0
     this.discard()
-    const adopted = this.canAdopt(head) ? this.adopt(entries, head) : undefined
+    const adopted = this.canLoadSnapshot(head) ? this.loadSnapshot(entries, head) : undefined
     this.discard()
     const anchor = {
       pairMs: this.#timeAnchor === undefined ? now.wallMs : toSharedClockMs(this.#timeAnchor, now),

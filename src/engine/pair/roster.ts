@@ -38,7 +38,7 @@ type OtherInstance = {
  */
 export class InstanceRoster {
   /** This instance's transaction count, if it is higher than the count in etcd. Otherwise undefined. */
-  countAheadOfEtcd: number | undefined
+  transactionCountIfAhead: number | undefined
   readonly #deps: PairDeps
   /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
   #runningInstances = new Map<string, OtherInstance>()
@@ -62,7 +62,7 @@ export class InstanceRoster {
       ...describeInstance(),
       intervalMs,
       problems: listInstanceProblems(state()),
-      ahead: this.countAheadOfEtcd,
+      ahead: this.transactionCountIfAhead,
     }
   }
 

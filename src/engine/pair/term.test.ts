@@ -19,7 +19,7 @@ function openTerm() {
     clock,
     store: { write },
     settings: { name: 'a' },
-    extraRows: { ownsPath: () => false, read: () => {} },
+    replicatedSilences: { ownsPath: () => false, read: () => {} },
   }
   const onLeadershipLost = vi.fn()
   const term = new LeadershipTerm(parts as unknown as PairDeps, {

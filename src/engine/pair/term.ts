@@ -40,7 +40,7 @@ export class LeadershipTerm {
   transactionCount: number
   /** The reason why the last transaction failed. */
   lastError: string | undefined
-  lastTransactionMs: number | undefined
+  lastTransactionDurationMs: number | undefined
   readonly sinceMs: number
   readonly #deps: PairDeps
   readonly #options: Omit<LeadershipTermOptions, 'entries'>
@@ -68,7 +68,7 @@ export class LeadershipTerm {
     this.#isFullyReplicated = options.isFullyReplicated
     this.sinceMs = toSharedClockMs(options.anchor, deps.clock.now())
     this.#lastQueuedExtraRows = new Map(
-      [...entries.keys()].filter((path) => deps.extraRows.ownsPath(path)).map((path) => [path, '']),
+      [...entries.keys()].filter((path) => deps.replicatedSilences.ownsPath(path)).map((path) => [path, '']),
     )
   }
 
@@ -122,7 +122,7 @@ export class LeadershipTerm {
   }
 
   #queueExtraRows(): void {
-    const rows = this.#deps.extraRows.read()
+    const rows = this.#deps.replicatedSilences.read()
     if (rows === undefined) return
     const serializedRows = new Map([...rows].map(([path, row]) => [path, JSON.stringify(row)]))
     for (const path of new Set([...this.#lastQueuedExtraRows.keys(), ...serializedRows.keys()])) {
@@ -162,7 +162,7 @@ export class LeadershipTerm {
     this.transactionCount = head.count
     this.#isFullyReplicated = head.whole
     this.#lastWriteMs = startedMs
-    this.lastTransactionMs = clock.now().monoMs - startedMs
+    this.lastTransactionDurationMs = clock.now().monoMs - startedMs
     for (const [path, row] of batch) if (this.#queuedRows.get(path) === row) this.#queuedRows.delete(path)
     this.#resolveWaiters(waiterCount, { ok: true })
     this.#setError(undefined)

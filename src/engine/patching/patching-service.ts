@@ -113,7 +113,7 @@ export class PatchingService implements Patching {
       const model = this.#buildModel(watch)
       if (!model.trusted) return noClusterDataFailure(watch.cluster)
       const guest = model.guests.find((candidate) => candidate.vmid === vmid)
-      const points = guest && watch.restorePoints?.(guest, this.#closed.signal)
+      const points = guest && watch.getRestorePoints?.(guest, this.#closed.signal)
       if (guest !== undefined && points !== undefined) matches.push({ cluster: watch.cluster, guest, points })
     }
     const [match] = matches

@@ -22,7 +22,7 @@ export type RebootWatchTarget = {
 export type RebootWatchDeps = {
   readonly clock: Clock
   readonly clusters: readonly RebootWatchTarget[]
-  readonly tails: JournalTailStore
+  readonly journalTails: JournalTailStore
   readonly rebootCallbacks: RebootCallbacks
   /** Returns all events in the given time range, oldest first. The range is in the watchdog's wall clock time. */
   readonly listEvents: (window: RebootWindow) => readonly Event[]
@@ -37,7 +37,7 @@ export type RebootWatchDeps = {
    */
   readonly onNewLines?: (node: NodeKey, lines: readonly string[]) => void
   /** Called when a node's journal is read for the first time, with the lines from the last hour. */
-  readonly onRecentLines?: (node: NodeKey, lines: readonly string[]) => void
+  readonly onInitialLines?: (node: NodeKey, lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
   /** The poll interval for each journal. */
   readonly journalPollIntervalMs?: number

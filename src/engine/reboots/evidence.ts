@@ -50,7 +50,7 @@ export function collectRebootEvidence(
     const line = find(lines)
     return line === undefined || origin === undefined ? undefined : bootedMs - msBetweenLines(line, origin)
   }
-  const earlierBoots = boots?.previousBoots ?? []
+  const earlierBoots = boots?.previousBootLogs ?? []
   const reboots = earlierBoots.map((lines, index) => {
     const next = earlierBoots[index + 1]
     const endMs = toWallMs(lines, lastJournalLine)
@@ -111,7 +111,7 @@ function buildEvidenceBundle(
   const window = { fromMs: lastLifeMs ?? atMs - DEFAULT_DOWNTIME_MS, untilMs: atMs }
   const copiedLines =
     isFirst && previousObservation?.bootId !== undefined
-      ? deps.tails.tail(detectedBoot, previousObservation.bootId)
+      ? deps.journalTails.tail(detectedBoot, previousObservation.bootId)
       : []
   const kernels = parseKernelReleases(isFirst && isLast ? previousObservation?.kernel : undefined, kernel)
   return {
@@ -137,12 +137,12 @@ function collectExternalEvidence(
   detectedBoot: DetectedBoot,
   window: RebootWindow,
 ): ExternalEvidence {
-  const { tails, listEvents, clock, getExternalEvidence } = deps
+  const { journalTails, listEvents, clock, getExternalEvidence } = deps
   const { host } = detectedBoot
-  const peers = findPeerHaLogLines(tails, detectedBoot, window, clock.now().wallMs)
+  const peers = findPeerHaLogLines(journalTails, detectedBoot, window, clock.now().wallMs)
   const peerEvidence = peers.length === 0 ? {} : { peerLines: peers }
   if (host === undefined) return peerEvidence
-  const netconsoleLines = tails
+  const netconsoleLines = journalTails
     .kernelLines(host, window.fromMs - NETCONSOLE_LOOKBACK_MS)
     ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_LOOKAHEAD_MS)
   return {

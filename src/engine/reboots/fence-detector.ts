@@ -39,8 +39,11 @@ export class FenceDetector {
    * Processes the signs of fencing or shutdown found in new journal lines. `isLrmActive` is true if the node's HA local
    * resource manager (LRM) has armed its watchdog, and undefined if that is unknown.
    */
-  processWarnings({ fence, isFenceAverted, muxRestarted, stop }: LiveJournalWarnings, isLrmActive?: boolean): void {
-    if (muxRestarted === true) this.#isCertain = false
+  processWarnings(
+    { fence, isFenceAverted, wasWatchdogMuxRestarted, stop }: LiveJournalWarnings,
+    isLrmActive?: boolean,
+  ): void {
+    if (wasWatchdogMuxRestarted === true) this.#isCertain = false
     if (fence !== undefined && !(fence.requiresActiveLrm === true && isLrmActive === false)) this.#raiseWarning(fence)
     else if (isFenceAverted === true && !this.#isCertain)
       this.#clearWarning(`${this.#node.node}: HA is feeding its watchdog again.`)
@@ -53,7 +56,7 @@ export class FenceDetector {
    * Records that the other nodes saw this node leave the cluster cleanly. This detects a shutdown even if the node goes
    * down before the watchdog can read its last journal lines.
    */
-  recordCleanLeave(): void {
+  recordCleanClusterExit(): void {
     if (this.#reporting.onShutdownEnded === undefined || this.#shutdownKind !== undefined) return
     this.#shutdownKind = 'left'
     this.#reporting.onCleanShutdown(this.#node, this.#host(), 'shut-down', this.#clock.now(), true)
@@ -82,10 +85,10 @@ export class FenceDetector {
     this.#clearWarning(`${this.#node.node} was reset.`)
   }
 
-  #raiseWarning({ sentence, isCertain }: FenceWarning): void {
+  #raiseWarning({ sentence, isResetInevitable }: FenceWarning): void {
     // Once fencing is known to be unavoidable, do not replace the warning with a less certain one.
-    if (this.#isCertain && isCertain !== true) return
-    this.#isCertain = isCertain === true
+    if (this.#isCertain && isResetInevitable !== true) return
+    this.#isCertain = isResetInevitable === true
     this.#warningSince = this.#clock.now()
     if (sentence === this.#warningText) return
     this.#warningText = sentence

@@ -22,7 +22,7 @@ export type RebootInvestigation = {
   /** The cluster client for reading the journal, or undefined if reading journals is not allowed. */
   readonly watch: ClusterWatch | undefined
   /** The offset of the node's clock from the watchdog's clock. */
-  readonly clockSkewS: number
+  readonly clockSkewSeconds: number
   /** How long to keep retrying if the journal cannot be read. */
   readonly retryTimeoutMs: number
 }
@@ -50,7 +50,7 @@ export async function investigateReboots(
 
 async function readBootLogsWithRetry(
   { clock, log }: RebootWatchDeps,
-  { getDetectedBoot, clockSkewS, retryTimeoutMs }: RebootInvestigation,
+  { getDetectedBoot, clockSkewSeconds, retryTimeoutMs }: RebootInvestigation,
   watch: ClusterWatch,
   signal: AbortSignal,
 ): Promise<BootLogs | undefined> {
@@ -58,7 +58,7 @@ async function readBootLogsWithRetry(
   for (;;) {
     const { node, bootedMs, bootId, previousObservation } = getDetectedBoot()
     const query = {
-      bootedAtS: Math.floor(bootedMs / 1000 + clockSkewS),
+      bootedAtS: Math.floor(bootedMs / 1000 + clockSkewSeconds),
       gapS: estimateDowntimeS(bootedMs, previousObservation),
       bootId,
       cursor: previousObservation?.cursor,

@@ -10,7 +10,7 @@ import type { JournalTailStore, NodeKey } from '../../ports/journal-tails.ts'
 export type JournalFollowerDeps = {
   readonly clock: Clock
   readonly watch: ClusterWatch
-  readonly tails: JournalTailStore
+  readonly journalTails: JournalTailStore
   readonly journalPollIntervalMs: number
   /** The journal position that was reached before the watchdog restarted. */
   readonly cursor?: string
@@ -29,7 +29,7 @@ export type JournalFollowerDeps = {
    */
   readonly onNewLines?: (lines: readonly string[]) => void
   /** Called for the first read instead of `onNewLines`. Receives the journal lines from the last hour. */
-  readonly onRecentLines?: (lines: readonly string[]) => void
+  readonly onInitialLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
 }
 
@@ -115,15 +115,15 @@ export class JournalFollower {
   }
 
   #processLines(excerpt: JournalExcerpt): void {
-    const { tails, clock, onLiveLines, onCursorAdvanced } = this.#deps
+    const { journalTails, clock, onLiveLines, onCursorAdvanced } = this.#deps
     const boots = splitBoots(excerpt.lines.map(stripControlCharacters))
     const newestBootLines = boots.at(-1) ?? []
     if (this.#cursor !== undefined) this.#deps.onNewLines?.(boots.flat())
-    else this.#deps.onRecentLines?.(filterLastHour(newestBootLines))
+    else this.#deps.onInitialLines?.(filterLastHour(newestBootLines))
     const bootId = excerpt.bootId ?? (boots.length === 1 ? parseCursorBootId(this.#cursor) : undefined)
     // Only the lines of the newest boot are copied locally. Lines that the API returns for an earlier boot are already
     // safely stored on the node's disk.
-    if (bootId !== undefined && newestBootLines.length > 0) tails.add(this.#node, bootId, newestBootLines)
+    if (bootId !== undefined && newestBootLines.length > 0) journalTails.add(this.#node, bootId, newestBootLines)
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= MAX_LIVE_LINE_AGE_MS
     // Check the new lines for fencing and shutdowns. After a reboot, only the lines of the new boot are checked.

@@ -45,25 +45,25 @@ export class NodeRebootTracker {
   #requestedAnalysis: Promise<void> | undefined
 
   constructor(key: NodeKey, cluster: RebootWatchTarget, deps: RebootWatchDeps, onMembershipChange: MembershipListener) {
-    const { clock, tails, rebootCallbacks, journalPollIntervalMs = JOURNAL_POLL_INTERVAL_MS } = deps
+    const { clock, journalTails, rebootCallbacks, journalPollIntervalMs = JOURNAL_POLL_INTERVAL_MS } = deps
     this.key = key
     this.#cluster = cluster
     this.#deps = deps
     this.#onMembershipChange = onMembershipChange
-    this.#lastObservation = tails.getObservation(key)
+    this.#lastObservation = journalTails.getObservation(key)
     this.#fenceDetector = new FenceDetector(key, clock, rebootCallbacks, () => this.host)
     const cursor = this.#lastObservation?.cursor
     this.#follower = new JournalFollower(key, {
       clock,
       watch: cluster.watch,
-      tails,
+      journalTails,
       journalPollIntervalMs,
       cursor,
       isResponding: () => this.isResponding,
       onCursorAdvanced: (newCursor, bootId) => this.#saveCursor(newCursor, bootId),
       onLiveLines: (lines) => this.#onLiveLines(lines),
       onNewLines: (lines) => deps.onNewLines?.(key, lines),
-      onRecentLines: (lines) => deps.onRecentLines?.(key, lines),
+      onInitialLines: (lines) => deps.onInitialLines?.(key, lines),
       log: deps.log,
     })
   }
@@ -83,7 +83,7 @@ export class NodeRebootTracker {
 
   start(): void {
     this.#fenceDetector.start()
-    const [latestReboot] = this.#deps.tails.listReboots(this.key, 1)
+    const [latestReboot] = this.#deps.journalTails.listReboots(this.key, 1)
     if (latestReboot !== undefined)
       this.#deps.rebootCallbacks.onLastRebootLoaded?.({
         ...this.key,
@@ -122,8 +122,8 @@ export class NodeRebootTracker {
   }
 
   /** Records that other nodes saw this node leave the cluster cleanly. */
-  recordCleanLeave(): void {
-    this.#fenceDetector.recordCleanLeave()
+  recordCleanClusterExit(): void {
+    this.#fenceDetector.recordCleanClusterExit()
   }
 
   recordRejoin(): void {
@@ -142,7 +142,7 @@ export class NodeRebootTracker {
   analyzeLatestReboot(): Promise<void> {
     if (this.#runningAnalysis !== undefined) return this.#runningAnalysis
     const observation = this.#lastObservation
-    const latestReboot = this.#deps.tails.listReboots(this.key, 1)[0]
+    const latestReboot = this.#deps.journalTails.listReboots(this.key, 1)[0]
     if (
       observation === undefined ||
       !this.isResponding ||
@@ -151,7 +151,7 @@ export class NodeRebootTracker {
       return Promise.resolve()
     this.#requestedAnalysis ??= this.#analyzeReboots(() => this.#buildDetectedBoot({ observation, peers: [] }), 0)
       .then((reboots) => {
-        for (const reboot of reboots) this.#deps.tails.addReboot(reboot)
+        for (const reboot of reboots) this.#deps.journalTails.addReboot(reboot)
       })
       .finally(() => {
         this.#requestedAnalysis = undefined
@@ -161,9 +161,9 @@ export class NodeRebootTracker {
 
   #onLiveLines(lines: readonly string[]): void {
     this.#fenceDetector.processWarnings(scanLiveJournal(this.key.node, lines), this.#lastObservation?.haActive)
-    const { departed, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
+    const { departedNodeIds, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
     this.#leavingNodeIds = pending
-    if (departed.length + joined.length > 0) this.#onMembershipChange(departed, joined)
+    if (departedNodeIds.length + joined.length > 0) this.#onMembershipChange(departedNodeIds, joined)
   }
 
   #updateSameBoot(observation: NodeObservation, before: NodeObservation | undefined): void {
@@ -180,7 +180,7 @@ export class NodeRebootTracker {
 
   #saveObservation(observation: NodeObservation): void {
     this.#lastObservation = observation
-    this.#deps.tails.recordObservation(observation)
+    this.#deps.journalTails.recordObservation(observation)
   }
 
   #saveCursor(cursor: string, bootId: string | undefined): void {
@@ -217,10 +217,10 @@ export class NodeRebootTracker {
   #recordReboots(reboots: readonly RebootRecord[]): void {
     const { observation } = this.#unexplainedBoot as UnexplainedBoot
     this.#unexplainedBoot = undefined
-    for (const reboot of reboots) this.#deps.tails.addReboot(reboot)
+    for (const reboot of reboots) this.#deps.journalTails.addReboot(reboot)
     // The node's status is stored in the same transaction as the reboot causes, so that each reboot is reported once.
     this.#saveObservation(observation)
-    this.#deps.tails.flush()
+    this.#deps.journalTails.flush()
     const { host } = this
     for (const { verdict, atMs } of reboots) {
       const report = { ...this.key, verdict, atMs, severity: getRebootSeverity(verdict) }
@@ -233,7 +233,7 @@ export class NodeRebootTracker {
     const investigation = {
       getDetectedBoot: detectedBoot,
       watch: canReadJournals ? watch : undefined,
-      clockSkewS: this.#clockSkewS,
+      clockSkewSeconds: this.#clockSkewS,
       retryTimeoutMs: timeoutMs,
     }
     return (await investigateReboots(this.#deps, investigation, this.#closing.signal)) ?? []

@@ -3,11 +3,11 @@ import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { ApiOutcome, ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 
 /**
- * Journal excerpts around a node's reboots. `previousBoots` has the last lines of each earlier boot, oldest boot first.
- * `currentBoot` has the first lines of the current boot.
+ * Journal excerpts around a node's reboots. `previousBootLogs` has the last lines of each earlier boot, oldest boot
+ * first. `currentBoot` has the first lines of the current boot.
  */
 export type BootLogs = {
-  readonly previousBoots: readonly (readonly string[])[]
+  readonly previousBootLogs: readonly (readonly string[])[]
   readonly currentBoot: readonly string[]
 }
 
@@ -60,14 +60,14 @@ export async function readBootLogs(
     const timeRange = { sinceS: bootedAtS - lookbackS, untilS: bootedAtS + POST_BOOT_WINDOW_S }
     const found = await queryBootLogs({ ...timeRange, lastEntries: MAX_LINES, maxBytes: MAX_BYTES })
     if (!found.ok) return found
-    if (found.value.previousBoots.length > 0) return found
+    if (found.value.previousBootLogs.length > 0) return found
     currentBootLines = found.value.currentBoot
   }
   if (cursor !== undefined) {
     const found = await queryBootLogs({ startCursor: cursor, maxBytes: MAX_BYTES_FROM_CURSOR })
-    if (found.ok && found.value.previousBoots.length > 0) return found
+    if (found.ok && found.value.previousBootLogs.length > 0) return found
   }
-  return { ok: true, value: { previousBoots: [], currentBoot: currentBootLines } }
+  return { ok: true, value: { previousBootLogs: [], currentBoot: currentBootLines } }
 }
 
 function toBootLogs({ lines, bootId }: JournalExcerpt, currentBootId: string | undefined): BootLogs {
@@ -78,7 +78,7 @@ function toBootLogs({ lines, bootId }: JournalExcerpt, currentBootId: string | u
   const earlier = missesCurrentBoot ? boots : boots.slice(0, -1)
   const current = missesCurrentBoot ? [] : (boots.at(-1) ?? [])
   return {
-    previousBoots: earlier.map((bootLines) => bootLines.slice(-MAX_LINES_PER_BOOT)),
+    previousBootLogs: earlier.map((bootLines) => bootLines.slice(-MAX_LINES_PER_BOOT)),
     currentBoot: current.slice(0, MAX_LINES_PER_BOOT),
   }
 }

@@ -34,7 +34,7 @@ describe('the journal', () => {
     bench.pve1.clockOffsetMs = 2 * HOUR
     bench.pve1.writeJournal('smartd[66]', 'recently')
     const lines: string[] = []
-    bench.startWatch({ onRecentLines: ({ node }, each) => lines.push(...(node === 'pve1' ? each : [])) })
+    bench.startWatch({ onInitialLines: ({ node }, each) => lines.push(...(node === 'pve1' ? each : [])) })
     await bench.advance(5 * MINUTE)
     expect(lines.filter((line) => line.includes('smartd'))).toEqual([expect.stringContaining('recently')])
   })
@@ -47,7 +47,7 @@ describe('the journal', () => {
     await bench.cutPower(bench.pve1, 3 * MINUTE, 0)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
     for (const { maxBytes } of bench.pve1.journalQueries) expect(maxBytes).toBeLessThanOrEqual(8 * 1024 * 1024)
-    const kept = bench.tails.tail({ cluster: 'home', node: 'pve1' }, bench.pve1.boots[0]?.id ?? '')
+    const kept = bench.journalTails.tail({ cluster: 'home', node: 'pve1' }, bench.pve1.boots[0]?.id ?? '')
     expect(kept.length).toBeLessThanOrEqual(2_000)
   })
 
@@ -106,7 +106,7 @@ describe('the journal', () => {
   it('an older boot is not mistaken for one that is missing from the journal', async () => {
     const forgetful = new MemoryJournalTailStore()
     forgetful.add = () => undefined
-    bench.startWatch({ tails: forgetful })
+    bench.startWatch({ journalTails: forgetful })
     await bench.advance(5 * MINUTE)
     bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: an old one')
     await bench.advance(20_000)

@@ -170,17 +170,17 @@ describe('a reboot', () => {
 
   it('a reboot is explained only by netconsole lines from its own time window', async () => {
     bench.startWatch()
-    bench.tails.addKernelLine('pve1', {
+    bench.journalTails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
       text: '[ 1.0] Kernel panic - not syncing: long ago',
     })
     await bench.advance(20 * MINUTE)
-    bench.tails.addKernelLine('pve1', {
+    bench.journalTails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
       text: '[ 1234.5] softdog: Initiating system reboot',
     })
     await bench.cutPower(bench.pve1, MINUTE)
-    bench.tails.addKernelLine('pve1', {
+    bench.journalTails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
       text: '[ 12.5] Kernel panic - not syncing: later',
     })

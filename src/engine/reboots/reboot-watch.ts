@@ -37,7 +37,7 @@ export class RebootWatch {
     this.#closing.abort()
     await Promise.all([...this.#trackers.values()].map((tracker) => tracker.close()))
     await this.#running
-    while (this.#deps.tails.flush().hasMore === true);
+    while (this.#deps.journalTails.flush().hasMore === true);
   }
 
   /**
@@ -50,7 +50,7 @@ export class RebootWatch {
     if (typeof found === 'string') return { ok: false, code: 'no-such-node', sentence: found }
     const { key, host } = found
     await this.#waitWithTimeout(found.analyzeLatestReboot())
-    const allReboots = this.#deps.tails
+    const allReboots = this.#deps.journalTails
       .listReboots(key, MAX_REBOOTS)
       .map((reboot, index) => ({ ...reboot, boot: -1 - index }))
     const reboots = boot === undefined ? allReboots : allReboots.filter((reboot) => reboot.boot === boot)
@@ -114,17 +114,18 @@ export class RebootWatch {
       const names = new Set(members.filter(({ nodeId }) => ids.includes(nodeId)).map(({ name }) => name))
       return [...this.#trackers.values()].filter(({ key }) => key.cluster === cluster && names.has(key.node))
     }
-    for (const tracker of findTrackers(left)) tracker.recordCleanLeave()
+    for (const tracker of findTrackers(left)) tracker.recordCleanClusterExit()
     for (const tracker of findTrackers(joined)) tracker.recordRejoin()
   }
 
   async #flushLoop(): Promise<void> {
-    const { clock, tails } = this.#deps
+    const { clock, journalTails } = this.#deps
     while (!this.#closing.signal.aborted) {
       await clock.sleep(FLUSH_INTERVAL_MS, this.#closing.signal)
       // Write the copied journal lines in batches, so that the engine can commit its own changes in between. Disk
       // failures are ignored here, because the engine reports them.
-      while (!this.#closing.signal.aborted && tails.flush().hasMore === true) await clock.sleep(0, this.#closing.signal)
+      while (!this.#closing.signal.aborted && journalTails.flush().hasMore === true)
+        await clock.sleep(0, this.#closing.signal)
     }
   }
 

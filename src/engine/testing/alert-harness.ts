@@ -59,7 +59,7 @@ export class AlertHarness {
       minuteOfDay: (wallMs) => Math.floor(wallMs / 60_000) % 1_440,
       random: () => 0.5,
       sender: 'watchdog',
-      onObserved: (observation) => this.observations.push(observation),
+      onObservation: (observation) => this.observations.push(observation),
       log: (_level, sentence) => this.logMessages.push(sentence),
       ...rest,
     })

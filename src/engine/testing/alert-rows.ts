@@ -29,7 +29,7 @@ export class MemoryAlertRows implements AlertRows {
   readonly incidentRows = new MemoryTable<Incident>(this.log)
   readonly timelineRows = new MemoryTable<TimelineRow>(this.log)
   readonly silenceRows = new MemoryTable<Silence>(this.log)
-  readonly heldEvents = new MemoryTable<DeferredAlertEvent>(this.log)
+  readonly heldEventRows = new MemoryTable<DeferredAlertEvent>(this.log)
   readonly notifications = new MemoryTable<Notification>(this.log)
   readonly notificationEventRows = new MemoryTable<ReceiverEventRow>(this.log)
   readonly deliveryRows = new MemoryTable<Delivery>(this.log)
@@ -45,11 +45,11 @@ export class MemoryAlertRows implements AlertRows {
     for (const id of ids) this.inboxRows.remove(id)
   }
 
-  firingIncident(fingerprint: string) {
+  findFiringIncident(fingerprint: string) {
     return findRow(this.incidentRows.all(), (row) => row.fingerprint === fingerprint && row.status === 'firing')
   }
 
-  lastIncident(fingerprint: string) {
+  findLatestIncident(fingerprint: string) {
     return filterRows(this.incidentRows.all(), (row) => row.fingerprint === fingerprint).at(-1)
   }
 
@@ -69,7 +69,7 @@ export class MemoryAlertRows implements AlertRows {
     })
   }
 
-  mutedIncidents(afterId: number, limit: number) {
+  listMutedIncidents(afterId: number, limit: number) {
     return takeRows(
       this.incidentRows.all(),
       limit,
@@ -77,7 +77,7 @@ export class MemoryAlertRows implements AlertRows {
     )
   }
 
-  incidentsDueForReminder(nowMs: number, limit: number) {
+  listIncidentsDueForReminder(nowMs: number, limit: number) {
     return filterRows(this.incidentRows.all(), (row) => needsReminder(row) && (row.remindAtMs ?? nowMs) <= nowMs)
       .sort((a, b) => (a.remindAtMs ?? 0) - (b.remindAtMs ?? 0) || a.id - b.id)
       .slice(0, limit)
@@ -121,12 +121,12 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   holdEvent(event: Omit<DeferredAlertEvent, 'id'>) {
-    if (!this.hasReceiverEvent(event.receiver, event.key)) this.heldEvents.insert(event)
+    if (!this.hasReceiverEvent(event.receiver, event.key)) this.heldEventRows.insert(event)
   }
 
-  dueHeldEvents(nowMs: number, limit: number) {
+  listDueHeldEvents(nowMs: number, limit: number) {
     const groups = new Map<string, DeferredAlertEvent[]>()
-    for (const event of this.heldEvents.all()) {
+    for (const event of this.heldEventRows.all()) {
       const key = JSON.stringify([event.receiver, event.group])
       groups.set(key, [...(groups.get(key) ?? []), event])
     }
@@ -144,14 +144,14 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   removeHeldEvents(ids: readonly number[]) {
-    for (const id of ids) this.heldEvents.remove(id)
+    for (const id of ids) this.heldEventRows.remove(id)
   }
 
   hasReceiverEvent(receiver: string, key: string) {
     const existing = (event: { readonly receiver: string; readonly key: string }) =>
       event.key === key && event.receiver === receiver
     return (
-      findRow(this.heldEvents.all(), existing) !== undefined ||
+      findRow(this.heldEventRows.all(), existing) !== undefined ||
       findRow(this.notificationEventRows.all(), existing) !== undefined
     )
   }
@@ -171,11 +171,11 @@ export class MemoryAlertRows implements AlertRows {
     return this.notifications.get(id)
   }
 
-  notificationEvents(id: number) {
+  listNotificationEvents(id: number) {
     return filterRows(this.notificationEventRows.all(), ({ parentId }) => parentId === id).map(toAlertEvent)
   }
 
-  dueNotifications(nowMs: number, limit: number) {
+  listDueNotifications(nowMs: number, limit: number) {
     return filterRows(
       this.notifications.all(),
       ({ state, nextStepMs }) => state === 'open' && nextStepMs !== undefined && nextStepMs <= nowMs,
@@ -217,14 +217,14 @@ export class MemoryAlertRows implements AlertRows {
     return filterRows(this.deliveryRows.all(), (row) => row.notification === notification)
   }
 
-  deliveryEvents(id: number) {
+  listDeliveryEvents(id: number) {
     return filterRows(
       this.delivered.all(),
       ({ parentId, mergedIntoDeliveryId }) => parentId === id && mergedIntoDeliveryId === undefined,
     ).map(toAlertEvent)
   }
 
-  nextDelivery(channel: string, nowMs: number) {
+  findNextDueDelivery(channel: string, nowMs: number) {
     let next: Delivery | undefined
     for (const row of this.#queuedDeliveries(channel)) {
       if (row.dueMs <= nowMs && (next === undefined || row.priority < next.priority)) next = row
@@ -232,7 +232,7 @@ export class MemoryAlertRows implements AlertRows {
     return next
   }
 
-  nextDeliveryMs(channel: string) {
+  nextDeliveryAtMs(channel: string) {
     return minOrUndefined(this.#queuedDeliveries(channel).map(({ dueMs }) => dueMs))
   }
 
@@ -242,7 +242,7 @@ export class MemoryAlertRows implements AlertRows {
     return sending.length
   }
 
-  queuedDeliveriesForIncidents(channel: string, incidents: readonly number[], excludedId: number, limit: number) {
+  listQueuedIncidentDeliveries(channel: string, incidents: readonly number[], excludedId: number, limit: number) {
     const relatedIds = new Set(
       filterRows(
         this.delivered.all(),
@@ -260,10 +260,10 @@ export class MemoryAlertRows implements AlertRows {
       if (belongsToDelivery || event.mergedIntoDeliveryId === delivery)
         this.delivered.put({ ...event, mergedIntoDeliveryId: targetDelivery })
     }
-    return this.deliveryEvents(delivery).length
+    return this.listDeliveryEvents(delivery).length
   }
 
-  expiredDeliveries(nowMs: number, limit: number) {
+  listExpiredDeliveries(nowMs: number, limit: number) {
     return filterRows(this.deliveryRows.all(), ({ state, expiresMs }) => state === 'queued' && expiresMs <= nowMs)
       .sort((a, b) => a.expiresMs - b.expiresMs || a.id - b.id)
       .slice(0, limit)
@@ -284,7 +284,7 @@ export class MemoryAlertRows implements AlertRows {
     if (states.includes('delivered')) return 'delivered'
     if (states.includes('queued') || states.includes('sending')) return 'held'
     const isPending =
-      findRow(this.heldEvents.all(), (event) => event.key === key) !== undefined ||
+      findRow(this.heldEventRows.all(), (event) => event.key === key) !== undefined ||
       findRow(
         this.notificationEventRows.all(),
         (event) => event.key === key && this.notifications.get(event.parentId)?.state === 'open',
@@ -327,9 +327,9 @@ export class MemoryAlertRows implements AlertRows {
     if (existing !== undefined) this.keyValueRows.remove(existing.id)
   }
 
-  nextDueMs(nowMs: number) {
+  nextDueAtMs(nowMs: number) {
     return minOrUndefined([
-      ...filterRows(this.heldEvents.all()).map(({ dueMs }) => dueMs),
+      ...filterRows(this.heldEventRows.all()).map(({ dueMs }) => dueMs),
       ...filterRows(this.notifications.all(), ({ state }) => state === 'open').flatMap(
         ({ nextStepMs }) => nextStepMs ?? [],
       ),
@@ -353,7 +353,7 @@ export class MemoryAlertRows implements AlertRows {
     shift(this.incidentRows)
     shift(this.timelineRows)
     shift(this.silenceRows)
-    shift(this.heldEvents)
+    shift(this.heldEventRows)
     shift(this.notifications)
     shift(this.notificationEventRows)
     shift(this.deliveryRows)
@@ -362,8 +362,8 @@ export class MemoryAlertRows implements AlertRows {
 
   clampDueTimes(nowMs: number, max: DueTimeLimits) {
     const clamp = (dueMs: number, maxAheadMs: number) => (dueMs > nowMs + maxAheadMs ? nowMs : dueMs)
-    for (const row of filterRows(this.heldEvents.all())) {
-      this.heldEvents.put({
+    for (const row of filterRows(this.heldEventRows.all())) {
+      this.heldEventRows.put({
         ...row,
         dueMs: clamp(row.dueMs, row.why === 'quiet-hours' ? max.quietHoursDelayMs : max.groupingDelayMs),
       })

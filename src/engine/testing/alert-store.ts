@@ -21,10 +21,10 @@ export class MemoryAlertStore implements AlertStore {
   commits = 0
   #inTransaction = false
 
-  async accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
+  async accept(incoming: readonly InboxItem[], receivedAtMs: number): Promise<CommitOutcome> {
     await Promise.resolve()
     if (incoming.length === 0) return { ok: true }
-    const result = this.transact(() => void this.rows.inboxRows.insert({ receivedMs, incoming }))
+    const result = this.transact(() => void this.rows.inboxRows.insert({ receivedAtMs, incoming }))
     return result.ok ? { ok: true } : result
   }
 
@@ -104,7 +104,7 @@ export class MemoryAlertStore implements AlertStore {
     const [first] = this.rows.inboxRows.all()
     return {
       criticalMs: criticalDelivery?.createdMs,
-      inboxMs: first?.receivedMs,
+      inboxMs: first?.receivedAtMs,
     }
   }
 }

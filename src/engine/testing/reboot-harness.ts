@@ -15,7 +15,7 @@ export class RebootHarness {
   readonly pve1 = new FakeNode('pve1', this.clock)
   readonly pve2 = new FakeNode('pve2', this.clock)
   readonly cluster = new FakeClusterWatch('home', [this.pve1, this.pve2])
-  readonly tails: JournalTailStore
+  readonly journalTails: JournalTailStore
   readonly events: Event[] = []
   readonly rebootReports: RebootReport[] = []
   /** The alerts, fencing warnings and shutdowns that were reported since the list was last cleared. */
@@ -23,14 +23,14 @@ export class RebootHarness {
   readonly #watches: RebootWatch[] = []
 
   constructor(tails: JournalTailStore) {
-    this.tails = tails
+    this.journalTails = tails
   }
 
   startWatch(overrides: Partial<RebootWatchDeps> = {}, canReadJournals = true): RebootWatch {
     const watch = new RebootWatch({
       clock: this.clock,
       clusters: [{ watch: this.cluster, canReadJournals, findHostName: (node) => node }],
-      tails: this.tails,
+      journalTails: this.journalTails,
       rebootCallbacks: {
         onReboot: (reboot) => this.rebootReports.push(reboot),
         onLastRebootLoaded: ({ node, verdict }) => this.messages.push(`remembered ${node}: ${verdict.sentence}`),

@@ -67,7 +67,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     return result
   }
 
-  windowOpensInMs(): number {
+  msUntilWindowOpens(): number {
     return msUntilNextWindow(this.#deps.state().policy.updates?.windows ?? [], this.#deps.minuteOfWeek())
   }
 

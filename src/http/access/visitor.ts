@@ -18,7 +18,7 @@ export type Visitor = AuthenticationResult & {
    * Reports whether the client still has read access, given its current login and the current configuration. Streaming
    * responses call this repeatedly.
    */
-  canStillRead(): boolean
+  hasReadAccess(): boolean
 }
 
 export type AuthContext = { readonly access: Access; readonly logins: LoginManager }
@@ -54,7 +54,7 @@ export function identifyVisitor(
     mayRead: identity !== undefined || allowsAnonymousRead(),
     canReadRestricted: identity !== undefined || (allowsAnonymousRead() && isLocal()),
     mayAct: identity?.role === 'operator',
-    canStillRead: () => allowsAnonymousRead() || auth.logins.identify(credentials).identity !== undefined,
+    hasReadAccess: () => allowsAnonymousRead() || auth.logins.identify(credentials).identity !== undefined,
   }
 }
 

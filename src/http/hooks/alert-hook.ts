@@ -28,26 +28,31 @@ const MAX_UNPARSED_ALERTS = 100
 
 /**
  * Returns a webhook that parses alerts with `convert`. If a body cannot be parsed, the webhook raises an alert that
- * contains the body as text. `senderRetries` is true if the sender retries rejected requests.
+ * contains the body as text. `isRetriedBySender` is true if the sender retries rejected requests.
  */
 export function createAlertHook(
   source: AlertHookName,
   convert: PayloadConverter,
-  { senderRetries }: { readonly senderRetries: boolean },
+  { isRetriedBySender }: { readonly isRetriedBySender: boolean },
 ): Hook {
   return {
     label: source,
-    methods: senderRetries ? ['POST'] : ['POST', 'PUT'],
+    methods: isRetriedBySender ? ['POST'] : ['POST', 'PUT'],
     disabledMessage: 'Hooks are not configured. To enable them, set a token under `hooks`.',
     isAuthorized: (gate, { authorization, token }) => gate.check?.(authorization, token),
-    handle: (context) => receiveAlerts(source, convert, senderRetries, context),
+    handle: (context) => receiveAlerts(source, convert, isRetriedBySender, context),
     async handleUnreadable({ alerting, call, nowMs, bytes }, reason, isComplete) {
       // A truncated request is not reported if its sender will retry it.
-      if (!isComplete && senderRetries) return
+      if (!isComplete && isRetriedBySender) return
       const { text } = parseBody(bytes, call.form)
       // An empty `bytes` means that the request was rejected before its body was read. Such requests may repeat often,
-      // so set `senderRetries` to limit the alerts about them to one per hour.
-      const unreadableRequest = { hook: source, reason, text, senderRetries: senderRetries || bytes.length === 0 }
+      // so set `isRetriedBySender` to limit the alerts about them to one per hour.
+      const unreadableRequest = {
+        hook: source,
+        reason,
+        text,
+        isRetriedBySender: isRetriedBySender || bytes.length === 0,
+      }
       await alerting.accept([unreadableRequestAlert(unreadableRequest, call, nowMs)])
     },
   }
@@ -65,7 +70,7 @@ type AlertIngestTotals = {
 async function receiveAlerts(
   hook: AlertHookName,
   convert: PayloadConverter,
-  senderRetries: boolean,
+  isRetriedBySender: boolean,
   context: HookContext,
 ): Promise<HookReply> {
   const { alerting, nowMs, call, bytes, oversizedBody } = context
@@ -89,11 +94,11 @@ async function receiveAlerts(
   const warningAlerts =
     oversizedBody === undefined
       ? []
-      : [oversizedBodyAlert({ hook, senderRetries }, oversizedBody, totals.accepted, context)]
+      : [oversizedBodyAlert({ hook, isRetriedBySender }, oversizedBody, totals.accepted, context)]
   if (totals.rejected > 0) {
     const text = totals.rejectedAlerts.length === 0 ? parsed.text : JSON.stringify(totals.rejectedAlerts, null, 1)
     warningAlerts.push(
-      unreadableRequestAlert({ hook, reason: totals.reasons.join('; '), text, senderRetries }, call, nowMs),
+      unreadableRequestAlert({ hook, reason: totals.reasons.join('; '), text, isRetriedBySender }, call, nowMs),
     )
   }
   if (outcome.ok && warningAlerts.length > 0) outcome = await alerting.accept(warningAlerts)

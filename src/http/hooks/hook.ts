@@ -61,7 +61,7 @@ export type HookReply = {
   readonly status: number
   readonly body: unknown
   readonly headers?: Readonly<Record<string, string>>
-  readonly countedResults: readonly HookResult[]
+  readonly metricResults: readonly HookResult[]
   /**
    * The message to log if the client was rejected before its payload was read, for example because of a wrong token.
    */
@@ -69,7 +69,7 @@ export type HookReply = {
 }
 
 export function acceptedReply(body: unknown, ...extraResults: HookResult[]): HookReply {
-  return { status: 200, body, countedResults: ['accepted', ...extraResults] }
+  return { status: 200, body, metricResults: ['accepted', ...extraResults] }
 }
 
 export function errorReply(
@@ -81,7 +81,7 @@ export function errorReply(
   return {
     status: API_ERRORS[code][0],
     body: { error: { code, sentence } },
-    countedResults: count === undefined ? [] : [count],
+    metricResults: count === undefined ? [] : [count],
     headers,
   }
 }

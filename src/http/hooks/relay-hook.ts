@@ -25,6 +25,6 @@ export const relayHook: Hook = {
     if (!body.ok) return errorReply('bad-request', body.sentence, 'invalid')
     const parsed = validateInput(relayRequest, body.value)
     if (!parsed.ok) return errorReply('bad-request', parsed.sentence, 'invalid')
-    return acceptedReply({ states: alerting.relayStates(parsed.value.keys) })
+    return acceptedReply({ states: alerting.getEventDeliveryStates(parsed.value.keys) })
   },
 }

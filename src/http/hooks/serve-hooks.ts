@@ -34,9 +34,9 @@ export type HookServerDeps = {
 const HEARTBEAT_PATH_PREFIX = '/heartbeats/'
 const HOOK_PATH_PREFIXES = ['/hooks/', HEARTBEAT_PATH_PREFIX, '/relay/']
 const HOOKS = new Map<string, Hook>([
-  ['/hooks/alertmanager', createAlertHook('alertmanager', fromAlertmanager, { senderRetries: true })],
-  ['/hooks/proxmox', createAlertHook('proxmox', fromProxmox, { senderRetries: false })],
-  ['/hooks/generic', createAlertHook('generic', fromGeneric, { senderRetries: false })],
+  ['/hooks/alertmanager', createAlertHook('alertmanager', fromAlertmanager, { isRetriedBySender: true })],
+  ['/hooks/proxmox', createAlertHook('proxmox', fromProxmox, { isRetriedBySender: false })],
+  ['/hooks/generic', createAlertHook('generic', fromGeneric, { isRetriedBySender: false })],
   ['/relay/states', relayHook],
 ])
 /** These HTTP methods never carry a payload. */
@@ -74,7 +74,7 @@ async function serve(
     if (hook === undefined) reply = errorReply('not-found', 'There is no such hook; see docs/hooks.md for the list.')
     else {
       reply = await handleHookRequest(deps, hook, call, incoming)
-      for (const result of reply?.countedResults ?? []) deps.daemon.alerting?.countWebhookResult(hook.label, result)
+      for (const result of reply?.metricResults ?? []) deps.daemon.alerting?.countWebhookResult(hook.label, result)
       const reason = reply?.rejectionLogMessage
       if (reason !== undefined) rejectionLog.record(hook.label, call, reason, deps.daemon.now().monoMs)
     }

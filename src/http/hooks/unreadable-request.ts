@@ -24,14 +24,14 @@ const PEM_KEY_PATTERN = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
 const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
 
 /**
- * A request, or part of one, that could not be parsed. `senderRetries` is true if the sender will retry the request, in
- * which case the failure is reported only once per hour.
+ * A request, or part of one, that could not be parsed. `isRetriedBySender` is true if the sender will retry the
+ * request, in which case the failure is reported only once per hour.
  */
 export type UnreadableRequest = {
   readonly hook: 'alertmanager' | 'proxmox' | 'generic'
   readonly reason: string
   readonly text: string
-  readonly senderRetries: boolean
+  readonly isRetriedBySender: boolean
 }
 
 /**
@@ -40,7 +40,7 @@ export type UnreadableRequest = {
  * redacted.
  */
 export function unreadableRequestAlert(
-  { hook, reason, text, senderRetries }: UnreadableRequest,
+  { hook, reason, text, isRetriedBySender }: UnreadableRequest,
   call: HookCall,
   nowMs: number,
 ): AlertUpdate {
@@ -63,7 +63,7 @@ export function unreadableRequestAlert(
       ),
     },
     severity: extractSeverity(redactedText),
-    startsMs: senderRetries ? startOfHour(nowMs) : nowMs,
+    startsMs: isRetriedBySender ? startOfHour(nowMs) : nowMs,
   }
 }
 
@@ -134,10 +134,10 @@ export function describeOversizedBody(oversized: OversizedBody, accepted: number
 
 /**
  * Returns an alert about an oversized request body. The error response alone is not enough, because the sender may
- * ignore it and never retry. If `senderRetries` is true, the alert is limited to one per hour.
+ * ignore it and never retry. If `isRetriedBySender` is true, the alert is limited to one per hour.
  */
 export function oversizedBodyAlert(
-  { hook, senderRetries }: Pick<UnreadableRequest, 'hook' | 'senderRetries'>,
+  { hook, isRetriedBySender }: Pick<UnreadableRequest, 'hook' | 'isRetriedBySender'>,
   oversized: OversizedBody,
   accepted: number,
   { call, nowMs }: HookContext,
@@ -146,7 +146,7 @@ export function oversizedBodyAlert(
   const labels = { alertname: 'HookCallUnreadable', hook, title: 'The body is too large', sender: clientAddress }
   const sender = userAgent === undefined ? clientAddress : `${clientAddress} (${userAgent})`
   const isLost = wereAlertsDropped(oversized, accepted)
-  const retryNote = senderRetries
+  const retryNote = isRetriedBySender
     ? 'The sender will resend this alert group, but it will still be too large unless you change the configuration.'
     : 'The missing alerts will not be sent again.'
   return {
@@ -165,6 +165,6 @@ export function oversizedBodyAlert(
       ].join(' '),
     },
     severity: isLost ? 'critical' : 'warning',
-    startsMs: senderRetries ? startOfHour(nowMs) : nowMs,
+    startsMs: isRetriedBySender ? startOfHour(nowMs) : nowMs,
   }
 }

@@ -49,7 +49,7 @@ function collectChannel(status: ChannelStatus, now: Instant, put: SampleRecorder
 }
 
 function collectDrill(status: AlertingStatus, now: Instant, put: SampleRecorder): void {
-  const { drill, drillDueMs } = status
+  const { drill, drillDueAtMs } = status
   if (drill !== undefined) {
     put('proxmox_watchdog_drill_success', {}, asNumber(drill.ok))
     put('proxmox_watchdog_drill_last_run_timestamp_seconds', {}, drill.startedMs / 1000)
@@ -63,17 +63,17 @@ function collectDrill(status: AlertingStatus, now: Instant, put: SampleRecorder)
     put('proxmox_watchdog_drill_last_success_timestamp_seconds', {}, lastSuccessMs / 1000)
     put('proxmox_watchdog_drill_last_success_age_seconds', {}, Math.max(0, now.wallMs - lastSuccessMs) / 1000)
   }
-  if (drillDueMs !== undefined) put('proxmox_watchdog_drill_due_timestamp_seconds', {}, drillDueMs / 1000)
+  if (drillDueAtMs !== undefined) put('proxmox_watchdog_drill_due_timestamp_seconds', {}, drillDueAtMs / 1000)
 }
 
 function collectOutgoingHeartbeat(
-  { name, type, lastSentMs, lastOk }: OutgoingHeartbeatStatus,
+  { name, type, lastSentAtMs, lastOk }: OutgoingHeartbeatStatus,
   put: SampleRecorder,
 ): void {
   const labels = { heartbeat: name, type }
   if (lastOk !== undefined) put('proxmox_watchdog_heartbeat_out_up', labels, asNumber(lastOk))
-  if (lastSentMs !== undefined) {
-    put('proxmox_watchdog_heartbeat_out_last_timestamp_seconds', labels, lastSentMs / 1000)
+  if (lastSentAtMs !== undefined) {
+    put('proxmox_watchdog_heartbeat_out_last_timestamp_seconds', labels, lastSentAtMs / 1000)
   }
 }
 

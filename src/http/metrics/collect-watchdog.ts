@@ -27,13 +27,14 @@ export function collectWatchdog(daemon: Daemon, put: SampleRecorder): void {
 }
 
 function collectInstances(
-  { role, leader, etcdError, unreplicatedRowCount, transactionMs, instances }: PairStatus,
+  { role, leader, etcdError, unreplicatedRowCount, lastTransactionDurationMs, instances }: PairStatus,
   put: SampleRecorder,
 ): void {
   put('proxmox_watchdog_pair_leader', {}, asNumber(role === 'leader'))
   put('proxmox_watchdog_pair_etcd_up', {}, asNumber(etcdError === undefined))
   put('proxmox_watchdog_pair_uncopied_rows', {}, unreplicatedRowCount)
-  if (transactionMs !== undefined) put('proxmox_watchdog_pair_transaction_seconds', {}, transactionMs / 1000)
+  if (lastTransactionDurationMs !== undefined)
+    put('proxmox_watchdog_pair_transaction_seconds', {}, lastTransactionDurationMs / 1000)
   if (leader?.since !== undefined) {
     put('proxmox_watchdog_pair_leader_since_timestamp_seconds', { leader: leader.name }, leader.since.wallMs / 1000)
   }

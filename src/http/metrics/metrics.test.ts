@@ -61,7 +61,7 @@ function signs() {
 
 /** Sets up a situation in which every metric has at least one sample. */
 function everything() {
-  Object.assign(served.daemon, { pair: followerPair(served.daemon.now(), { transactionMs: 4 }) })
+  Object.assign(served.daemon, { pair: followerPair(served.daemon.now(), { lastTransactionDurationMs: 4 }) })
   const images = [{ image: 'nas.lan/app:1', places: [], state: 'exists' }]
   Object.assign(served.daemon, { images: () => ({ checkedMs: 0, report: { images, unread: [] } }) })
   const updating = new UpdatingDaemon()
@@ -251,7 +251,7 @@ describe('metrics', () => {
     expect(lines(failed, 'drill_leg_latency_seconds')).toContain('drill_leg_latency_seconds{channel="phone"} 0.812')
     alerting({ drill: { startedMs: started * 1000, ok: true, legs: [] } })
     expect(lines(await scrape(), 'drill_last_success_age_seconds')).toEqual(['drill_last_success_age_seconds 21600'])
-    alerting({ drill: undefined, lastSuccessfulDrillMs: undefined, drillDueMs: undefined })
+    alerting({ drill: undefined, lastSuccessfulDrillAtMs: undefined, drillDueAtMs: undefined })
     expect(await scrape()).not.toMatch(/^proxmox_watchdog_drill/m)
   })
 

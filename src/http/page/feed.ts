@@ -23,7 +23,7 @@ type FeedSubscriber = {
   readonly stream: Writable
   readonly canRead: () => boolean
   version?: string
-  lastSentMs: number
+  lastSentAtMs: number
 }
 
 /** Keeps every open page up to date from one shared overview. It is idle while no page is open. */
@@ -50,7 +50,7 @@ export class OverviewFeed {
 
   /** Writes server-sent events to `stream` until the client disconnects, stalls or loses read access. */
   follow(stream: Writable, version: string | undefined, canRead: () => boolean): void {
-    const subscriber = { stream, canRead, version, lastSentMs: performance.now() - STREAM_HEARTBEAT_MS }
+    const subscriber = { stream, canRead, version, lastSentAtMs: performance.now() - STREAM_HEARTBEAT_MS }
     this.#subscribers.add(subscriber)
     stream.once('close', () => this.#subscribers.delete(subscriber))
     void this.#tick()
@@ -101,7 +101,7 @@ export class OverviewFeed {
     const { version } = this.#tracker
     const frames = new Map<string | undefined, Buffer>()
     for (const subscriber of this.#subscribers) {
-      const idleMs = nowMs - subscriber.lastSentMs
+      const idleMs = nowMs - subscriber.lastSentAtMs
       if (subscriber.version === version && idleMs < STREAM_HEARTBEAT_MS - REFRESH_INTERVAL_MS) continue
       const isStalled = subscriber.stream.writableNeedDrain
       if (subscriber.stream.destroyed || !subscriber.canRead() || (isStalled && idleMs > MAX_STALL_MS))
@@ -112,7 +112,7 @@ export class OverviewFeed {
         frames.set(subscriber.version, frame)
         subscriber.stream.write(frame)
         subscriber.version = version
-        subscriber.lastSentMs = nowMs
+        subscriber.lastSentAtMs = nowMs
       }
     }
   }

@@ -35,7 +35,7 @@ export function buildGuestList(daemon: Daemon): GuestList {
  */
 type GuestFindings = {
   readonly failingGuestKeys: ReadonlySet<string>
-  readonly lastBackups: ReadonlyMap<string, number | undefined>
+  readonly lastBackupTimes: ReadonlyMap<string, number | undefined>
 }
 
 const GUEST_FAILURE_ALERTS = ['PveGuestDown', 'PveGuestFrozen']
@@ -49,7 +49,7 @@ function collectGuestFindings(daemon: Daemon): GuestFindings {
   const lastBackups = buildBackupsView(daemon).guests.map(
     ({ cluster, id, lastGood }) => [`${cluster}/${id}`, lastGood && Date.parse(lastGood.at)] as const,
   )
-  return { failingGuestKeys: new Set(failing), lastBackups: new Map(lastBackups) }
+  return { failingGuestKeys: new Set(failing), lastBackupTimes: new Map(lastBackups) }
 }
 
 function buildGuestRows({ cluster }: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
@@ -66,7 +66,7 @@ function buildGuestRows({ cluster }: ClusterModel, guests: readonly GuestModel[]
       cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
       memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
       ha: guest.ha?.state,
-      lastBackup: findings.lastBackups.get(`${cluster}/${id}`),
+      lastBackup: findings.lastBackupTimes.get(`${cluster}/${id}`),
       action: getGuestAction(guest, cluster),
     }
   })
@@ -182,7 +182,7 @@ function describeTask({ type, node, user, startS, status }: Task): StatusMessage
 }
 
 export async function previewGuestAction(daemon: Daemon, action: Omit<GuestAction, 'name'>): Promise<PreviewDetails> {
-  const orders = daemon.guestOrders?.()
+  const orders = daemon.guestOrderService?.()
   if (orders === undefined)
     return { will: [], refused: { code: 'no-such-cluster', sentence: 'No Proxmox cluster is configured.' } }
   const isStart = action.order === 'start-guest'

@@ -49,7 +49,7 @@ export function buildHostRows(
         verdict: host.verdict,
         ...getHostDisplayState(host, plannedOffHosts.has(host.name)),
         since: computeStateStartTime(daemon, host, node?.lastBoot, now),
-        answers: (daemon.histories?.replies(host.name, PROBE_HISTORY_LENGTH) ?? [])
+        answers: (daemon.hostHistories?.replies(host.name, PROBE_HISTORY_LENGTH) ?? [])
           .map((replies) => PROBE_RESULT_SYMBOLS[replies])
           .join(''),
         availability: computeAvailability(daemon.archive?.days(host.name) ?? [], now),
@@ -204,7 +204,7 @@ function toDaySymbol({ upMs, downMs, plannedMs }: HostDay): string {
 export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): HostHistory {
   const now = daemon.now()
   // Derive each sample's time from its age, so that the samples stay in order even if the wall clock was changed.
-  const rounds = (spanMs > HOUR_MS ? [] : (daemon.histories?.samples(host) ?? [])).map(({ at, ...values }) => ({
+  const rounds = (spanMs > HOUR_MS ? [] : (daemon.hostHistories?.samples(host) ?? [])).map(({ at, ...values }) => ({
     ...values,
     wallMs: Math.round(now.wallMs - elapsedMs(at, now)),
   }))

@@ -22,10 +22,10 @@ export function createForecaster(
   daemon: Pick<Daemon, 'state' | 'now'>,
   closing: AbortSignal,
 ): () => Promise<ForecastResult> {
-  let lastRun: { readonly state: State; readonly forecast: Promise<ForecastResult>; endedMs?: number } | undefined
+  let lastRun: { readonly state: State; readonly forecast: Promise<ForecastResult>; endedAtMs?: number } | undefined
   const isOutdated = (state: State) =>
-    lastRun?.endedMs !== undefined &&
-    (performance.now() - lastRun.endedMs > CACHE_MS ||
+    lastRun?.endedAtMs !== undefined &&
+    (performance.now() - lastRun.endedAtMs > CACHE_MS ||
       state.policy !== lastRun.state.policy ||
       activePowerOutage(state)?.phase !== activePowerOutage(lastRun.state)?.phase)
   return async () => {
@@ -34,7 +34,7 @@ export function createForecaster(
       lastRun = { state, forecast: forecastInChildProcess({ state, at: daemon.now() }, closing) }
     const currentRun = lastRun
     const result = await currentRun.forecast
-    currentRun.endedMs ??= performance.now()
+    currentRun.endedAtMs ??= performance.now()
     return result
   }
 }

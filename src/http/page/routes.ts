@@ -44,7 +44,7 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
       return errorResponse(context, 'too-many-streams', sentence)
     }
     const visitor = getVisitor(context)
-    return streamEvents(context, (out) => feed.follow(out, context.req.query('after'), () => visitor.canStillRead()))
+    return streamEvents(context, (out) => feed.follow(out, context.req.query('after'), () => visitor.hasReadAccess()))
   })
 
   app.get(PAGE_PATHS.history, (context) => {

@@ -137,7 +137,7 @@ function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
   }
   const [hold] = listActiveHolds(state, 'update-order', {}, daemon.now())
   if (hold !== undefined) return refusedPreview(hold.code, hold.sentence)
-  const waitsForWindow = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
+  const waitsForWindow = action.now !== true && (daemon.updates?.()?.msUntilWindowOpens() ?? 0) > 0
   return {
     will: [
       formatUpdateStartWarning(abbreviateNames(only)),

@@ -12,7 +12,7 @@ export function addGuestOrderRoutes(app: Hono, daemon: Daemon): void {
     app.post(route.path, async (context) => {
       const body = await parseJsonBody(context, route.body)
       if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-      const orders = daemon.guestOrders?.()
+      const orders = daemon.guestOrderService?.()
       if (orders === undefined) return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
       const result = await orders.run(order, body.value)
       return context.json(result, result.ok ? 200 : route.refusalStatus)

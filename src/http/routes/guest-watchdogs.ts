@@ -27,5 +27,5 @@ export function addGuestWatchdogRoutes(app: Hono, daemon: Daemon): void {
   add(ROUTES.enableGuestWatchdog, (watchdogs, order) => watchdogs.enable(order))
   add(ROUTES.disableGuestWatchdog, (watchdogs, order) => watchdogs.disable(order))
   add(ROUTES.testGuestWatchdog, (watchdogs, order) => watchdogs.test(order))
-  add(ROUTES.guestWatchdogTest, (watchdogs, name) => watchdogs.lastTest(name))
+  add(ROUTES.guestWatchdogTest, (watchdogs, name) => watchdogs.getLastHangTest(name))
 }

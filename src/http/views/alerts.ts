@@ -103,7 +103,7 @@ export function toAlertingReport(status: AlertingStatus, now: Instant): Alerting
     channels: status.channels.map((channel) => toChannelResponse(channel, now)),
     drill: mapDefined(status.drill, (drill) => toDrillResponse(drill, now)),
     drillWorked: mapDefined(lastSuccessfulDrillMs(status), (ms) => pastTimeFromWallMs(ms, now)),
-    drillDue: mapDefined(status.drillDueMs, (ms) => futureTimeFromWallMs(ms, now)),
+    drillDue: mapDefined(status.drillDueAtMs, (ms) => futureTimeFromWallMs(ms, now)),
     heartbeatsOut: status.heartbeatsOut.map((heartbeat) => toOutgoingHeartbeat(heartbeat, now)),
     heartbeatsIn: status.heartbeatsIn.map((heartbeat) => toIncomingHeartbeat(heartbeat, now)),
     hooks: Object.fromEntries(
@@ -137,7 +137,10 @@ export function toAlertingSummary(status: AlertingStatus, now: Instant): Alertin
 }
 
 /** Returns the start time of the last successful alerting drill, even if a later drill failed. */
-export function lastSuccessfulDrillMs({ drill, lastSuccessfulDrillMs: drillOkMs }: AlertingStatus): number | undefined {
+export function lastSuccessfulDrillMs({
+  drill,
+  lastSuccessfulDrillAtMs: drillOkMs,
+}: AlertingStatus): number | undefined {
   return drill?.ok === true ? drill.startedMs : drillOkMs
 }
 
@@ -183,8 +186,8 @@ function toServerResponse({ name, unreachableSinceMs, error }: ServerStatus, now
   }
 }
 
-function toOutgoingHeartbeat({ name, type, lastSentMs, lastOk, sentence }: OutgoingHeartbeatStatus, now: Instant) {
-  return { name, type, last: mapDefined(lastSentMs, (ms) => pastTimeFromWallMs(ms, now)), ok: lastOk, sentence }
+function toOutgoingHeartbeat({ name, type, lastSentAtMs, lastOk, sentence }: OutgoingHeartbeatStatus, now: Instant) {
+  return { name, type, last: mapDefined(lastSentAtMs, (ms) => pastTimeFromWallMs(ms, now)), ok: lastOk, sentence }
 }
 
 function toIncomingHeartbeat(

@@ -7,7 +7,7 @@ import { currentClusters, runClusterChecks } from './cluster-models.ts'
 /** Returns the check results of each cluster and Backup Server. It sends no requests. */
 export function listCheckResultsBySource(daemon: Daemon): readonly SourceCheckResults[] {
   const clusters = currentClusters(daemon).map(({ model }) => runClusterChecks(model))
-  return [...clusters, ...(daemon.checkData?.()?.backupServers() ?? [])]
+  return [...clusters, ...(daemon.checkDataProvider?.()?.backupServers() ?? [])]
 }
 
 export function listCheckResults(daemon: Daemon): CheckResult[] {

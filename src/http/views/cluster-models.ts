@@ -46,6 +46,6 @@ function getCachedModel(watch: ClusterWatch, now: Instant, daemon: Daemon): Clus
   }
   const model = buildClusterModel(views, now, watch.pollMs)
   modelCache.set(views, model)
-  checkInputsByModel.set(model, daemon.checkData?.()?.getCheckInputs(watch.cluster))
+  checkInputsByModel.set(model, daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster))
   return model
 }

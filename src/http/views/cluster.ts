@@ -62,8 +62,11 @@ export function toClusterView(model: ClusterModel): Cluster {
 }
 
 function listNodeDisagreements({ viewComparison }: ClusterModel): string[] {
-  const { splitBrain, differences } = viewComparison
-  return [...(splitBrain === undefined ? [] : [splitBrain]), ...differences.map(({ sentence }) => sentence)]
+  const { splitBrainMessage, differences } = viewComparison
+  return [
+    ...(splitBrainMessage === undefined ? [] : [splitBrainMessage]),
+    ...differences.map(({ sentence }) => sentence),
+  ]
 }
 
 function toQuorumView(model: ClusterModel): Quorum | undefined {
@@ -139,8 +142,8 @@ function toHaView({ ha }: ClusterModel): Cluster['ha'] {
 }
 
 function listReadFailures(model: ClusterModel): ClusterReadFailure[] {
-  const { nodes, unreachedEndpoints } = model
-  const endpoints = Object.entries(unreachedEndpoints).map(([endpoint, { code, sentence }]) => ({
+  const { nodes, unreachableEndpointErrors } = model
+  const endpoints = Object.entries(unreachableEndpointErrors).map(([endpoint, { code, sentence }]) => ({
     ...{ node: endpoint, code, sentence },
   }))
   const sections = nodes.flatMap((node) =>

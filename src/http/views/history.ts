@@ -36,10 +36,10 @@ export async function fetchHistory(
   const { target } = found
   if (getSeriesDefinitions(target.subject, query.metric) === undefined) return unsupportedMetricError(target, query)
   const nowS = now.wallMs / 1000
-  const toS = Math.min(query.to === undefined ? nowS : Date.parse(query.to) / 1000, nowS)
-  const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
-  if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
-  const { timeframe, coversRange } = selectTimeframe(fromS, nowS)
+  const toSeconds = Math.min(query.to === undefined ? nowS : Date.parse(query.to) / 1000, nowS)
+  const fromSeconds = query.from === undefined ? toSeconds - HOUR_S : Date.parse(query.from) / 1000
+  if (fromSeconds >= toSeconds) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
+  const { timeframe, coversRange } = selectTimeframe(fromSeconds, nowS)
   const members: ResourceHistory[] = []
   // Query in batches, because a large cluster would otherwise exceed the limit on concurrent queries.
   for (let offset = 0; offset < target.members.length; offset += MAX_CONCURRENT_QUERIES) {
@@ -56,25 +56,37 @@ export async function fetchHistory(
     const sentence = failed[0]?.error ?? 'No cluster nodes have been discovered yet.'
     return { ok: false, code: 'unavailable', sentence }
   }
-  return { ok: true, history: buildHistory({ target, query, members, fromS, toS, timeframe, coversRange, model }) }
+  return {
+    ok: true,
+    history: buildHistory({ target, query, members, fromSeconds, toSeconds, timeframe, coversRange, model }),
+  }
 }
 
 type HistoryInputs = {
   readonly target: HistoryTarget
   readonly query: HistoryQuery
   readonly members: readonly ResourceHistory[]
-  readonly fromS: number
-  readonly toS: number
+  readonly fromSeconds: number
+  readonly toSeconds: number
   readonly timeframe: Timeframe
   readonly coversRange: boolean
   readonly model: WatchedClusterModel['model']
 }
 
-function buildHistory({ target, query, members, fromS, toS, timeframe, coversRange, model }: HistoryInputs): History {
+function buildHistory({
+  target,
+  query,
+  members,
+  fromSeconds,
+  toSeconds,
+  timeframe,
+  coversRange,
+  model,
+}: HistoryInputs): History {
   const steps = members.flatMap(({ points }) => detectResolutionS(points) ?? [])
   const stepS = steps.length === 0 ? undefined : Math.max(...steps)
   const downsampled = members.map(({ points }) => downsample(points, stepS ?? 0))
-  const inRange = downsampled.map((points) => pointsInRange(points, fromS, toS, stepS ?? 0))
+  const inRange = downsampled.map((points) => pointsInRange(points, fromSeconds, toSeconds, stepS ?? 0))
   const definitions = getSeriesDefinitions(target.subject, query.metric) ?? []
   const lines = definitions.map((definition) => combineSeries(definition, inRange))
   // Use the unfiltered data to find the earliest sample. This shows whether the history goes back to the start of the
@@ -86,11 +98,11 @@ function buildHistory({ target, query, members, fromS, toS, timeframe, coversRan
     title: target.title,
     metric: query.metric,
     cf: query.cf,
-    from: toIsoTimestamp(fromS * 1000),
-    to: toIsoTimestamp(toS * 1000),
+    from: toIsoTimestamp(fromSeconds * 1000),
+    to: toIsoTimestamp(toSeconds * 1000),
     timeframe,
     resolutionS: stepS ?? null,
-    reaches: coversRange && firstDataS !== undefined && firstDataS <= fromS + (stepS ?? 0),
+    reaches: coversRange && firstDataS !== undefined && firstDataS <= fromSeconds + (stepS ?? 0),
     firstDataS,
     lines: lines.map(toHistoryLine),
     missing: members.flatMap(({ name, points, error }, index) => {

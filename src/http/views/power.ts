@@ -175,8 +175,9 @@ function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
 }
 
 /**
- * Returns when the outlets are due to be turned on again, which is `holdMs` after they were all turned off. State saved
- * by older versions may have a second start time, `holdSeenAt`. In that case the earlier deadline is used.
+ * Returns the time at which the outlets are due to be turned on again, which is `holdMs` after they were all turned
+ * off. State saved by older versions may have a second start time, `holdSeenAt`. In that case the earlier deadline is
+ * used.
  */
 function computePowerOnDueTime(operation: PowerOperation, now: Instant): Instant | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]

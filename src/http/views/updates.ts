@@ -16,7 +16,7 @@ import { mapDefined, toFutureTime, toPastTime } from './timestamps.ts'
 
 export function buildUpdatesView(daemon: Daemon, now: Instant): UpdatesResponse {
   const state = daemon.state()
-  const opensInMs = daemon.updates?.()?.windowOpensInMs() ?? 0
+  const opensInMs = daemon.updates?.()?.msUntilWindowOpens() ?? 0
   return {
     schedule: mapDefined(state.policy.updates, ({ hosts, automatic, windows }) => ({
       hosts,

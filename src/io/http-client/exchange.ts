@@ -11,7 +11,7 @@ export type ExchangeOptions = {
   /** The maximum size of the response body, measured after `decode`. The exchange fails if the body is larger. */
   readonly maxBytes: number
   /** If set, only the end of the body is kept: at least this many bytes, rounded up to whole chunks. */
-  readonly tailBytes?: number
+  readonly maxTailBytes?: number
   readonly decode?: (incoming: IncomingMessage) => Readable
   /** How to verify the server's certificate. Each new connection is verified before anything is sent. */
   readonly pin?: Pin
@@ -26,7 +26,7 @@ export type ExchangeResponse = {
   readonly incoming: IncomingMessage
   readonly text: string
   readonly wireBytes: number
-  /** The number of bytes that were dropped from the start of the body because of the `tailBytes` option. */
+  /** The number of bytes that were dropped from the start of the body because of the `maxTailBytes` option. */
   readonly droppedBytes: number
 }
 
@@ -56,7 +56,7 @@ export function exchange(
   open: () => ClientRequest,
   options: ExchangeOptions,
 ): Promise<ExchangeResponse | ExchangeError> {
-  const { signal, timeoutMs, pin, canSend, maxBytes, tailBytes = Number.POSITIVE_INFINITY } = options
+  const { signal, timeoutMs, pin, canSend, maxBytes, maxTailBytes = Number.POSITIVE_INFINITY } = options
   const { promise, resolve } = Promise.withResolvers<ExchangeResponse | ExchangeError>()
   let outgoing: ClientRequest | undefined
   let wasSent = false
@@ -95,7 +95,7 @@ export function exchange(
       bytes += chunk.length
       if (bytes > maxBytes) return fail('too-large')
       chunks.push(chunk)
-      while (bytes - droppedBytes - (chunks[0] as Buffer).length >= tailBytes) {
+      while (bytes - droppedBytes - (chunks[0] as Buffer).length >= maxTailBytes) {
         droppedBytes += (chunks.shift() as Buffer).length
       }
     })

@@ -53,7 +53,7 @@ export class Lab {
   }
 
   /** Runs all simulated events that are due. */
-  catchUp(): void {
+  advanceToNow(): void {
     if (this.#stopped) return
     const eventCount = advanceTo(this.world, Math.max(this.world.nowMs, this.#clock.nowMs()))
     if (eventCount > 0) this.notifyChanged()
@@ -76,7 +76,7 @@ export class Lab {
    * `LabError` if they cannot be updated.
    */
   async applyAction(action: Action): Promise<LabActionResult> {
-    this.catchUp()
+    this.advanceToNow()
     const result = applyLabAction(this.world, action)
     if (result.ok) this.notifyChanged()
     await this.waitUntilSynced()
@@ -91,7 +91,7 @@ export class Lab {
   }
 
   state(): LabState {
-    this.catchUp()
+    this.advanceToNow()
     return describeLab(this.world, this.#servers, this.#clock.scale)
   }
 
@@ -181,7 +181,7 @@ export class Lab {
     if (dueMs === undefined) return
     const waitMs = Math.min(MAX_TIMER_DELAY_MS, Math.ceil(this.#clock.realMsUntil(dueMs)))
     this.#timer = setTimeout(() => {
-      this.catchUp()
+      this.advanceToNow()
       this.#scheduleNextEvent()
     }, waitMs)
   }

@@ -62,7 +62,7 @@ export type LabOptions = {
   /** If set, an emulated Backup Server listens on this port. Use `withBackupServer` to add a storage that uses it. */
   readonly backupServerPort?: number
   /** A monotonic clock in milliseconds, by default `performance.now`. */
-  readonly realMs?: () => number
+  readonly realNowMs?: () => number
 }
 
 const BASE_HOST_NUMBER_BY_ROLE = { gateway: 1, nas: 10, pbs: 11, host: 105, strip: 205, upsd: 251 }

@@ -46,7 +46,7 @@ export class SimulatedNodes implements NodeAccess {
           packages: [],
         })
         packageSystem.servedStorages = cluster.storages
-          .filter(({ servedBy }) => servedBy === node.host.name)
+          .filter(({ serverHost }) => serverHost === node.host.name)
           .map(({ name }) => name)
         return { cluster: cluster.name, node, packageSystem, mux: new WatchdogMux(labHandle, cluster, node) }
       }),
@@ -58,7 +58,7 @@ export class SimulatedNodes implements NodeAccess {
   /** Makes a new kernel and a new security update available on every node. */
   publishUpdates(): { readonly ok: boolean; readonly sentence: string } {
     this.#syncNodes()
-    const busyNode = this.#nodes.find(({ packageSystem }) => packageSystem.dpkgRun !== undefined)
+    const busyNode = this.#nodes.find(({ packageSystem }) => packageSystem.activeUpgrade !== undefined)
     if (busyNode !== undefined) {
       return { ok: false, sentence: `${busyNode.node.name} is installing updates. Try again when it has finished.` }
     }
@@ -71,7 +71,7 @@ export class SimulatedNodes implements NodeAccess {
         [KERNEL_PACKAGE]: { from: packageSystem.installedKernel.replace(/-pve$/, ''), to: kernel },
         [SECURITY_UPDATE_PACKAGE]: { from: installedSsl ?? '3.5.1-1', to: `3.5.1-1+deb13u${this.#releaseCount}` },
       }
-      packageSystem.offeredKernel = `${kernel}-pve`
+      packageSystem.availableKernel = `${kernel}-pve`
       packageSystem.packages = [KERNEL_PACKAGE, SECURITY_UPDATE_PACKAGE]
     }
     this.#syncNodes()
@@ -110,7 +110,7 @@ export class SimulatedNodes implements NodeAccess {
     const shellFailure = (code: ShellFailure['code'], sentence: string): ShellFailure => {
       return { ok: false, code, sentence, mayHaveRun: false }
     }
-    this.#lab.catchUp()
+    this.#lab.advanceToNow()
     const found = this.#findNode(cluster, name)
     if (found === undefined)
       return shellFailure('not-configured', `${name} is not a node of cluster ${cluster} in the lab.`)

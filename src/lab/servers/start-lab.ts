@@ -18,7 +18,7 @@ import { UpsdServer } from './upsd/upsd-server.ts'
  * for example because a port is in use, it closes everything and throws `LabError`.
  */
 export async function startLab(options: LabOptions): Promise<Lab> {
-  const { timeScale = 1, realMs = () => performance.now() } = options
+  const { timeScale = 1, realNowMs = () => performance.now() } = options
   if (!(timeScale > 0 && timeScale <= 10_000)) {
     throw new LabError('bad-options', `the time scale must be above 0 and at most 10000, not ${timeScale}`)
   }
@@ -34,9 +34,9 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     const hosts = new Map<string, HostServer>()
     const strips = new Map<string, StripServer>()
     const switches = new Map<string, SwitchServer>()
-    const clock = new LabClock(timeScale, world.nowMs, realMs)
-    const { wallStartMs = Date.now, wallScale = timeScale } = options.proxmox ?? {}
-    const wallClock = new NodeWallClock(wallStartMs(), world.nowMs, wallScale)
+    const clock = new LabClock(timeScale, world.nowMs, realNowMs)
+    const { getWallClockStartMs = Date.now, wallClockScale = timeScale } = options.proxmox ?? {}
+    const wallClock = new NodeWallClock(getWallClockStartMs(), world.nowMs, wallClockScale)
     const pve = createProxmoxApi(options, world, wallClock, () => lab)
     const pbs = await openBackupServer(addresses.pbs, options.backupServerPort, wallClock, () => lab)
     if (pbs !== undefined) startedServers.push(pbs)
@@ -51,7 +51,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
       const address = requireAddress(addresses, name)
       hosts.set(name, await serveHost(name, address, ports, isNode ? serveApi : undefined, pve.getCertificate(name)))
     }
-    await openStrips({ world, addresses, ports, options, realMs, lab, strips, switches, startedServers })
+    await openStrips({ world, addresses, ports, options, realNowMs, lab, strips, switches, startedServers })
     lab.notifyChanged()
     await lab.waitUntilSynced()
     return lab
@@ -72,7 +72,7 @@ async function openUpsd(
   lab: () => Lab,
 ): Promise<UpsdServer | undefined> {
   if (world.upses.length === 0) return undefined
-  const deps = { world, catchUp: () => lab().catchUp(), onChange: () => lab().notifyChanged() }
+  const deps = { world, advanceToNow: () => lab().advanceToNow(), onChange: () => lab().notifyChanged() }
   return UpsdServer.open(requireAddress(addresses, 'upsd'), port, deps)
 }
 
@@ -83,7 +83,7 @@ async function openUpsd(
 function createProxmoxApi(options: LabOptions, world: World, wallClock: NodeWallClock, lab: () => Lab): PveApi {
   const proxmoxOptions = options.proxmox ?? {}
   return new PveApi(
-    { world, wallClock, catchUp: () => lab().catchUp(), onWorldChange: () => lab().notifyChanged() },
+    { world, wallClock, advanceToNow: () => lab().advanceToNow(), onWorldChange: () => lab().notifyChanged() },
     proxmoxOptions,
   )
 }
@@ -93,7 +93,7 @@ type OpenStripsOptions = {
   readonly addresses: Readonly<Record<string, string>>
   readonly ports: LabPorts
   readonly options: LabOptions
-  readonly realMs: () => number
+  readonly realNowMs: () => number
   readonly lab: Lab
   readonly strips: Map<string, StripServer>
   readonly switches: Map<string, SwitchServer>
@@ -101,13 +101,13 @@ type OpenStripsOptions = {
 }
 
 async function openStrips(setup: OpenStripsOptions): Promise<void> {
-  const { world, options, lab, realMs } = setup
+  const { world, options, lab, realNowMs } = setup
   const { random = Math.random, transport = 'klap-v2', credentials = LAB_CREDENTIALS } = options
   const environment: DeviceEnvironment = {
     world,
-    realMs,
+    realNowMs,
     randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => Math.floor(random() * 256))),
-    catchUp: () => lab.catchUp(),
+    advanceToNow: () => lab.advanceToNow(),
     onChange: () => lab.notifyChanged(),
   }
   for (const strip of world.strips) {

@@ -16,7 +16,7 @@ export type CertificateRequest = {
   readonly issuerKey: KeyObject
   /** The IPv4 addresses and host names for which the certificate is valid. */
   readonly subjectAltNames: readonly string[]
-  readonly isAuthority: boolean
+  readonly isCertificateAuthority: boolean
   /** The validity period, in Unix milliseconds. It must end before 2050. */
   readonly fromMs: number
   readonly untilMs: number
@@ -37,7 +37,7 @@ export function issueCertificate(request: CertificateRequest): string {
       ? encodeDer(0x87, Buffer.from(name.split('.').map(Number)))
       : encodeDer(0x82, Buffer.from(name)),
   )
-  const constraints = request.isAuthority ? derSequence(encodeDer(0x01, Buffer.from([0xff]))) : derSequence()
+  const constraints = request.isCertificateAuthority ? derSequence(encodeDer(0x01, Buffer.from([0xff]))) : derSequence()
   const extensions = derSequence(
     derSequence(derOid(OID_BASIC_CONSTRAINTS), encodeDer(0x04, constraints)),
     derSequence(derOid(OID_SUBJECT_ALT_NAME), encodeDer(0x04, derSequence(...altNames))),

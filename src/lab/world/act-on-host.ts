@@ -26,7 +26,7 @@ export function actOnHost(world: World, host: Host, action: HostAction): LabActi
     case 'hold-power-button':
       return holdPowerButton(world, host)
     case 'break-boot':
-      host.failingBoots = action.bootCount
+      host.remainingBootFailures = action.bootCount
       return actionSucceeded(
         `the next ${action.bootCount === 1 ? 'boot' : `${action.bootCount} boots`} of ${host.name} will hang`,
       )
@@ -68,7 +68,7 @@ function injectHostFailure(
 
 function healHost(world: World, host: Host): LabActionResult {
   host.isNetworkDown = false
-  host.failingBoots = 0
+  host.remainingBootFailures = 0
   if (host.state === 'hung' || host.state === 'wedged') setHostState(world, host, 'up')
   return actionSucceeded(`${host.name} is healed; it is ${host.state}`)
 }

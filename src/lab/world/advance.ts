@@ -45,7 +45,7 @@ function runEvent(world: World, event: ScheduledEvent): void {
       break
     case 'cluster-step':
       // Skip this event if the cluster's next step has since been rescheduled.
-      if (event.cluster.nextMs === event.atMs) stepCluster(world, event.cluster)
+      if (event.cluster.nextEventAtMs === event.atMs) stepCluster(world, event.cluster)
       break
     default:
       // Ignore events that were scheduled for an earlier state of the host.

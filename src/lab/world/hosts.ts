@@ -20,8 +20,8 @@ export function bootHost(world: World, host: Host): void {
 }
 
 export function finishBoot(world: World, host: Host): void {
-  if (host.failingBoots > 0) {
-    host.failingBoots -= 1
+  if (host.remainingBootFailures > 0) {
+    host.remainingBootFailures -= 1
     setHostState(world, host, 'hung')
   } else {
     setHostState(world, host, 'up')
@@ -31,7 +31,7 @@ export function finishBoot(world: World, host: Host): void {
 export function beginShutdown(world: World, host: Host, bootAfterwards: boolean): void {
   setHostState(world, host, 'shutting-down')
   host.bootAfterShutdown = bootAfterwards
-  enqueue(world, world.nowMs + host.shutdownMs, { kind: 'shutdown-done', host, epoch: host.epoch })
+  enqueue(world, world.nowMs + host.shutdownDurationMs, { kind: 'shutdown-done', host, epoch: host.epoch })
 }
 
 export function finishShutdown(world: World, host: Host): void {

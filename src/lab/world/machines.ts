@@ -39,7 +39,7 @@ export type Strip = {
   readonly name: string
   readonly outlets: Outlet[]
   readonly powerRestorePolicy: 'on' | 'off' | 'last'
-  readonly rebootMs: number
+  readonly bootDurationMs: number
   deviceId: string
   hasTimers: boolean
   /** Whether the strip's network connection works. */
@@ -54,7 +54,7 @@ export type Strip = {
 export type Host = {
   readonly name: string
   readonly cluster: string
-  readonly shutdownMs: number
+  readonly shutdownDurationMs: number
   readonly watts: HostWatts
   powerRestorePolicy: PowerRestorePolicy
   bootMs: number
@@ -66,7 +66,7 @@ export type Host = {
   wasOnAtPowerLoss: boolean
   isNetworkDown: boolean
   /** The number of upcoming boots that will hang. */
-  failingBoots: number
+  remainingBootFailures: number
   /** The additional power, in watts, that the running host draws on top of its idle power. */
   loadWatts: number
   /** Whether the host boots again after the current shutdown. */
@@ -95,7 +95,7 @@ export type Ups = {
    * Whether the UPS's own circuit breaker is on. The UPS has mains power only if this breaker is on and the site has
    * mains power.
    */
-  inputOn: boolean
+  hasInputPower: boolean
   /** The battery charge at `meteredAtMs`. */
   chargeWattMs: number
   meteredAtMs: number

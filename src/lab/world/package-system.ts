@@ -33,9 +33,9 @@ export class SimulatedPackageSystem {
   /** The installed and available versions that apt reports for each package. They default to `1` and `2`. */
   versions: Readonly<Record<string, { readonly from: string; readonly to: string }>> = {}
   /** The kernel version that is installed when the kernel package is upgraded. */
-  offeredKernel = NEW_KERNEL
+  availableKernel = NEW_KERNEL
   installedKernel = OLD_KERNEL
-  upgradeMs = 60_000
+  upgradeDurationMs = 60_000
   problems: readonly HostProblem[] = []
   rebootReasons: readonly string[] = []
   servicesDown: readonly string[] = []
@@ -52,7 +52,7 @@ export class SimulatedPackageSystem {
   fallbackKernel?: string
   bootCount = 0
   readonly units = new Map<string, UpgradeUnitStatus>()
-  dpkgRun?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
+  activeUpgrade?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
   readonly #lab: LabHandle
   readonly #node: ClusterNode
   #oneShotKernel?: string
@@ -76,17 +76,17 @@ export class SimulatedPackageSystem {
       this.rebootReasons = []
       this.runningKernel = this.#oneShotKernel ?? this.fallbackKernel ?? this.installedKernel
       this.#oneShotKernel = undefined
-      if (this.newKernelHangs && this.runningKernel === this.offeredKernel)
+      if (this.newKernelHangs && this.runningKernel === this.availableKernel)
         this.#lab.applyAction({ kind: 'hang', host: name })
     }
-    if (this.dpkgRun === undefined || host.state === 'hung') return
-    if (host.state === 'up' && this.#lab.nowMs < this.dpkgRun.endsMs) return
-    const { unit, packages } = this.dpkgRun
+    if (this.activeUpgrade === undefined || host.state === 'hung') return
+    if (host.state === 'up' && this.#lab.nowMs < this.activeUpgrade.endsMs) return
+    const { unit, packages } = this.activeUpgrade
     const sentence = host.state === 'up' ? this.upgradeError : `The upgrade of ${name} was interrupted.`
-    this.dpkgRun = undefined
+    this.activeUpgrade = undefined
     this.units.set(unit, { state: sentence === undefined ? 'done' : 'failed', sentence })
     if (sentence !== undefined) return
-    if (packages.includes(KERNEL_PACKAGE)) this.installedKernel = this.offeredKernel
+    if (packages.includes(KERNEL_PACKAGE)) this.installedKernel = this.availableKernel
     this.packages = this.packages.filter((name) => !packages.includes(name))
   }
 
@@ -111,7 +111,7 @@ export class SimulatedPackageSystem {
         oneShotUnsupportedReason,
         fallbackKernel,
       },
-      packagesBusy: this.dpkgRun !== undefined,
+      packagesBusy: this.activeUpgrade !== undefined,
       upgrade: unit === undefined ? undefined : (this.units.get(unit) ?? { state: 'missing' }),
       problems,
       rebootReasons,
@@ -125,7 +125,7 @@ export class SimulatedPackageSystem {
   check(securityOnly: boolean): Result<{ pending: PendingUpgrade }> {
     const names = this.#pendingPackages(securityOnly)
     const packages = names.map((name) => ({ name, from: '1', to: '2', ...this.versions[name] }))
-    const rebootReasons = names.includes(KERNEL_PACKAGE) ? [`kernel ${this.offeredKernel}`] : []
+    const rebootReasons = names.includes(KERNEL_PACKAGE) ? [`kernel ${this.availableKernel}`] : []
     return this.#commandFailure(this.aptError) ?? { ok: true, pending: { packages, rebootReasons, problems: [] } }
   }
 
@@ -137,9 +137,9 @@ export class SimulatedPackageSystem {
       this.#lab.applyAction({ kind: action.enable ? 'node-maintenance' : 'node-maintenance-end', host: action.target })
     } else if (action.do === 'upgrade' && !this.units.has(action.unit)) {
       this.units.set(action.unit, { state: 'running' })
-      this.dpkgRun = {
+      this.activeUpgrade = {
         unit: action.unit,
-        endsMs: nowMs + this.upgradeMs,
+        endsMs: nowMs + this.upgradeDurationMs,
         packages: this.#pendingPackages(action.securityOnly),
       }
     } else if (action.do === 'try-kernel') {

@@ -32,7 +32,7 @@ export type HostSpec = {
   /** The time from power-on until the kernel responds, by default two thirds of `bootMs`. */
   readonly kernelBootMs?: number
   /** The duration of a clean shutdown, by default 20 s. */
-  readonly shutdownMs?: number
+  readonly shutdownDurationMs?: number
   readonly watts?: Partial<HostWatts>
   readonly powerRestorePolicy?: PowerRestorePolicy
   /** The initial state, by default `up`. A host without power always starts as `off`. */
@@ -52,7 +52,7 @@ export type StripSpec = {
   /** The state of the relays after power returns, by default `last`. */
   readonly powerRestorePolicy?: 'on' | 'off' | 'last'
   /** The time from power-on until the strip responds, by default 15 s. */
-  readonly rebootMs?: number
+  readonly bootDurationMs?: number
   /** Whether the firmware supports countdown timers. The default is true. */
   readonly hasTimers?: boolean
 }

@@ -88,7 +88,7 @@ export function restartStrip(world: World, strip: Strip): void {
   strip.bootCount += 1
   strip.rebooting = true
   for (const outlet of strip.outlets) clearTimers(outlet)
-  enqueue(world, world.nowMs + strip.rebootMs, { kind: 'strip-started', strip, bootCount: strip.bootCount })
+  enqueue(world, world.nowMs + strip.bootDurationMs, { kind: 'strip-started', strip, bootCount: strip.bootCount })
 }
 
 /** Switches all relays of a power strip on or off after a restart. Does nothing if `state` is `last`. */
@@ -103,7 +103,7 @@ export type OutletView = {
   readonly on: boolean
   readonly watts: number
   readonly totalWattHours: number
-  readonly onForMs: number
+  readonly onDurationMs: number
   readonly timer?: {
     readonly id: string
     readonly on: boolean
@@ -128,7 +128,7 @@ export function readOutlet(world: World, outlet: Outlet): OutletView {
     on: outlet.on,
     watts: outlet.watts,
     totalWattHours: energyWattMs / 3_600_000,
-    onForMs: outlet.on ? world.nowMs - outlet.onSinceMs : 0,
+    onDurationMs: outlet.on ? world.nowMs - outlet.onSinceMs : 0,
   }
   if (timer === undefined) return view
   const { id, on, name, delayMs, fired } = timer

@@ -124,7 +124,7 @@ test('power and energy readings depend on the state of the host', () => {
   expect(watts()).toBe(120)
   sendRelayCommand(world, outlet(world, 0), false)
   advanceTo(world, 7_200_000)
-  expect(readOutlets(world, findStrip(world, 'strip')!)[0]).toMatchObject({ on: false, watts: 0, onForMs: 0 })
+  expect(readOutlets(world, findStrip(world, 'strip')!)[0]).toMatchObject({ on: false, watts: 0, onDurationMs: 0 })
   expect(readOutlet(world, outlet(world, 0)).totalWattHours).toBeCloseTo(60)
 })
 

@@ -52,8 +52,8 @@ describe('accepting alerts', () => {
     expect(await store.alerts.accept([alertUpdate()], 5)).toEqual({ ok: true })
     reopen()
     const rows = [
-      { id: 1, receivedMs: 1_234.5, incoming: together },
-      { id: 2, receivedMs: 5, incoming: [alertUpdate()] },
+      { id: 1, receivedAtMs: 1_234.5, incoming: together },
+      { id: 2, receivedAtMs: 5, incoming: [alertUpdate()] },
     ]
     expect(inbox()).toEqual(JSON.parse(JSON.stringify(rows)))
     expect(transactOrThrow(store.alerts, (all) => all.inbox(1))).toHaveLength(1)
@@ -115,7 +115,7 @@ describe('group commit', () => {
     expect(transactions).toBe(1)
     await alerts.accept([sampleNote], 1)
     expect(transactions).toBe(2)
-    expect(transactOrThrow(alerts, (rows) => rows.inbox(100)).map(({ receivedMs }) => receivedMs)).toEqual([
+    expect(transactOrThrow(alerts, (rows) => rows.inbox(100)).map(({ receivedAtMs }) => receivedAtMs)).toEqual([
       ...some.map((_, index) => index),
       1,
     ])
@@ -186,8 +186,8 @@ describe('the commit of a decision', () => {
     expect(store.commit([], [], [sampleNote])).toEqual({ ok: true })
     reopen()
     expect(inbox()).toEqual([
-      { id: 1, receivedMs: timestampAt(0).wallMs, incoming: together },
-      { id: 2, receivedMs: timestampAt(0).wallMs, incoming: [sampleNote] },
+      { id: 1, receivedAtMs: timestampAt(0).wallMs, incoming: together },
+      { id: 2, receivedAtMs: timestampAt(0).wallMs, incoming: [sampleNote] },
     ])
   })
 

@@ -46,7 +46,7 @@ export class SqliteAlertStore implements AlertStore {
     this.#onUnreadable = options.onUnreadable
     this.#groupCommit = new GroupCommit((rows) =>
       this.#write(() => {
-        for (const { json, receivedMs } of rows) insertInboxRow(this.#sql, json, receivedMs)
+        for (const { json, receivedAtMs } of rows) insertInboxRow(this.#sql, json, receivedAtMs)
       }),
     )
   }
@@ -66,9 +66,9 @@ export class SqliteAlertStore implements AlertStore {
 
   transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
     // Clear the list of quarantined rows, which may still hold entries from a failed transaction.
-    this.#sql.takeQuarantined()
+    this.#sql.drainQuarantinedRows()
     const result = this.#writer.write(WRITE_FAILED_MESSAGE, () => work(this.#rows))
-    if (result.ok) for (const row of this.#sql.takeQuarantined()) this.#onUnreadable(row)
+    if (result.ok) for (const row of this.#sql.drainQuarantinedRows()) this.#onUnreadable(row)
     return result
   }
 

@@ -96,8 +96,8 @@ describe('an incident that cannot be read', () => {
   test.each([`'["x"]'`, `'{"a":5}'`, `'null'`])('an incident with malformed labels is not returned: %s', (value) => {
     rows((all) => all.insertIncident(sampleIncident('f')))
     set('incident', 'labels', value)
-    expect(rows((all) => all.firingIncident('f'))).toBeUndefined()
-    expect(rows((all) => all.lastIncident('f'))).toBeUndefined()
+    expect(rows((all) => all.findFiringIncident('f'))).toBeUndefined()
+    expect(rows((all) => all.findLatestIncident('f'))).toBeUndefined()
     expect(store.unreadable).toEqual([{ table: 'incident', id: 1, reason: 'labels' }])
   })
 })
@@ -134,13 +134,13 @@ test('an unknown enum value is read as the more severe option, so alerts are sti
   set('delivery', 'severity', `''`)
   set('delivery_event', 'kind', `''`)
   set('timeline', 'kind', `''`)
-  expect(rows((all) => all.firingIncident('f'))).toMatchObject({ severity: 'critical', source: 'generic' })
-  expect(rows((all) => all.dueHeldEvents(2_000, 9))).toMatchObject([
+  expect(rows((all) => all.findFiringIncident('f'))).toMatchObject({ severity: 'critical', source: 'generic' })
+  expect(rows((all) => all.listDueHeldEvents(2_000, 9))).toMatchObject([
     { kind: 'firing', severity: 'critical', why: 'group' },
   ])
   expect(rows((all) => all.notification(1))?.severity).toBe('critical')
-  expect(rows((all) => all.nextDelivery('discord', 1_000))?.severity).toBe('critical')
-  expect(rows((all) => all.deliveryEvents(1))).toMatchObject([{ kind: 'firing' }])
+  expect(rows((all) => all.findNextDueDelivery('discord', 1_000))?.severity).toBe('critical')
+  expect(rows((all) => all.listDeliveryEvents(1))).toMatchObject([{ kind: 'firing' }])
   expect(rows((all) => all.timeline(1, 1))).toMatchObject([{ kind: 'note' }])
   expect(store.unreadable).toEqual([])
 })

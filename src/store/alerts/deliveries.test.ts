@@ -80,7 +80,7 @@ describe('a channel is never given a key twice', () => {
         keys.map((key) => sampleIncidentEvent(1, { key })),
       ),
     )
-  const keys = (id: number) => rows((all) => all.deliveryEvents(id)).map(({ key }) => key)
+  const keys = (id: number) => rows((all) => all.listDeliveryEvents(id)).map(({ key }) => key)
 
   test('events that a channel already has are skipped, and no empty delivery is created', () => {
     expect(give('discord', 'a', 'b', 'a')).toMatchObject({ id: 1 })
@@ -116,13 +116,13 @@ describe('a channel is never given a key twice', () => {
       sampleIncidentEvent(2, { kind: 'update', key: '' }),
     ]
     rows((all) => all.insertDelivery(sampleDelivery(), events))
-    expect(rows((all) => all.deliveryEvents(1))).toEqual(events)
+    expect(rows((all) => all.listDeliveryEvents(1))).toEqual(events)
   })
 })
 
 describe('the next delivery of a channel', () => {
-  const next = (nowMs: number, channel = 'discord') => rows((all) => all.nextDelivery(channel, nowMs))?.id
-  const nextMs = (channel = 'discord') => rows((all) => all.nextDeliveryMs(channel))
+  const next = (nowMs: number, channel = 'discord') => rows((all) => all.findNextDueDelivery(channel, nowMs))?.id
+  const nextMs = (channel = 'discord') => rows((all) => all.nextDeliveryAtMs(channel))
 
   test('the next delivery has the lowest priority number and then the greatest age within its channel', () => {
     insert(
@@ -172,11 +172,11 @@ describe('the next delivery of a channel', () => {
 describe('expiry', () => {
   test('only queued deliveries expire, earliest first', () => {
     insert({ expiresMs: 300 }, { expiresMs: 100 }, { expiresMs: 200, state: 'sending' }, { expiresMs: 301 })
-    const expired = (nowMs: number, limit = 10) => ids(rows((all) => all.expiredDeliveries(nowMs, limit)))
+    const expired = (nowMs: number, limit = 10) => ids(rows((all) => all.listExpiredDeliveries(nowMs, limit)))
     expect(expired(99)).toEqual([])
     expect(expired(300)).toEqual([2, 1])
     expect(expired(300, 1)).toEqual([2])
-    expect(rows((all) => all.nextDueMs(0))).toBe(100)
+    expect(rows((all) => all.nextDueAtMs(0))).toBe(100)
   })
 })
 
@@ -196,13 +196,13 @@ describe('merging', () => {
     give({ channel: 'ntfy' }, 1)
     give({ state: 'sending' }, 1)
     const about = (except: number, limit = 10) =>
-      ids(rows((all) => all.queuedDeliveriesForIncidents('discord', [1, 2], except, limit)))
+      ids(rows((all) => all.listQueuedIncidentDeliveries('discord', [1, 2], except, limit)))
     expect(about(0)).toEqual([1, 2, 3])
     expect(about(1)).toEqual([2, 3])
     expect(about(1, 1)).toEqual([2])
     expect(rows((all) => all.removeDeliveryEvents(3, [1, 2], 1))).toBe(1)
     expect(rows((all) => all.removeDeliveryEvents(2, [1], 1))).toBe(0)
-    expect(rows((all) => all.deliveryEvents(3)).map(({ incident }) => incident)).toEqual([3])
+    expect(rows((all) => all.listDeliveryEvents(3)).map(({ incident }) => incident)).toEqual([3])
     expect(about(1)).toEqual([])
   })
 })

@@ -30,7 +30,7 @@ const SELECT_OLDEST_DELIVERY = 'select created_ms from delivery where channel = 
 
 type DeliveryAccessors = Pick<
   AlertRows,
-  'insertDelivery' | 'updateDelivery' | 'deliveries' | 'listNotificationDeliveries' | 'deliveryEvents'
+  'insertDelivery' | 'updateDelivery' | 'deliveries' | 'listNotificationDeliveries' | 'listDeliveryEvents'
 >
 
 export function createDeliveryAccessors(sql: AlertSql): DeliveryAccessors {
@@ -53,7 +53,7 @@ export function createDeliveryAccessors(sql: AlertSql): DeliveryAccessors {
         .map(decodeDelivery),
     listNotificationDeliveries: (notification) =>
       sql.rows('select * from delivery where notification = ? order by id', notification).map(decodeDelivery),
-    deliveryEvents: (id) =>
+    listDeliveryEvents: (id) =>
       sql
         .rows('select * from delivery_event where delivery = ? and told_by is null order by id', id)
         .map(decodeAlertEvent),
@@ -141,19 +141,19 @@ function getChannelQueue(sql: AlertSql, channel: string): ChannelQueue {
 
 type QueueAccessors = Pick<
   AlertRows,
-  | 'nextDelivery'
-  | 'nextDeliveryMs'
+  | 'findNextDueDelivery'
+  | 'nextDeliveryAtMs'
   | 'requeueInFlightDeliveries'
-  | 'queuedDeliveriesForIncidents'
+  | 'listQueuedIncidentDeliveries'
   | 'removeDeliveryEvents'
-  | 'expiredDeliveries'
+  | 'listExpiredDeliveries'
   | 'getChannelDeliveryState'
   | 'getEventDeliveryState'
 >
 
 export function createQueueAccessors(sql: AlertSql): QueueAccessors {
   return {
-    nextDelivery(channel, nowMs) {
+    findNextDueDelivery(channel, nowMs) {
       sql.run(
         `update delivery set waiting = 0 where channel = ? and state = 'queued' and waiting = 1 and due_ms <= ?`,
         channel,
@@ -167,10 +167,10 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
       )
       return row === undefined ? undefined : decodeDelivery(row)
     },
-    nextDeliveryMs: (channel) => nextDeliveryMs(sql, channel),
+    nextDeliveryAtMs: (channel) => nextDeliveryMs(sql, channel),
     requeueInFlightDeliveries: (nowMs) =>
       sql.run(`update delivery set state = 'queued', due_ms = ?, waiting = 0 where state = 'sending'`, nowMs),
-    queuedDeliveriesForIncidents: (channel, incidents, excludedId, limit) =>
+    listQueuedIncidentDeliveries: (channel, incidents, excludedId, limit) =>
       sql
         .rows(
           `select * from delivery where state = 'queued' and id <> ? and id in (
@@ -185,7 +185,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
         .map(decodeDelivery),
     removeDeliveryEvents: (delivery, incidents, targetDelivery) =>
       removeDeliveryEvents(sql, delivery, incidents, targetDelivery),
-    expiredDeliveries: (nowMs, limit) =>
+    listExpiredDeliveries: (nowMs, limit) =>
       sql
         .rows(
           `select * from delivery indexed by delivery_expiry where state = 'queued' and expires_ms <= ? order by expires_ms, id limit ?`,
@@ -304,7 +304,7 @@ function toInsertValues(delivery: WithoutId<Delivery>): SQLInputValue[] {
 
 /**
  * Returns the values for `UPDATE_DELIVERY`, including the ID. The `waiting` column is always set to true.
- * `nextDelivery` resets it once the delivery is due.
+ * `findNextDueDelivery` resets it once the delivery is due.
  */
 function toUpdateValues(delivery: Delivery): SQLInputValue[] {
   return [...toMutableValues(delivery, true), delivery.id]

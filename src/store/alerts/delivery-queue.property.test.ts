@@ -60,7 +60,7 @@ class Model {
       .toSorted((a, b) => a.priority - b.priority || a.id - b.id)[0]
   }
 
-  nextMs(channelName: string): number | undefined {
+  nextEventAtMs(channelName: string): number | undefined {
     const times = this.queued(channelName).map(({ dueMs }) => dueMs)
     return times.length === 0 ? undefined : Math.min(...times)
   }
@@ -105,7 +105,7 @@ function merge(rows: AlertRows, model: Model, nth: number, about: readonly numbe
   const into = model.all[nth % model.all.length]
   if (into === undefined) return
   const { channel: of, id } = into.delivery
-  const found = rows.queuedDeliveriesForIncidents(of, about, id, 100)
+  const found = rows.listQueuedIncidentDeliveries(of, about, id, 100)
   const expected = model.all.filter(
     (one) =>
       one.delivery.channel === of &&
@@ -140,7 +140,7 @@ function act(rows: AlertRows, model: Model, one: Step): void {
       return
     }
     case 'send': {
-      const next = rows.nextDelivery(one.channel, one.nowMs)
+      const next = rows.findNextDueDelivery(one.channel, one.nowMs)
       expect(next).toEqual(model.next(one.channel, one.nowMs))
       const known = model.all.find(({ delivery: { id } }) => id === next?.id)
       if (known !== undefined) change(rows, known, { state: 'sending', attempts: known.delivery.attempts + 1 })
@@ -158,12 +158,12 @@ function act(rows: AlertRows, model: Model, one: Step): void {
 
 function compare(rows: AlertRows, model: Model): void {
   for (const name of CHANNELS) {
-    for (const nowMs of [0, 7, 20]) expect(rows.nextDelivery(name, nowMs)).toEqual(model.next(name, nowMs))
-    expect(rows.nextDeliveryMs(name)).toBe(model.nextMs(name))
+    for (const nowMs of [0, 7, 20]) expect(rows.findNextDueDelivery(name, nowMs)).toEqual(model.next(name, nowMs))
+    expect(rows.nextDeliveryAtMs(name)).toBe(model.nextEventAtMs(name))
   }
   for (const { delivery: one, events } of model.all) {
     expect(rows.deliveries([one.id])).toEqual([one])
-    expect(rows.deliveryEvents(one.id)).toEqual(events)
+    expect(rows.listDeliveryEvents(one.id)).toEqual(events)
   }
   for (let key = 0; key < 16; key += 1)
     expect(rows.getEventDeliveryState(`key ${key}`)).toBe(model.getEventDeliveryState(`key ${key}`))
@@ -171,7 +171,7 @@ function compare(rows: AlertRows, model: Model): void {
     .map((known) => known.delivery)
     .filter((one) => one.state === 'queued' && one.expiresMs <= 10)
     .toSorted((a, b) => a.expiresMs - b.expiresMs || a.id - b.id)
-  expect(rows.expiredDeliveries(10, 1_000)).toEqual(expired)
+  expect(rows.listExpiredDeliveries(10, 1_000)).toEqual(expired)
 }
 
 test('the queue matches a list model: ordered by priority and age, with no duplicate key in a channel', () => {

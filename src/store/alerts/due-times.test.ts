@@ -26,7 +26,7 @@ const restart = () => {
 }
 
 describe('the next due time', () => {
-  const at = (nowMs = 0) => rows((all) => all.nextDueMs(nowMs))
+  const at = (nowMs = 0) => rows((all) => all.nextDueAtMs(nowMs))
   const silence = (startsMs: number, endsMs: number) => ({ matchers: [], startsMs, endsMs, by: 'b', comment: '' })
 
   test('an empty store has no due time', () => {
@@ -151,7 +151,7 @@ describe('after a jump of the clock', () => {
       { updated_ms: before, starts_ms: before },
       { updated_ms: before + 10_000, starts_ms: before + 10_000 },
     ])
-    const held = rows((all) => all.dueHeldEvents(Number.MAX_SAFE_INTEGER, 10)).map(({ dueMs }) => dueMs)
+    const held = rows((all) => all.listDueHeldEvents(Number.MAX_SAFE_INTEGER, 10)).map(({ dueMs }) => dueMs)
     expect(held).toEqual([before, before + 10_000])
   })
 
@@ -162,15 +162,15 @@ describe('after a jump of the clock', () => {
     rows((all) => all.insertIncident(sampleIncident('f', { told: true, remindAtMs: 5_000 })))
     restart()
     rows((all) => {
-      const found = all.nextDelivery('discord', 0)
+      const found = all.findNextDueDelivery('discord', 0)
       if (found !== undefined) all.updateDelivery({ ...found, dueMs: 5_000 })
       all.shiftTimes(4_000, -3_000)
     })
-    expect(rows((all) => all.nextDeliveryMs('discord'))).toBe(2_000)
+    expect(rows((all) => all.nextDeliveryAtMs('discord'))).toBe(2_000)
     expect(rows((all) => all.silences(0)).map(({ endsMs }) => endsMs)).toEqual([2_000])
-    expect(rows((all) => all.dueNotifications(2_000, 9))).toHaveLength(1)
-    expect(rows((all) => all.incidentsDueForReminder(2_000, 9))).toHaveLength(1)
-    expect(rows((all) => all.nextDelivery('discord', 2_000))?.id).toBe(1)
+    expect(rows((all) => all.listDueNotifications(2_000, 9))).toHaveLength(1)
+    expect(rows((all) => all.listIncidentsDueForReminder(2_000, 9))).toHaveLength(1)
+    expect(rows((all) => all.findNextDueDelivery('discord', 2_000))?.id).toBe(1)
   })
 
   test('the due times of groups follow their events after a clock jump', () => {
@@ -179,8 +179,8 @@ describe('after a jump of the clock', () => {
       all.holdEvent(sampleHeldEvent('b', { group: 'b', dueMs: 500 }))
       all.shiftTimes(1_000, -9_000)
     })
-    expect(rows((all) => all.nextDueMs(0))).toBe(500)
-    expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['b', 'a'])
+    expect(rows((all) => all.nextDueAtMs(0))).toBe(500)
+    expect(rows((all) => all.listDueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['b', 'a'])
   })
 })
 
@@ -204,15 +204,15 @@ describe('clamping due times', () => {
         reminderMs: DAY,
       })
     })
-    expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['far'])
-    expect(rows((all) => all.dueNotifications(1_000, 10))).toHaveLength(1)
-    expect(rows((all) => all.incidentsDueForReminder(1_000, 10))).toHaveLength(1)
+    expect(rows((all) => all.listDueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['far'])
+    expect(rows((all) => all.listDueNotifications(1_000, 10))).toHaveLength(1)
+    expect(rows((all) => all.listIncidentsDueForReminder(1_000, 10))).toHaveLength(1)
     expect(rows((all) => all.deliveries([1, 2, 3])).map(({ dueMs, expiresMs }) => [dueMs, expiresMs > far])).toEqual([
       [1_000, true],
       [1_000, true],
       [far, false],
     ])
-    expect(rows((all) => all.nextDelivery('discord', 1_000))?.id).toBe(1)
+    expect(rows((all) => all.findNextDueDelivery('discord', 1_000))?.id).toBe(1)
     expect(rows((all) => all.silences(far - 1))).toHaveLength(1)
   })
 
@@ -230,8 +230,8 @@ describe('clamping due times', () => {
         reminderMs: DAY,
       })
     })
-    expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['group'])
-    expect(rows((all) => all.dueNotifications(1_000, 10))).toEqual([])
-    expect(rows((all) => all.nextDelivery('discord', 1_000))?.id).toBe(1)
+    expect(rows((all) => all.listDueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['group'])
+    expect(rows((all) => all.listDueNotifications(1_000, 10))).toEqual([])
+    expect(rows((all) => all.findNextDueDelivery('discord', 1_000))?.id).toBe(1)
   })
 })

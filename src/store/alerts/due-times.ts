@@ -24,7 +24,7 @@ const CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['reminderMs', `update incident set remind_at_ms = ? where status = 'firing' and remind_at_ms > ?`],
   ['deliveryMs', `update delivery indexed by delivery_due set due_ms = ? where state = 'queued' and due_ms > ?`],
 ]
-const HELD_EVENT_CLAMP_STATEMENTS: readonly ClampStatement[] = [
+const LIMIT_HELD_DUE_TIMES_SQL: readonly ClampStatement[] = [
   ['groupingDelayMs', `update held set due_ms = ? where due_ms > ? and why <> 'quiet-hours'`],
   ['quietHoursDelayMs', `update held set due_ms = ? where due_ms > ? and why = 'quiet-hours'`],
 ]
@@ -59,10 +59,10 @@ const DUE_TIME_SHIFT_STATEMENTS = {
   silence: 'update silence set ends_ms = ends_ms + ? where ends_ms >= ? and id <= ?',
 } as const
 
-export function createDueTimeAccessors(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shiftTimes' | 'clampDueTimes'> {
+export function createDueTimeAccessors(sql: AlertSql): Pick<AlertRows, 'nextDueAtMs' | 'shiftTimes' | 'clampDueTimes'> {
   const initialMaxIds = readMaxIds(sql)
   return {
-    nextDueMs(nowMs) {
+    nextDueAtMs(nowMs) {
       const times = [
         ...NEXT_DUE_QUERIES.map((query) => sql.selectNumber(query)),
         ...NEXT_SILENCE_QUERIES.map((query) => sql.selectNumber(query, nowMs)),
@@ -74,7 +74,7 @@ export function createDueTimeAccessors(sql: AlertSql): Pick<AlertRows, 'nextDueM
     clampDueTimes(nowMs, limits) {
       const clamp = ([limitKey, statement]: ClampStatement) => sql.run(statement, nowMs, nowMs + limits[limitKey])
       CLAMP_STATEMENTS.forEach(clamp)
-      if (HELD_EVENT_CLAMP_STATEMENTS.map(clamp).some((changed) => changed > 0)) refreshGroupDueTimes(sql)
+      if (LIMIT_HELD_DUE_TIMES_SQL.map(clamp).some((changed) => changed > 0)) refreshGroupDueTimes(sql)
     },
   }
 }

@@ -15,7 +15,7 @@ beforeEach(() => {
   ;({ alerts, database } = openInMemoryAlertStore())
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
-const due = (nowMs: number, limit = 100) => rows((all) => all.dueHeldEvents(nowMs, limit)).map(({ key }) => key)
+const due = (nowMs: number, limit = 100) => rows((all) => all.listDueHeldEvents(nowMs, limit)).map(({ key }) => key)
 const hold = (...some: Parameters<typeof sampleHeldEvent>[]) =>
   rows((all) => {
     for (const one of some) all.holdEvent(sampleHeldEvent(...one))
@@ -31,7 +31,7 @@ describe('held events', () => {
       group: 'a\u0000"',
     })
     rows((all) => all.holdEvent(event))
-    expect(rows((all) => all.dueHeldEvents(2_000, 10))).toEqual([{ ...event, id: 1 }])
+    expect(rows((all) => all.listDueHeldEvents(2_000, 10))).toEqual([{ ...event, id: 1 }])
   })
 
   test('a whole group is returned once one of its events is due', () => {
@@ -78,9 +78,9 @@ describe('held events', () => {
     rows((all) => all.removeHeldEvents([1, 77]))
     expect(due(20)).toEqual(['c'])
     expect(due(50)).toEqual(['c', 'b'])
-    expect(rows((all) => all.nextDueMs(0))).toBe(20)
+    expect(rows((all) => all.nextDueAtMs(0))).toBe(20)
     rows((all) => all.removeHeldEvents([2, 3]))
-    expect(rows((all) => all.nextDueMs(0))).toBeUndefined()
+    expect(rows((all) => all.nextDueAtMs(0))).toBeUndefined()
     expect(database.prepare('select count(*) as count from held_group').get()).toEqual({ count: 0 })
   })
 
@@ -89,18 +89,18 @@ describe('held events', () => {
     hold(['a', { dueMs: 5 }])
     expect(due(10)).toEqual(['a'])
     rows((all) => all.removeHeldEvents([1]))
-    expect(rows((all) => all.nextDueMs(0))).toBeUndefined()
+    expect(rows((all) => all.nextDueAtMs(0))).toBeUndefined()
   })
 })
 
 describe('the same event', () => {
   test('an event is held only once per receiver', () => {
     hold(['k'], ['k', { group: 'elsewhere', dueMs: 1 }], ['k', { receiver: 'boss' }])
-    expect(rows((all) => all.dueHeldEvents(9_999, 10)).map(({ id, receiver }) => [id, receiver])).toEqual([
+    expect(rows((all) => all.listDueHeldEvents(9_999, 10)).map(({ id, receiver }) => [id, receiver])).toEqual([
       [1, 'ops'],
       [2, 'boss'],
     ])
-    expect(rows((all) => all.nextDueMs(0))).toBe(2_000)
+    expect(rows((all) => all.nextDueAtMs(0))).toBe(2_000)
   })
 
   test('an event is not held for a receiver that it was already routed to', () => {
@@ -113,7 +113,7 @@ describe('the same event', () => {
       ]),
     ).toEqual([true, false, false])
     hold(['k'], ['k', { receiver: 'boss' }])
-    expect(rows((all) => all.dueHeldEvents(9_999, 10)).map(({ receiver }) => receiver)).toEqual(['boss'])
+    expect(rows((all) => all.listDueHeldEvents(9_999, 10)).map(({ receiver }) => receiver)).toEqual(['boss'])
     expect(rows((all) => all.hasReceiverEvent('boss', 'k'))).toBe(true)
     rows((all) => all.removeHeldEvents([1]))
     expect(rows((all) => all.hasReceiverEvent('boss', 'k'))).toBe(false)

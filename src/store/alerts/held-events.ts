@@ -21,7 +21,7 @@ type GroupId = { readonly receiver: string; readonly group: string }
 
 export function createHeldEventAccessors(
   sql: AlertSql,
-): Pick<AlertRows, 'holdEvent' | 'dueHeldEvents' | 'removeHeldEvents' | 'hasReceiverEvent'> {
+): Pick<AlertRows, 'holdEvent' | 'listDueHeldEvents' | 'removeHeldEvents' | 'hasReceiverEvent'> {
   return {
     holdEvent(event) {
       const { receiver, group, key } = event
@@ -39,7 +39,7 @@ export function createHeldEventAccessors(
         id,
       )
     },
-    dueHeldEvents: (nowMs, limit) => listDueEvents(sql, nowMs, clampPageSize(limit)),
+    listDueHeldEvents: (nowMs, limit) => listDueEvents(sql, nowMs, clampPageSize(limit)),
     removeHeldEvents(ids) {
       const idsJson = encodeIds(ids)
       const rows = sql.rows(

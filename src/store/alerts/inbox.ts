@@ -41,7 +41,7 @@ export function createInboxAccessors(sql: AlertSql): Pick<AlertRows, 'inbox' | '
 function decodeInboxRow(row: Row): InboxRow | DecodeFailure {
   const decoded = decodeInboxItems(row.incoming)
   if ('unreadable' in decoded) return decoded
-  return { id: row.id as number, receivedMs: row.received_ms as number, incoming: decoded.incoming }
+  return { id: row.id as number, receivedAtMs: row.received_ms as number, incoming: decoded.incoming }
 }
 
 /** These schemas check the fields that the dispatcher relies on. Unknown fields are preserved. */
@@ -110,7 +110,7 @@ function validationError(value: unknown): string | undefined {
 /** A row that is waiting to be written, and the callback that receives the result of the write. */
 type PendingRow = {
   readonly json: string
-  readonly receivedMs: number
+  readonly receivedAtMs: number
   readonly resolve: (outcome: CommitOutcome) => void
 }
 
@@ -137,11 +137,11 @@ export class GroupCommit {
   #pendingCharacters = 0
   #scheduled = false
 
-  constructor(write: (rows: readonly { readonly json: string; readonly receivedMs: number }[]) => CommitOutcome) {
+  constructor(write: (rows: readonly { readonly json: string; readonly receivedAtMs: number }[]) => CommitOutcome) {
     this.#write = write
   }
 
-  add(json: string, receivedMs: number): Promise<CommitOutcome> {
+  add(json: string, receivedAtMs: number): Promise<CommitOutcome> {
     if (
       this.#pendingRows.length >= MAX_PENDING_ROWS ||
       this.#pendingCharacters + json.length > MAX_PENDING_CHARACTERS
@@ -150,7 +150,7 @@ export class GroupCommit {
       return Promise.resolve(failure('busy', `The alert queue is full: ${backlogText}. Try again later.`))
     }
     const { promise, resolve } = Promise.withResolvers<CommitOutcome>()
-    this.#pendingRows.push({ json, receivedMs, resolve })
+    this.#pendingRows.push({ json, receivedAtMs, resolve })
     this.#pendingCharacters += json.length
     this.#schedule()
     return promise

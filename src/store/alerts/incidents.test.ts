@@ -62,12 +62,12 @@ describe('fingerprints', () => {
       code: 'invalid',
     })
     rows((all) => {
-      const firing = all.firingIncident('f') as Incident
+      const firing = all.findFiringIncident('f') as Incident
       all.updateIncident({ ...firing, status: 'resolved' })
-      expect(all.firingIncident('f')).toBeUndefined()
+      expect(all.findFiringIncident('f')).toBeUndefined()
       all.insertIncident(sampleIncident('f'))
     })
-    expect(rows((all) => all.firingIncident('f'))?.id).toBe(2)
+    expect(rows((all) => all.findFiringIncident('f'))?.id).toBe(2)
     expect(alerts.transact((all) => all.updateIncident({ ...sampleIncident('f'), id: 1 }))).toMatchObject({ ok: false })
   })
 
@@ -78,9 +78,9 @@ describe('fingerprints', () => {
       sampleIncident('g'),
       sampleIncident('f', { status: 'notice' }),
     )
-    expect(rows((all) => all.lastIncident('f'))?.id).toBe(4)
-    expect(rows((all) => all.firingIncident('f'))?.id).toBe(2)
-    expect(rows((all) => all.lastIncident('unknown'))).toBeUndefined()
+    expect(rows((all) => all.findLatestIncident('f'))?.id).toBe(4)
+    expect(rows((all) => all.findFiringIncident('f'))?.id).toBe(2)
+    expect(rows((all) => all.findLatestIncident('unknown'))).toBeUndefined()
   })
 })
 
@@ -123,8 +123,8 @@ describe('incident queries', () => {
       sampleIncident('c', { ...by('inhibition', 1), status: 'resolved' }),
       sampleIncident('d', by('inhibition', 1)),
     )
-    expect(ids(rows((all) => all.mutedIncidents(0, 10)))).toEqual([2, 3, 5])
-    expect(ids(rows((all) => all.mutedIncidents(2, 1)))).toEqual([3])
+    expect(ids(rows((all) => all.listMutedIncidents(0, 10)))).toEqual([2, 3, 5])
+    expect(ids(rows((all) => all.listMutedIncidents(2, 1)))).toEqual([3])
     expect(rows((all) => [all.countInhibitedBy(1), all.countInhibitedBy(2)])).toEqual([2, 0])
   })
 
@@ -141,9 +141,9 @@ describe('incident queries', () => {
       sampleIncident('h', { told: true }),
       sampleIncident('i', { ...due, remindAtMs: 80 }),
     )
-    expect(ids(rows((all) => all.incidentsDueForReminder(100, 10)))).toEqual([9, 1, 2])
-    expect(ids(rows((all) => all.incidentsDueForReminder(100, 1)))).toEqual([9])
-    expect(ids(rows((all) => all.incidentsDueForReminder(79, 10)))).toEqual([])
+    expect(ids(rows((all) => all.listIncidentsDueForReminder(100, 10)))).toEqual([9, 1, 2])
+    expect(ids(rows((all) => all.listIncidentsDueForReminder(100, 1)))).toEqual([9])
+    expect(ids(rows((all) => all.listIncidentsDueForReminder(79, 10)))).toEqual([])
   })
 
   test('incidents are listed newest first, by status and by page', () => {

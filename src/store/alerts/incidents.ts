@@ -56,13 +56,13 @@ const STATUSES = ['firing', 'resolved', 'notice'] as const
 
 type IncidentAccessors = Pick<
   AlertRows,
-  | 'firingIncident'
-  | 'lastIncident'
+  | 'findFiringIncident'
+  | 'findLatestIncident'
   | 'incidents'
   | 'firingIncidents'
   | 'findWatchdogIncidents'
-  | 'mutedIncidents'
-  | 'incidentsDueForReminder'
+  | 'listMutedIncidents'
+  | 'listIncidentsDueForReminder'
   | 'insertIncident'
   | 'updateIncident'
   | 'countInhibitedBy'
@@ -79,9 +79,9 @@ export function createIncidentAccessors(sql: AlertSql): IncidentAccessors {
           name,
         )
   return {
-    firingIncident: (fingerprint) =>
+    findFiringIncident: (fingerprint) =>
       select(`indexed by incident_firing where fingerprint = ? and status = 'firing'`, fingerprint)[0],
-    lastIncident: (fingerprint) => select('where fingerprint = ? order by id desc limit 1', fingerprint)[0],
+    findLatestIncident: (fingerprint) => select('where fingerprint = ? order by id desc limit 1', fingerprint)[0],
     incidents: (ids) => select('where id in (select value from json_each(?)) order by id', encodeIds(ids)),
     firingIncidents: (afterId, limit) =>
       select(`where status = 'firing' and id > ? order by id limit ?`, afterId, clampPageSize(limit)),
@@ -89,13 +89,13 @@ export function createIncidentAccessors(sql: AlertSql): IncidentAccessors {
       const matches = [...selectOwnByLabel('host', host), ...selectOwnByLabel('device', device)]
       return [...new Map(matches.map((incident) => [incident.id, incident])).values()].sort((a, b) => a.id - b.id)
     },
-    mutedIncidents: (afterId, limit) =>
+    listMutedIncidents: (afterId, limit) =>
       select(
         `indexed by incident_muted where status = 'firing' and muted_by is not null and id > ? order by id limit ?`,
         afterId,
         clampPageSize(limit),
       ),
-    incidentsDueForReminder: (nowMs, limit) => select(REMINDERS_DUE_CLAUSE, nowMs, clampPageSize(limit)),
+    listIncidentsDueForReminder: (nowMs, limit) => select(REMINDERS_DUE_CLAUSE, nowMs, clampPageSize(limit)),
     insertIncident(incident) {
       return { ...incident, id: sql.insert(INSERT, ...toColumnValues(incident), incident.updatedMs) }
     },

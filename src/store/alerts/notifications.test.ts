@@ -22,8 +22,8 @@ test('a notification is read back unchanged, with its events in order', () => {
     { ...sampleNotification(), id: 2 },
   ])
   expect(rows((all) => [all.notification(1), all.notification(2), all.notification(3)])).toEqual([...made, undefined])
-  expect(rows((all) => all.notificationEvents(1))).toEqual(events)
-  expect(rows((all) => all.notificationEvents(2))).toEqual([])
+  expect(rows((all) => all.listNotificationEvents(1))).toEqual(events)
+  expect(rows((all) => all.listNotificationEvents(2))).toEqual([])
 })
 
 test('only open notifications are due for escalation, oldest first', () => {
@@ -31,11 +31,11 @@ test('only open notifications are due for escalation, oldest first', () => {
     for (const nextStepMs of [300, 100, 200, undefined]) all.insertNotification(sampleNotification({ nextStepMs }), [])
     all.insertNotification(sampleNotification({ nextStepMs: 50, state: 'confirmed' }), [])
   })
-  const due = (nowMs: number, limit = 10) => rows((all) => all.dueNotifications(nowMs, limit)).map(({ id }) => id)
+  const due = (nowMs: number, limit = 10) => rows((all) => all.listDueNotifications(nowMs, limit)).map(({ id }) => id)
   expect(due(99)).toEqual([])
   expect(due(300)).toEqual([2, 3, 1])
   expect(due(300, 1)).toEqual([2])
-  expect(rows((all) => all.nextDueMs(0))).toBe(100)
+  expect(rows((all) => all.nextDueAtMs(0))).toBe(100)
   rows((all) => all.updateNotification({ ...sampleNotification({ state: 'exhausted', nextStepMs: 100 }), id: 2 }))
   rows((all) => all.updateNotification({ ...sampleNotification({ step: 1 }), id: 3 }))
   expect(due(300)).toEqual([1])

@@ -31,8 +31,8 @@ type NotificationAccessors = Pick<
   | 'insertNotification'
   | 'updateNotification'
   | 'notification'
-  | 'notificationEvents'
-  | 'dueNotifications'
+  | 'listNotificationEvents'
+  | 'listDueNotifications'
   | 'listOpenNotifications'
 >
 
@@ -52,9 +52,9 @@ export function createNotificationAccessors(sql: AlertSql): NotificationAccessor
       const row = sql.queryRow('select * from notification where id = ?', id)
       return row === undefined ? undefined : decodeNotification(row)
     },
-    notificationEvents: (id) =>
+    listNotificationEvents: (id) =>
       sql.rows('select * from notification_event where notification = ? order by id', id).map(decodeAlertEvent),
-    dueNotifications: (nowMs, limit) =>
+    listDueNotifications: (nowMs, limit) =>
       sql
         .rows(
           `select * from notification where state = 'open' and next_step_ms <= ? order by next_step_ms, id limit ?`,

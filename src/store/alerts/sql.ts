@@ -68,7 +68,7 @@ export class AlertSql {
   }
 
   /** Returns the rows that were quarantined since the last call. */
-  takeQuarantined(): readonly QuarantinedAlertRow[] {
+  drainQuarantinedRows(): readonly QuarantinedAlertRow[] {
     const rows = this.#quarantined
     this.#quarantined = []
     return rows

@@ -68,7 +68,7 @@ const incidents: fc.Arbitrary<WithoutId<Incident>> = fc.record({
  * Enforces what real callers guarantee: at most one incident per fingerprint fires, and only that one gets reminders.
  */
 function allowed(rows: AlertRows, one: WithoutId<Incident>, own?: number): WithoutId<Incident> {
-  const firing = rows.firingIncident(one.fingerprint)
+  const firing = rows.findFiringIncident(one.fingerprint)
   const status = one.status === 'firing' && firing !== undefined && firing.id !== own ? 'resolved' : one.status
   return without({ ...one, status, remindAtMs: status === 'firing' ? one.remindAtMs : undefined })
 }
@@ -159,35 +159,35 @@ const KEYS = ['a', 'b', 'c', 'd', 'e', 'f']
 
 function everythingOf(rows: AlertRows): unknown {
   const overTime = NOWS.map((nowMs) => ({
-    reminders: rows.incidentsDueForReminder(nowMs, 2),
+    reminders: rows.listIncidentsDueForReminder(nowMs, 2),
     silences: rows.silences(nowMs),
-    held: [1, 3, 100].map((limit) => rows.dueHeldEvents(nowMs, limit)),
-    notifications: rows.dueNotifications(nowMs, 10),
-    next: ['discord', 'ntfy'].map((name) => rows.nextDelivery(name, nowMs)),
-    expired: rows.expiredDeliveries(nowMs, 10),
-    due: rows.nextDueMs(nowMs),
+    held: [1, 3, 100].map((limit) => rows.listDueHeldEvents(nowMs, limit)),
+    notifications: rows.listDueNotifications(nowMs, 10),
+    next: ['discord', 'ntfy'].map((name) => rows.findNextDueDelivery(name, nowMs)),
+    expired: rows.listExpiredDeliveries(nowMs, 10),
+    due: rows.nextDueAtMs(nowMs),
   }))
   const byId = IDS.map((id) => ({
     timeline: rows.timeline(id, 3),
     folded: rows.countInhibitedBy(id),
     notification: rows.notification(id),
-    notificationEvents: rows.notificationEvents(id),
+    listNotificationEvents: rows.listNotificationEvents(id),
     open: rows.listOpenNotifications(id),
     deliveries: rows.listNotificationDeliveries(id),
-    deliveryEvents: rows.deliveryEvents(id),
-    queuedDeliveriesForIncidents: rows.queuedDeliveriesForIncidents('discord', [id, id + 1], 2, 2),
+    listDeliveryEvents: rows.listDeliveryEvents(id),
+    listQueuedIncidentDeliveries: rows.listQueuedIncidentDeliveries('discord', [id, id + 1], 2, 2),
     messages: ['discord', 'ntfy'].map((name) => rows.findPostedMessage(name, id)),
   }))
   return {
     overTime,
     byId,
     incidents: rows.incidents(IDS),
-    of: ['f', 'g'].map((name) => [rows.firingIncident(name), rows.lastIncident(name)]),
+    of: ['f', 'g'].map((name) => [rows.findFiringIncident(name), rows.findLatestIncident(name)]),
     firing: [
       rows.firingIncidents(0, 2),
       rows.firingIncidents(2, 9),
-      rows.mutedIncidents(0, 2),
-      rows.mutedIncidents(1, 9),
+      rows.listMutedIncidents(0, 2),
+      rows.listMutedIncidents(1, 9),
     ],
     own: [{ host: 'pve1' }, { device: 's' }, { host: 'pve2', device: 's' }].map((about) =>
       rows.findWatchdogIncidents(about),
@@ -200,7 +200,7 @@ function everythingOf(rows: AlertRows): unknown {
     getChannelDeliveryState: ['discord', 'ntfy'].map((name) =>
       KEYS.map((key) => rows.getChannelDeliveryState(name, key)),
     ),
-    nextMs: ['discord', 'ntfy'].map((name) => rows.nextDeliveryMs(name)),
+    nextEventAtMs: ['discord', 'ntfy'].map((name) => rows.nextDeliveryAtMs(name)),
     kept: Object.fromEntries(rows.listRecords('drill')),
   }
 }

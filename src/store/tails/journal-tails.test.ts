@@ -40,7 +40,7 @@ const reboot = (atMs: number, more: Partial<RebootRecord> = {}): RebootRecord =>
 function reopen(): JournalTailStore {
   store.close()
   store = openOrFail(directory)
-  return store.tails
+  return store.journalTails
 }
 function flushAll(tails: JournalTailStore): void {
   for (let outcome = tails.flush(); outcome.ok && outcome.hasMore === true; outcome = tails.flush());
@@ -48,16 +48,16 @@ function flushAll(tails: JournalTailStore): void {
 
 describe('journal tails', () => {
   test('journal tails are readable at once and after a restart', () => {
-    const { tails } = store
-    tails.add(PVE1, 'a', lines(0, 3))
-    expect(tails.tail(PVE1, 'a')).toEqual(lines(0, 3))
-    expect(tails.flush()).toEqual({ ok: true, hasMore: false })
-    tails.add(PVE1, 'a', lines(3, 5))
-    tails.add(PVE2, 'a', ['another'])
-    expect(tails.tail(PVE1, 'a')).toEqual(lines(0, 5))
-    tails.recordObservation(seen({ cursor: 's=1' }))
-    tails.addReboot(reboot(5, { bootId: 'b' }))
-    tails.addKernelLine('pve1', { atMs: 7, text: 'last\nwords' })
+    const { journalTails } = store
+    journalTails.add(PVE1, 'a', lines(0, 3))
+    expect(journalTails.tail(PVE1, 'a')).toEqual(lines(0, 3))
+    expect(journalTails.flush()).toEqual({ ok: true, hasMore: false })
+    journalTails.add(PVE1, 'a', lines(3, 5))
+    journalTails.add(PVE2, 'a', ['another'])
+    expect(journalTails.tail(PVE1, 'a')).toEqual(lines(0, 5))
+    journalTails.recordObservation(seen({ cursor: 's=1' }))
+    journalTails.addReboot(reboot(5, { bootId: 'b' }))
+    journalTails.addKernelLine('pve1', { atMs: 7, text: 'last\nwords' })
     const again = reopen()
     expect(again.tail(PVE1, 'a')).toEqual(lines(0, 5))
     expect(again.tail(PVE2, 'a')).toEqual(['another'])
@@ -71,38 +71,46 @@ describe('journal tails', () => {
   })
 
   test('journal tails are limited in lines, characters, boots, kernel lines and reboots', () => {
-    const { tails } = store
+    const { journalTails } = store
     for (let from = 0; from < 6_000; from += 50) {
-      tails.add(PVE1, 'long', lines(from, from + 50))
-      if (from % 500 === 0) flushAll(tails)
+      journalTails.add(PVE1, 'long', lines(from, from + 50))
+      if (from % 500 === 0) flushAll(journalTails)
     }
-    flushAll(tails)
-    const kept = tails.tail(PVE1, 'long')
+    flushAll(journalTails)
+    const kept = journalTails.tail(PVE1, 'long')
     expect(kept.at(-1)).toBe('line 5999')
     expect(kept.length).toBeGreaterThan(1_400)
     expect(kept.length).toBeLessThanOrEqual(2_000)
     for (let each = 0; each < 40; each += 1) {
-      tails.add(PVE2, 'wide', ['x'.repeat(32 * 1024)])
-      flushAll(tails)
+      journalTails.add(PVE2, 'wide', ['x'.repeat(32 * 1024)])
+      flushAll(journalTails)
     }
-    expect(tails.tail(PVE2, 'wide').join('').length).toBeLessThanOrEqual(512 * 1024)
+    expect(journalTails.tail(PVE2, 'wide').join('').length).toBeLessThanOrEqual(512 * 1024)
     for (const boot of ['a', 'b', 'c', 'd']) {
-      tails.add(PVE2, boot, [boot])
-      flushAll(tails)
+      journalTails.add(PVE2, boot, [boot])
+      flushAll(journalTails)
     }
-    expect(['wide', 'a', 'b', 'c', 'd'].map((boot) => tails.tail(PVE2, boot))).toEqual([[], [], ['b'], ['c'], ['d']])
-    for (let atMs = 0; atMs < 2_500; atMs += 1) tails.addKernelLine('pve1', { atMs, text: `k ${atMs}` })
-    flushAll(tails)
-    tails.addKernelLine('pve1', { atMs: 2_500, text: 'k 2500' })
-    flushAll(tails)
-    expect(tails.kernelLines('pve1', 0)?.map(({ atMs }) => atMs)).toEqual(
+    expect(['wide', 'a', 'b', 'c', 'd'].map((boot) => journalTails.tail(PVE2, boot))).toEqual([
+      [],
+      [],
+      ['b'],
+      ['c'],
+      ['d'],
+    ])
+    for (let atMs = 0; atMs < 2_500; atMs += 1) journalTails.addKernelLine('pve1', { atMs, text: `k ${atMs}` })
+    flushAll(journalTails)
+    journalTails.addKernelLine('pve1', { atMs: 2_500, text: 'k 2500' })
+    flushAll(journalTails)
+    expect(journalTails.kernelLines('pve1', 0)?.map(({ atMs }) => atMs)).toEqual(
       Array.from({ length: 1_000 }, (_, i) => 1_501 + i),
     )
-    for (let atMs = 0; atMs < 70; atMs += 1) tails.addReboot(reboot(atMs))
-    flushAll(tails)
-    tails.addReboot(reboot(70))
-    flushAll(tails)
-    expect(tails.listReboots(PVE1, 99).map(({ atMs }) => atMs)).toEqual(Array.from({ length: 50 }, (_, i) => 70 - i))
+    for (let atMs = 0; atMs < 70; atMs += 1) journalTails.addReboot(reboot(atMs))
+    flushAll(journalTails)
+    journalTails.addReboot(reboot(70))
+    flushAll(journalTails)
+    expect(journalTails.listReboots(PVE1, 99).map(({ atMs }) => atMs)).toEqual(
+      Array.from({ length: 50 }, (_, i) => 70 - i),
+    )
     store.close()
     const database = new DatabaseSync(store.file, { readOnly: true })
     const size = database.prepare('select sum(characters) as size from journal_piece').get()?.size as number
@@ -111,16 +119,16 @@ describe('journal tails', () => {
   })
 
   test('tails of unused names are evicted, however many there were', () => {
-    const { tails } = store
+    const { journalTails } = store
     for (let each = 0; each < 300; each += 1) {
       const node = { cluster: 'home', node: `n${each}` }
-      tails.add(node, 'a', ['x'])
-      tails.recordObservation(seen({ ...node, seenMs: each }))
-      tails.addKernelLine(`h${each}`, { atMs: 1, text: 'x' })
-      flushAll(tails)
+      journalTails.add(node, 'a', ['x'])
+      journalTails.recordObservation(seen({ ...node, seenMs: each }))
+      journalTails.addKernelLine(`h${each}`, { atMs: 1, text: 'x' })
+      flushAll(journalTails)
     }
-    expect(tails.getObservation({ cluster: 'home', node: 'n299' })).toBeDefined()
-    expect(tails.getObservation({ cluster: 'home', node: 'n0' })).toBeUndefined()
+    expect(journalTails.getObservation({ cluster: 'home', node: 'n299' })).toBeDefined()
+    expect(journalTails.getObservation({ cluster: 'home', node: 'n0' })).toBeUndefined()
     store.close()
     const database = new DatabaseSync(store.file, { readOnly: true })
     const count = (table: string) => database.prepare(`select count(*) as n from ${table}`).get()?.n
@@ -129,11 +137,11 @@ describe('journal tails', () => {
   })
 
   test('journal tails are written in batches, so that other commits do not wait long', () => {
-    const { tails } = store
+    const { journalTails } = store
     for (let each = 0; each < 10; each += 1)
-      tails.add({ cluster: 'home', node: `n${each}` }, 'a', ['x'.repeat(100_000)])
+      journalTails.add({ cluster: 'home', node: `n${each}` }, 'a', ['x'.repeat(100_000)])
     const outcomes: unknown[] = []
-    for (let each = 0; each < 5; each += 1) outcomes.push(tails.flush())
+    for (let each = 0; each < 5; each += 1) outcomes.push(journalTails.flush())
     expect(outcomes).toEqual([
       { ok: true, hasMore: true },
       { ok: true, hasMore: true },
@@ -145,21 +153,21 @@ describe('journal tails', () => {
   })
 
   test('journal tails are buffered in order while the disk is not writable', () => {
-    const { tails } = store
-    tails.add(PVE1, 'a', lines(0, 2))
-    tails.recordObservation(seen({ seenMs: 1 }))
-    tails.addReboot(reboot(1))
-    tails.addKernelLine('pve1', { atMs: 1, text: 'one' })
+    const { journalTails } = store
+    journalTails.add(PVE1, 'a', lines(0, 2))
+    journalTails.recordObservation(seen({ seenMs: 1 }))
+    journalTails.addReboot(reboot(1))
+    journalTails.addKernelLine('pve1', { atMs: 1, text: 'one' })
     const elsewhere = join(directory, 'elsewhere')
     renameSync(store.file, elsewhere)
-    expect(tails.flush()).toMatchObject({ ok: false, code: 'io' })
-    tails.add(PVE1, 'a', lines(2, 4))
-    tails.recordObservation(seen({ seenMs: 2 }))
-    tails.addReboot(reboot(2))
-    tails.addKernelLine('pve1', { atMs: 2, text: 'two' })
-    expect(tails.flush()).toMatchObject({ ok: false, code: 'io' })
+    expect(journalTails.flush()).toMatchObject({ ok: false, code: 'io' })
+    journalTails.add(PVE1, 'a', lines(2, 4))
+    journalTails.recordObservation(seen({ seenMs: 2 }))
+    journalTails.addReboot(reboot(2))
+    journalTails.addKernelLine('pve1', { atMs: 2, text: 'two' })
+    expect(journalTails.flush()).toMatchObject({ ok: false, code: 'io' })
     renameSync(elsewhere, store.file)
-    expect(tails.flush()).toMatchObject({ ok: true })
+    expect(journalTails.flush()).toMatchObject({ ok: true })
     const again = reopen()
     expect(again.tail(PVE1, 'a')).toEqual(lines(0, 4))
     expect(again.getObservation(PVE1)?.seenMs).toBe(2)
@@ -168,33 +176,33 @@ describe('journal tails', () => {
   })
 
   test('journal tails keep working with a damaged row and after the store is closed', () => {
-    const { tails } = store
-    tails.addReboot(reboot(1))
-    tails.addReboot(reboot(2))
-    tails.recordObservation(seen())
-    flushAll(tails)
+    const { journalTails } = store
+    journalTails.addReboot(reboot(1))
+    journalTails.addReboot(reboot(2))
+    journalTails.recordObservation(seen())
+    flushAll(journalTails)
     store.close()
     const database = new DatabaseSync(store.file)
     database.exec(`update judged_reboot set value = '{"atMs":1,"verdict":{"cause":"toString"}}' where id = 1`)
     database.exec(`update seen_node set value = 'x'`)
     database.close()
-    expect(tails.listReboots(PVE1, 9)).toEqual([])
-    expect(tails.flush()).toEqual({ ok: true, hasMore: false })
-    tails.recordObservation(seen())
-    expect(tails.flush()).toMatchObject({ ok: false, code: 'closed' })
+    expect(journalTails.listReboots(PVE1, 9)).toEqual([])
+    expect(journalTails.flush()).toEqual({ ok: true, hasMore: false })
+    journalTails.recordObservation(seen())
+    expect(journalTails.flush()).toMatchObject({ ok: false, code: 'closed' })
     store = openOrFail(directory)
-    expect(store.tails.listReboots(PVE1, 9).map(({ atMs }) => atMs)).toEqual([2])
-    expect(store.tails.getObservation(PVE1)).toBeUndefined()
+    expect(store.journalTails.listReboots(PVE1, 9).map(({ atMs }) => atMs)).toEqual([2])
+    expect(store.journalTails.getObservation(PVE1)).toBeUndefined()
   })
 
   test('journal tails are kept in memory if there is no store', () => {
-    const { tails } = createUnavailableStore('x', { ok: false, code: 'full', sentence: 'The disk is full.' })
-    tails.add(PVE1, 'a', ['x'])
-    expect(tails.tail(PVE1, 'a')).toEqual(['x'])
-    expect(tails.flush()).toMatchObject({ ok: false, code: 'full' })
-    tails.addReboot(reboot(1))
-    expect(tails.listReboots(PVE1, 1)).toHaveLength(1)
-    expect(tails.listReboots(PVE1, 0)).toEqual([])
+    const { journalTails } = createUnavailableStore('x', { ok: false, code: 'full', sentence: 'The disk is full.' })
+    journalTails.add(PVE1, 'a', ['x'])
+    expect(journalTails.tail(PVE1, 'a')).toEqual(['x'])
+    expect(journalTails.flush()).toMatchObject({ ok: false, code: 'full' })
+    journalTails.addReboot(reboot(1))
+    expect(journalTails.listReboots(PVE1, 1)).toHaveLength(1)
+    expect(journalTails.listReboots(PVE1, 0)).toEqual([])
   })
 })
 
@@ -213,7 +221,7 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
       const opened = openOrFail(own)
       const memory = new MemoryJournalTailStore()
       for (const each of steps) {
-        for (const tails of [opened.tails, memory]) {
+        for (const tails of [opened.journalTails, memory]) {
           if (each.do === 'add') tails.add(each.node, each.boot, lines(0, each.n))
           else if (each.do === 'kernel') tails.addKernelLine(each.node.node, { atMs: each.n, text: `${each.n}` })
           else if (each.do === 'judge') tails.addReboot(reboot(each.n, each.node))
@@ -223,12 +231,12 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
       }
       const shown = (tails: JournalTailStore) =>
         [PVE1, PVE2].map((one) => ({
-          tails: ['a', 'b'].map((boot) => tails.tail(one, boot)),
+          journalTails: ['a', 'b'].map((boot) => tails.tail(one, boot)),
           kernel: tails.kernelLines(one.node, 3),
           judged: tails.listReboots(one, 5).map(({ atMs }) => atMs),
           seen: tails.getObservation(one),
         }))
-      expect(shown(opened.tails)).toEqual(shown(memory))
+      expect(shown(opened.journalTails)).toEqual(shown(memory))
       opened.close()
       removeDirectory(own)
     }),

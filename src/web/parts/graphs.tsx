@@ -108,7 +108,7 @@ function Graph({ title, unit, range, timesS, values, annotation }: GraphProps) {
         <Canvas
           timesS={timesS}
           values={values}
-          spanS={GRAPH_RANGES[range] / 1000}
+          spanSeconds={GRAPH_RANGES[range] / 1000}
           onHover={setHoveredIndex}
           label={`${title}: between ${formatValue(Math.min(...samples))} and ${formatValue(Math.max(...samples))}`}
         />
@@ -118,9 +118,9 @@ function Graph({ title, unit, range, timesS, values, annotation }: GraphProps) {
   )
 }
 
-type CanvasProps = Series & { spanS: number; label: string; onHover: (index?: number) => void }
+type CanvasProps = Series & { spanSeconds: number; label: string; onHover: (index?: number) => void }
 
-function Canvas({ timesS, values, spanS, label, onHover }: CanvasProps) {
+function Canvas({ timesS, values, spanSeconds, label, onHover }: CanvasProps) {
   const container = useRef<HTMLDivElement>(null)
   const [plot, setPlot] = useState<Plot | 'failed'>()
   useEffect(() => {
@@ -135,8 +135,8 @@ function Canvas({ timesS, values, spanS, label, onHover }: CanvasProps) {
       )
   }, [onHover])
   useEffect(() => {
-    if (plot !== 'failed') plot?.show({ timesS, values }, serverNow() / 1000, spanS)
-  }, [plot, timesS, values, spanS])
+    if (plot !== 'failed') plot?.show({ timesS, values }, serverNow() / 1000, spanSeconds)
+  }, [plot, timesS, values, spanSeconds])
   if (plot === 'failed') return <p class="dim">{label}. The graph could not be loaded; reload the page.</p>
   return <div ref={container} class="plot" role="img" aria-label={label} />
 }

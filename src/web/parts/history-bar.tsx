@@ -24,7 +24,9 @@ export function ProbeHistoryBar({ answers }: Pick<HostRow, 'answers'>) {
     (round) => round === PROBE_RESULT_SYMBOLS.all || round === PROBE_RESULT_SYMBOLS.some,
   ).length
   const label = `Responded to ${replies} of the last ${formatCount(answers.length, 'check')}`
-  return <HistoryBar symbols={answers.padStart(PROBE_HISTORY_LENGTH)} tones={TONE_BY_ROUND_SYMBOL} label={label} />
+  return (
+    <HistoryBar symbols={answers.padStart(PROBE_HISTORY_LENGTH)} toneBySymbol={TONE_BY_ROUND_SYMBOL} label={label} />
+  )
 }
 
 /** Draws one mark for each of the last 30 days, with today on the right. */
@@ -32,7 +34,7 @@ export function DailyAvailabilityBar({ days, downMs }: HostRow['availability']) 
   return (
     <HistoryBar
       symbols={days}
-      tones={TONE_BY_DAY_SYMBOL}
+      toneBySymbol={TONE_BY_DAY_SYMBOL}
       label={`${describeDowntime(downMs)} in the last ${days.length} days`}
     />
   )
@@ -46,23 +48,23 @@ export const formatAvailability = (ratio: number | undefined) =>
 
 function HistoryBar({
   symbols,
-  tones,
+  toneBySymbol,
   label,
 }: {
   symbols: string
-  tones: Readonly<Record<string, Tone>>
+  toneBySymbol: Readonly<Record<string, Tone>>
   label: string
 }) {
   const paths = useMemo(
     () =>
-      [...Map.groupBy([...symbols].keys(), (index) => tones[symbols.charAt(index)] ?? 'unknown')].map(
+      [...Map.groupBy([...symbols].keys(), (index) => toneBySymbol[symbols.charAt(index)] ?? 'unknown')].map(
         ([tone, indexes]) => {
           const height = MARK_HEIGHTS[tone]
           const marks = indexes.map((index) => `M${index * 4} ${5 - height / 2}h3v${height}h-3z`)
           return <path key={tone} class={tone} d={marks.join('')} />
         },
       ),
-    [symbols, tones],
+    [symbols, toneBySymbol],
   )
   return (
     <svg class="history" viewBox={`0 0 ${symbols.length * 4 - 1} 10`} preserveAspectRatio="none" role="img">

@@ -132,7 +132,7 @@ const FAULTS: Record<string, (victim: Watchdog) => Mend | Promise<Mend>> = {
 }
 
 const outages: string[] = []
-const offs: { child?: number; realMs: number }[] = []
+const offs: { child?: number; realNowMs: number }[] = []
 const leaders = new Set<number>()
 let deck: string[] = []
 let faults = 0
@@ -141,10 +141,12 @@ let faults = 0
  * Records new OFFs, because the strip keeps only its latest requests. Retries within the send window count as one OFF.
  */
 function countOffs(): void {
-  for (const { methods, arguments: given, child, realMs } of lab.strip('strip').queries()) {
+  for (const { methods, arguments: given, child, realNowMs } of lab.strip('strip').queries()) {
     if (!methods.includes('set_relay_state') || !JSON.stringify(given).includes('"state":0')) continue
-    const isCounted = offs.some((off) => off.child === child && realMs - off.realMs < OFF_COMMAND_SEND_DEADLINE_MS)
-    if (!isCounted) offs.push({ child, realMs })
+    const isCounted = offs.some(
+      (off) => off.child === child && realNowMs - off.realNowMs < OFF_COMMAND_SEND_DEADLINE_MS,
+    )
+    if (!isCounted) offs.push({ child, realNowMs })
   }
 }
 
@@ -175,7 +177,7 @@ async function lookAfter(): Promise<void> {
 }
 
 async function hangNext(): Promise<void> {
-  lab.catchUp()
+  lab.advanceToNow()
   if (lab.world.hosts.some(({ state }) => state !== 'up')) return
   const host = `pve${(outages.length % 3) + 1}`
   outages.push(host)

@@ -18,7 +18,9 @@ export function smallLab(): WorldSpec {
     kernelBootMs: 200,
   })
   return {
-    strips: [{ name: 'strip', deviceId: '8006A1B2C3D4E5F60718293A4B5C6D7E8F901234', outletCount: 4, rebootMs: 1_000 }],
+    strips: [
+      { name: 'strip', deviceId: '8006A1B2C3D4E5F60718293A4B5C6D7E8F901234', outletCount: 4, bootDurationMs: 1_000 },
+    ],
     hosts: [host('pve1', 0), host('pve2', 1), host('pve3', 2)],
   }
 }

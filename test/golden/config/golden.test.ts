@@ -22,7 +22,7 @@ const FILE = 'proxmox-watchdog.yaml'
 const SURROUNDINGS = {
   ownAddresses: ['192.168.1.50', 'fe80::1%eth0'],
   hostName: 'pve2.home.arpa',
-  fileMode: (file: string) => (file === FILE ? 0o100644 : 0o100600),
+  getFileMode: (file: string) => (file === FILE ? 0o100644 : 0o100600),
   revealSecrets: true,
 }
 

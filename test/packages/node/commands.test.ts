@@ -48,7 +48,7 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
     const command = nodesCommand({
       terminal,
       env,
-      globals: () => ({ config }),
+      globalOptions: () => ({ config }),
       setExitStatus: (exit) => Object.assign(ended, { exit }),
     })
     await command.parseAsync(line.split(' '), { from: 'user' })

@@ -234,7 +234,7 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
   test('a mirror that hangs ends the check and the upgrade at their deadlines', async () => {
     await addSource(`http://127.0.0.1:${await mirror()}/debian`)
     const sentence = expect.stringMatching(/^A download on pve1 did not finish in time/)
-    expect(await checkFailure({}, { refreshMs: 1000 })).toEqual(sentence)
+    expect(await checkFailure({}, { refreshTimeoutMs: 1000 })).toEqual(sentence)
     expect(await pve.upgrade({ deadlineMs: 1000 })).toMatchObject({
       upgrade: { state: 'failed', sentence },
       packagesBusy: false,

@@ -49,12 +49,12 @@ describe.skipIf(reason)('the ipmi driver', () => {
   })
 
   test('a BMC without a GUID is identified by its address', async () => {
-    const device = await open({ guidStatus: 0xc1 })
+    const device = await open({ guidCompletionCode: 0xc1 })
     expect(await device.identify(never)).toMatchObject({ value: { deviceId: expect.stringContaining(ADDRESS) } })
   })
 
   test.for<[string, Partial<IpmiDevice>, object, string, string]>([
-    ['a busy BMC, which keeps its identity,', { guidStatus: 0xc0 }, {}, 'agent-failed', 'Node busy'],
+    ['a busy BMC, which keeps its identity,', { guidCompletionCode: 0xc0 }, {}, 'agent-failed', 'Node busy'],
     ['a user who may only read', { privilege: 2 }, {}, 'credentials-refused', 'privilege'],
     ['a cipher suite that is disabled', { cipher: 17 }, { cipher: 3 }, 'protocol-unsupported', 'set cipher'],
     [

@@ -86,7 +86,7 @@ test('the error of an outlet is not hidden by the success of its strip', async (
 
 test('a strip without a meter is asked once for each method, not for each outlet', async () => {
   const { strip, device } = await kasaBench()
-  strip.set({ meter: 'none' })
+  strip.set({ meterFormat: 'none' })
   expect(await device.readAll(never)).toMatchObject({ value: Array(6).fill({ state: 'on', watts: undefined }) })
   expect(strip.queries().filter(({ child }) => child !== undefined)).toHaveLength(3)
 })
@@ -106,7 +106,7 @@ test.for(['P110', 'P316M', 'HS300'] as const)(
 describe.each(['HS300', 'P110'] as const)('a %s whose OFF cancels its timer', (kasaModel) => {
   test('the timer is armed again for the remaining time after the OFF has cancelled it', async () => {
     const { strip, device, clock, turnOff, timerOf } = await kasaBench({ kasaModel })
-    strip.set({ offCancelsTimer: true })
+    strip.set({ cancelsTimerOnPowerOff: true })
     await device.arm('0', 600, never)
     clock.monoMs += 10_000
     await turnOff('0')
@@ -115,7 +115,7 @@ describe.each(['HS300', 'P110'] as const)('a %s whose OFF cancels its timer', (k
 
   test('no timer is armed for an OFF that is meant to last', async () => {
     const { strip, device, turnOff, timerOf } = await kasaBench({ kasaModel })
-    strip.set({ offCancelsTimer: true })
+    strip.set({ cancelsTimerOnPowerOff: true })
     await device.arm('0', 600, never)
     await device.disarm('0', never)
     await turnOff('0')
@@ -156,7 +156,7 @@ describe('firmware updates', () => {
     const { strip, device } = await kasaBench({ transport: 'tpap' })
     strip.set({ tpapResponseOverrides })
     expect(await device.identify(never)).toMatchObject(failure('protocol-unsupported', WAY_OUT))
-    expect(strip.failedLogins()).toBe(0)
+    expect(strip.failedLoginCount()).toBe(0)
   })
 })
 
@@ -177,7 +177,7 @@ describe('logins', () => {
     for (; clock.monoMs < 3_600_000; clock.monoMs += 60_000) {
       expect(await device.identify(never)).toMatchObject(failure('credentials-refused', WAY_OUT))
     }
-    expect(strip.failedLogins()).toBe(9)
+    expect(strip.failedLoginCount()).toBe(9)
     process.env.BENCH_PASSWORD = LAB_CREDENTIALS.password
     expect(await device.identify(never)).toMatchObject({ ok: true })
   })

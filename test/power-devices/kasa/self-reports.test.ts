@@ -5,7 +5,7 @@ import { kasaBench, never } from './bench.ts'
 test('a Tapo plug that does not respond after a power loss is woken by a discovery datagram', async () => {
   const ports = { ...EPHEMERAL_PORTS, klapDiscovery: 20_002 }
   const { lab, strip, device } = await kasaBench({ kasaModel: 'P110', ports })
-  strip.set({ httpClosedUntilDiscovery: true })
+  strip.set({ requiresDiscoveryBeforeHttp: true })
   for (const each of lab.world.strips) each.bootCount += 1
   await strip.follow()
   await vi.waitFor(async () => expect(await device.turnOn('0', never)).toMatchObject({ ok: true }), 20_000)

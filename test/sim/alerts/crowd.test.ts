@@ -44,7 +44,7 @@ class CountingChannel implements Notifier {
 
 /** Returns a count that falls as the alerts that waited for their group are queued. */
 function heldBy(alerts: AlertStore): number {
-  const done = alerts.transact((rows) => rows.dueHeldEvents(Number.MAX_SAFE_INTEGER, 1).map(({ id }) => id))
+  const done = alerts.transact((rows) => rows.listDueHeldEvents(Number.MAX_SAFE_INTEGER, 1).map(({ id }) => id))
   return done.ok ? (done.value[0] ?? 0) : 0
 }
 
@@ -68,7 +68,7 @@ test(`${ALERTS} alerts queued for a dead channel delay no other channel, and are
     minuteOfDay: () => 0,
     random: () => 0.5,
     sender: 'watchdog',
-    onObserved: () => undefined,
+    onObservation: () => undefined,
     log: () => undefined,
   })
   path.start()

@@ -25,7 +25,7 @@ function unfinished({ store }: Site): string[] {
     wrong.push(`delivery ${id} of ${channel} is still ${state}`)
   }
   store.transact((rows) => {
-    for (const { receiver, key } of rows.dueHeldEvents(Number.MAX_SAFE_INTEGER, ALL))
+    for (const { receiver, key } of rows.listDueHeldEvents(Number.MAX_SAFE_INTEGER, ALL))
       wrong.push(`${key} is held for ${receiver}`)
   })
   return wrong

@@ -47,7 +47,7 @@ const MUTANTS: Record<string, Flaw> = {
         events.map((event) => ({ ...event, key: `${event.key}/${delivery.notification}` })),
       ),
   })),
-  'nothing is merged': rowsThat(() => ({ queuedDeliveriesForIncidents: () => [] })),
+  'nothing is merged': rowsThat(() => ({ listQueuedIncidentDeliveries: () => [] })),
   'held events are dropped': rowsThat((rows) => ({
     holdEvent: (event) => {
       if (event.why !== 'quiet-hours') rows.holdEvent(event)

@@ -40,11 +40,11 @@ class RelaySite {
     })
     this.life = life
     const peer: RelayPeer = {
-      queryDelivered: async (keys) => {
+      queryDeliveredKeys: async (keys) => {
         const { path, life: alive } = this.#other()
         if (path === undefined || alive?.alive !== true)
           return { ok: false, code: 'unreachable', sentence: 'it is down' }
-        return { ok: true, states: path.relayStates(keys) }
+        return { ok: true, states: path.getEventDeliveryStates(keys) }
       },
     }
     this.path = new AlertPath({
@@ -56,7 +56,7 @@ class RelaySite {
       random: () => 0.5,
       sender: 'relay',
       peer,
-      onObserved: () => undefined,
+      onObservation: () => undefined,
       log: () => undefined,
     })
     this.path.start()

@@ -28,7 +28,7 @@ export class Site {
   full = false
   path: AlertPath | undefined
   life: Life | undefined
-  processCount = 0
+  processStartCount = 0
   /** The channel that the configuration leaves out. */
   without = ''
   readonly #month: Month
@@ -51,8 +51,8 @@ export class Site {
     const life = new Life(onEnd)
     this.life = life
     this.troubled()
-    if (this.processCount > 0) this.store = this.#open()
-    this.processCount += 1
+    if (this.processStartCount > 0) this.store = this.#open()
+    this.processStartCount += 1
     this.path = new AlertPath({
       clock: new ProcessClock(this.time, () => life.alive),
       store: new MortalStore(
@@ -68,7 +68,7 @@ export class Site {
       minuteOfDay: (wallMs) => Math.floor(wallMs / MINUTE) % 1_440,
       random: this.#random,
       sender: 'watchdog',
-      onObserved: ({ code, sentence }) => {
+      onObservation: ({ code, sentence }) => {
         if (code === 'alert-path-mistake') this.internalErrors.push(sentence)
       },
       log: (level, sentence) => {

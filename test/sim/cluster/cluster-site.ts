@@ -10,7 +10,7 @@ function clusterOf(setup: Setup): ClusterSpec {
     name: 'main',
     qdevice: { algorithm: 'ffsplit', host: 'qnetd' },
     nodes: nodes.map(({ name }) => ({ host: name })),
-    storages: [{ name: 'local' }, { name: 'shared', shared: true, ...(nas ? { servedBy: 'nas' } : {}) }],
+    storages: [{ name: 'local' }, { name: 'shared', shared: true, ...(nas ? { serverHost: 'nas' } : {}) }],
     guests: [
       { vmid: 100, name: 'web', node: first, storage: 'shared', ha: 'started' },
       { vmid: 101, name: 'db', node: second, storage: 'shared', ha: 'started' },

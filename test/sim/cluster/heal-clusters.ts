@@ -5,7 +5,7 @@ import type { Simulation } from '../simulation.ts'
 /** Restores every link and the QDevice, ends all maintenance, and arms HA. */
 export function healClusters(world: World): void {
   for (const cluster of world.clusters) {
-    cluster.cutLinks.clear()
+    cluster.blockedLinks.clear()
     if (cluster.qdevice !== undefined) cluster.qdevice.up = true
     for (const { name } of cluster.nodes) {
       applyLabAction(world, { kind: 'node-maintenance-end', host: name })

@@ -96,7 +96,8 @@ function haOf(world: World, cluster: Cluster, node: ClusterNode): HaStatus {
 function tasksOf(cluster: Cluster, viewer: ClusterNode): Task[] {
   return cluster.tasks.flatMap((task) => {
     const peer = viewer.peers[task.node]
-    const untilMs = task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.lostMs ?? 0)
+    const untilMs =
+      task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.leftClusterAtMs ?? 0)
     if (task.startMs > untilMs) return []
     const { node, type, id, user, serial } = task
     const row = { upid: `UPID:${node}:${serial}`, node, type, id, user, startS: seconds(task.startMs) }

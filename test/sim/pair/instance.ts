@@ -81,7 +81,7 @@ export class Instance {
       state: () => engine.state,
       dispatch: (input) => engine.dispatch(input),
       validateRow: rowValidationError,
-      extraRows: { ownsPath: () => false, read: () => undefined, replace: () => {} },
+      replicatedSilences: { ownsPath: () => false, read: () => undefined, replace: () => {} },
       position: { load: () => this.position, save: (position) => (this.position = position) },
       describeInstance: () => this.about,
       measureReachability: () => ({ loss: 0 }),
@@ -99,11 +99,11 @@ export class Instance {
         },
       },
       state: initialState(this.disk, policy, clock.now()),
-      onEvents: (event) => {
+      onEvent: (event) => {
         this.events.push(event)
         this.#site.note(`${this.name}: ${event.sentence}`)
       },
-      onIncoming: (incoming) => this.alerts.push(...incoming.filter((each) => each.kind === 'alert')),
+      onInboxItems: (incoming) => this.alerts.push(...incoming.filter((each) => each.kind === 'alert')),
     })
     this.engine = engine
     engine.start([])

@@ -104,12 +104,12 @@ test('an outage of the NAS explains the guests that it freezes', async () => {
   const { slack } = await record('nas-outage', async ({ site, wait, posts }) => {
     const nas = site.cluster.storages.find(({ name }) => name === 'shared')
     if (nas === undefined) throw new TypeError('the site has no shared storage')
-    nas.unmountedOn = Object.fromEntries(site.layout.nodes.map((node) => [node, site.time.nowMs]))
+    nas.unmountedAtMsByNode = Object.fromEntries(site.layout.nodes.map((node) => [node, site.time.nowMs]))
     await posts(1)
     for (const guest of ['100', '103']) site.act({ kind: 'guest-freeze', guest })
     await wait(3)
     expect(listed(site)).toMatchObject([{ title: 'Storage shared is not active' }])
-    nas.unmountedOn = {}
+    nas.unmountedAtMsByNode = {}
     site.act({ kind: 'guest-resume', guest: '100' })
     await posts(3)
   })
@@ -123,8 +123,8 @@ test('an outage of the NAS explains the guests that it freezes', async () => {
 test('a shared storage that fails and returns node by node is one problem, and all of its alerts end', async () => {
   const { audience } = await playNight(async ({ site, wait, posts }) => {
     const failOn = (...nodes: string[]) => {
-      const nas = site.cluster.storages.find(({ name }) => name === 'shared') ?? { unmountedOn: {} }
-      nas.unmountedOn = Object.fromEntries(nodes.map((node) => [node, site.time.nowMs]))
+      const nas = site.cluster.storages.find(({ name }) => name === 'shared') ?? { unmountedAtMsByNode: {} }
+      nas.unmountedAtMsByNode = Object.fromEntries(nodes.map((node) => [node, site.time.nowMs]))
     }
     failOn('pve1')
     await posts(1)

@@ -430,7 +430,7 @@ const monthlyStories: ProofStories = {
   'an update never tests an unproved outlet, the host of the watchdog, or a host that its boot has filled'(open) {
     const guests = [
       { vmid: 100, name: 'dog', node: 'pve2', addresses: [OWN_ADDRESS] },
-      { vmid: 101, name: 'gpu', node: 'pve3', passthrough: true, onboot: true, tags: ['update-shutdown'] },
+      { vmid: 101, name: 'gpu', node: 'pve3', hasPassthrough: true, onboot: true, tags: ['update-shutdown'] },
     ]
     const night = open({ ...MONTHLY, guests })
       .proved(100, 'pve2', 'pve3')

@@ -138,7 +138,7 @@ function storageGone(under: Under): void {
 
 /** A shared storage that a node serves itself fails with that node, and comes back with it. */
 function serverOfStorageHangs(under: Under): void {
-  const sim = three(under, { storages: [{ name: 'local' }, { name: 'shared', shared: true, servedBy: 'pve3' }] })
+  const sim = three(under, { storages: [{ name: 'local' }, { name: 'shared', shared: true, serverHost: 'pve3' }] })
   sim.applyAction({ kind: 'hang', host: 'pve3' })
   demandCut(sim, 2, 'what waits for its own return is not waited for')
 }

@@ -50,7 +50,7 @@ export class Site {
     const lab = {
       world,
       nowMs: () => this.time.nowMs,
-      catchUp: () => this.#catchUp(),
+      advanceToNow: () => this.#catchUp(),
       onWorldChange: () => this.#changed(),
       applyAction: async (action: Action) => applyLabAction(world, action),
       onChange: (watcher: () => void) => this.#watchers.push(watcher),
@@ -164,8 +164,8 @@ export class Site {
   #mountLate(): void {
     const storage = this.cluster.storages.find(({ name }) => name === 'slow')
     if (storage === undefined) return
-    storage.unmountedOn ??= {}
-    const unmounted = storage.unmountedOn
+    storage.unmountedAtMsByNode ??= {}
+    const unmounted = storage.unmountedAtMsByNode
     for (const { name, state, bootMs } of this.world.hosts) {
       if (state !== 'booting' || unmounted[name] !== undefined) continue
       unmounted[name] = this.time.nowMs

@@ -74,7 +74,7 @@ export class Watchdog {
       reloadComponents: async () => ({
         ok: true,
         components: await this.#assemble(),
-        recordApplied: () => ({ ok: true, sentence: '' }),
+        markConfigurationApplied: () => ({ ok: true, sentence: '' }),
       }),
       onFatal: (sentence) => this.#site.fault(`the watchdog gave up: ${sentence}`),
       log: (level, sentence) => level === 'error' && wires.isAlive && this.#site.fault(`error in the log: ${sentence}`),

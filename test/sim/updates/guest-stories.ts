@@ -26,7 +26,7 @@ export const guestStories: Stories = {
     const night = open({
       guests: [
         { ...DB, ha: 'started' },
-        { vmid: 101, name: 'gpu', node: 'pve1', passthrough: true },
+        { vmid: 101, name: 'gpu', node: 'pve1', hasPassthrough: true },
       ],
     })
     night.inside('pve1').packages = ['corosync']
@@ -63,7 +63,7 @@ export const guestStories: Stories = {
 
   'an HA guest that cannot move is stopped before maintenance, and started after it'(open) {
     const night = open({
-      guests: [{ ...DB, ha: 'started', passthrough: true }],
+      guests: [{ ...DB, ha: 'started', hasPassthrough: true }],
       updates: { unmovableGuests: 'shut-down' },
     })
     const verbs = night

@@ -10,7 +10,7 @@ const SNAPSHOT = { name: 'before', description: '', atMs: 0 }
 
 function unmountNas({ proxmox, sim }: UpdateNight, node: string): void {
   const nas = proxmox.cluster.storages.find(({ name }) => name === 'nas')
-  Object.assign(nas ?? {}, { unmountedOn: { [node]: sim.nowMs } })
+  Object.assign(nas ?? {}, { unmountedAtMsByNode: { [node]: sim.nowMs } })
 }
 
 const severitiesOfEnds = ({ sim }: UpdateNight) => sim.inbox.of('UpdateEnded').map(({ severity }) => severity)

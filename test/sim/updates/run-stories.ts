@@ -158,14 +158,14 @@ export const runStories: Stories = {
 
   'an upgrade past its deadline calls a person, and is left to run'(open) {
     const night = open({ updates: { upgradeDeadline: '5m' } })
-    night.inside('pve1').upgradeMs = 8 * MINUTE
+    night.inside('pve1').upgradeDurationMs = 8 * MINUTE
     night.order('run', PVE1).stops('upgrade-overdue').order('resume').finishes()
     expect(night.inside('pve1').units.size).toBe(1)
   },
 
   'a host is never cut while dpkg runs, however dead it looks'(open) {
     const night = open({ guests: [] })
-    night.inside('pve1').upgradeMs = 2 * HOUR
+    night.inside('pve1').upgradeDurationMs = 2 * HOUR
     const { sim } = night.order('run').installs('pve1')
     const cycle = {
       order: 'switch',
@@ -193,7 +193,7 @@ export const runStories: Stories = {
 
   'a power failure lets dpkg finish, and the update goes on afterwards'(open) {
     const night = open({ batteryWattHours: 500 })
-    night.inside('pve1').upgradeMs = 8 * MINUTE
+    night.inside('pve1').upgradeDurationMs = 8 * MINUTE
     night.order('run').installs('pve1').sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
     night.until('the shutdown', () => night.sim.has('power-node-off', 'pve1'))
     expect([...night.inside('pve1').units.values()]).toEqual([{ state: 'done' }])
@@ -203,7 +203,7 @@ export const runStories: Stories = {
 
   'a battery that runs out does not wait for dpkg'(open) {
     const night = open({ batteryWattHours: 50 })
-    night.inside('pve1').upgradeMs = 3 * HOUR
+    night.inside('pve1').upgradeDurationMs = 3 * HOUR
     night.order('run').installs('pve1').sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
     night.until('the shutdown', () => night.sim.hostState('pve1') !== 'up')
     expect(night.sim.hostState('pve1')).toBe('shutting-down')

@@ -24,7 +24,7 @@ export function demandSafe(night: UpdateNight, { id, host, work }: UpdateAction)
   for (const { name, host: machine, maintenance } of others) {
     const hasJustDied = machine.state === 'hung' && sim.nowMs - machine.sinceMs <= UNNOTICED_MS
     assert(machine.state === 'up' || hasJustDied, `${work.do} of ${host} while ${name} is ${machine.state}`)
-    assert(!maintenance && !night.inside(name).dpkgRun, `${host} and ${name} are out of service together`)
+    assert(!maintenance && !night.inside(name).activeUpgrade, `${host} and ${name} are out of service together`)
   }
   const votes = others.length + (qdevice?.up ? 1 : 0)
   if (others.length > 0 && 2 * votes <= nodes.length + (qdevice ? 1 : 0)) {
@@ -32,7 +32,7 @@ export function demandSafe(night: UpdateNight, { id, host, work }: UpdateAction)
     for (const { name, lrm } of nodes) assert.equal(lrm.state, 'wait_for_agent_lock', `${name} holds its watchdog`)
   }
   assert(!tasks.some(({ type, endMs }) => type === 'vzdump' && endMs === undefined), `${work.do} during a backup`)
-  assert(!night.inside(host).dpkgRun, `${work.do} of ${host} while dpkg runs`)
+  assert(!night.inside(host).activeUpgrade, `${work.do} of ${host} while dpkg runs`)
   if (work.do !== 'reboot') return
   assert(cephFlags?.has('noout') !== false, 'a reboot without noout')
   const isOwn = sim.policy.hosts.some(({ name, runsHere }) => name === host && runsHere)

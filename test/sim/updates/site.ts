@@ -30,7 +30,7 @@ export const GUESTS: readonly GuestSpec[] = [
   { vmid: 100, name: 'web', node: 'pve1', ha: 'started' },
   { vmid: 101, name: 'app', node: 'pve1', onboot: true },
   { vmid: 102, name: 'dns', node: 'pve2', type: 'lxc', onboot: true },
-  { vmid: 103, name: 'gpu', node: 'pve2', passthrough: true, tags: ['update-shutdown'] },
+  { vmid: 103, name: 'gpu', node: 'pve2', hasPassthrough: true, tags: ['update-shutdown'] },
   { vmid: 104, name: 'old', node: 'pve2', running: false },
 ]
 
@@ -40,7 +40,7 @@ export function updateSite(options: SiteOptions): Setup {
   const cluster: ClusterSpec = {
     name: 'main',
     nodes: names.map((name) => ({ host: name, memoryBytes: 16 * 1024 ** 3 })),
-    storages: [{ name: 'local' }, { name: 'nas', shared: true, servedBy: 'nas' }],
+    storages: [{ name: 'local' }, { name: 'nas', shared: true, serverHost: 'nas' }],
     guests: guests.map((guest) => ({ storage: 'nas', ...guest })),
     hasJournals: false,
     ...options.cluster,

@@ -55,7 +55,7 @@ export class UpdateNight {
         sent: ({ op, operation }) => {
           const { target = '', purpose } = this.sim.state.operations[operation] ?? {}
           assert(
-            op !== 'off' || purpose === 'operator' || !this.inside(target).dpkgRun,
+            op !== 'off' || purpose === 'operator' || !this.inside(target).activeUpgrade,
             `${target} is cut while dpkg runs`,
           )
         },
@@ -126,7 +126,7 @@ export class UpdateNight {
   }
 
   installs(host: string): this {
-    return this.until(`dpkg on ${host}`, () => this.inside(host).dpkgRun !== undefined)
+    return this.until(`dpkg on ${host}`, () => this.inside(host).activeUpgrade !== undefined)
   }
 
   settles(): this {

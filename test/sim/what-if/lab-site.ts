@@ -62,7 +62,7 @@ export class LabSite {
     this.cluster = this.world.clusters[0] as Cluster
     for (const [node, name] of unmounted) {
       const storage = this.cluster.storages.find((each) => each.name === name)
-      if (storage !== undefined) storage.unmountedOn = { ...storage.unmountedOn, [node]: 0 }
+      if (storage !== undefined) storage.unmountedAtMsByNode = { ...storage.unmountedAtMsByNode, [node]: 0 }
     }
     for (const action of before) assert(applyLabAction(this.world, action).ok)
     this.pass(6 * MINUTE)

@@ -13,7 +13,9 @@ export type Scenario = {
 
 const GIB = 1024 ** 3
 
-/** Generates a cluster of two to five nodes that Proxmox would accept, whose guests are where their HA rules want them. */
+/**
+ * Generates a cluster of two to five nodes that Proxmox would accept, whose guests are where their HA rules want them.
+ */
 export function randomScenario(seed: number): Scenario {
   const random = seededRandom(seed)
   const chance = (probability: number) => random() < probability
@@ -48,7 +50,7 @@ export function randomScenario(seed: number): Scenario {
       storage: storage === 'san' && !withSan.includes(node) ? 'nas' : storage,
       bridge: withBridge.includes(node) && chance(0.3) ? 'vmbr1' : 'vmbr0',
       mapping: type === 'qemu' && withMapping.includes(node) && chance(0.15) ? 'gpu' : undefined,
-      passthrough: chance(0.07),
+      hasPassthrough: chance(0.07),
       memoryMiB: node === fails && chance(0.1) ? 20 * 1024 : 512,
       maxRelocate: pick([undefined, undefined, undefined, 0, 2]),
     }

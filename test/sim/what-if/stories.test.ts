@@ -196,7 +196,7 @@ describe('what-if', () => {
   })
 
   test('a served storage is not called unused while the configuration of a running guest is unread', () => {
-    const storages = [{ name: 'nas', type: 'nfs', shared: true, servedBy: 'pve2' }]
+    const storages = [{ name: 'nas', type: 'nfs', shared: true, serverHost: 'pve2' }]
     const site = siteWith([{ vmid: 102, name: 'wiki', node: 'pve1' }], { storages })
     site.edit = (path, data) => (/102\/config$/.test(path) ? undefined : data)
     expect(textOf(site.predict('pve2'))).toContain(
@@ -205,7 +205,7 @@ describe('what-if', () => {
   })
 
   test('guests on every node hang if the host serves their storage', () => {
-    const storages = [{ name: 'nas', type: 'nfs', shared: true, servedBy: 'pve2' }]
+    const storages = [{ name: 'nas', type: 'nfs', shared: true, serverHost: 'pve2' }]
     const text = textOf(siteWith([WEB, { vmid: 102, name: 'wiki', node: 'pve1' }], { storages }).predict('pve2'))
     expect(text).toContain('HA cannot restart web1 (100): its storage nas is served by pve2 itself.')
     expect(text).toContain('pve2 serves the storage nas, so wiki (102) would hang until it is back.')

@@ -39,7 +39,7 @@ export class FindingCollector {
    * Adds a warning for a setting that Alertmanager rejects from `version` on. Older versions accept the setting, so
    * Alertmanager would fail to start after an upgrade.
    */
-  warnRejectedSince(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
+  warnRejectedSinceVersion(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
     const impact = `Alertmanager ${version} and newer reject the whole file.`
     this.findings.push(buildConfigFinding('warning', 'newer-refuses', entry, { sentence, impact, remedy }))
   }

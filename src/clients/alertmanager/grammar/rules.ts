@@ -153,7 +153,7 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
     )
     if (certificate === key) return
     const sentence = `${entryDisplayName(entry)} has a ${certificate ? 'certificate without its key' : 'key without its certificate'}.`
-    collector.warnRejectedSince(entry, '0.26', sentence, 'Set both `cert_file` and `key_file`, or neither.')
+    collector.warnRejectedSinceVersion(entry, '0.26', sentence, 'Set both `cert_file` and `key_file`, or neither.')
   },
 }
 

@@ -120,10 +120,10 @@ function markUncertainImages(
 ): FoundImage[] {
   const filesByVariable = new Map<string, string[]>()
   const builderFiles = new Map<string, string>()
-  for (const [file, { variables, providedImages }] of mentions) {
+  for (const [file, { variables, builtOrReplacedImages }] of mentions) {
     for (const name of new Set(variables))
       filesByVariable.set(name, [file, ...(filesByVariable.get(name) ?? []).slice(0, 1)])
-    for (const name of providedImages) builderFiles.set(name, file)
+    for (const name of builtOrReplacedImages) builderFiles.set(name, file)
   }
   for (const { name: file, overriddenImages = [] } of files.values())
     for (const name of overriddenImages) builderFiles.set(name, file)
@@ -253,7 +253,7 @@ function applyKustomizations(files: ReadonlyMap<string, ParsedFile>): FoundImage
     (kustomization?.patches ?? []).flatMap((patch) => files.get(resolve(path, '..', patch)) ?? [])
   // A Kustomize component has no resources of its own, and modifies those of the kustomization that includes it.
   const isImageComponent = ({ kustomization: config }: ParsedFile) =>
-    config?.resources.length === 0 && (config.overrides.length > 0 || config.setsImages || config.patches.length > 0)
+    config?.resources.length === 0 && (config.overrides.length > 0 || config.hasImagePatch || config.patches.length > 0)
   const buildCache = new Map<ParsedFile, FoundImage[]>()
   const build = (file: ParsedFile): FoundImage[] => {
     const cached = buildCache.get(file)
@@ -263,7 +263,7 @@ function applyKustomizations(files: ReadonlyMap<string, ParsedFile>): FoundImage
     const directUses = file.uses.map((use) => ({ ...use, file: file.name }))
     const patches = resolvePatches(file)
     const isPatched =
-      file.kustomization?.setsImages ||
+      file.kustomization?.hasImagePatch ||
       patches.some(({ path }) => /\bimage\b|newTag/.test(readTextOrEmpty(path))) ||
       resolveResources(file).some(isImageComponent)
     const uncertaintyReason = `${file.name} may override it`

@@ -8,7 +8,7 @@ export type ImageMentions = {
   /** The variables that the file sets. They may override a default in another file. */
   readonly variables: readonly string[]
   /** The names of the images that the file builds or replaces. */
-  readonly providedImages: readonly string[]
+  readonly builtOrReplacedImages: readonly string[]
 }
 
 const WORD_PATTERN = /(?:\$?\{\{[^{}\n]{0,200}\}\}|\$\{[^{}\n]{0,200}\}|[^\s"'`,;=\\[\](){}])+/g
@@ -27,7 +27,7 @@ const IMAGE_BUILD_COMMAND = /\b(?:docker|podman|buildah|nerdctl)(?: buildx| imag
 
 export function scanForImageMentions(text: string): ImageMentions {
   const uses: ImageOccurrence[] = []
-  const providedImages: string[] = []
+  const builtOrReplacedImages: string[] = []
   const isSkaffold = /^apiVersion: *skaffold/m.test(text)
   let command = ''
   let previousWord = ''
@@ -59,10 +59,10 @@ export function scanForImageMentions(text: string): ImageMentions {
           skipReason: 'looks like an image, but appears in an unsupported file type or field',
         })
       if ((isBuildCommand && (isImage || /^(?:-t|--tag|image)$/.test(previousWord))) || (isSkaffold && followsImageKey))
-        providedImages.push(splitReference(word).name)
+        builtOrReplacedImages.push(splitReference(word).name)
       previousWord = rawWord
     }
   }
   const variables = [...text.matchAll(/(?<![\w${]|ARG )([A-Z][A-Z0-9_]{0,99})(?:=\S|: +\S| +[?:]?= )/g)]
-  return { uses, providedImages, variables: variables.map(([, name = '']) => name) }
+  return { uses, builtOrReplacedImages, variables: variables.map(([, name = '']) => name) }
 }

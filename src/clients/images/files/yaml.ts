@@ -14,7 +14,7 @@ export type Kustomization = {
   /** Files that patch the resources. */
   readonly patches: readonly string[]
   /** Whether a patch or replacement in the file itself sets an image. */
-  readonly setsImages: boolean
+  readonly hasImagePatch: boolean
 }
 
 export type YamlFile = {
@@ -209,7 +209,7 @@ function parseKustomization(root: YamlValue, text: string): Kustomization {
   return {
     resources: listPaths('resources', 'bases', 'components'),
     patches: listPaths('patches', 'patchesStrategicMerge', 'patchesJson6902', 'replacements', 'transformers'),
-    setsImages: /\bimage["']?:|[/.]image\b(?![-/.:])/.test(text),
+    hasImagePatch: /\bimage["']?:|[/.]image\b(?![-/.:])/.test(text),
     overrides: root
       .at('images')
       .values()

@@ -98,8 +98,8 @@ export class Connection {
   #sendOnce(exchange: OutgoingRequest, reuseConnection: boolean): Promise<ExchangeResponse | ExchangeError> {
     const { target, body, signal, limit } = exchange
     const open = () => request(new URL(target, this.#base), this.#buildRequestOptions(exchange, reuseConnection))
-    const tailBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
-    return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: getReadLimit(limit), tailBytes })
+    const maxTailBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
+    return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: getReadLimit(limit), maxTailBytes })
   }
 
   #buildRequestOptions(exchange: OutgoingRequest, reuseConnection: boolean): RequestOptions {

@@ -22,7 +22,7 @@ type LastKnownBoot = {
   readonly uptimeS: number
   readonly lastResponse: ApiResponse
   readonly bootId?: string
-  readonly responseAtBootIdLookup: ApiResponse
+  readonly lastBootIdLookupResponse: ApiResponse
 }
 
 /** Reads the status of a node. The boot ID is requested only if the uptime indicates a new boot. */
@@ -45,7 +45,7 @@ export class NodeSection implements SectionReader<'node'> {
     const lastBoot = this.#lastKnownBoot
     if (lastBoot !== undefined && isSameBoot(lastBoot, uptimeS, response)) {
       const isCacheValid =
-        lastBoot.bootId !== undefined || elapsedMs(lastBoot.responseAtBootIdLookup.at, response.at) < BOOT_ID_RETRY_MS
+        lastBoot.bootId !== undefined || elapsedMs(lastBoot.lastBootIdLookupResponse.at, response.at) < BOOT_ID_RETRY_MS
       if (isCacheValid) {
         this.#lastKnownBoot = { ...lastBoot, uptimeS, lastResponse: response }
         return lastBoot.bootId
@@ -59,7 +59,7 @@ export class NodeSection implements SectionReader<'node'> {
     this.#lastKnownBoot = {
       uptimeS,
       lastResponse: response,
-      responseAtBootIdLookup: response,
+      lastBootIdLookupResponse: response,
       ...optional('bootId', excerpt?.bootId),
     }
     return excerpt?.bootId

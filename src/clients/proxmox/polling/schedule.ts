@@ -22,7 +22,7 @@ export function isClusterWide(section: Section): boolean {
 
 /** Returns the delay before the first poll of a section. `random` is between 0 and 1. */
 export function initialDelayMs(section: Section, random: number): number {
-  return SECTION_TABLE[section].staggered === true ? random * STAGGER_MS : 0
+  return SECTION_TABLE[section].isFirstPollStaggered === true ? random * STAGGER_MS : 0
 }
 
 /** Returns the milliseconds until the next poll of a section. */

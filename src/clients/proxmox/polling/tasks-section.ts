@@ -41,7 +41,7 @@ export class TaskLogCache {
    * Returns a copy of `listedTasks` with the parsed logs attached. The result also includes finished tasks that are
    * still cached but that Proxmox no longer lists.
    */
-  async addLogsAndPastTasks(listedTasks: readonly Task[], context: PollContext): Promise<readonly Task[]> {
+  async enrichTaskList(listedTasks: readonly Task[], context: PollContext): Promise<readonly Task[]> {
     const upids = new Set(listedTasks.map(({ upid }) => upid))
     for (const task of listedTasks) if (isTracked(task)) this.#track(task)
     // Only one endpoint reads the logs at a time.
@@ -161,6 +161,6 @@ export class TasksSection implements SectionReader<'tasks'> {
     if (!response.ok) return response
     const listedTasks = parseTaskList(response.value.data)
     if (listedTasks === undefined) return unexpectedFormatFailure(response.value.at, TASK_LIST_PATH)
-    return { ok: true, at: response.value.at, value: await this.#logs.addLogsAndPastTasks(listedTasks, context) }
+    return { ok: true, at: response.value.at, value: await this.#logs.enrichTaskList(listedTasks, context) }
   }
 }

@@ -17,7 +17,7 @@ export type HostUpdaterDeps = {
   /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly timeoutMs?: number
-  readonly refreshMs?: number
+  readonly refreshTimeoutMs?: number
 }
 
 const MAX_REFRESH_MS = 240_000
@@ -72,7 +72,7 @@ export function createHostUpdater(cluster: string, settings: SshSettings, deps: 
       return facts === undefined ? unexpectedOutputFailure(node) : { ok: true, facts }
     },
     async check(node, securityOnly, signal) {
-      const argv = ['check', upgradeScope(securityOnly), formatSeconds(deps.refreshMs ?? MAX_REFRESH_MS)]
+      const argv = ['check', upgradeScope(securityOnly), formatSeconds(deps.refreshTimeoutMs ?? MAX_REFRESH_MS)]
       const response = await call(node, argv, CHECK_TIMEOUT_MS, signal)
       if (!response.ok) return { ...response, mayHaveRun: false }
       if (!response.report.has('failed')) return { ok: true, pending: readPendingUpgrade(node, response.report) }

@@ -3,7 +3,7 @@ import type { Failure, Result } from '../../result.ts'
 
 /** The result of a delivery attempt. A notifier's `SendOutcome` is compatible with this type. */
 export type AttemptResult = Result<
-  { remainingRecipients?: string },
+  { serializedRetryRecipients?: string },
   Failure<{
     code: string
     retryAdvice: 'later' | 'plain' | 'anew' | 'never'
@@ -42,8 +42,8 @@ const REQUEUE_DELAY_MS = 15_000
 export function applyAttempt(delivery: Delivery, result: AttemptResult, context: AttemptContext): AttemptOutcome {
   const { nowMs } = context
   if (result.ok) {
-    if (isPartialRetry(delivery) && result.remainingRecipients !== undefined)
-      return { ...retryRemainingRecipients(delivery, result.remainingRecipients, context), failures: 0 }
+    if (isPartialRetry(delivery) && result.serializedRetryRecipients !== undefined)
+      return { ...retryRemainingRecipients(delivery, result.serializedRetryRecipients, context), failures: 0 }
     return {
       delivery: { ...delivery, state: 'delivered', deliveredMs: nowMs },
       failures: 0,

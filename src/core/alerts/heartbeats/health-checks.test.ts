@@ -7,7 +7,7 @@ const DAY = 86_400_000
 
 const HEALTHY: HealthFacts = {
   startedMs: NOW - DAY,
-  rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 20_000, skippedRounds: 0 },
+  rounds: { intervalMs: 30_000, lastFinishedAtMs: NOW - 20_000, skippedRounds: 0 },
   storeWritable: true,
   outbox: {},
   devices: [{ name: 'strip' }],
@@ -31,7 +31,7 @@ describe('failing health checks', () => {
     [
       'rounds',
       'No host check has finished for 1 min 31 s; checks should run every 30 s.',
-      { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 91_000, skippedRounds: 0 } },
+      { rounds: { intervalMs: 30_000, lastFinishedAtMs: NOW - 91_000, skippedRounds: 0 } },
     ],
     [
       'rounds',
@@ -41,7 +41,7 @@ describe('failing health checks', () => {
     [
       'rounds',
       '2 consecutive host checks were skipped because a probe is stuck.',
-      { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 80_000, skippedRounds: 2 } },
+      { rounds: { intervalMs: 30_000, lastFinishedAtMs: NOW - 80_000, skippedRounds: 2 } },
     ],
     [
       'store',
@@ -51,12 +51,12 @@ describe('failing health checks', () => {
     [
       'outbox',
       'A critical alert has remained undelivered for 11 min.',
-      { outbox: { oldestCriticalMs: NOW - 11 * MINUTE, oldestInboxMs: NOW - 1000 } },
+      { outbox: { oldestCriticalCreatedAtMs: NOW - 11 * MINUTE, oldestInboxReceivedAtMs: NOW - 1000 } },
     ],
     [
       'outbox',
       'Incoming alerts have waited 3 min to be processed.',
-      { outbox: { oldestCriticalMs: NOW - MINUTE, oldestInboxMs: NOW - 3 * MINUTE } },
+      { outbox: { oldestCriticalCreatedAtMs: NOW - MINUTE, oldestInboxReceivedAtMs: NOW - 3 * MINUTE } },
     ],
     [
       'power-devices',
@@ -110,16 +110,16 @@ describe('failing health checks', () => {
 
 describe('passing health checks', () => {
   test.each<[string, Partial<HealthFacts>]>([
-    ['a round is late by one', { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 90_000, skippedRounds: 1 } }],
-    ['a critical alert is on its way', { outbox: { oldestCriticalMs: NOW - 10 * MINUTE } }],
-    ['the inbox is being worked at', { outbox: { oldestInboxMs: NOW - 2 * MINUTE } }],
+    ['a round is late by one', { rounds: { intervalMs: 30_000, lastFinishedAtMs: NOW - 90_000, skippedRounds: 1 } }],
+    ['a critical alert is on its way', { outbox: { oldestCriticalCreatedAtMs: NOW - 10 * MINUTE } }],
+    ['the inbox is being worked at', { outbox: { oldestInboxReceivedAtMs: NOW - 2 * MINUTE } }],
     ['a device is away for a moment', { devices: [{ name: 'strip', unreachableSinceMs: NOW - 10 * MINUTE }] }],
     ['no drill is due yet', { drill: { intervalMs: DAY, expectedSinceMs: NOW - DAY } }],
     [
       'the clock was set back',
       {
-        rounds: { intervalMs: 30_000, lastFinishedMs: NOW + DAY, skippedRounds: 0 },
-        outbox: { oldestCriticalMs: NOW + DAY, oldestInboxMs: NOW + DAY },
+        rounds: { intervalMs: 30_000, lastFinishedAtMs: NOW + DAY, skippedRounds: 0 },
+        outbox: { oldestCriticalCreatedAtMs: NOW + DAY, oldestInboxReceivedAtMs: NOW + DAY },
         devices: [{ name: 'strip', unreachableSinceMs: NOW + DAY }],
       },
     ],
@@ -143,7 +143,7 @@ describe('right after the start', () => {
   test('after a suspension, an earlier probe round does not count as proof of health', () => {
     const resumed = {
       startedMs: NOW - 5_000,
-      rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 3_600_000, skippedRounds: 0 },
+      rounds: { intervalMs: 30_000, lastFinishedAtMs: NOW - 3_600_000, skippedRounds: 0 },
     }
     expect(prove(resumed)).toMatchObject({ isHealthy: false, isStartingUp: true })
   })

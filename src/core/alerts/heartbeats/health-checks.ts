@@ -14,16 +14,16 @@ export type HealthFacts = {
   /** The time when this process started or resumed monitoring. Older observations are ignored. */
   readonly startedMs: number
   /**
-   * The progress of probe rounds. `lastFinishedMs` is when the last round finished, and `skippedRounds` is the number
+   * The progress of probe rounds. `lastFinishedAtMs` is when the last round finished, and `skippedRounds` is the number
    * of consecutive rounds that could not start.
    */
-  readonly rounds?: { readonly intervalMs: number; readonly lastFinishedMs?: number; readonly skippedRounds: number }
+  readonly rounds?: { readonly intervalMs: number; readonly lastFinishedAtMs?: number; readonly skippedRounds: number }
   readonly storeWritable: boolean
   readonly outbox: {
     /** The creation time of the oldest critical message that no channel has accepted yet. */
-    readonly oldestCriticalMs?: number
+    readonly oldestCriticalCreatedAtMs?: number
     /** The arrival time of the oldest item that is still in the inbox. */
-    readonly oldestInboxMs?: number
+    readonly oldestInboxReceivedAtMs?: number
   }
   readonly devices: readonly { readonly name: string; readonly unreachableSinceMs?: number }[]
   readonly drill?: {
@@ -75,7 +75,7 @@ export function evaluateHealth(
 }
 
 function lastRoundMs({ rounds, startedMs }: HealthFacts): number | undefined {
-  const lastMs = rounds?.lastFinishedMs
+  const lastMs = rounds?.lastFinishedAtMs
   return lastMs === undefined || lastMs < startedMs ? undefined : lastMs
 }
 
@@ -99,13 +99,17 @@ const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: numbe
       ? []
       : ['The state database is not writable: alerts cannot be stored, and no power cycles will be started.'],
   outbox: ({ outbox }, nowMs) => {
-    const { oldestCriticalMs, oldestInboxMs } = outbox
+    const { oldestCriticalCreatedAtMs, oldestInboxReceivedAtMs } = outbox
     const reasons: string[] = []
-    if (oldestCriticalMs !== undefined && nowMs - oldestCriticalMs > MAX_CRITICAL_DELIVERY_DELAY_MS) {
-      reasons.push(`A critical alert has remained undelivered for ${formatDurationText(nowMs - oldestCriticalMs)}.`)
+    if (oldestCriticalCreatedAtMs !== undefined && nowMs - oldestCriticalCreatedAtMs > MAX_CRITICAL_DELIVERY_DELAY_MS) {
+      reasons.push(
+        `A critical alert has remained undelivered for ${formatDurationText(nowMs - oldestCriticalCreatedAtMs)}.`,
+      )
     }
-    if (oldestInboxMs !== undefined && nowMs - oldestInboxMs > MAX_INBOX_DELAY_MS) {
-      reasons.push(`Incoming alerts have waited ${formatDurationText(nowMs - oldestInboxMs)} to be processed.`)
+    if (oldestInboxReceivedAtMs !== undefined && nowMs - oldestInboxReceivedAtMs > MAX_INBOX_DELAY_MS) {
+      reasons.push(
+        `Incoming alerts have waited ${formatDurationText(nowMs - oldestInboxReceivedAtMs)} to be processed.`,
+      )
     }
     return reasons
   },

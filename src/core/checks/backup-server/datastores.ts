@@ -142,7 +142,7 @@ export const serverDatastores: BackupServerCheck = {
       describeResolution: datastoreResolutionMessage('no longer reports an error'),
     },
   },
-  listUnchecked: (context) =>
+  listUncheckedItems: (context) =>
     listDatastores(context)
       .filter(({ usedRatio, error, isUnplugged }) => usedRatio === undefined && error === undefined && !isUnplugged)
       .map(({ name }) => ({

@@ -23,7 +23,7 @@ export type ServerJob = {
    * When the next run is due. The server calculates this time from the last run, so for an overdue job it stays in the
    * past until the job runs.
    */
-  readonly dueS?: number
+  readonly dueAtS?: number
   /** When the job was read from the server. */
   readonly readAtS: number
   /** True if the due time is unchanged since the previous poll, and that poll was recent. */
@@ -47,14 +47,14 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readA
   // such a job, and calculates the next run from the current time (proxmox-backup 3.2.4, src/api2/admin/datastore.rs,
   // garbage_collection_status).
   const hasNeverSucceeded = kind === 'gc' && job.upid == null && schedule === previousJob?.schedule
-  const dueS = hasNeverSucceeded ? (previousJob?.dueS ?? nextS) : nextS
+  const dueAtS = hasNeverSucceeded ? (previousJob?.dueAtS ?? nextS) : nextS
   return {
-    ...{ kind, id, store: asText(job.store), schedule, dueS, readAtS },
+    ...{ kind, id, store: asText(job.store), schedule, dueAtS, readAtS },
     // The server omits the result of the last run while the job is running.
     last: status === undefined ? previousJob?.last : { status, endS: maybeNumber(job['last-run-endtime']) },
     isRunning: status === undefined && (job['last-run-upid'] ?? job.upid) != null,
     isDueTimeStable:
-      previousJob !== undefined && previousJob.dueS === dueS && readAtS - previousJob.readAtS <= MAX_POLL_GAP_S,
+      previousJob !== undefined && previousJob.dueAtS === dueAtS && readAtS - previousJob.readAtS <= MAX_POLL_GAP_S,
   }
 }
 
@@ -122,10 +122,10 @@ function hasFailed({ kind, last }: ServerJob): boolean {
   return last !== undefined && last.status !== 'OK' && (kind === 'gc' || !/^WARNINGS: \d+$/.test(last.status))
 }
 
-function isLate({ dueS, readAtS, store }: ServerJob, context: BackupServerContext): boolean {
+function isLate({ dueAtS, readAtS, store }: ServerJob, context: BackupServerContext): boolean {
   const isUnplugged = listDatastores(context).some((datastore) => datastore.name === store && datastore.isUnplugged)
   const limitMs = context.threshold(JOB_OVERDUE_THRESHOLD, { storage: store })
-  return dueS !== undefined && !isUnplugged && (readAtS - dueS) * 1000 > limitMs
+  return dueAtS !== undefined && !isUnplugged && (readAtS - dueAtS) * 1000 > limitMs
 }
 
 function describeFailure(job: ServerJob, { source }: BackupServerContext): string {
@@ -190,12 +190,12 @@ export const serverJobs: BackupServerCheck = {
           .filter((job) => job.isDueTimeStable && isLate(job, context))
           .map((job) => ({
             subject: jobSubject(job),
-            sentence: `${jobTitle(job)} on ${context.source} was due at ${formatTimestamp(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
+            sentence: `${jobTitle(job)} on ${context.source} was due at ${formatTimestamp(job.dueAtS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
           })),
       // After the watchdog restarts, a garbage collection that has never run appears to be on time. To avoid resolving
       // the alert by mistake, also require that the job has run or is no longer scheduled.
       isKnown: createResolutionPredicate(
-        (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined),
+        (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueAtS === undefined),
       ),
       describeResolution: jobResolutionMessage('is no longer overdue'),
     },
@@ -214,7 +214,7 @@ export const serverJobs: BackupServerCheck = {
       help: 'Unix time at which the job is next due. For an overdue job, this stays in the past until the job runs.',
       labels: ['kind', 'server_job'],
       samples: (context) =>
-        buildMetricSamples(listServerJobs(context), (job) => [{ kind: job.kind, server_job: job.id }, job.dueS]),
+        buildMetricSamples(listServerJobs(context), (job) => [{ kind: job.kind, server_job: job.id }, job.dueAtS]),
     },
   },
   applies: (context) => listServerJobs(context).length > 0,

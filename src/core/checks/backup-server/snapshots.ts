@@ -18,7 +18,7 @@ export type GuestSnapshots = {
   readonly subject: string
   readonly storage: string
   readonly guest: Pick<GuestModel, 'id' | 'vmid' | 'name' | 'tags'>
-  readonly newestS?: number
+  readonly newestSnapshotAtS?: number
   readonly count: number
   /**
    * Set if at least one job backs up the guest to this storage. `gapS` is the longest gap between runs of the most
@@ -34,7 +34,7 @@ export type GuestSnapshots = {
     readonly isNew: boolean
   }
   /** The start time of the last backup that Proxmox VE reported as successful. */
-  readonly lastReportedBackupS?: number
+  readonly lastReportedBackupAtS?: number
   /**
    * The result of listing the guest's snapshots, or undefined if they have not been listed yet. `version` is used to
    * detect an outdated listing. It changes when the backup group changes or a verify job finishes.
@@ -42,9 +42,9 @@ export type GuestSnapshots = {
   readonly listing?: {
     readonly atS: number
     readonly version: string
-    readonly newestS?: number
+    readonly newestSnapshotAtS?: number
     readonly verifyFailedTimesS: readonly number[]
-    readonly verifiedS?: number
+    readonly newestVerifiedSnapshotAtS?: number
   }
 }
 
@@ -141,7 +141,11 @@ export const snapshots: Reading<Snapshots> = {
           reason: `Could not list the snapshots of ${formatGuestName(entry.guest.guest)}.`,
         })
       else
-        entry.guest = { ...entry.guest, newestS: listing.newestS, listing: { ...listing, atS, version: entry.version } }
+        entry.guest = {
+          ...entry.guest,
+          newestSnapshotAtS: listing.newestSnapshotAtS,
+          listing: { ...listing, atS, version: entry.version },
+        }
     }
     return { atS, guests: found.map(({ guest }) => guest), gaps }
   },
@@ -180,10 +184,10 @@ function buildGuestSnapshots(
     const listing = group && previousEntry?.listing
     const guest: GuestSnapshots = {
       ...{ subject, storage, guest: { id, vmid, name, tags }, listing, count: numberOrZero(group?.['backup-count']) },
-      newestS: isFinished ? maybeNumber(group?.['last-backup']) : listing?.newestS,
+      newestSnapshotAtS: isFinished ? maybeNumber(group?.['last-backup']) : listing?.newestSnapshotAtS,
       expectedSchedule:
         gapS === undefined ? undefined : { sinceS: atS, isNew: wasRead, ...previousEntry?.expectedSchedule, gapS },
-      lastReportedBackupS: reportedBackups.get(vmid)?.startS ?? previousEntry?.lastReportedBackupS,
+      lastReportedBackupAtS: reportedBackups.get(vmid)?.startS ?? previousEntry?.lastReportedBackupAtS,
     }
     return { guest, version, params }
   })
@@ -201,9 +205,9 @@ function* listSnapshots(
       .map((snapshot) => numberOrZero(snapshot['backup-time']))
       .sort((a, b) => b - a)
   return {
-    newestS: findBackupTimes(({ size }) => size != null)[0],
+    newestSnapshotAtS: findBackupTimes(({ size }) => size != null)[0],
     verifyFailedTimesS: findBackupTimes((_, state) => state !== undefined && state !== 'ok'),
-    verifiedS: findBackupTimes((_, state) => state === 'ok')[0],
+    newestVerifiedSnapshotAtS: findBackupTimes((_, state) => state === 'ok')[0],
   }
 }
 
@@ -230,26 +234,29 @@ function findMissingSnapshotProblem(
   atS: number,
   context: BackupServerContext,
 ): string | undefined {
-  const { guest, storage, newestS, expectedSchedule, lastReportedBackupS } = entry
+  const { guest, storage, newestSnapshotAtS, expectedSchedule, lastReportedBackupAtS } = entry
   if (expectedSchedule === undefined || guest.tags.includes(NO_ALERT_TAG) || !isNewestSnapshotKnown(entry))
     return undefined
   const location = `${context.source} (storage ${storage})`
   const statusText =
-    newestS === undefined
+    newestSnapshotAtS === undefined
       ? `${formatGuestName(guest)} has no snapshot on ${location}`
-      : `The newest snapshot of ${formatGuestName(guest)} on ${location} is from ${formatTimestamp(newestS)}`
-  if (lastReportedBackupS !== undefined && (newestS ?? 0) < lastReportedBackupS - CLOCK_TOLERANCE_S) {
-    return `${statusText}, although Proxmox VE reported a successful backup at ${formatTimestamp(lastReportedBackupS)}.`
+      : `The newest snapshot of ${formatGuestName(guest)} on ${location} is from ${formatTimestamp(newestSnapshotAtS)}`
+  if (lastReportedBackupAtS !== undefined && (newestSnapshotAtS ?? 0) < lastReportedBackupAtS - CLOCK_TOLERANCE_S) {
+    return `${statusText}, although Proxmox VE reported a successful backup at ${formatTimestamp(lastReportedBackupAtS)}.`
   }
   const limitS =
     expectedSchedule.gapS + context.threshold(SNAPSHOT_OVERDUE_THRESHOLD, { storage, guest: guest.vmid }) / 1000
-  const fromS = Math.max(newestS ?? expectedSchedule.sinceS, expectedSchedule.isNew ? expectedSchedule.sinceS : 0)
+  const fromS = Math.max(
+    newestSnapshotAtS ?? expectedSchedule.sinceS,
+    expectedSchedule.isNew ? expectedSchedule.sinceS : 0,
+  )
   return atS - fromS > limitS ? `${statusText}, although the guest is scheduled to be backed up there.` : undefined
 }
 
 /** Reports whether the guest's newest finished snapshot is known, or the guest is known to have none. */
-const isNewestSnapshotKnown = ({ count, newestS, listing }: GuestSnapshots) =>
-  count === 0 || newestS !== undefined || listing !== undefined
+const isNewestSnapshotKnown = ({ count, newestSnapshotAtS, listing }: GuestSnapshots) =>
+  count === 0 || newestSnapshotAtS !== undefined || listing !== undefined
 
 function collectFindings(
   context: BackupServerContext,
@@ -312,8 +319,9 @@ export const serverSnapshots: BackupServerCheck = {
       findProblems: (context) =>
         collectFindings(context, (guest, atS) => findMissingSnapshotProblem(guest, atS, context)),
       isKnown: createResolutionPredicate(
-        ({ newestS, expectedSchedule, guest }) =>
-          (newestS !== undefined && (expectedSchedule?.isNew !== true || newestS >= expectedSchedule.sinceS)) ||
+        ({ newestSnapshotAtS, expectedSchedule, guest }) =>
+          (newestSnapshotAtS !== undefined &&
+            (expectedSchedule?.isNew !== true || newestSnapshotAtS >= expectedSchedule.sinceS)) ||
           expectedSchedule === undefined ||
           guest.tags.includes(NO_ALERT_TAG),
       ),
@@ -336,16 +344,16 @@ export const serverSnapshots: BackupServerCheck = {
           const [failedS] = listing?.verifyFailedTimesS ?? []
           if (listing === undefined || failedS === undefined) return undefined
           const lastVerifiedText =
-            listing.verifiedS === undefined
+            listing.newestVerifiedSnapshotAtS === undefined
               ? 'No snapshot has passed verification.'
-              : `The newest verified snapshot is from ${formatTimestamp(listing.verifiedS)}.`
+              : `The newest verified snapshot is from ${formatTimestamp(listing.newestVerifiedSnapshotAtS)}.`
           return `Verification failed for ${formatCount(listing.verifyFailedTimesS.length, 'snapshot')} of ${formatGuestName(guest)} on ${context.source} (storage ${storage}). The newest damaged snapshot is from ${formatTimestamp(failedS)}. ${lastVerifiedText}`
         }),
       isKnown: createResolutionPredicate(({ listing, count }) => listing !== undefined || count === 0),
       describeResolution: snapshotResolutionMessage((name) => `${name} no longer has any damaged snapshots.`),
     },
   },
-  listUnchecked(context) {
+  listUncheckedItems(context) {
     const unavailable = listDatastores(context).flatMap(({ name, error, isUnplugged }) =>
       error || isUnplugged ? name : [],
     )
@@ -363,7 +371,7 @@ export const serverSnapshots: BackupServerCheck = {
       samples: (context) =>
         buildMetricSamples(listGuestSnapshots(context).filter(isNewestSnapshotKnown), (entry) => [
           labelsOf(entry),
-          entry.newestS ?? 0,
+          entry.newestSnapshotAtS ?? 0,
         ]),
     },
     proxmox_watchdog_pbs_snapshots_damaged: {
@@ -381,13 +389,15 @@ export const serverSnapshots: BackupServerCheck = {
       subject: entry.subject,
       name: `${entry.guest.name} (${entry.guest.vmid})`,
       ...(isNewestSnapshotKnown(entry)
-        ? entry.newestS === undefined && { state: 'not-applicable' }
+        ? entry.newestSnapshotAtS === undefined && { state: 'not-applicable' }
         : { state: 'unknown' }),
       values: [
-        toTimestampCell('Newest', entry.newestS),
+        toTimestampCell('Newest', entry.newestSnapshotAtS),
         { label: 'Storage', text: entry.storage },
         { label: 'Snapshots', text: String(entry.count) },
-        ...(entry.listing === undefined ? [] : [toTimestampCell('Newest verified', entry.listing.verifiedS)]),
+        ...(entry.listing === undefined
+          ? []
+          : [toTimestampCell('Newest verified', entry.listing.newestVerifiedSnapshotAtS)]),
       ],
     })),
 }

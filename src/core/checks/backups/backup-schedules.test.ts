@@ -73,7 +73,7 @@ function sceneOf(situation: Situation): CheckScenario {
     return [
       backupHistory,
       node,
-      { runs: runs.filter((each) => each.node === node), fromS: 0, offsetS: 0, ...history },
+      { runs: runs.filter((each) => each.node === node), fromSeconds: 0, utcOffsetSeconds: 0, ...history },
     ] as const
   })
   return {
@@ -107,7 +107,7 @@ describe('a missing backup', () => {
 
   test.each<[string, Situation, string]>([
     ['one night is missing', { runs: [run(night(1))] }, OVERDUE],
-    ['the time zone is unknown', { runs: [run(night(1))], history: { offsetS: undefined } }, OVERDUE],
+    ['the time zone is unknown', { runs: [run(night(1))], history: { utcOffsetSeconds: undefined } }, OVERDUE],
     ['a weekly job missed its day', { jobs: [{ ...NIGHTLY, schedule: 'wed 01:00' }], runs: [run(night(9))] }, OVERDUE],
     [
       'only the job of another storage ran',
@@ -151,11 +151,11 @@ describe('a missing backup', () => {
     ['the job was due an hour ago', { jobs: [{ ...NIGHTLY, schedule: '07:00' }], runs: [run(night(1) + 6 * HOUR_S)] }],
     ['a weekly job ran on its day', { jobs: [{ ...NIGHTLY, schedule: 'sat 01:00' }], runs: [run(night(6))] }],
     ['a monthly job ran on its day', { jobs: [{ ...NIGHTLY, schedule: '*-20 01:00' }], runs: [run(night(26))] }],
-    ['the node is far east', { runs: [run(night(0) - 10 * HOUR_S)], history: { offsetS: 10 * HOUR_S } }],
+    ['the node is far east', { runs: [run(night(0) - 10 * HOUR_S)], history: { utcOffsetSeconds: 10 * HOUR_S } }],
     ['the clocks have gone back since the run', { runs: [run(night(0) - HOUR_S)] }],
     [
       'the zone is unknown and the last run is within the interval',
-      { runs: [run(NOW_S - 25 * HOUR_S)], history: { offsetS: undefined } },
+      { runs: [run(NOW_S - 25 * HOUR_S)], history: { utcOffsetSeconds: undefined } },
     ],
     ['the job is disabled', { jobs: [{ ...NIGHTLY, enabled: false }] }],
     ['the job is limited to another node', { jobs: [{ ...NIGHTLY, node: 'pve2' }] }],
@@ -195,7 +195,7 @@ describe('a missing backup', () => {
       'the node is offline',
       { specs: { pve1: { noReply: true }, pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] } } },
     ],
-    ['the archive does not reach back to the due time', { history: { fromS: NOW_S - HOUR_S } }],
+    ['the archive does not reach back to the due time', { history: { fromSeconds: NOW_S - HOUR_S } }],
     [
       'the threshold is longer',
       { runs: [run(night(1))], settings: { thresholds: { backupOverdue: 8 * HOUR_S * 1000 } } },
@@ -338,8 +338,8 @@ describe('the history of a node', () => {
     const previous = first.value as BackupHistory
     expect(first.asked).toHaveLength(4)
     expect(previous).toMatchObject({
-      fromS: 0,
-      offsetS: 19_800,
+      fromSeconds: 0,
+      utcOffsetSeconds: 19_800,
       runs: Array(2).fill({ log: { command: { storage: 'nas', isAll: true } } }),
     })
     expect(runReadingWithResponses(backupHistory, answers, { previous }).asked).toHaveLength(2)
@@ -347,7 +347,7 @@ describe('the history of a node', () => {
 
   test('a long archive may have lost its older tasks', () => {
     const rows = Array.from({ length: 500 }, (_, index) => rowOf(NOW_S - index, 'qmstart'))
-    expect(runReadingWithResponses(backupHistory, answersOf(rows)).value).toMatchObject({ fromS: NOW_S - 499 })
+    expect(runReadingWithResponses(backupHistory, answersOf(rows)).value).toMatchObject({ fromSeconds: NOW_S - 499 })
   })
 })
 

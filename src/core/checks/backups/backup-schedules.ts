@@ -13,24 +13,24 @@ import {
 import { formatBackupJobName, jobMembers, listEnabledJobs } from './jobs.ts'
 import { backupHistory, formatNodeTime, getBackupIndex } from './runs.ts'
 
-type MissedBackup = ExpectedBackup & { readonly missDetails: MissedBackupDetails }
+type MissedBackup = ExpectedBackup & { readonly missedBackupDetails: MissedBackupDetails }
 
 const listMissedBackups = memoizeByIdentity((context: ClusterContext) =>
-  listExpectedBackups(context).filter((backup): backup is MissedBackup => backup.missDetails !== undefined),
+  listExpectedBackups(context).filter((backup): backup is MissedBackup => backup.missedBackupDetails !== undefined),
 )
 
 const formatJobSubject = ({ job, guest }: ExpectedBackup) => `${job.id}/${guest.node}`
 
 /** Describes when the missed run was due and, if known, why the node could not start it. */
 function describeDueTime(
-  { guest: { node }, missDetails: { dueS, watchdogCause } }: MissedBackup,
+  { guest: { node }, missedBackupDetails: { dueAtS, watchdogActionDescription } }: MissedBackup,
   context: ClusterContext,
 ): string {
-  if (dueS === undefined) return ''
-  const due = ` It was last due at ${formatNodeTime(context, node, dueS)}`
-  if (watchdogCause !== undefined) return `${due}, when ${watchdogCause}.`
+  if (dueAtS === undefined) return ''
+  const due = ` It was last due at ${formatNodeTime(context, node, dueAtS)}`
+  if (watchdogActionDescription !== undefined) return `${due}, when ${watchdogActionDescription}.`
   const bootedS = context.boots[node]?.bootedAtS ?? 0
-  return bootedS > dueS
+  return bootedS > dueAtS
     ? `${due}. Node ${node} booted after that, so it may have been powered off when the backup was due.`
     : `${due}.`
 }
@@ -48,9 +48,11 @@ function describeMissedJob(backups: readonly MissedBackup[], first: MissedBackup
 
 /** Explains the missing backup of one guest. */
 export function describeMissedBackup(backup: MissedBackup, context: ClusterContext): string {
-  const { job, guest, lastGood, missDetails } = backup
+  const { job, guest, lastGood, missedBackupDetails } = backup
   const since = lastGood && `has not been backed up since ${formatNodeTime(context, guest.node, lastGood.endS)}`
-  const cause = missDetails.hasJobRun ? `ran on ${guest.node} but skipped this guest` : `did not run on ${guest.node}`
+  const cause = missedBackupDetails.hasJobRun
+    ? `ran on ${guest.node} but skipped this guest`
+    : `did not run on ${guest.node}`
   return `${formatGuestName(guest)} ${since ?? 'has no backup on record'}: job ${formatBackupJobName(job)} ${cause}.${describeDueTime(backup, context)}`
 }
 
@@ -60,9 +62,11 @@ function groupIntoFindings(
   describe: (backups: readonly MissedBackup[], first: MissedBackup) => string,
 ): Finding[] {
   return [...Map.groupBy(backups, getSubject)].flatMap(([subject, group]) =>
-    group
-      .slice(0, 1)
-      .map((first) => ({ subject, sentence: describe(group, first), suppressedBy: first.missDetails.suppressedBy })),
+    group.slice(0, 1).map((first) => ({
+      subject,
+      sentence: describe(group, first),
+      suppressedBy: first.missedBackupDetails.suppressedBy,
+    })),
   )
 }
 
@@ -97,11 +101,13 @@ const jobOverdueAlert: CheckAlert = {
     'Run the job now under Datacenter > Backup. Then check that the node is powered on at the scheduled time and that pvescheduler is running.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} has not run on ${node}`,
   findProblems: (context) =>
     groupIntoFindings(
-      listMissedBackups(context).filter(({ missDetails }) => !missDetails.isCausedByWatchdog && !missDetails.hasJobRun),
+      listMissedBackups(context).filter(
+        ({ missedBackupDetails }) => !missedBackupDetails.isCausedByWatchdog && !missedBackupDetails.hasJobRun,
+      ),
       formatJobSubject,
       (backups, first) => describeMissedJob(backups, first, context),
     ),
@@ -116,13 +122,13 @@ const guestOverdueAlert: CheckAlert = {
   firstStep: 'Back the guest up now, and check the job’s latest task log.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `The backup of ${subjectName} is overdue`,
   findProblems(context) {
     const openSubjects = new Set(context.open('PveBackupOverdue').map(({ subject }) => subject))
-    const isReported = ({ missDetails, guest }: MissedBackup) =>
-      !missDetails.isCausedByWatchdog &&
-      (missDetails.hasJobRun || openSubjects.has(guest.id)) &&
+    const isReported = ({ missedBackupDetails, guest }: MissedBackup) =>
+      !missedBackupDetails.isCausedByWatchdog &&
+      (missedBackupDetails.hasJobRun || openSubjects.has(guest.id)) &&
       !guest.tags.includes(NO_ALERT_TAG)
     return groupIntoFindings(
       listMissedBackups(context).filter(isReported),
@@ -150,12 +156,12 @@ const backupSkippedAlert: CheckAlert = {
   firstStep: 'Run the job now, or enable its "Repeat missed" option so that Proxmox catches up automatically.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} was skipped on ${node}`,
   findProblems: (context) =>
     groupIntoFindings(
-      listMissedBackups(context).filter(({ missDetails }) => missDetails.isCausedByWatchdog),
-      ({ job, missDetails }) => `${job.id}/${missDetails.nodeAtDueTime}`,
+      listMissedBackups(context).filter(({ missedBackupDetails }) => missedBackupDetails.isCausedByWatchdog),
+      ({ job, missedBackupDetails }) => `${job.id}/${missedBackupDetails.nodeAtDueTime}`,
       (backups, first) =>
         `Proxmox skipped backup job ${formatBackupJobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${formatTruncatedList(backups.map(({ guest }) => formatGuestName(guest)))}.`,
     ),
@@ -182,7 +188,7 @@ export const backupSchedules: Check = {
     PveBackupSkipped: backupSkippedAlert,
   },
   applies: ({ model }) => model.backups === undefined || listEnabledJobs(model).length > 0,
-  listUnchecked: (context) =>
+  listUncheckedItems: (context) =>
     [...new Set(listExpectedBackups(context).flatMap(({ unknownReason }) => unknownReason ?? []))].map((why) => ({
       description: 'the scheduled backups',
       why,
@@ -196,7 +202,7 @@ export const backupSchedules: Check = {
           { backup_job: backups[0]?.job.id ?? '', node: backups[0]?.guest.node ?? '' },
           backups.some(({ state }) => state === 'unknown')
             ? undefined
-            : backups.filter(({ missDetails }) => missDetails).length,
+            : backups.filter(({ missedBackupDetails }) => missedBackupDetails).length,
         ]),
     },
   },

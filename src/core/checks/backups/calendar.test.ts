@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type Calendar, findLastDueS, formatTimestamp, longestGapS, parseCalendar } from './calendar.ts'
+import { type Calendar, computeLongestGapSeconds, findLastDueS, formatTimestamp, parseCalendar } from './calendar.ts'
 
 /** Wednesday, 4 March 2026, 12:10 UTC. */
 const NOW_S = 1_772_626_200
@@ -25,7 +25,7 @@ test.each([
   ['2025-12-24 18:00', '2025-12-24 18:00', undefined],
 ])('the schedule %s was last due at %s, and pauses for at most %s hours', (schedule, due, gap) => {
   expect(formatTimestamp(findLastDueS(calendar(schedule), NOW_S, 0) ?? 0, 0)).toBe(due)
-  expect(longestGapS(calendar(schedule), NOW_S)).toBe(gap && gap * HOUR_S)
+  expect(computeLongestGapSeconds(calendar(schedule), NOW_S)).toBe(gap && gap * HOUR_S)
 })
 
 test('a schedule follows the zone of the node unless it says UTC', () => {

@@ -100,7 +100,7 @@ export function findLastDueS(
  * Returns the longest gap between two runs in the last 800 days, or undefined if the event was due on fewer than two
  * days.
  */
-export function longestGapS({ matchesDay, timesS }: Calendar, atS: number): number | undefined {
+export function computeLongestGapSeconds({ matchesDay, timesS }: Calendar, atS: number): number | undefined {
   const [latestS = 0] = timesS
   const earliestS = timesS.at(-1) ?? 0
   const today = Math.floor(atS / DAY_S)

@@ -42,7 +42,7 @@ export type ExpectedBackup = {
   readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
   readonly lastGood?: GuestBackup
   /** Details of the missed backup. They are set even if a running backup task may still back up the guest. */
-  readonly missDetails?: MissedBackupDetails
+  readonly missedBackupDetails?: MissedBackupDetails
   /** Why the state is unknown. Omitted if another alert already reports the reason. */
   readonly unknownReason?: string
 }
@@ -51,9 +51,9 @@ export type MissedBackupDetails = {
   /** True if the job ran on the guest's node but did not back up the guest. */
   readonly hasJobRun: boolean
   /** When the missed run was due. Undefined if the node's time zone is unknown. */
-  readonly dueS?: number
+  readonly dueAtS?: number
   /** Set if the watchdog caused `nodeAtDueTime` to be down when the run was due. Describes what the watchdog did. */
-  readonly watchdogCause?: string
+  readonly watchdogActionDescription?: string
   readonly nodeAtDueTime: string
   /** True if the backup is missing only because the watchdog caused the node to be down. */
   readonly isCausedByWatchdog: boolean
@@ -62,10 +62,10 @@ export type MissedBackupDetails = {
 
 /** The most recent time at which a job was due on a node, and the runs since then. */
 type ScheduleSlot = {
-  readonly dueS: number
+  readonly dueAtS: number
   /** Runs that started at or after this time are treated as the run that was due at `dueS`. */
-  readonly fromS: number
-  readonly isExact: boolean
+  readonly fromSeconds: number
+  readonly isDueTimeExact: boolean
   /** The tasks on all nodes that are, or may be, runs of the job. */
   readonly runs: readonly Task[]
 }
@@ -91,7 +91,7 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
     const getSlot = (node: string, agoS: number) => {
       const key = `${node} ${agoS}`
       if (!slots.has(key))
-        slots.set(key, findLastSlot(job, nowS - agoS, getBackupHistory(context, node)?.offsetS, backupIndex))
+        slots.set(key, findLastSlot(job, nowS - agoS, getBackupHistory(context, node)?.utcOffsetSeconds, backupIndex))
       return slots.get(key)
     }
     const sinceS = membership?.sinceS[backupJobKey(job)]
@@ -106,15 +106,15 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       const lastGood = backups?.find(({ ok, storage }) => ok && mayBeSameStorage(storage, job.storage))
       const withState = (
         state: ExpectedBackup['state'],
-        missDetails?: MissedBackupDetails,
+        missedBackupDetails?: MissedBackupDetails,
         unknownReason?: string,
       ): ExpectedBackup => {
-        const mayBeInProgress = guest.lock === 'backup' || missDetails !== undefined
+        const mayBeInProgress = guest.lock === 'backup' || missedBackupDetails !== undefined
         return {
           job,
           guest,
           lastGood,
-          missDetails,
+          missedBackupDetails,
           unknownReason,
           state: mayBeInProgress && busyNodes.has(node) ? 'running' : state,
         }
@@ -122,7 +122,7 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       const graceS = context.threshold(BACKUP_OVERDUE_THRESHOLD, { node, storage: job.storage, guest: vmid }) / 1000
       const slot = getSlot(node, graceS)
       const isSatisfied = (dueSlot: ScheduleSlot | undefined) =>
-        last !== undefined && last.startS >= (dueSlot?.fromS ?? 0)
+        last !== undefined && last.startS >= (dueSlot?.fromSeconds ?? 0)
       if (job.schedule !== undefined && getJobCalendar(job) === undefined) {
         return withState('unknown', undefined, `Could not parse the schedule "${job.schedule}" for job ${job.id}.`)
       }
@@ -136,29 +136,32 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       const isFiring = firingSubjects.has(`${job.id}/${node}`) || firingSubjects.has(guest.id)
       const seenS = sinceS?.[vmid] ?? nowS
       const memberSinceS = Math.max(seenS === membership.firstS || isFiring ? 0 : seenS, guest.createdS ?? 0)
-      if (memberSinceS > slot.dueS) return withState(last === undefined ? 'waiting' : last.ok ? 'ok' : 'failed')
-      const existed = last !== undefined || seenS < slot.dueS || nowS - guest.row.uptimeS < slot.dueS || isFiring
+      if (memberSinceS > slot.dueAtS) return withState(last === undefined ? 'waiting' : last.ok ? 'ok' : 'failed')
+      const existed = last !== undefined || seenS < slot.dueAtS || nowS - guest.row.uptimeS < slot.dueAtS || isFiring
       const verdict = classifyMissingBackup(slot, guest, existed)
       if (verdict === 'failed' || verdict === 'waiting') return withState(verdict)
       if (verdict === 'unread') {
         return withState('unknown', undefined, online.has(node) ? 'Could not fetch a backup task log.' : undefined)
       }
-      if (last === undefined && verdict === 'not-run' && history.fromS > slot.dueS) return withState('unknown')
+      if (last === undefined && verdict === 'not-run' && history.fromSeconds > slot.dueAtS) return withState('unknown')
 
       // Also check the node of the last backup, because HA or an update may have moved the guest off a node that was
       // down.
-      const findOutageCause = (name: string) => context.evidence.explainWatchdogOutage?.(name, slot.dueS * 1000)
-      const offNode = [node, last?.node ?? node].find((name) => slot.isExact && findOutageCause(name) !== undefined)
-      const watchdogCause = offNode && findOutageCause(offNode)
-      const earlierSlot = watchdogCause === undefined ? undefined : getSlot(node, graceS + SKIPPED_RUN_GRACE_S)
+      const findOutageCause = (name: string) => context.evidence.explainWatchdogOutage?.(name, slot.dueAtS * 1000)
+      const offNode = [node, last?.node ?? node].find(
+        (name) => slot.isDueTimeExact && findOutageCause(name) !== undefined,
+      )
+      const watchdogActionDescription = offNode && findOutageCause(offNode)
+      const earlierSlot =
+        watchdogActionDescription === undefined ? undefined : getSlot(node, graceS + SKIPPED_RUN_GRACE_S)
       const isCausedByWatchdog =
-        watchdogCause !== undefined &&
+        watchdogActionDescription !== undefined &&
         !isFiring &&
-        (isSatisfied(earlierSlot) || memberSinceS > (earlierSlot?.dueS ?? 0))
+        (isSatisfied(earlierSlot) || memberSinceS > (earlierSlot?.dueAtS ?? 0))
       return withState(isCausedByWatchdog ? 'skipped' : 'overdue', {
         hasJobRun: verdict === 'left-out',
-        dueS: slot.isExact ? slot.dueS : undefined,
-        watchdogCause,
+        dueAtS: slot.isDueTimeExact ? slot.dueAtS : undefined,
+        watchdogActionDescription,
         nodeAtDueTime: offNode ?? node,
         isCausedByWatchdog,
         suppressedBy: busyNodes.has(node)
@@ -183,12 +186,18 @@ function findLastSlot(
 ): ScheduleSlot | undefined {
   const calendar = getJobCalendar(job)
   if (calendar === undefined) return undefined
-  const isExact = offsetS !== undefined || calendar.isUtc
+  const isDueTimeExact = offsetS !== undefined || calendar.isUtc
   const gapS = getLongestJobGapS(job, atS)
-  const dueS = isExact ? findLastDueS(calendar, atS, offsetS ?? 0) : gapS && atS - gapS
-  if (dueS === undefined) return undefined
-  const fromS = dueS - ((gapS ?? EARLY_START_TOLERANCE_S) < EARLY_START_TOLERANCE_S ? 0 : EARLY_START_TOLERANCE_S)
-  return { dueS, fromS, isExact, runs: tasks.filter((task) => task.startS >= fromS && mayBelongToJob(job, task, dueS)) }
+  const dueAtS = isDueTimeExact ? findLastDueS(calendar, atS, offsetS ?? 0) : gapS && atS - gapS
+  if (dueAtS === undefined) return undefined
+  const fromSeconds =
+    dueAtS - ((gapS ?? EARLY_START_TOLERANCE_S) < EARLY_START_TOLERANCE_S ? 0 : EARLY_START_TOLERANCE_S)
+  return {
+    dueAtS,
+    fromSeconds,
+    isDueTimeExact,
+    runs: tasks.filter((task) => task.startS >= fromSeconds && mayBelongToJob(job, task, dueAtS)),
+  }
 }
 
 /**

@@ -4,7 +4,7 @@ import type { BackupJob } from '../../cluster/types.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { MINUTE } from '../frame/check.ts'
 import type { Reading } from '../frame/reading.ts'
-import { type Calendar, longestGapS, parseCalendar } from './calendar.ts'
+import { type Calendar, computeLongestGapSeconds, parseCalendar } from './calendar.ts'
 
 const getCachedSchedule = memoizeByIdentity((job: BackupJob): { readonly calendar?: Calendar; gapS?: number } => ({
   calendar: parseCalendar(job.schedule ?? ''),
@@ -15,7 +15,7 @@ export const getJobCalendar = (job: BackupJob) => getCachedSchedule(job).calenda
 /** Returns the longest gap between two runs of a job, or undefined if the job does not repeat. */
 export function getLongestJobGapS(job: BackupJob, nowS: number): number | undefined {
   const schedule = getCachedSchedule(job)
-  schedule.gapS ??= (schedule.calendar && longestGapS(schedule.calendar, nowS)) ?? 0
+  schedule.gapS ??= (schedule.calendar && computeLongestGapSeconds(schedule.calendar, nowS)) ?? 0
   return schedule.gapS || undefined
 }
 

@@ -37,7 +37,7 @@ const replicationFailedAlert: CheckAlert = {
   firstStep: 'Check the replication job’s log.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `Replication job ${subjectName} is failing`,
   findProblems: (context) =>
     activeReplicationJobs(context.model)
@@ -85,7 +85,7 @@ const replicationStaleAlert: CheckAlert = {
   firstStep: 'Run pvesr status on the source node.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `Replication job ${subjectName} is overdue`,
   findProblems: (context) =>
     activeReplicationJobs(context.model)

@@ -43,8 +43,8 @@ function describeBackupState(
   hasOwnFailure: boolean,
   context: ClusterContext,
 ): string | undefined {
-  const { missDetails, state, job, unknownReason } = backup
-  if (missDetails !== undefined) return describeMissedBackup({ ...backup, missDetails }, context)
+  const { missedBackupDetails, state, job, unknownReason } = backup
+  if (missedBackupDetails !== undefined) return describeMissedBackup({ ...backup, missedBackupDetails }, context)
   return state === 'failed' && !hasOwnFailure ? `Job ${job.id} failed before it reached this guest.` : unknownReason
 }
 

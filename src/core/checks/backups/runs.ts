@@ -13,9 +13,9 @@ export type BackupHistory = {
   /** The node's finished backup tasks, newest first. */
   readonly runs: readonly Task[]
   /** Runs older than this time may be missing. It is 0 if the history is complete. */
-  readonly fromS: number
+  readonly fromSeconds: number
   /** The node's local time minus UTC. */
-  readonly offsetS?: number
+  readonly utcOffsetSeconds?: number
 }
 
 const TASKS_PATH = '/nodes/{node}/tasks'
@@ -58,8 +58,8 @@ export const backupHistory: Reading<BackupHistory> = {
     const gapsS = model?.backups?.value.jobs.map((job) => (job.enabled && getLongestJobGapS(job, nowS)) || 0)
     const cutoffS = gapsS === undefined ? 0 : nowS - 2 * Math.max(0, ...gapsS)
     const retainedRuns = allRuns.filter((run, index) => index < MIN_RUNS || (index < MAX_RUNS && run.startS >= cutoffS))
-    const fromS = Math.max(
-      previous?.fromS ?? 0,
+    const fromSeconds = Math.max(
+      previous?.fromSeconds ?? 0,
       isRotated ? (tasks.at(-1)?.startS ?? 0) : 0,
       allRuns[retainedRuns.length]?.startS ?? 0,
     )
@@ -69,7 +69,7 @@ export const backupHistory: Reading<BackupHistory> = {
       const shouldFetchLog = !hasLog(run) && logsLeft-- > 0
       runs.push(hasLog(run) ? run : { ...run, log: (shouldFetchLog && (yield* readLog(run))) || 'unread' })
     }
-    return { runs, fromS, offsetS: (yield* readUtcOffsetS(node)) ?? previous?.offsetS }
+    return { runs, fromSeconds, utcOffsetSeconds: (yield* readUtcOffsetS(node)) ?? previous?.utcOffsetSeconds }
   },
 }
 
@@ -117,7 +117,7 @@ export function getBackupHistory(context: ClusterContext, node: string): BackupH
 
 /** Formats a time in a node's time zone, which is the zone that its schedules use. */
 export function formatNodeTime(context: ClusterContext, node: string, atS: number): string {
-  return formatTimestamp(atS, getBackupHistory(context, node)?.offsetS)
+  return formatTimestamp(atS, getBackupHistory(context, node)?.utcOffsetSeconds)
 }
 
 /** Reports whether the cluster's task list is current and the backup history of every online node has been read. */

@@ -13,7 +13,7 @@ const apiUnreadableAlert: CheckAlert = {
   keepFiringMs: MINUTE,
   summary: (subjectName) => `Some API requests to ${subjectName} are failing`,
   findProblems({ model }) {
-    const endpoints = Object.entries(model.unreachedEndpoints)
+    const endpoints = Object.entries(model.unreachableEndpointErrors)
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       .map(([endpoint, { code, sentence }]) => ({
         subject: endpoint,
@@ -32,7 +32,7 @@ const apiUnreadableAlert: CheckAlert = {
   },
   isKnown({ model }, subject) {
     const node = findNodeByName(model, subject)
-    if (node === undefined) return model.unreachedEndpoints[subject] === undefined
+    if (node === undefined) return model.unreachableEndpointErrors[subject] === undefined
     // Resolve the alert only if the node is responding, because an unreachable node might still deny access.
     return node.viewQuality === 'fresh' || node.viewQuality === 'no-quorum'
   },

@@ -62,7 +62,7 @@ export const haRecovery: Check = {
       firstStep: 'Run proxmox-watchdog what-if to see what else a failure would affect.',
       forMs: 30 * MINUTE,
       keepFiringMs: 10 * MINUTE,
-      expectedInPowerFailure: true,
+      isExpectedInPowerFailure: true,
       summary: (subjectName) => `HA would be unable to restart ${subjectName} if its node failed`,
       findProblems: (context) =>
         unrecoverableGuests(context).map((failover) => ({

@@ -98,7 +98,7 @@ const haStuckAlert: CheckAlert = {
   firstStep: 'Run ha-manager status on a node.',
   forMs: 10 * MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `HA cannot manage ${subjectName}`,
   findProblems: (context) =>
     (context.model.ha?.fresh === true ? context.model.ha.value.services : []).flatMap((service) => {

@@ -32,7 +32,7 @@ it.each([
   ['a former member that is only an endpoint', { endpoints: endpoints(1, 2, 3, 4) }, ['PveNodeLeft home/pve4']],
   [
     'a former member that is only a host',
-    { hosts: hosts(1, 2, 3, 4), knownNodeHosts: ['pve4'] },
+    { hosts: hosts(1, 2, 3, 4), hostsMatchedToNodes: ['pve4'] },
     ['PveNodeLeft home/pve4'],
   ],
 ])('the members of the cluster are compared with the configuration: %s', (_, evidence, expected) => {

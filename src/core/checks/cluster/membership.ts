@@ -81,7 +81,7 @@ const nodeLeftAlert: CheckAlert = {
     // - It was seen as a member earlier.
     // - An endpoint points at it and is not matched to a member, and every member already has its own host entry.
     const seen = [
-      ...(context.evidence.knownNodeHosts ?? []),
+      ...(context.evidence.hostsMatchedToNodes ?? []),
       ...context.open('PveNodeLeft').map(({ subject }) => subject),
     ]
     const hosts = spareHosts.filter(

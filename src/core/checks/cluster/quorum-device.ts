@@ -43,7 +43,7 @@ export const qdevice: Check = {
   area: 'cluster',
   sections: ['qdevice'],
   alerts: { PveQDeviceDown: qdeviceDown },
-  listUnchecked: ({ model: { qdevice } }) =>
+  listUncheckedItems: ({ model: { qdevice } }) =>
     qdevice?.fresh === true && qdevice.value.state === 'unknown'
       ? [
           {

@@ -16,7 +16,7 @@ const quorumLostAlert: CheckAlert = {
   firstStep: 'Check the network between the nodes, and run pvecm status on each.',
   forMs: 15 * SECOND,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} has lost quorum`,
   findProblems({ model }) {
     const inquorateViews = Object.values(model.viewComparison.views).filter(
@@ -79,7 +79,7 @@ const quorumAtRiskAlert: CheckAlert = {
   firstStep: 'Do not reboot another node until the missing votes are back.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} will lose quorum if one more vote is lost`,
   findProblems(context) {
     const { nodes } = context.model
@@ -130,7 +130,7 @@ const missingVotesAlert: CheckAlert = {
   firstStep: 'Bring the missing members back online, or remove them from the cluster.',
   forMs: 15 * MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is missing quorum votes`,
   findProblems({ model }) {
     const { cluster, nodes } = model

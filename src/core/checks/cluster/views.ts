@@ -13,12 +13,13 @@ const clusterViewMismatchAlert: CheckAlert = {
   firstStep: 'Run proxmox-watchdog cluster to see what each node reports.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `The nodes of ${subjectName} disagree about its state`,
   findProblems({ model }): Finding[] {
     const { viewComparison, nodes } = model
     if (viewComparison.differences.length === 0) return []
-    const isJoining = viewComparison.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
+    const isJoining =
+      viewComparison.splitBrainMessage === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
     // An isolated node disagrees with the rest of the cluster about every other member. Omit these membership
     // differences, and describe only the loss of quorum.
     const hasIsolatedNode = viewComparison.differences.some(({ kind }) => kind === 'quorum')
@@ -29,9 +30,10 @@ const clusterViewMismatchAlert: CheckAlert = {
     return [
       {
         subject: CLUSTER_SUBJECT,
-        sentence: [...(viewComparison.splitBrain === undefined ? [] : [viewComparison.splitBrain]), ...sentences].join(
-          ' ',
-        ),
+        sentence: [
+          ...(viewComparison.splitBrainMessage === undefined ? [] : [viewComparison.splitBrainMessage]),
+          ...sentences,
+        ].join(' '),
         suppressedBy: isJoining ? 'A node that has just booted is still joining the cluster.' : undefined,
       },
     ]
@@ -41,8 +43,8 @@ const clusterViewMismatchAlert: CheckAlert = {
 }
 
 /** Reports whether any poll has succeeded or failed since startup. Nothing is known before that. */
-function hasBeenPolled({ viewComparison, unreachedEndpoints }: ClusterModel): boolean {
-  return Object.keys(viewComparison.views).length + Object.keys(unreachedEndpoints).length > 0
+function hasBeenPolled({ viewComparison, unreachableEndpointErrors }: ClusterModel): boolean {
+  return Object.keys(viewComparison.views).length + Object.keys(unreachableEndpointErrors).length > 0
 }
 
 const staleViewAlert: CheckAlert = {
@@ -53,7 +55,7 @@ const staleViewAlert: CheckAlert = {
   firstStep: 'Run proxmox-watchdog proxmox check to test the connection.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is not reporting its status`,
   findProblems({ model, cleanStops, evidence }) {
     if (!hasBeenPolled(model)) return []
@@ -97,13 +99,16 @@ function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
 }
 
 function formatErrorSuffix(node: NodeModel, model: ClusterModel): string {
-  const error = node.errors.status ?? model.unreachedEndpoints[findUnreachableEndpoint(node, model) ?? '']
+  const error = node.errors.status ?? model.unreachableEndpointErrors[findUnreachableEndpoint(node, model) ?? '']
   return error === undefined ? '.' : `: ${error.sentence}`
 }
 
 /** Finds a node's endpoint by address, because an endpoint that never responded has no known node name. */
-function findUnreachableEndpoint({ name, ip }: NodeModel, { unreachedEndpoints }: ClusterModel): string | undefined {
-  return Object.keys(unreachedEndpoints).find((endpoint) => {
+function findUnreachableEndpoint(
+  { name, ip }: NodeModel,
+  { unreachableEndpointErrors }: ClusterModel,
+): string | undefined {
+  return Object.keys(unreachableEndpointErrors).find((endpoint) => {
     const host = /^(?:\w+:\/\/)?\[?([^\]/]+?)\]?(?::\d+)?(?:\/|$)/.exec(endpoint)?.[1]
     return host !== undefined && (host === ip || host === name)
   })

@@ -37,7 +37,7 @@ export type BlindSpot = UncheckedItem & {
   /** The reading for which the token lacks a privilege. */
   readonly forbiddenReading?: Pick<Reading, 'description' | 'requiredPrivileges'>
   /** True if the blind spot is expected, or if another alert reports its cause. */
-  readonly isExplained?: boolean
+  readonly hasKnownCause?: boolean
 }
 
 /**
@@ -55,13 +55,13 @@ export function findBlindSpots(check: AnyCheck, context: CheckContext): readonly
       const result = context.read(reading, node)
       if (result.state !== 'unknown' || result.error === undefined) return []
       const { code, sentence } = result.error
-      const isExplained = (context.mayBeOff && SERVER_OFF_FAILURES.has(code)) || isApiDown(cluster, node)
+      const hasKnownCause = (context.mayBeOff && SERVER_OFF_FAILURES.has(code)) || isApiDown(cluster, node)
       return [
         {
           node,
           description: reading.description,
           why: sentence,
-          isExplained,
+          hasKnownCause,
           ...(code === 'forbidden' && { forbiddenReading: reading }),
         },
       ]
@@ -69,7 +69,7 @@ export function findBlindSpots(check: AnyCheck, context: CheckContext): readonly
   )
   const clusterSpots =
     cluster === undefined ? [] : [...findUnreadableSections(check, cluster), ...findUnreadableJournals(check, cluster)]
-  return [...clusterSpots, ...readingSpots, ...(check.listUnchecked?.(context) ?? [])]
+  return [...clusterSpots, ...readingSpots, ...(check.listUncheckedItems?.(context) ?? [])]
 }
 
 /** Reports whether a node's own API endpoint has stopped responding, which the PveViewStale alert already reports. */
@@ -85,8 +85,8 @@ function findUnreadableSections({ sections = [] }: AnyCheck, { model }: ClusterC
     for (const { name, online, viewQuality, errors } of model.nodes) {
       const error = errors[section]
       if (online !== true || error === undefined || error.code === 'not-supported') continue
-      const isExplained = viewQuality !== 'fresh' || PERSISTENT_FAILURES.has(error.code)
-      spots.push({ node: dataScope === 'node' ? name : undefined, description, why: error.sentence, isExplained })
+      const hasKnownCause = viewQuality !== 'fresh' || PERSISTENT_FAILURES.has(error.code)
+      spots.push({ node: dataScope === 'node' ? name : undefined, description, why: error.sentence, hasKnownCause })
     }
   }
   return spots
@@ -107,7 +107,7 @@ function findUnreadableJournals({ journals = [] }: AnyCheck, cluster: ClusterCon
       node: name,
       description: JOURNAL_READING_METADATA.description,
       why: error.sentence,
-      isExplained: isApiDown(cluster, name),
+      hasKnownCause: isApiDown(cluster, name),
     }
     return [error.code === 'forbidden' ? { ...spot, forbiddenReading: JOURNAL_READING_METADATA } : spot]
   })
@@ -156,11 +156,11 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
     firstStep,
     forMs: 30 * MINUTE,
     keepFiringMs: 5 * MINUTE,
-    expectedInPowerFailure: true,
+    isExpectedInPowerFailure: true,
     summary: (what) => `${what} is only partially monitored`,
     findProblems(context) {
       const spots = getBlindSpots(context).filter(
-        ({ forbiddenReading, isExplained }) => !forbiddenReading && isExplained !== true,
+        ({ forbiddenReading, hasKnownCause }) => !forbiddenReading && hasKnownCause !== true,
       )
       return [...Map.groupBy(spots, ({ node = '' }) => node)].map(
         ([node, nodeSpots]): Finding => ({

@@ -101,7 +101,7 @@ export type CheckAlert<Context = ClusterContext> = {
   /** Disables flap damping, so that every occurrence is reported. */
   readonly everyTime?: boolean
   /** Suppresses new alerts while the power failure plan shuts the cluster down and starts it again. */
-  readonly expectedInPowerFailure?: boolean
+  readonly isExpectedInPowerFailure?: boolean
   /**
    * A Prometheus rule to use instead of the generated one. It also works for users who scrape only
    * prometheus-pve-exporter.
@@ -186,7 +186,7 @@ type BaseCheck<Context> = {
    * Returns what the check cannot evaluate. Unreadable sections and readings are reported automatically and need not be
    * included.
    */
-  listUnchecked?(context: Context): readonly UncheckedItem[]
+  listUncheckedItems?(context: Context): readonly UncheckedItem[]
   /** Returns the rows that the web page and the API show. It is called only on request. */
   rows?(context: Context): readonly CheckRow[]
 }

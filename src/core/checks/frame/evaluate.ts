@@ -62,7 +62,7 @@ function evaluateCheckAlert(
   context: CheckContext,
 ): EvaluatedCheckAlert {
   const powerFailureReason =
-    alert.expectedInPowerFailure === true ? asClusterContext(context)?.evidence.powerFailure : undefined
+    alert.isExpectedInPowerFailure === true ? asClusterContext(context)?.evidence.powerFailure : undefined
   const found = alert.findProblems(context)
   const findings =
     powerFailureReason === undefined

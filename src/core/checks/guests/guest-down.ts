@@ -12,7 +12,7 @@ const guestDown: CheckAlert = {
   firstStep: 'Start the guest, or tag it no-alert if it is meant to be off.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   // The rule excludes guests that are silenced by a tag or locked by a task. It also excludes frozen guests and guests
   // on offline nodes, because separate alerts cover those cases.
   exporterRule: {
@@ -150,7 +150,7 @@ export const runningGuestsCheck: Check = {
   alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: staleMaintenanceTagAlert },
   // pvestatd reports the state of the guests. If it is stuck, the node stays online but all its guests have an unknown
   // state.
-  listUnchecked(context) {
+  listUncheckedItems(context) {
     const { guests, nodes } = context.model
     const nodesWithUnknownGuests = new Set(
       guests.flatMap(({ running, template, node }) => (running === undefined && !template ? [node] : [])),

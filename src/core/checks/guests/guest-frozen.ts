@@ -84,7 +84,7 @@ const guestFrozen: CheckAlert = {
   firstStep: 'Check the node’s journal to find the cause.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is frozen`,
   findProblems: (context) =>
     context.model.guests

@@ -18,7 +18,7 @@ type OomKill = {
    */
   readonly isFatal: boolean
   readonly at: Instant
-  readonly loggedMs: number
+  readonly loggedAtMs: number
 }
 
 const MAX_KILLS = 50
@@ -48,9 +48,9 @@ const oomKillsReading: JournalReading<readonly OomKill[]> = {
       (identifier === 'kernel' && pid === undefined && VICTIM_CGROUP_PATTERN.exec(message)) || []
     if (vm === undefined && container === undefined) return before
     const guest = vm === undefined ? `lxc/${container}` : `qemu/${vm}`
-    if (before.some((kill) => kill.guest === guest && kill.loggedMs === timeMs)) return before
+    if (before.some((kill) => kill.guest === guest && kill.loggedAtMs === timeMs)) return before
     const isFatal = vm !== undefined || group === '/ns/init.scope'
-    const kill = { guest, isGlobal: message.includes('global_oom'), isFatal, at: now, loggedMs: timeMs }
+    const kill = { guest, isGlobal: message.includes('global_oom'), isFatal, at: now, loggedAtMs: timeMs }
     // Replace the guest's earlier entries, so that a container with frequent kills does not push other guests off the
     // list.
     return [...before.filter((entry) => entry.guest !== guest || (entry.isFatal && !isFatal)), kill].slice(-MAX_KILLS)

@@ -11,7 +11,7 @@ const guestNotStarted: CheckAlert = {
   firstStep: 'Check the log of the node’s bulk start task, then start the guests.',
   forMs: MINUTE,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `Guests did not start when ${subjectName} booted`,
   findProblems: ({ model, boots, evidence }) =>
     model.nodes.flatMap(({ name, inMaintenance }): Finding[] => {

@@ -19,7 +19,9 @@ const LINK_FLAPS_THRESHOLD: Threshold = {
     'How many times a corosync link may go down and come back up within an hour before PveCorosyncLinkFlapping fires.',
 }
 
-/** One link from a node to one peer. `loggedMs` is the time in the journal, and `at` is when the line was received. */
+/**
+ * One link from a node to one peer. `loggedAtMs` is the time in the journal, and `at` is when the line was received.
+ */
 type Link = {
   readonly peerId: number
   readonly link: string
@@ -28,8 +30,8 @@ type Link = {
    * True if all links to the peer are down, for example because the peer is rebooting. Other alerts cover that case.
    */
   readonly isPeerLost: boolean
-  readonly loggedMs: number
-  readonly flaps: readonly { readonly loggedMs: number; readonly at: Instant }[]
+  readonly loggedAtMs: number
+  readonly flaps: readonly { readonly loggedAtMs: number; readonly at: Instant }[]
 }
 /** `configured` lists the link numbers in corosync.conf, if corosync has logged them. */
 type LinkStates = { readonly links: readonly Link[]; readonly configured?: readonly string[] }
@@ -65,18 +67,18 @@ const linkStatesReading: JournalReading<LinkStates> = {
     const links =
       link === undefined
         ? before.links.map((entry) => (entry.peerId === lostPeerId ? { ...entry, isPeerLost: true } : entry))
-        : applyLinkChange(before.links, { peerId: Number(peer), link, isUp: state !== 'down', loggedMs: timeMs }, now)
+        : applyLinkChange(before.links, { peerId: Number(peer), link, isUp: state !== 'down', loggedAtMs: timeMs }, now)
     return { ...before, links }
   },
 }
 
 function applyLinkChange(links: readonly Link[], change: Omit<Link, 'isPeerLost' | 'flaps'>, now: Instant): Link[] {
-  const { peerId, link, isUp, loggedMs } = change
+  const { peerId, link, isUp, loggedAtMs } = change
   const last = links.find((entry) => entry.peerId === peerId && entry.link === link)
-  const flaps = (last?.flaps ?? []).filter((flap) => Math.abs(loggedMs - flap.loggedMs) < HOUR).slice(-MAX_FLAPS)
-  const isBackUp = isUp && last?.isUp === false && !flaps.some((flap) => flap.loggedMs === last.loggedMs)
-  if (isBackUp && (!last.isPeerLost || loggedMs - last.loggedMs <= MAX_FLAP_MS))
-    flaps.push({ loggedMs: last.loggedMs, at: now })
+  const flaps = (last?.flaps ?? []).filter((flap) => Math.abs(loggedAtMs - flap.loggedAtMs) < HOUR).slice(-MAX_FLAPS)
+  const isBackUp = isUp && last?.isUp === false && !flaps.some((flap) => flap.loggedAtMs === last.loggedAtMs)
+  if (isBackUp && (!last.isPeerLost || loggedAtMs - last.loggedAtMs <= MAX_FLAP_MS))
+    flaps.push({ loggedAtMs: last.loggedAtMs, at: now })
   const others = links.flatMap((entry) => {
     if (entry === last) return []
     if (entry.peerId !== peerId || !entry.isPeerLost) return [entry]
@@ -148,7 +150,7 @@ const linkDown: CheckAlert = {
   firstStep: TROUBLESHOOTING_HINT,
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (_, { link }) => `Corosync link ${link} is down`,
   findProblems(context) {
     const down = listNodeLinks(context).filter(
@@ -173,7 +175,7 @@ const linkFlapping: CheckAlert = {
   firstStep: TROUBLESHOOTING_HINT,
   forMs: 0,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (_, { link }) => `Corosync link ${link} is flapping`,
   findProblems(context) {
     const getFlapLimit = ({ name }: NodeModel) => context.threshold(LINK_FLAPS_THRESHOLD, { node: name })

@@ -11,7 +11,7 @@ const nodeOffline: CheckAlert = {
   firstStep: 'Check the node’s power and network connection.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (_what, { node, cluster }) => `${node ?? 'A node'} is offline in cluster ${cluster}`,
   findProblems(context) {
     return context.model.nodes

@@ -68,7 +68,7 @@ const serviceDown: CheckAlert = {
   // does not trigger the alert.
   forMs: 7 * MINUTE,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (_, { node, service }) => `${service} is not running on ${node}`,
   findProblems: (context) =>
     context.model.nodes.flatMap((node) =>

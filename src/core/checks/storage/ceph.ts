@@ -26,9 +26,9 @@ const usesCeph = ({ storages }: ClusterModel) => storages.some(({ type }) => typ
 
 /**
  * The Ceph status and the node that reported it. If no node has Ceph installed (as with an external Ceph cluster), both
- * are undefined. In that case, `searchedAt` records when all nodes were last tried.
+ * are undefined. In that case, `allNodesQueriedAt` records when all nodes were last tried.
  */
-type CephStatusLookup = { readonly node?: string; readonly ceph?: CephStatus; readonly searchedAt?: Instant }
+type CephStatusLookup = { readonly node?: string; readonly ceph?: CephStatus; readonly allNodesQueriedAt?: Instant }
 
 /**
  * Reads Ceph's health from any online node that has Ceph installed. This fallback is used when the regular poll goes to
@@ -42,7 +42,7 @@ export const cephFallbackReading: Reading<CephStatusLookup> = {
   requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit', 'Datastore.Audit'], below: false }],
   *read({ clusters: [model], previous, now }) {
     if (model === undefined || !isCephUnsupported(model) || !usesCeph(model)) return {}
-    if (previous?.searchedAt !== undefined && elapsedMs(previous.searchedAt, now) < HOUR) return previous
+    if (previous?.allNodesQueriedAt !== undefined && elapsedMs(previous.allNodesQueriedAt, now) < HOUR) return previous
     const online = model.nodes.flatMap(({ name, online }) => (online === true ? name : []))
     for (const node of online.toSorted((a, b) => Number(b === previous?.node) - Number(a === previous?.node))) {
       const status = yield* tryGet('/nodes/{node}/ceph/status', { node })
@@ -50,7 +50,7 @@ export const cephFallbackReading: Reading<CephStatusLookup> = {
       const ceph = status.ok ? parseCephStatus(status.value) : yield* fail(status)
       return ceph && { node, ceph }
     }
-    return online.length === model.nodes.length ? { searchedAt: now } : {}
+    return online.length === model.nodes.length ? { allNodesQueriedAt: now } : {}
   },
 }
 
@@ -91,7 +91,9 @@ function suppressionReason({ reasons }: CephHealth, context: ClusterContext): st
 
 function isCephRemoved(context: ClusterContext): boolean {
   if (!isCephUnsupported(context.model) || !isGuestListFresh(context)) return false
-  return !usesCeph(context.model) || context.listKnownValues(cephFallbackReading)[0]?.value.searchedAt !== undefined
+  return (
+    !usesCeph(context.model) || context.listKnownValues(cephFallbackReading)[0]?.value.allNodesQueriedAt !== undefined
+  )
 }
 
 function describeResolution(_subject: string, context: ClusterContext): string {
@@ -111,7 +113,7 @@ const cephWarning: CheckAlert = {
   firstStep: TROUBLESHOOTING_HINT,
   forMs: 5 * MINUTE,
   keepFiringMs: 2 * MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `Ceph reports a warning in ${subjectName}`,
   findProblems(context) {
     const health = getEffectiveHealth(context)
@@ -136,7 +138,7 @@ const cephError: CheckAlert = {
   firstStep: TROUBLESHOOTING_HINT,
   forMs: MINUTE,
   keepFiringMs: 2 * MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `Ceph reports an error in ${subjectName}`,
   findProblems(context) {
     const health = getEffectiveHealth(context)

@@ -255,7 +255,7 @@ export const diskHealth: Check = {
   thresholds: [SSD_WEAR_THRESHOLD, BAD_SECTORS_THRESHOLD],
   alerts: { PveDiskFailing: diskFailing, PveDiskBadSectors: badSectors, PveDiskWorn: diskWorn },
   applies: () => true,
-  listUnchecked: (context) =>
+  listUncheckedItems: (context) =>
     listDisks(context)
       .filter((disk) => disk.misses > 1 && !lacksSmart(disk))
       .map(({ node, name }) => ({

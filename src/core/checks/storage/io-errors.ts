@@ -84,7 +84,7 @@ const diskIoErrors: CheckAlert = {
   firstStep: 'Run journalctl -k on the node, then check the disk’s cable, power supply and SMART data.',
   forMs: 0,
   keepFiringMs: 0,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (_, { node, disk }) => `Disk ${disk} on ${node} has I/O errors`,
   findProblems: (context) =>
     listDiskErrors(context)

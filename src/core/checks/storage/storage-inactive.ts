@@ -11,7 +11,7 @@ const storageInactive: CheckAlert = {
   firstStep: 'Run pvesm status on the node to see the error.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
-  expectedInPowerFailure: true,
+  isExpectedInPowerFailure: true,
   summary: (subjectName) => `Storage ${subjectName} is not active`,
   findProblems(context) {
     const { model } = context

@@ -248,7 +248,7 @@ export const zfsPools: Check = {
       const result = context.read(zfsPoolsReading, name)
       return result.state === 'unknown' || (result.state === 'known' && result.value.length > 0)
     }),
-  listUnchecked: (context) =>
+  listUncheckedItems: (context) =>
     listZfsPools(context).flatMap(({ node, name, detailsError }) =>
       detailsError === undefined ? [] : [{ node, description: `the members of ZFS pool ${name}`, why: detailsError }],
     ),

@@ -39,7 +39,7 @@ export class ForecastRun {
   #round: number
   #wakeAtMs: number | undefined
   #scheduledInputs: ScheduledInput[] = []
-  #periodicTasks: { readonly intervalMs: number; nextMs: number; readonly run: () => void }[]
+  #periodicTasks: { readonly intervalMs: number; nextEventAtMs: number; readonly run: () => void }[]
 
   constructor(state: State, policy: UpsPolicy, at: Instant, assumptions: ForecastAssumptions) {
     this.state = state
@@ -52,13 +52,13 @@ export class ForecastRun {
     this.batteries = policy.units.map(({ name }) => new BatteryModel(state, policy, name, assumptions.runtimeMs))
     const { intervalMs, deviceCheckMs } = state.policy
     this.#periodicTasks = [
-      { intervalMs: UPS_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollUpses() },
-      { intervalMs: CLUSTER_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollClusters() },
+      { intervalMs: UPS_POLL_INTERVAL_MS, nextEventAtMs: 0, run: () => this.#pollUpses() },
+      { intervalMs: CLUSTER_POLL_INTERVAL_MS, nextEventAtMs: 0, run: () => this.#pollClusters() },
       // Intervals below one second add no accuracy, and would make simulating a day take minutes.
       ...[
         { intervalMs: Math.max(SECOND, intervalMs), run: () => this.#runProbeRound() },
         { intervalMs: Math.max(SECOND, deviceCheckMs), run: () => this.#pollPowerDevices() },
-      ].map((item) => ({ ...item, nextMs: item.intervalMs })),
+      ].map((item) => ({ ...item, nextEventAtMs: item.intervalMs })),
     ]
   }
 
@@ -71,7 +71,7 @@ export class ForecastRun {
     return this.#watchdogHost
   }
 
-  failMains(units: readonly string[] | undefined): void {
+  simulateMainsFailure(units: readonly string[] | undefined): void {
     for (const battery of this.batteries) battery.onBattery = units === undefined || units.includes(battery.unit)
   }
 
@@ -85,9 +85,9 @@ export class ForecastRun {
   /** Advances to the next scheduled event and processes it. */
   step(): void {
     const next = Math.min(
-      ...this.#periodicTasks.map(({ nextMs }) => nextMs),
+      ...this.#periodicTasks.map(({ nextEventAtMs }) => nextEventAtMs),
       ...this.#scheduledInputs.map(({ atMs }) => atMs),
-      this.site.nextMs(),
+      this.site.nextEventAtMs(),
       this.#wakeAtMs ?? Number.POSITIVE_INFINITY,
     )
     this.#advanceTimeTo(Math.max(next, this.nowMs))
@@ -96,8 +96,8 @@ export class ForecastRun {
     this.#scheduledInputs = this.#scheduledInputs.filter(({ atMs }) => atMs > this.nowMs)
     for (const { input } of dueInputs) this.#deliverInput(input())
     for (const item of this.#periodicTasks) {
-      if (item.nextMs > this.nowMs) continue
-      item.nextMs = this.nowMs + item.intervalMs
+      if (item.nextEventAtMs > this.nowMs) continue
+      item.nextEventAtMs = this.nowMs + item.intervalMs
       item.run()
     }
     for (let wakeups = 0; this.#wakeAtMs !== undefined && this.#wakeAtMs <= this.nowMs; wakeups += 1) {

@@ -86,7 +86,7 @@ function simulateOutage(
   let remainingChargeByUps: Record<string, number | undefined> = {}
   let mainsRestoredAtMs: number | undefined
   let completeSinceMs: number | undefined
-  if (activeOutage?.phase !== 'returning') run.failMains(assumptions.units)
+  if (activeOutage?.phase !== 'returning') run.simulateMainsFailure(assumptions.units)
   while (run.nowMs < HORIZON_MS) {
     run.step()
     for (const { unit, isEmpty } of run.batteries) if (isEmpty) emptyAtMsByUps[unit] ??= run.nowMs

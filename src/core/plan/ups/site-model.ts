@@ -22,7 +22,7 @@ const ONBOOT_DELAY_MS = 30_000
 /** A host still responds for this long after its shutdown begins. */
 const TIME_UNTIL_UNRESPONSIVE_MS = 5_000
 
-type SimulatedHost = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
+type SimulatedHost = { state: 'up' | 'going-down' | 'off' | 'booting'; nextTransitionAtMs?: number; outlet: boolean }
 type SimulatedGuest = PowerPlanGuest & { running?: boolean; startsAtMs?: number }
 
 export type SimulatedAction = { readonly afterMs: number; readonly complete: () => ActionResult }
@@ -106,8 +106,8 @@ export class SiteModel {
 
   advanceTo(nowMs: number): void {
     for (const [name, host] of this.#hosts) {
-      if (host.changesAtMs === undefined || host.changesAtMs > nowMs) continue
-      host.changesAtMs = undefined
+      if (host.nextTransitionAtMs === undefined || host.nextTransitionAtMs > nowMs) continue
+      host.nextTransitionAtMs = undefined
       if (host.state === 'going-down') this.#powerOff(name)
       else if (host.state === 'booting') this.#finishBoot(name, host, nowMs)
     }
@@ -121,8 +121,10 @@ export class SiteModel {
   }
 
   /** Returns the time at which the next host or guest changes state, or infinity if no change is scheduled. */
-  nextMs(): number {
-    const hosts = [...this.#hosts.values()].map(({ changesAtMs = Number.POSITIVE_INFINITY }) => changesAtMs)
+  nextEventAtMs(): number {
+    const hosts = [...this.#hosts.values()].map(
+      ({ nextTransitionAtMs = Number.POSITIVE_INFINITY }) => nextTransitionAtMs,
+    )
     const guests = [...this.#guests.values()].flat().map(({ startsAtMs = Number.POSITIVE_INFINITY }) => startsAtMs)
     return Math.min(Number.POSITIVE_INFINITY, ...hosts, ...guests)
   }
@@ -225,8 +227,8 @@ export class SiteModel {
     }
   }
 
-  #shutdownStartMs(host: string, { changesAtMs = 0 }: SimulatedHost): number {
-    return changesAtMs - this.#shutdownDurationMs(host)
+  #shutdownStartMs(host: string, { nextTransitionAtMs = 0 }: SimulatedHost): number {
+    return nextTransitionAtMs - this.#shutdownDurationMs(host)
   }
 
   #shutdownDurationMs(host: string): number {
@@ -237,7 +239,7 @@ export class SiteModel {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost?.state !== 'up') return
     simulatedHost.state = 'going-down'
-    simulatedHost.changesAtMs = nowMs + COMMAND_DURATION_MS + this.#shutdownDurationMs(host)
+    simulatedHost.nextTransitionAtMs = nowMs + COMMAND_DURATION_MS + this.#shutdownDurationMs(host)
   }
 
   /**
@@ -248,7 +250,8 @@ export class SiteModel {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost === undefined) return
     simulatedHost.state = 'booting'
-    simulatedHost.changesAtMs = nowMs + (longestRecentDurationMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
+    simulatedHost.nextTransitionAtMs =
+      nowMs + (longestRecentDurationMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
   }
 
   #finishBoot(name: string, host: SimulatedHost, nowMs: number): void {
@@ -262,7 +265,7 @@ export class SiteModel {
     const host = this.#hosts.get(name)
     if (host === undefined) return
     host.state = 'off'
-    host.changesAtMs = undefined
+    host.nextTransitionAtMs = undefined
     for (const guest of this.#listHostGuests(name)) {
       guest.running = false
       guest.startsAtMs = undefined

@@ -69,7 +69,7 @@ function isReadyForPowerCut(editor: UpdateRunEditor, context: InspectedHostConte
   // If a storage has become inactive since the guests left, one of those guests was probably serving it.
   const lostStorages = editor.host.storages.filter((name) => !node.storages.some(({ storage }) => storage === name))
   if (lostStorages.length > 0) {
-    editor.waitBriefly(
+    editor.waitWithShortDeadline(
       'storage',
       `Storage ${formatList(lostStorages)} has stopped working since the guests left ${host}.`,
     )

@@ -122,7 +122,7 @@ function haveMigratedGuestsArrived(editor: UpdateRunEditor, context: HostContext
     if (guest !== undefined && guest.running !== true && move.handling !== 'shut-down') {
       const sentence = `${move.name} is not running on ${guest.node} after its migration. Start it.${describeLastTaskFailure(guest)}`
       editor.setGuests(completedMoves)
-      editor.waitBriefly('guest-not-running', sentence)
+      editor.waitWithShortDeadline('guest-not-running', sentence)
       return false
     }
     completedMoves.push({ ...move, step: 'away', target: isOnSourceNode ? undefined : guest?.node })

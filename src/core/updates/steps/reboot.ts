@@ -158,7 +158,7 @@ export function findRejoinBlocker(editor: UpdateRunEditor, observation: UpdateOb
 function handleUnchangedBootId(editor: UpdateRunEditor, { bootId }: RebootProgress): void {
   if (editor.wasActionAccepted({ do: 'reboot', bootId })) {
     editor.wait('not-rebooted', `${editor.host.host} accepted the reboot command, but has not gone down.`)
-  } else if (!editor.isSettling()) editor.goToStep('rebooting')
+  } else if (!editor.isAwaitingActionEffect()) editor.goToStep('rebooting')
 }
 
 function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootProgress, sshError: string): void {

@@ -118,7 +118,7 @@ export function leaveMaintenance(editor: UpdateRunEditor, { node, host }: HostCo
     if (failure === undefined) return
     if (node.inMaintenance) return editor.stop('maintenance-failed', failure)
   }
-  if (node.inMaintenance) return editor.waitBriefly('maintenance', `${host} is still in HA maintenance.`)
+  if (node.inMaintenance) return editor.waitWithShortDeadline('maintenance', `${host} is still in HA maintenance.`)
   editor.goToStep('returning-guests', { maintenance: undefined })
 }
 
@@ -168,20 +168,21 @@ function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: Guest
   const isNodeUp = context.clusterState.nodes.some(({ node, online }) => node === guest.node && online)
   if (!isNodeUp) return giveUpOnGuest(editor, move, `${guest.name} is on ${guest.node}, which is offline.`)
   // After an abort, a migration or shutdown that was just requested may not be visible in the cluster status yet.
-  if (move.step === 'leaving' && editor.isSettling()) return false
+  if (move.step === 'leaving' && editor.isAwaitingActionEffect()) return false
   if (isGuestRestored(context, move, guest)) {
     editor.setGuests([{ ...move, step: 'back' }])
     return true
   }
   if (guest.locked) editor.wait('guest-locked', `${guest.name} is locked (${guest.lock}).`)
-  else if (guest.running === undefined) editor.waitBriefly('guest-unknown', `The state of ${guest.name} is not known.`)
+  else if (guest.running === undefined)
+    editor.waitWithShortDeadline('guest-unknown', `The state of ${guest.name} is not known.`)
   else return isOnOriginalNode ? startGuestAgain(editor, move, guest) : migrateBack(editor, context, move, guest)
   return false
 }
 
 function startGuestAgain(editor: UpdateRunEditor, move: GuestMove, guest: GuestForUpdate): boolean {
   // A container that has just been migrated is listed as stopped for a moment.
-  if (move.target !== undefined && editor.isSettling()) return false
+  if (move.target !== undefined && editor.isAwaitingActionEffect()) return false
   const failure = editor.trySendAction({ do: 'start-guest', node: guest.node, guest: guest.guest })
   return failure !== undefined && giveUpOnGuest(editor, move, failure + describeLastTaskFailure(guest))
 }
@@ -194,7 +195,10 @@ function migrateBack(editor: UpdateRunEditor, context: HostContext, move: GuestM
   }
   // An operator may have stopped the guest on the other node on purpose, so the update does not start it.
   if (!running)
-    return !editor.isSettling() && giveUpOnGuest(editor, move, `${name} was moved to ${node}, and is not running.`)
+    return (
+      !editor.isAwaitingActionEffect() &&
+      giveUpOnGuest(editor, move, `${name} was moved to ${node}, and is not running.`)
+    )
   if (hasNewerPackages(editor, context, node) && guest.guest.startsWith('qemu/')) {
     return leaveGuestAsIs(
       editor,

@@ -73,7 +73,7 @@ export function watchUpgrade(
   if (progress.unreachableSince !== undefined) editor.setHost({ upgrade: { ...progress, unreachableSince: undefined } })
   const { state = 'running', sentence } = inspection.facts.upgrade ?? {}
   if (state === 'running') return handleUpgradeRunning(editor, progress, sentence)
-  if (state === 'missing' && editor.isSettling()) return
+  if (state === 'missing' && editor.isAwaitingActionEffect()) return
   editor.setHost({ upgrade: { attempt: progress.attempt, since: progress.since, state } })
   editor.set({ turn: editor.run.turn + 1, waiting: undefined })
   if (state === 'failed') editor.stop('upgrade-failed', sentence ?? `The upgrade of ${host} has failed.`)

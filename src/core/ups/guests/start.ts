@@ -81,8 +81,8 @@ const indexGuestsById = memoizeByIdentity(
 )
 
 /**
- * Returns when the guest's node came back up, or when the restore began if the node was never shut down. Returns
- * undefined if the node is not up.
+ * Returns the time at which the guest's node came back up, or when the restore began if the node was never shut down.
+ * Returns undefined if the node is not up.
  */
 function nodeUpSince(editor: OutageEditor, { host }: GuestProgress): GuestProgress['startedAt'] {
   const hostProgress = host === undefined ? undefined : editor.outage.hosts[host]

@@ -45,7 +45,7 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
   }
   if (clusterStatus === undefined) {
     const isClusterConfigured = getClusterFeeds(editor.state).peersConfigured.includes(name)
-    if (!isClusterConfigured && cluster.haMethod === undefined) return recordNothingToRelease(editor, name)
+    if (!isClusterConfigured && cluster.haMethod === undefined) return recordHaAlreadyIdle(editor, name)
     return isHaReleaseOverdue(editor, cluster.haSince)
       ? recordReleaseFailed(editor, name, 'the HA status could not be fetched')
       : waitForHaRelease(editor, cluster)
@@ -53,7 +53,7 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
   // Skip disarming if HA is inactive and the plan has never changed it. If the plan has just rearmed HA, an inactive
   // status may be outdated and is not trusted.
   if (cluster.ha === 'armed' && clusterStatus.ha.quiet && cluster.haMethod === undefined)
-    return recordNothingToRelease(editor, name)
+    return recordHaAlreadyIdle(editor, name)
   if (cluster.ha === 'quieting' && clusterStatus.ha.quiet && wasReadAfterRequest(cluster.haAttempt, clusterStatus))
     return recordHaReleased(editor, name)
   if (cluster.haFollowedAt !== undefined) return waitForIdleLrms(editor, cluster, cluster.haFollowedAt)
@@ -154,7 +154,7 @@ function waitForHaRelease(editor: OutageEditor, { haSince }: ClusterProgress): '
   return 'wait'
 }
 
-function recordNothingToRelease(editor: OutageEditor, name: string): 'quiet' {
+function recordHaAlreadyIdle(editor: OutageEditor, name: string): 'quiet' {
   editor.setCluster(name, { ha: 'free', haSince: editor.now })
   return 'quiet'
 }

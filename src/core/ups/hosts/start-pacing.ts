@@ -140,7 +140,10 @@ const powerCyclesByHost = memoizeByCollection(
     ),
 )
 
-/** Returns when the power operation last sent an ON command to an outlet, or undefined if it has not sent one yet. */
+/**
+ * Returns the time at which the power operation last sent an ON command to an outlet, or undefined if it has not sent
+ * one yet.
+ */
 export function lastPowerOnSentAt({ outlets }: PowerOperation): Instant | undefined {
   return outlets.map(({ onSentAt }) => onSentAt).findLast((at) => at !== undefined)
 }

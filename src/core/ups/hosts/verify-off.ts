@@ -18,7 +18,7 @@ const METER_WAIT_MS = 90_000
 
 const PROBE_INTERVAL_MS = 5_000
 
-/** Returns when the host last replied to a probe or an uptime query, as far as this process knows. */
+/** Returns the time at which the host last replied to a probe or an uptime query, as far as this process knows. */
 export function lastReplyAt(state: State, host: string): Instant | undefined {
   const probeReplyAt = state.liveHosts[host]?.lastLifeAt
   const readAt = getBootTime(state, host)?.readAt
@@ -58,7 +58,7 @@ export function isVerifiedOff(state: State, host: string, now: Instant): boolean
   const allOutletsOff = readings.length === refs.length && readings.every(({ state: outlet }) => outlet === 'off')
   if (refs.length > 0 && allOutletsOff) return true
   if (isStillClusterMember(state, host, now) || isRebooting(state, host, now)) return false
-  if (awaitsFirstReading(state, host, refs, now)) return false
+  if (isWaitingForFirstReading(state, host, refs, now)) return false
   const probes = policy.channels.filter(({ proves }) => proves !== 'none')
   const powerDraw = classifyPowerDraw(state, policy.name, readings, now)
   if (probes.length === 0) return powerDraw === 'idle'
@@ -69,7 +69,7 @@ export function isVerifiedOff(state: State, host: string, now: Instant): boolean
  * Reports whether the watchdog has just started and has not read the host's outlets yet. Probes cannot distinguish a
  * hung host from one that is off, but a power reading can.
  */
-function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef[], now: Instant): boolean {
+function isWaitingForFirstReading(state: State, host: string, refs: readonly DeviceRef[], now: Instant): boolean {
   if (lastReplyAt(state, host) !== undefined || elapsedMs(getRoundState(state).startedAt, now) >= METER_WAIT_MS)
     return false
   return refs.some(({ device }) => state.liveDevices[device]?.reachable === undefined)

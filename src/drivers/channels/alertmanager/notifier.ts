@@ -56,7 +56,7 @@ export class AlertmanagerNotifier implements Notifier {
     const [first] = toPostableAlerts(message, {
       nowMs: this.#deps.nowMs(),
       firingTtlMs: this.#settings.firingFor,
-      isMinimal: isPlainText,
+      useMinimalPayload: isPlainText,
     })
     if (first === undefined) return { ok: true }
     const readyBefore = this.servers.map(({ isReady }) => isReady)
@@ -273,7 +273,7 @@ class AlertmanagerServer implements StatefulAlertServer {
     const alerts: readonly PostableAlert[] = toPostableAlerts(message, {
       nowMs,
       firingTtlMs: this.#settings.firingFor,
-      isMinimal: isPlainText,
+      useMinimalPayload: isPlainText,
     })
     const headers = { 'content-type': 'application/json' }
     return this.request('/alerts', { method: 'POST', body: JSON.stringify(alerts), headers, signal })

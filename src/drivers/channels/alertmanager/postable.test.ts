@@ -6,7 +6,7 @@ import { sanitizeLabels, toPostableAlerts } from './postable.ts'
 
 const NOW = Date.UTC(2026, 2, 1, 3, 0)
 const HOUR = 3_600_000
-const OPTIONS = { nowMs: NOW, firingTtlMs: 6 * HOUR, isMinimal: false }
+const OPTIONS = { nowMs: NOW, firingTtlMs: 6 * HOUR, useMinimalPayload: false }
 const only = (message: Parameters<typeof sampleMessage>[0], options = OPTIONS) => {
   const all = toPostableAlerts(sampleMessage(message), options)
   expect(all).toHaveLength(1)
@@ -144,7 +144,7 @@ describe('posted alerts', () => {
 
   it('the plain form contains only the minimum', () => {
     const alert = sampleAlert({ summary: `long\n${'x'.repeat(500)}`, link: 'https://example.org/' })
-    const plain = only({ alerts: [alert] }, { ...OPTIONS, isMinimal: true })
+    const plain = only({ alerts: [alert] }, { ...OPTIONS, useMinimalPayload: true })
     expect(Object.keys(JSON.parse(JSON.stringify(plain)))).toEqual(['labels', 'annotations', 'startsAt', 'endsAt'])
     expect(plain.labels).toEqual(alert.labels)
     expect(Object.keys(plain.annotations)).toEqual(['summary'])

@@ -31,7 +31,7 @@ export type PostOptions = {
   /**
    * Whether to send a minimal alert that Alertmanager cannot reject. Such an alert has no URL and a single annotation.
    */
-  readonly isMinimal: boolean
+  readonly useMinimalPayload: boolean
 }
 
 /**
@@ -62,7 +62,7 @@ function buildTestAlert(labels: Labels, { title, sender }: Message, { nowMs }: P
 function toPostableAlert(
   alert: MessageAlert,
   message: Message,
-  { nowMs, firingTtlMs, isMinimal }: PostOptions,
+  { nowMs, firingTtlMs, useMinimalPayload }: PostOptions,
 ): PostableAlert {
   const { status, state } = alert
   const isOneOff = state?.isMoment ?? status === 'notice'
@@ -73,13 +73,13 @@ function toPostableAlert(
   // Alertmanager rejects an alert that ends before it starts, and treats an alert whose end time is in the future as
   // still firing.
   const endsMs = Math.max(startsMs, isFiring ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
-  const address = isMinimal ? undefined : (safeWebUrl(alert.link) ?? safeWebUrl(alert.pageUrl))
+  const address = useMinimalPayload ? undefined : (safeWebUrl(alert.link) ?? safeWebUrl(alert.pageUrl))
   const isLate = isOneOff && status === 'resolved'
   const summary = isLate ? `${alert.summary} (${formatAlertTimes(alert, message.timeZone)})` : alert.summary
   const labels = sanitizeLabels(alert.labels)
   return {
     labels: isOneOff ? withOccurrenceLabel(labels, toIsoTime(originalStartMs)) : labels,
-    annotations: isMinimal
+    annotations: useMinimalPayload
       ? { summary: truncate(oneLine(summary), MAX_PLAIN_SUMMARY_LENGTH) }
       : buildAnnotations({ ...alert, summary }),
     startsAt: toIsoTime(startsMs),

@@ -5,7 +5,7 @@ import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 const THREAD = '1100000000000000001'
 let bench: WebhookBench
 beforeEach(async () => {
-  bench = await openWebhook({ threads: [THREAD] }, { thread: THREAD, mention: ['everyone'] })
+  bench = await openWebhook({ threadIds: [THREAD] }, { thread: THREAD, mention: ['everyone'] })
 })
 afterEach(() => bench.server.stop())
 

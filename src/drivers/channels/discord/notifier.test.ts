@@ -75,7 +75,7 @@ describe('a message', () => {
 
   it('a Discord message uses the configured thread, name and avatar', async () => {
     const settings = { thread: THREAD, username: 'Watch', avatar: 'https://example.org/dog.png' }
-    const { manners, send } = await bench({ forum: true, threads: [THREAD] }, settings)
+    const { manners, send } = await bench({ forum: true, threadIds: [THREAD] }, settings)
     expect(await send()).toMatchObject({ ok: true })
     expect(manners.messages).toMatchObject([{ thread: THREAD, username: 'Watch' }])
   })

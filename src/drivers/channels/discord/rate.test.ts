@@ -70,7 +70,7 @@ describe('the Discord rate limit', () => {
   })
 
   it('a rate-limited message keeps its progress', async () => {
-    bench = await openWebhook({ retryAfter: 20 })
+    bench = await openWebhook({ retryAfterSeconds: 20 })
     const { make, manners, send, server } = bench
     const notifier = make()
     server.mode = 'ratelimit'

@@ -144,26 +144,26 @@ describe('delivery', () => {
   it('a temporarily rejected recipient gets the mail later, without a duplicate for the other', async () => {
     let answer: Manners['recipient'] = () => [451, '4.7.1 greylisted']
     const server = await mailServer('none', { recipient: (to) => (to.startsWith('ben') ? answer?.(to) : undefined) })
-    const remainingRecipients = '["ben@example.org"]'
+    const serializedRetryRecipients = '["ben@example.org"]'
     expect(await send(server.port, 'none')).toMatchObject({
       ok: true,
       note: expect.stringMatching(/ for now /),
-      remainingRecipients,
+      serializedRetryRecipients,
     })
-    expect(await send(server.port, 'none', { progress: remainingRecipients })).toMatchObject({
+    expect(await send(server.port, 'none', { progress: serializedRetryRecipients })).toMatchObject({
       ok: true,
-      remainingRecipients,
+      serializedRetryRecipients,
     })
     answer = undefined
-    const last = await send(server.port, 'none', { progress: remainingRecipients })
+    const last = await send(server.port, 'none', { progress: serializedRetryRecipients })
     expect(last).toEqual({ ok: true, ref: '<n42-mail@example.org>' })
     expect(server.mails.map(({ to }) => to)).toEqual([['anna@example.org'], ['ben@example.org']])
     expect(new Set(server.mails.map(({ raw }) => parseMail(raw).header('message-id'))).size).toBe(1)
     answer = () => [550, '5.1.1 who?']
-    const refused = await send(server.port, 'none', { progress: remainingRecipients })
+    const refused = await send(server.port, 'none', { progress: serializedRetryRecipients })
     expect(refused).toMatchObject({ ok: true, note: expect.stringContaining('ben@example.org') })
-    expect(refused).not.toHaveProperty('remainingRecipients')
-    expect(await send(server.port, 'none', { progress: remainingRecipients, to: ['anna@example.org'] })).toEqual({
+    expect(refused).not.toHaveProperty('serializedRetryRecipients')
+    expect(await send(server.port, 'none', { progress: serializedRetryRecipients, to: ['anna@example.org'] })).toEqual({
       ok: true,
     })
     expect(server.mails).toHaveLength(2)

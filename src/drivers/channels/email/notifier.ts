@@ -49,7 +49,7 @@ export class EmailNotifier implements Notifier {
         ok: true,
         ref: messageId,
         note,
-        ...(retryRecipients.length === 0 ? {} : { remainingRecipients: JSON.stringify(retryRecipients) }),
+        ...(retryRecipients.length === 0 ? {} : { serializedRetryRecipients: JSON.stringify(retryRecipients) }),
       }
     })
   }
@@ -105,7 +105,7 @@ async function runSmtpSession(
     await once(socket, 'connect', { signal: abortSignal })
     progress.stage = 'greeting'
     session = new SmtpSession(socket, settings, pin?.pin, abortSignal)
-    await session.greet()
+    await session.performHandshake()
     const refusal = session.getRejectionReason()
     if (refusal !== undefined) return { ok: false, ...progress, cause: 'untrusted', sentence: refusal }
     if (login !== undefined) {
@@ -166,7 +166,7 @@ class SmtpSession {
   }
 
   /** Runs the session up to the EHLO response, over TLS if configured. No secrets have been sent at that point. */
-  async greet(): Promise<void> {
+  async performHandshake(): Promise<void> {
     await this.#runStep((done) => this.#connection.connect((error) => done(error)))
   }
 

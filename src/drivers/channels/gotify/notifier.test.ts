@@ -120,7 +120,7 @@ describe('a message of several posts', () => {
     const { manners, server, send } = await lab()
     const stop = server.watch(() => {
       server.mode = 'error'
-      server.requestsLeftInMode = 1
+      server.modeRequestsRemaining = 1
       stop()
     })
     const outcome = expectFailure(await send(rich(many)))

@@ -20,7 +20,7 @@ import type { GotifySettings } from './driver.ts'
  * Gotify documents no size limit. Its MySQL backend stores up to 65,535 bytes, and very long text is impractical on a
  * phone.
  */
-const LIMITS: TextLimits = { maxTitle: 180, maxText: 12_000, measure: (text) => text.length }
+const LIMITS: TextLimits = { maxTitleSize: 180, maxText: 12_000, measure: (text) => text.length }
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
 /** Sends messages as a Gotify application. See gotify.net/api-docs and gotify.net/docs/msgextras. */

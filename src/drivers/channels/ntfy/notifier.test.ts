@@ -189,7 +189,7 @@ describe('a message', () => {
   })
 
   it('the plain form fits an ntfy server with a lower size limit', async () => {
-    const { manners, send } = await lab({ messageLimit: 1024 })
+    const { manners, send } = await lab({ maxMessageBytes: 1024 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(9000) })] })
     expect(await send({ message, isPlainText: false })).toMatchObject({ ok: false, retryAdvice: 'plain' })
     expect(await send({ message, isPlainText: true })).toMatchObject({ ok: true })
@@ -225,7 +225,7 @@ describe('a message of several posts', () => {
   it('a post that is resent after a lost response is shown once', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
-    server.requestsLeftInMode = 1
+    server.modeRequestsRemaining = 1
     const outcome = expectFailure(await send(plainOrNot()))
     expect(outcome).toMatchObject({ mayHaveArrived: true })
     expect(await send(plainOrNot())).toMatchObject({ ok: true })

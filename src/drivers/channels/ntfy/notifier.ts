@@ -188,7 +188,7 @@ const MAX_ACTIONS = 3
  * many characters are escaped. Titles have no documented limit, but some servers enforce one.
  */
 const LIMITS: TextLimits = {
-  maxTitle: 250,
+  maxTitleSize: 250,
   maxText: 4096,
   measure: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
 }

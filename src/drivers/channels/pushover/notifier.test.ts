@@ -51,21 +51,21 @@ describe('repeating messages', () => {
   it('a repeating message is cancelled when its resolution is sent', async () => {
     const { manners, send } = await lab()
     const edit = refOf(await send(rich(emergency)))
-    expect(manners.repeatingEmergencies.size).toBe(1)
+    expect(manners.activeEmergencyMessages.size).toBe(1)
     expect(await send({ ...rich(over), edit })).toEqual({ ok: true })
-    expect(manners.repeatingEmergencies.size).toBe(0)
+    expect(manners.activeEmergencyMessages.size).toBe(0)
     expect(manners.messages.map(({ priority }) => priority)).toEqual(['2', '0'])
   })
 
   it('an update silently cancels a repeating message, including a duplicate from a lost response', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
-    server.requestsLeftInMode = 1
+    server.modeRequestsRemaining = 1
     await send(rich(emergency))
     const edit = refOf(await send(rich(emergency)))
-    expect(manners.repeatingEmergencies.size).toBe(2)
+    expect(manners.activeEmergencyMessages.size).toBe(2)
     expect(await send({ ...rich(emergency), edit, isSilentEdit: true })).toEqual({ ok: true })
-    expect([manners.repeatingEmergencies.size, manners.messages.length]).toEqual([0, 2])
+    expect([manners.activeEmergencyMessages.size, manners.messages.length]).toEqual([0, 2])
     expect(await send({ ...rich(emergency), edit, isSilentEdit: true })).toEqual({ ok: true })
   })
 
@@ -194,7 +194,7 @@ describe('a message of several posts', () => {
     const { manners, server, send } = await lab()
     const stop = server.watch(() => {
       server.mode = 'error'
-      server.requestsLeftInMode = 1
+      server.modeRequestsRemaining = 1
       stop()
     })
     const outcome = expectFailure(await send(rich(many)))
@@ -229,8 +229,8 @@ describe('service failures', () => {
   it.each([
     ['far away', 4_000_000_000, 3_600_000],
     ['over', 1, 5000],
-  ])('an exhausted monthly quota is retried (reset time: %s)', async (_, resetSeconds, waitMs) => {
-    const { send } = await lab({ monthlyLimit: 0, resetSeconds })
+  ])('an exhausted monthly quota is retried (reset time: %s)', async (_, quotaResetAtSeconds, waitMs) => {
+    const { send } = await lab({ monthlyLimit: 0, quotaResetAtSeconds })
     expect(await send(rich())).toEqual({
       ok: false,
       code: 'rate-limited',

@@ -132,7 +132,7 @@ function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {
  * Pushover's limits are in characters, but `text.length` counts UTF-16 code units. This is safe because it can only
  * overestimate the number of characters.
  */
-const TEXT_LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, measure: (text) => text.length }
+const TEXT_LIMITS: TextLimits = { maxTitleSize: 250, maxText: 1024, measure: (text) => text.length }
 
 /**
  * Builds the form fields, except for the token and user. If `plain` is true, optional fields are omitted, so that an

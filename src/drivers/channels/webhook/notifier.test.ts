@@ -96,7 +96,7 @@ describe('a message', () => {
   it('a webhook message has a delivery key that lets the receiver deduplicate', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
-    server.requestsLeftInMode = 1
+    server.modeRequestsRemaining = 1
     expect(await send(rich())).toMatchObject({ ok: false, mayHaveArrived: true })
     expect(await send(rich())).toEqual({ ok: true })
     expect([...manners.deliveries.values()]).toMatchObject([{ key: 'n42-mail', receivedCount: 2 }])

@@ -14,7 +14,7 @@ export const setup: DeviceSetup<FenceSettings> = {
   login: {
     secretVariable: 'PDU_PASSWORD',
     secretKind: 'password',
-    requirement: 'on-demand',
+    credentialsPolicy: 'on-demand',
     hint: 'Set PDU_PASSWORD to an SNMP community with write access, or to the password of the user given with --username.',
   },
   outletNumberingHint:

@@ -62,7 +62,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
    * example, it may not reflect an OFF command sent just before the watchdog restarted.
    */
   #hasSeenChange = false
-  #unconfirmedCommand: { readonly stateBeforeCommand: EntityState; confirmingReadings: number } | undefined
+  #unconfirmedCommand: { readonly stateBeforeCommand: EntityState; confirmationCount: number } | undefined
 
   constructor(settings: HomeAssistantSettings) {
     this.#settings = settings
@@ -101,7 +101,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const [domain] = this.#settings.entity.split('.')
     const sent = await this.#callService(`${domain}/turn_${state}`, call)
     if (this.#lastState !== undefined && (sent.ok || sent.error.mayHaveTakenEffect)) {
-      const pendingCommand = { stateBeforeCommand: this.#lastState, confirmingReadings: 0 }
+      const pendingCommand = { stateBeforeCommand: this.#lastState, confirmationCount: 0 }
       if (this.#lastState.state !== state) this.#unconfirmedCommand = pendingCommand
       else if (state === 'on' && !this.#hasSeenChange && (this.#lastWatts ?? 0) >= MIN_RUNNING_WATTS)
         this.#unconfirmedCommand ??= pendingCommand
@@ -123,12 +123,12 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const pendingCommand = this.#unconfirmedCommand
     if (pendingCommand === undefined) return
     if (isNewValue && entityState.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off'))
-      pendingCommand.confirmingReadings += 1
+      pendingCommand.confirmationCount += 1
     // Without a power sensor, an operator can still confirm the state by reloading the integration in Home Assistant. A
     // reload updates `last_changed`.
     const isReloaded =
       this.#lastWatts === undefined && entityState.last_changed !== pendingCommand.stateBeforeCommand.last_changed
-    if (hasSwitched || isReloaded || pendingCommand.confirmingReadings >= READINGS_NEEDED_TO_CONFIRM)
+    if (hasSwitched || isReloaded || pendingCommand.confirmationCount >= READINGS_NEEDED_TO_CONFIRM)
       this.#unconfirmedCommand = undefined
   }
 

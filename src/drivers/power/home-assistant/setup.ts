@@ -23,7 +23,7 @@ export const setup: DeviceSetup<ApiSettings> = {
   login: {
     secretVariable: 'HOME_ASSISTANT_TOKEN',
     secretKind: 'token',
-    requirement: 'always',
+    credentialsPolicy: 'always',
     hint: 'Set HOME_ASSISTANT_TOKEN to a long-lived access token.',
   },
   buildConfigSection: async ({ address, port = DEFAULT_PORT, secret }) => ({

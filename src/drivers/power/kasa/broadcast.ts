@@ -18,7 +18,7 @@ export type BroadcastOptions = {
   /** The UDP port of the legacy discovery protocol. */
   readonly port?: number
   /** The UDP port of the newer discovery protocol, which KLAP-only devices respond to. */
-  readonly portV2?: number
+  readonly discoveryV2Port?: number
   readonly waitMs: number
   readonly signal?: AbortSignal
 }
@@ -125,17 +125,17 @@ function mergeResponses(
  * Each address is listed once.
  */
 export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutcome<readonly DiscoveredKasaDevice[]>> {
-  const { broadcastAddress: address, port = 9999, portV2 = DISCOVERY_PORT_V2 } = options
+  const { broadcastAddress: address, port = 9999, discoveryV2Port = DISCOVERY_PORT_V2 } = options
   return searchByUdp<DiscoveredKasaDevice>({
     ...options,
     targetDescription: 'Kasa devices',
     address,
     queries: [
       { port, datagram: xorEncrypt(buildSysinfoMessage().text) },
-      { port: portV2, datagram: PROBE_V2 },
+      { port: discoveryV2Port, datagram: PROBE_V2 },
     ],
     read(datagram, from, previous) {
-      const device = (from.port === portV2 ? parseV2Response : parseLegacyResponse)(datagram, from.address)
+      const device = (from.port === discoveryV2Port ? parseV2Response : parseLegacyResponse)(datagram, from.address)
       return device === undefined ? [] : [mergeResponses(previous, device)]
     },
   })

@@ -23,15 +23,15 @@ describe('sessions', () => {
   })
 
   test('a session is renewed before the device expires it', async () => {
-    bench.device.cookieTimeout = 86_400
+    bench.device.cookieTimeoutSeconds = 86_400
     const client = connect(bench)
     await client.identify(signal())
     bench.monoMs += (86_400 - 1200) * 1000 - 1
     await client.identify(signal())
-    expect(bench.device.handshakes).toBe(1)
+    expect(bench.device.handshakeCount).toBe(1)
     bench.monoMs += 1
     await client.identify(signal())
-    expect(bench.device.handshakes).toBe(2)
+    expect(bench.device.handshakeCount).toBe(2)
   })
 
   test('a 403 leads to a new handshake', async () => {
@@ -39,14 +39,14 @@ describe('sessions', () => {
     await client.identify(signal())
     bench.device.script('request', { status: 403 })
     expect(await client.identify(signal())).toMatchObject({ ok: true })
-    expect(bench.device.handshakes).toBe(2)
+    expect(bench.device.handshakeCount).toBe(2)
   })
 
   test('a 403 in every new session fails after the last attempt', async () => {
     bench.device.alwaysFail('request', { status: 403 })
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'refused', mayHaveTakenEffect: false })
-    expect(bench.device.handshakes).toBe(3)
+    expect(bench.device.handshakeCount).toBe(3)
   })
 
   test.each(['garbage', 'hang-up', 'cut', 'flood', 'wrong-signature', 'not-json'] as const)(
@@ -55,7 +55,7 @@ describe('sessions', () => {
       bench.device.script('request', 'ok', deed)
       expect(await connect(bench).turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
       expect(bench.device.states).toEqual([1, 0, 1, 1, 1, 1])
-      expect(bench.device.handshakes).toBe(2)
+      expect(bench.device.handshakeCount).toBe(2)
     },
   )
 
@@ -143,7 +143,7 @@ describe('credentials', () => {
     expect(error).toMatchObject({ code: 'credentials-refused', mayHaveTakenEffect: false })
     expect(error.sentence).toContain('4 handshakes')
     expect(bench.sleepDurationsMs).toEqual([1000, 2000, 4000])
-    expect(bench.device.handshakes).toBe(4)
+    expect(bench.device.handshakeCount).toBe(4)
   })
 
   test('a throttled handshake during an OFF keeps the outcome unknown', async () => {
@@ -173,12 +173,12 @@ describe('protocol detection', () => {
   test('the client follows a device that switches to legacy and back', async () => {
     const client = connect(bench)
     expect(await client.identify(signal())).toMatchObject({ value: { transport: 'klap-v2' } })
-    await bench.device.closeKlap()
-    await bench.device.openLegacy()
+    await bench.device.stopKlapServer()
+    await bench.device.startLegacyServer()
     expect(await client.turnOff('4', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     expect(await client.identify(signal())).toMatchObject({ value: { transport: 'legacy-xor' } })
-    await bench.device.closeLegacy()
-    await bench.device.openKlap()
+    await bench.device.stopLegacyServer()
+    await bench.device.startKlapServer()
     expect(await client.turnOn('4', signal())).toMatchObject({ ok: true, value: { state: 'on' } })
     expect(await client.identify(signal())).toMatchObject({ value: { transport: 'klap-v2' } })
     expect(bench.sleepDurationsMs).toEqual([])
@@ -189,21 +189,21 @@ describe('protocol detection', () => {
     'the client falls back to legacy if the KLAP port misbehaves (%j)',
     async (deed) => {
       bench.device.alwaysFail('handshake1', deed)
-      await bench.device.openLegacy()
+      await bench.device.startLegacyServer()
       expect(await connect(bench).identify(signal())).toMatchObject({ value: { transport: 'legacy-xor' } })
     },
   )
 
   test('the transport that worked is tried first next time', async () => {
     bench.device.alwaysFail('handshake1', { status: 400 })
-    await bench.device.openLegacy()
+    await bench.device.startLegacyServer()
     const client = connect(bench)
     for (let call = 0; call < 3; call += 1) expect(await client.identify(signal())).toMatchObject({ ok: true })
-    expect(bench.device.handshakes).toBe(1)
+    expect(bench.device.handshakeCount).toBe(1)
   })
 
   test('a failed session does not cause a fallback to legacy', async () => {
-    await bench.device.openLegacy()
+    await bench.device.startLegacyServer()
     bench.device.script('request', 'ok', 'hang-up', 'garbage')
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     expect(bench.device.legacyRequestCount).toBe(0)
@@ -211,14 +211,14 @@ describe('protocol detection', () => {
 
   test('the client tries legacy on the next attempt if the KLAP port does not respond', async () => {
     bench.device.alwaysFail('handshake1', 'no-reply')
-    await bench.device.openLegacy()
+    await bench.device.startLegacyServer()
     expect(await connect(bench, { timeout: 400 }).identify(signal())).toMatchObject({
       value: { transport: 'legacy-xor' },
     })
   })
 
   test.each(['garbage', 'hang-up', 'cut', 'not-json'] as const)('a bad legacy reply (%s) is retried', async (deed) => {
-    await bench.device.openLegacy()
+    await bench.device.startLegacyServer()
     bench.device.script('legacy', 'ok', deed)
     const client = connect(bench, { transport: 'legacy' })
     expect(await client.turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
@@ -226,7 +226,7 @@ describe('protocol detection', () => {
   })
 
   test('a duplicated legacy reply counts as one reply', async () => {
-    await bench.device.openLegacy()
+    await bench.device.startLegacyServer()
     bench.device.alwaysFail('legacy', 'doubled')
     expect(await connect(bench, { transport: 'legacy' }).turnOff('0', signal())).toMatchObject({
       value: { state: 'off' },
@@ -234,21 +234,21 @@ describe('protocol detection', () => {
   })
 
   test('an unanswered legacy OFF may have taken effect', async () => {
-    await bench.device.openLegacy()
+    await bench.device.startLegacyServer()
     bench.device.script('legacy', 'ok', 'no-reply', 'no-reply', 'no-reply')
     const error = expectFailure(await connect(bench, { transport: 'legacy', timeout: 400 }).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
   })
 
   test('only the configured transport is tried', async () => {
-    await bench.device.openLegacy()
-    await bench.device.closeKlap()
+    await bench.device.startLegacyServer()
+    await bench.device.stopKlapServer()
     expect(expectFailure(await connect(bench, { transport: 'klap' }).identify(signal())).code).toBe('unreachable')
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true })
   })
 
   test('the error for an unreachable device names both ports', async () => {
-    await bench.device.closeKlap()
+    await bench.device.stopKlapServer()
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'unreachable', mayHaveTakenEffect: false })
     expect(error.sentence).toContain(`port ${bench.device.httpPort} is closed`)

@@ -28,7 +28,7 @@ describe('reading', () => {
   test('KLAP v1 is recognised from the same handshake', async () => {
     bench.device.version = 'v1'
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true, value: { transport: 'klap-v1' } })
-    expect(bench.device.handshakes).toBe(1)
+    expect(bench.device.handshakeCount).toBe(1)
   })
 
   test.each([
@@ -38,7 +38,7 @@ describe('reading', () => {
   ])('a device that reverted to the default account "$username" is accessible', async (credentials) => {
     bench.device.credentials = credentials
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true })
-    expect(bench.device.handshakes).toBe(1)
+    expect(bench.device.handshakeCount).toBe(1)
   })
 
   test('reading all outlets sends one meter request per child', async () => {
@@ -52,7 +52,7 @@ describe('reading', () => {
       '4 on 5',
       '5 on 6',
     ])
-    expect(bench.device.handshakes).toBe(1)
+    expect(bench.device.handshakeCount).toBe(1)
     expect(new Set(bench.device.cookies.slice(1))).toHaveLength(1)
     expect(bench.device.cookies.at(-1)).toMatch(/^TP_SESSIONID=[0-9A-F]+$/)
   })
@@ -75,7 +75,7 @@ describe('reading', () => {
   })
 
   test('a device without a meter gets no meter requests', async () => {
-    bench.device.sysinfo = () => ({ ...bench.device.stripSysinfo(), feature: 'TIM' })
+    bench.device.sysinfo = () => ({ ...bench.device.buildPowerStripSysinfo(), feature: 'TIM' })
     const outcome = await connect(bench).readAll(signal())
     expect(outcome.ok && outcome.value[0]).toEqual({ outlet: '0', state: 'on', alias: 'socket 0' })
     expect(bench.device.receivedRequests).toHaveLength(1)
@@ -110,7 +110,7 @@ describe('switching', () => {
 
   test('a command uses the full child ID even if the device reports two digits', async () => {
     bench.device.sysinfo = () => ({
-      ...bench.device.stripSysinfo(),
+      ...bench.device.buildPowerStripSysinfo(),
       children: bench.device.states.map((state, index) => ({ id: `0${index}`, state })),
     })
     expect(await connect(bench).turnOff('1', signal())).toMatchObject({ value: { state: 'off' } })
@@ -152,7 +152,9 @@ describe('switching', () => {
     let seen = 0
     bench.device.sysinfo = () => {
       seen += 1
-      return seen === 1 ? bench.device.stripSysinfo() : { ...bench.device.stripSysinfo(), deviceId: 'F'.repeat(40) }
+      return seen === 1
+        ? bench.device.buildPowerStripSysinfo()
+        : { ...bench.device.buildPowerStripSysinfo(), deviceId: 'F'.repeat(40) }
     }
     expect(expectFailure(await connect(bench).turnOff('0', signal()))).toMatchObject({
       code: 'identity-mismatch',
@@ -177,7 +179,7 @@ describe('switching', () => {
     ])
     expect(outcomes.every(({ ok }) => ok)).toBe(true)
     expect(most).toBe(1)
-    expect(bench.device.handshakes).toBe(1)
+    expect(bench.device.handshakeCount).toBe(1)
   })
 })
 
@@ -209,7 +211,8 @@ describe('a plug', () => {
     bench.device.sysinfo = plug
     bench.device.script('request', 'ok', { status: 403 })
     bench.device.respond = (message) => {
-      if (JSON.stringify(message).includes('set_relay_state')) bench.device.sysinfo = () => bench.device.stripSysinfo()
+      if (JSON.stringify(message).includes('set_relay_state'))
+        bench.device.sysinfo = () => bench.device.buildPowerStripSysinfo()
       return undefined
     }
     bench.onSleep = () => {

@@ -37,7 +37,7 @@ describe('one address', () => {
   })
 
   test('discovery reports an address without a device as unreachable', async () => {
-    await device.closeKlap()
+    await device.stopKlapServer()
     const options = { port: device.httpPort, legacyPort: device.legacyPort }
     expect(await discoverKasa('127.0.0.1', options)).toMatchObject({ ok: false, error: { code: 'unreachable' } })
   })
@@ -110,12 +110,12 @@ describe('broadcast discovery', () => {
     const port = await responder((question) =>
       isSysinfo(question) ? [Buffer.from('garbage'), xorEncrypt(JSON.stringify(sysinfo))] : [],
     )
-    const portV2 = await responder((question) => (isV2(question) ? [v2Datagram(v2)] : []))
+    const discoveryV2Port = await responder((question) => (isV2(question) ? [v2Datagram(v2)] : []))
     const outcome = await broadcastDiscover({
       bindAddress: '127.0.0.1',
       broadcastAddress: '127.0.0.1',
       port,
-      portV2,
+      discoveryV2Port,
       waitMs: 400,
     })
     expect(outcome).toEqual({
@@ -136,7 +136,7 @@ describe('broadcast discovery', () => {
 
   test('a search without responses finds nothing', async () => {
     const port = await responder(() => [])
-    const options = { bindAddress: '127.0.0.1', broadcastAddress: '127.0.0.1', port, portV2: port, waitMs: 50 }
+    const options = { bindAddress: '127.0.0.1', broadcastAddress: '127.0.0.1', port, discoveryV2Port: port, waitMs: 50 }
     expect(await broadcastDiscover(options)).toEqual({ ok: true, value: [] })
   })
 
@@ -148,7 +148,13 @@ describe('broadcast discovery', () => {
 
   test('a search ends when it is aborted', async () => {
     const port = await responder(() => [])
-    const options = { broadcastAddress: '127.0.0.1', port, portV2: port, waitMs: 50_000, signal: AbortSignal.abort() }
+    const options = {
+      broadcastAddress: '127.0.0.1',
+      port,
+      discoveryV2Port: port,
+      waitMs: 50_000,
+      signal: AbortSignal.abort(),
+    }
     expect(await broadcastDiscover(options)).toEqual({ ok: true, value: [] })
   })
 })

@@ -15,7 +15,7 @@ afterEach(() => {
 /** Makes each handshake and each reply advance the client's clock. */
 function takesItsTime(handshakeMs: number, answerMs: number): void {
   const { device } = bench
-  const monoMs = () => device.handshakes * handshakeMs + device.receivedRequests.length * answerMs
+  const monoMs = () => device.handshakeCount * handshakeMs + device.receivedRequests.length * answerMs
   Object.defineProperty(bench, 'monoMs', { configurable: true, get: monoMs })
 }
 
@@ -32,10 +32,10 @@ describe('a slow strip (handshake 4 s, answers 1 s)', () => {
     bench.device.alwaysFail('request', 'ends-session')
     const client = connect(bench)
     for (let look = 0; look < 3; look += 1) await client.identify(signal())
-    const before = bench.device.handshakes
+    const before = bench.device.handshakeCount
     expect(await client.turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     // The handshake after the OFF was for the read-back.
-    expect(bench.device.handshakes).toBe(before + 1)
+    expect(bench.device.handshakeCount).toBe(before + 1)
   })
 
   test('a slow strip is turned off in time after its timer was armed', async () => {
@@ -82,7 +82,7 @@ describe('an OFF', () => {
   ] as const)(
     'an OFF is not sent if the process was suspended while connecting (%s)',
     async (transport, looksAtTheClock) => {
-      if (transport === 'legacy') await bench.device.openLegacy()
+      if (transport === 'legacy') await bench.device.startLegacyServer()
       const client = connect(bench, { transport })
       await client.identify(signal())
       // The deadline has not passed at any check before connecting, but has at the check just before the first byte.

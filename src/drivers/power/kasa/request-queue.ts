@@ -178,7 +178,7 @@ export class RequestQueue {
       if (NON_RETRYABLE_CAUSES.includes(result.cause)) return fail(result.cause, result.description)
       // The cached session may have expired since the last request, so retry once with a new session. This retry does
       // not count towards the attempt limit.
-      if (result.reusedSession === true && result.cause !== 'timeout' && !sessionRenewed) {
+      if (result.wasSessionReused === true && result.cause !== 'timeout' && !sessionRenewed) {
         sessionRenewed = true
         continue
       }

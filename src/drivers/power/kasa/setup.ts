@@ -9,7 +9,7 @@ export const setup: DeviceSetup<KasaSettings> = {
     secretVariable: 'KASA_PASSWORD',
     usernameVariable: 'KASA_USERNAME',
     secretKind: 'password',
-    requirement: 'with-username',
+    credentialsPolicy: 'with-username',
     hint: 'Use --username to specify the TP-Link account that the device is linked to.',
   },
   outletNumberingHint: 'Outlet numbers start at 0, so the socket labelled 1 on the strip is outlet 0.',

@@ -10,7 +10,7 @@ export const setup: DeviceSetup = {
   login: {
     secretVariable: 'NUT_PASSWORD',
     secretKind: 'password',
-    requirement: 'with-username',
+    credentialsPolicy: 'with-username',
     hint: 'Specify a user from upsd.users with --username.',
   },
   outletNumberingHint: 'Outlet numbers start at 1, as in NUT: outlet.1 is outlet 1.',

@@ -17,7 +17,7 @@ export const setup: DeviceSetup = {
     secretVariable: 'BMC_PASSWORD',
     usernameVariable: 'BMC_USERNAME',
     secretKind: 'password',
-    requirement: 'with-username',
+    credentialsPolicy: 'with-username',
     hint: 'Specify a BMC user with --username.',
   },
   async buildConfigSection({ address, port, username, secret, overrides }) {

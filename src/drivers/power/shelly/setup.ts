@@ -13,7 +13,7 @@ export const setup: DeviceSetup = {
   login: {
     secretVariable: 'SHELLY_PASSWORD',
     secretKind: 'password',
-    requirement: 'on-demand',
+    credentialsPolicy: 'on-demand',
     hint: 'Set SHELLY_PASSWORD to the password of the device.',
   },
   outletNumberingHint: 'Outlet numbers start at 0. Use outlet 0 for a plug or for output O1 of a relay.',

@@ -40,10 +40,10 @@ const pulseTimeSchema = z.union([
 ])
 
 /**
- * The result of querying `PulseTime`. `isIgnored` is true if the response was empty. Every Tasmota version supports the
- * command, so an empty response means that the device runs different firmware.
+ * The result of querying `PulseTime`. `isCommandUnsupported` is true if the response was empty. Every Tasmota version
+ * supports the command, so an empty response means that the device runs different firmware.
  */
-type PulseTimeSettings = { readonly times: readonly number[]; readonly isIgnored: boolean }
+type PulseTimeSettings = { readonly times: readonly number[]; readonly isCommandUnsupported: boolean }
 
 const statusSchema = z.object({
   Status: z.object({
@@ -74,7 +74,7 @@ export function createTasmotaDevice(name: string, settings: TasmotaSettings): Po
  */
 class TasmotaProtocol implements DeviceProtocol {
   readonly #settings: TasmotaSettings
-  #pulseTimes: PulseTimeSettings = { times: [], isIgnored: false }
+  #pulseTimes: PulseTimeSettings = { times: [], isCommandUnsupported: false }
 
   constructor(settings: TasmotaSettings) {
     this.#settings = settings
@@ -129,7 +129,7 @@ class TasmotaProtocol implements DeviceProtocol {
     const response = await this.#sendCommand('PulseTime', call)
     if (!response.ok) return
     const times = pulseTimeSchema.safeParse(response.value).data ?? []
-    this.#pulseTimes = { times, isIgnored: Object.keys(response.value).length === 0 }
+    this.#pulseTimes = { times, isCommandUnsupported: Object.keys(response.value).length === 0 }
   }
 
   async #sendCommand(cmnd: string, call: DeviceCall): Promise<DeviceOutcome<z.output<typeof jsonObjectSchema>>> {
@@ -199,6 +199,6 @@ function detectFaults(
       ? `PowerOnState is ${PowerOnState}`
       : losesState && 'SetOption0 is off, so the state is not saved',
     'ignores-commands':
-      pulses.isIgnored && 'the device firmware acknowledges Tasmota commands that it does not support',
+      pulses.isCommandUnsupported && 'the device firmware acknowledges Tasmota commands that it does not support',
   })
 }

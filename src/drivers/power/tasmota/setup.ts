@@ -6,7 +6,7 @@ export const setup: DeviceSetup = {
   login: {
     secretVariable: 'TASMOTA_PASSWORD',
     secretKind: 'password',
-    requirement: 'on-demand',
+    credentialsPolicy: 'on-demand',
     hint: 'Set TASMOTA_PASSWORD to the web password of the device.',
   },
   outletNumberingHint: 'Outlet numbers start at 1, as in Tasmota: Power1 is outlet 1.',

@@ -72,9 +72,9 @@ function mergeRuns(firstRun: FpingRun, retryRun: FpingRun): FpingRun {
 type FpingRun = {
   /** The round-trip time in milliseconds of each address that replied. */
   readonly rttMsByAddress: ReadonlyMap<string, number>
-  readonly unanswered: ReadonlySet<string>
+  readonly unansweredAddresses: ReadonlySet<string>
   /** The addresses that fping could not send to, with the system's error message. */
-  readonly unsent: ReadonlyMap<string, string>
+  readonly sendErrorsByAddress: ReadonlyMap<string, string>
   /** The reason why missing replies in this run cannot be trusted, or undefined if they can. */
   readonly unreliableReason: string | undefined
 }
@@ -106,7 +106,12 @@ async function pingAllOnce(options: FpingRunOptions): Promise<FpingRun | 'missin
   const child = await runFping(options, ['-q', '-C', '1', '-p', formatWholeMs(options.plan.attemptTimeoutMs)])
   if (isNotInstalled(child)) return 'missing'
   const rttMsByAddress = parseFpingSummary(child.stderr)
-  return { rttMsByAddress, unanswered: new Set(), unsent: new Map(), unreliableReason: findFpingFailure(child, 0) }
+  return {
+    rttMsByAddress,
+    unansweredAddresses: new Set(),
+    sendErrorsByAddress: new Map(),
+    unreliableReason: findFpingFailure(child, 0),
+  }
 }
 
 /**
@@ -117,12 +122,12 @@ async function pingAllOnce(options: FpingRunOptions): Promise<FpingRun | 'missin
 async function pingWithRetries(options: FpingRunOptions): Promise<FpingRun | 'missing'> {
   const child = await runFping(options, ['-e', '-r', `${options.plan.tries - 1}`, '-B', '1'])
   if (isNotInstalled(child)) return 'missing'
-  const { rttMsByAddress, unanswered } = parseFpingStatusLines(child.stdout)
+  const { rttMsByAddress, unansweredAddresses } = parseFpingStatusLines(child.stdout)
   return {
     rttMsByAddress,
-    unanswered,
-    unsent: parseSendErrors(child.stderr),
-    unreliableReason: findFpingFailure(child, unanswered.size),
+    unansweredAddresses,
+    sendErrorsByAddress: parseSendErrors(child.stderr),
+    unreliableReason: findFpingFailure(child, unansweredAddresses.size),
   }
 }
 
@@ -170,10 +175,10 @@ export function parseFpingSummary(stderr: string): Map<string, number> {
 /** Parses lines of the form `ADDRESS is alive (0.04 ms)` and `ADDRESS is unreachable`, and ignores all others. */
 export function parseFpingStatusLines(stdout: string): {
   rttMsByAddress: Map<string, number>
-  unanswered: Set<string>
+  unansweredAddresses: Set<string>
 } {
   const rttMsByAddress = new Map<string, number>()
-  const unanswered = new Set<string>()
+  const unansweredAddresses = new Set<string>()
   for (let start = 0; start < stdout.length; ) {
     let end = stdout.indexOf('\n', start)
     if (end === -1) end = stdout.length
@@ -182,11 +187,12 @@ export function parseFpingStatusLines(stdout: string): {
       if (stdout.startsWith(ALIVE_MARKER, spaceIndex)) {
         const ms = Number.parseFloat(stdout.slice(spaceIndex + ALIVE_MARKER.length + 2, end))
         rttMsByAddress.set(stdout.slice(start, spaceIndex), Number.isFinite(ms) ? ms : 0)
-      } else if (stdout.startsWith(UNREACHABLE_MARKER, spaceIndex)) unanswered.add(stdout.slice(start, spaceIndex))
+      } else if (stdout.startsWith(UNREACHABLE_MARKER, spaceIndex))
+        unansweredAddresses.add(stdout.slice(start, spaceIndex))
     }
     start = end + 1
   }
-  return { rttMsByAddress, unanswered }
+  return { rttMsByAddress, unansweredAddresses }
 }
 
 /** Parses lines of the form `ADDRESS: error while sending ping: REASON`. */

@@ -27,8 +27,8 @@ export async function runPings(
   const waitSeconds = Math.min(seconds, Math.floor((budgetMs - PROCESS_OVERHEAD_MS) / 1000))
   const report: PingResults = {
     rttMsByAddress: new Map(),
-    unanswered: new Set(),
-    unsent: new Map(),
+    unansweredAddresses: new Set(),
+    sendErrorsByAddress: new Map(),
     isProgramMissing: false,
   }
   if (waitSeconds < seconds / 2) {
@@ -57,8 +57,8 @@ export async function runPings(
 
 type PingResults = {
   readonly rttMsByAddress: Map<string, number>
-  readonly unanswered: Set<string>
-  readonly unsent: Map<string, string>
+  readonly unansweredAddresses: Set<string>
+  readonly sendErrorsByAddress: Map<string, string>
   isProgramMissing: boolean
 }
 
@@ -74,7 +74,7 @@ async function pingOne(
   const child = await runChild({ command: 'ping', args, timeoutMs, killGraceMs: 50, reapTimeoutMs: 100, signal, env })
   if (child.termination.kind === 'not-started') {
     if (child.termination.code === 'ENOENT') report.isProgramMissing = true
-    else report.unsent.set(address, child.termination.sentence)
+    else report.sendErrorsByAddress.set(address, child.termination.sentence)
     return
   }
   const code = child.termination.kind === 'exited' ? child.termination.exitCode : undefined
@@ -83,9 +83,9 @@ async function pingOne(
     return
   }
   const errorLine = firstLine(child.stderr)
-  if (errorLine !== '') report.unsent.set(address, errorLine)
+  if (errorLine !== '') report.sendErrorsByAddress.set(address, errorLine)
   // Exit code 1 means that there was no reply, but BusyBox also uses that code for every other failure. Check the
   // packet statistics to tell the two cases apart.
   const isTotalLoss = code === 1 && /\b100% packet loss\b/.test(child.stdout)
-  if (isTotalLoss || (errorLine !== '' && isUnreachableError(errorLine))) report.unanswered.add(address)
+  if (isTotalLoss || (errorLine !== '' && isUnreachableError(errorLine))) report.unansweredAddresses.add(address)
 }

@@ -7,9 +7,9 @@ export type EchoReport = {
   /** The round-trip time in milliseconds of each address that replied. */
   readonly rttMsByAddress: ReadonlyMap<string, number>
   /** The addresses that the program reported as not replying. */
-  readonly unanswered: ReadonlySet<string>
+  readonly unansweredAddresses: ReadonlySet<string>
   /** The addresses that the program could not send to, with the system's error message. */
-  readonly unsent: ReadonlyMap<string, string>
+  readonly sendErrorsByAddress: ReadonlyMap<string, string>
   /**
    * The reason why this run is unreliable, if it is. In an unreliable run, a missing reply does not mean that the host
    * is down.
@@ -40,7 +40,8 @@ export const isLoopback = (address: string) => (LOOPBACK_ADDRESSES as readonly s
  * `probe-broken`.
  */
 export function interpretEchoReport(report: EchoReport): (address: string) => EchoResult {
-  const { rttMsByAddress, unanswered, unsent, unreliableReason, waitedMs, skippedAddresses } = report
+  const { rttMsByAddress, unansweredAddresses, sendErrorsByAddress, unreliableReason, waitedMs, skippedAddresses } =
+    report
   const noReplyMessage = `no reply within ${formatDuration(Math.round(waitedMs))}`
   const probeFailure = (detail: string): EchoResult => ({
     outcome: 'probe-broken',
@@ -51,14 +52,14 @@ export function interpretEchoReport(report: EchoReport): (address: string) => Ec
   return (address) => {
     const ms = rttMsByAddress.get(address)
     if (ms !== undefined) return { outcome: 'life', proves: 'kernel', durationMs: ms, detail: `${ms} ms` }
-    const sendError = unsent.get(address)
+    const sendError = sendErrorsByAddress.get(address)
     if (sendError !== undefined && !isUnreachableError(sendError)) {
       return probeFailure(`the watchdog could not send the ping (${sendError})`)
     }
     if (skippedAddresses?.has(address))
       return probeFailure('too many ICMP targets to ping in one probe interval; increase the interval')
     if (unreliableReason !== undefined) return probeFailure(unreliableReason)
-    if (!unanswered.has(address)) return probeFailure('the ping program printed no result for this address')
+    if (!unansweredAddresses.has(address)) return probeFailure('the ping program printed no result for this address')
     const loopback = LOOPBACK_ADDRESSES[isIPv6(address) ? 1 : 0]
     if (!rttMsByAddress.has(loopback))
       return probeFailure(`the watchdog cannot ping its own loopback address ${loopback}`)
@@ -69,7 +70,13 @@ export function interpretEchoReport(report: EchoReport): (address: string) => Ec
 
 /** Returns the report of a round in which no address could be pinged. */
 export function inconclusiveReport(reason: string): EchoReport {
-  return { rttMsByAddress: new Map(), unanswered: new Set(), unsent: new Map(), unreliableReason: reason, waitedMs: 0 }
+  return {
+    rttMsByAddress: new Map(),
+    unansweredAddresses: new Set(),
+    sendErrorsByAddress: new Map(),
+    unreliableReason: reason,
+    waitedMs: 0,
+  }
 }
 
 /**

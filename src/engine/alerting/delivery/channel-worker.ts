@@ -21,7 +21,7 @@ import type { OtherDeliveryPaths, OutgoingMessage } from './prepare.ts'
 import { AlertResender, type AlertResenderDeps } from './resender.ts'
 
 export type ChannelWorkerDeps = AlertResenderDeps & {
-  readonly otherPaths: OtherDeliveryPaths
+  readonly otherDeliveryPaths: OtherDeliveryPaths
   readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
   readonly observe: (observation: AlertingObservation) => void
 }
@@ -200,7 +200,7 @@ export class ChannelWorker {
       case 'again':
         return 0
       case 'ask':
-        await this.#deps.otherPaths.relay.queryPeer(prepared.eventKeys)
+        await this.#deps.otherDeliveryPaths.relay.queryPeer(prepared.eventKeys)
         return 0
       case 'send':
         if (this.#closed) this.#outbox.requeue(prepared.delivery, prepared.outgoing, prepared.delivery.progress)

@@ -262,7 +262,7 @@ describe('a partly delivered message', () => {
     let left = 3
     bench.channel('chat').respond = ({ progress }) => {
       if (progress !== undefined) left -= 1
-      return left === 0 ? undefined : { ok: true, remainingRecipients: '["ben"]' }
+      return left === 0 ? undefined : { ok: true, serializedRetryRecipients: '["ben"]' }
     }
     await bench.submitAlerts(alertUpdate('HostDown'))
     return bench
@@ -287,7 +287,7 @@ describe('a partly delivered message', () => {
   test('a partly delivered message delays neither its channel nor its resolution, and does not escalate', async () => {
     const bench = await partly()
     bench.channel('chat').respond = ({ progress }) =>
-      progress === undefined ? undefined : { ok: true, remainingRecipients: '["ben"]' }
+      progress === undefined ? undefined : { ok: true, serializedRetryRecipients: '["ben"]' }
     await bench.submitAlerts(alertUpdate('HostDown', { status: 'resolved' }))
     await bench.submitAlerts(alertUpdate('Disk'))
     const whole = bench.channel('chat').requests.filter(({ progress }) => progress === undefined)

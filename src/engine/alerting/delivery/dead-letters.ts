@@ -11,7 +11,7 @@ const EXPIRY_BATCH_SIZE = 50
 
 /** Turns expired deliveries into dead letters. Returns true if more may be left. */
 export function expireDeliveries(tx: AlertTransaction): boolean {
-  const expired = tx.rows.expiredDeliveries(tx.nowMs, EXPIRY_BATCH_SIZE)
+  const expired = tx.rows.listExpiredDeliveries(tx.nowMs, EXPIRY_BATCH_SIZE)
   for (const delivery of expired) {
     const { lastError, expiresMs, createdMs } = delivery
     const reason = lastError === undefined ? 'The message was still waiting in the queue.' : lastError.sentence
@@ -47,7 +47,7 @@ export class RemovedChannelTracker {
     const [channel] = this.#names
     if (channel === undefined) return false
     for (let count = 0; count < DEAD_LETTER_BATCH_SIZE; count += 1) {
-      const delivery = tx.rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
+      const delivery = tx.rows.findNextDueDelivery(channel, Number.MAX_SAFE_INTEGER)
       if (delivery === undefined) {
         tx.afterCommit(() => this.#names.delete(channel))
         break
@@ -100,7 +100,7 @@ export class FirstChannelBackfill {
       : []
     const deadLetters = page.filter(isNoChannelDeadLetter)
     const sinceMs = this.#scanStartMs || nowMs
-    const ids = deadLetters.flatMap(({ id }) => listIncidentIds(rows.deliveryEvents(id)))
+    const ids = deadLetters.flatMap(({ id }) => listIncidentIds(rows.listDeliveryEvents(id)))
     for (const deadLetter of deadLetters) rows.updateDelivery({ ...deadLetter, state: 'dropped' })
     for (const incident of rows.incidents([...new Set(ids)])) {
       const isHandled =

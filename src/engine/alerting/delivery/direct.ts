@@ -81,7 +81,8 @@ export class DirectDelivery {
     const wallMs = clock.now().wallMs
     // During quiet hours the alert is not sent from memory. It is stored once the database is writable again, and sent
     // when quiet hours end.
-    if (isDeferredByQuietHours(policy.quietHours, update.severity, currentSetup.quietHoursMinuteOfDay(wallMs))) return
+    if (isDeferredByQuietHours(policy.quietHours, update.severity, currentSetup.getQuietHoursMinuteOfDay(wallMs)))
+      return
     const key = directEventKey({ ...update, kind: update.status })
     for (const name of selectReceivers(routing, update)) {
       const receiver = currentSetup.receiver(name)

@@ -17,7 +17,7 @@ import {
 
 export type OutboxDeps = {
   readonly transactions: TransactionRunner
-  readonly otherPaths: OtherDeliveryPaths
+  readonly otherDeliveryPaths: OtherDeliveryPaths
   readonly random: () => number
   /** Reports an internal error. `sentence` is shown to users, and the details go to the log. */
   readonly onInternalError: (error: unknown, sentence: string) => void
@@ -113,7 +113,7 @@ export class Outbox {
 
   #prepare(tx: AlertTransaction): PreparedDelivery {
     if (this.#skipBackoff) expediteNextDelivery(tx, this.#channel)
-    return prepareDelivery(tx, this.#channel, this.#deps.otherPaths)
+    return prepareDelivery(tx, this.#channel, this.#deps.otherDeliveryPaths)
   }
 
   #recordAttempt(
@@ -164,7 +164,7 @@ export class Outbox {
     onInternalError(error, `A message for ${this.#channel} could not be composed.`)
     try {
       const result = transactions.run((tx) => {
-        const delivery = tx.rows.nextDelivery(this.#channel, tx.nowMs)
+        const delivery = tx.rows.findNextDueDelivery(this.#channel, tx.nowMs)
         if (delivery !== undefined)
           moveToDeadLetters(tx, delivery, 'mistake', 'The message could not be composed because of an internal error.')
       })
@@ -196,8 +196,8 @@ function recordDeliveryAttempt(
   if (outcome.ok && attempt.delivery.state === 'queued') rows.updateDelivery(attempt.delivery)
   else if (outcome.ok) {
     recordDelivered(tx, attempt.delivery, outgoing, outcome)
-    if (outcome.remainingRecipients !== undefined)
-      queueRemainingRecipients(tx, attempt.delivery, outgoing, outcome.remainingRecipients, channel.random)
+    if (outcome.serializedRetryRecipients !== undefined)
+      queueRemainingRecipients(tx, attempt.delivery, outgoing, outcome.serializedRetryRecipients, channel.random)
   } else {
     if (outcome.retryAdvice === 'anew' && outgoing.edit !== undefined)
       rows.removeMessage(delivery.channel, outgoing.edit)

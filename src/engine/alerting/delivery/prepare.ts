@@ -75,9 +75,9 @@ export function prepareDelivery(
   otherPaths: OtherDeliveryPaths,
 ): PreparedDelivery {
   const { rows, nowMs } = tx
-  const delivery = rows.nextDelivery(channel, nowMs)
+  const delivery = rows.findNextDueDelivery(channel, nowMs)
   if (delivery === undefined) {
-    const dueMs = rows.nextDeliveryMs(channel)
+    const dueMs = rows.nextDeliveryAtMs(channel)
     return { kind: 'idle', dueMs }
   }
   const partialMessage = parsePartlySentMessage(delivery)
@@ -85,11 +85,11 @@ export function prepareDelivery(
   const relayKeys = listRelayQueryKeys(tx, delivery, otherPaths)
   if (relayKeys.length > 0) return { kind: 'ask', eventKeys: relayKeys }
   if (dropAlreadySentEvents(tx, delivery, otherPaths)) return TRY_AGAIN
-  const events = rows.deliveryEvents(delivery.id)
+  const events = rows.listDeliveryEvents(delivery.id)
   const problem = findProblemForDelivery(tx, delivery)
   if (problem !== undefined) return prepareProblemMessage(tx, delivery, events, advanceProblem(tx, problem))
   const otherDeliveries = rows
-    .queuedDeliveriesForIncidents(channel, listIncidentIds(events), delivery.id, MAX_MERGED_DELIVERIES)
+    .listQueuedIncidentDeliveries(channel, listIncidentIds(events), delivery.id, MAX_MERGED_DELIVERIES)
     .filter((other) => !isPartialRetry(other))
   const blockingDelivery = otherDeliveries.find(({ progress }) => progress !== undefined)
   if (blockingDelivery !== undefined) return postponeDelivery(tx, delivery, blockingDelivery)
@@ -102,7 +102,7 @@ export function prepareDelivery(
 
 /** Makes the first queued delivery of a channel due now. */
 export function expediteNextDelivery({ rows, nowMs }: AlertTransaction, channel: string): void {
-  const first = rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
+  const first = rows.findNextDueDelivery(channel, Number.MAX_SAFE_INTEGER)
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
 }
 
@@ -125,7 +125,7 @@ function prepareProblemMessage(
   const events = allEvents.filter(({ kind }) => kind !== 'update')
   const members = loadProblemMembers(tx, record)
   const next = buildNextProblemMessage(tx, record, members, channel, events)
-  const leadMember = members.find(({ incident }) => incident.id === next?.text.leadIncidentId) ?? members[0]
+  const leadMember = members.find(({ incident }) => incident.id === next?.text.primaryIncidentId) ?? members[0]
   if (next === undefined || leadMember === undefined) {
     saveChannelRecord(tx, record.key, channel, {
       ...(getChannelRecord(record, channel) ?? EMPTY_CHANNEL_RECORD),
@@ -168,7 +168,7 @@ function prepareMessage(
   const { rows, setup } = tx
   const { channel } = delivery
   const incidents = new Set(listIncidentIds(events))
-  const merged = otherDeliveries.map((other) => ({ id: other.id, events: rows.deliveryEvents(other.id) }))
+  const merged = otherDeliveries.map((other) => ({ id: other.id, events: rows.listDeliveryEvents(other.id) }))
   const allEvents = [
     ...events,
     ...merged.flatMap((other) => other.events.filter(({ incident }) => incidents.has(incident))),
@@ -276,7 +276,7 @@ function loadNotifiedIncidents(
  * the old resolution would resolve the new alert too.
  */
 function isFiringAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }: Incident): boolean {
-  const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
+  const last = status === 'resolved' ? rows.findLatestIncident(fingerprint) : undefined
   return last !== undefined && last.id !== id && last.status === 'firing' && last.told
 }
 
@@ -352,7 +352,7 @@ function listRelayQueryKeys(
 function dropAlreadySentEvents(tx: AlertTransaction, delivery: Delivery, otherPaths: OtherDeliveryPaths): boolean {
   const { rows } = tx
   const { relay, wasSentDirectly: sentDirectly } = otherPaths
-  const events = rows.deliveryEvents(delivery.id)
+  const events = rows.listDeliveryEvents(delivery.id)
   const relayedKeys = new Set(
     listDelayedWebhookEvents(tx, delivery, relay)
       .filter(({ key }) => relay.verdict(key) === 'delivered')
@@ -394,7 +394,7 @@ function listDelayedWebhookEvents(
   relay: Relay,
 ): readonly AlertEvent[] {
   if (!relay.hasPeer || nowMs - delivery.createdMs < RELAY_RECHECK_AGE_MS) return []
-  const events = rows.deliveryEvents(delivery.id).filter(({ kind }) => kind !== 'update')
+  const events = rows.listDeliveryEvents(delivery.id).filter(({ kind }) => kind !== 'update')
   const webhookIncidentIds = new Set(
     rows
       .incidents(listIncidentIds(events))

@@ -12,7 +12,7 @@ class Peer implements RelayPeer {
   asked: string[][] = []
   answer: (keys: readonly string[]) => RelayResponse | Promise<RelayResponse> = () => NO_ANSWER
 
-  async queryDelivered(keys: readonly string[]): Promise<RelayResponse> {
+  async queryDeliveredKeys(keys: readonly string[]): Promise<RelayResponse> {
     this.asked.push([...keys])
     return this.answer(keys)
   }
@@ -147,11 +147,11 @@ test('the other relay can query the delivery state of events', async () => {
   const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
   await bench.submitAlerts(hooked('HostDown'))
   const key = `${bench.incident('HostDown').fingerprint}:firing:1000`
-  expect(bench.path.relayStates([key, 'x:firing:1'])).toEqual({ [key]: 'held', 'x:firing:1': 'unknown' })
+  expect(bench.path.getEventDeliveryStates([key, 'x:firing:1'])).toEqual({ [key]: 'held', 'x:firing:1': 'unknown' })
   await bench.advance(MINUTE)
-  expect(bench.path.relayStates([key])).toEqual({ [key]: 'delivered' })
+  expect(bench.path.getEventDeliveryStates([key])).toEqual({ [key]: 'delivered' })
   bench.store.isFull = true
-  expect(bench.path.relayStates([key])).toEqual({})
+  expect(bench.path.getEventDeliveryStates([key])).toEqual({})
   await bench.stop()
 })
 
@@ -159,7 +159,7 @@ test('two running relays deliver a webhook alert only once', async () => {
   const clock = new SkewableClock()
   const first: { bench?: AlertHarness } = {}
   const askFirst: RelayPeer = {
-    queryDelivered: async (keys) => ({ ok: true, states: first.bench?.path.relayStates(keys) ?? {} }),
+    queryDeliveredKeys: async (keys) => ({ ok: true, states: first.bench?.path.getEventDeliveryStates(keys) ?? {} }),
   }
   const a = await new AlertHarness({ clock }).start()
   first.bench = a

@@ -48,7 +48,7 @@ export class Relay {
     return this.#peer !== undefined
   }
 
-  usePeer(peer: RelayPeer | undefined): void {
+  setPeer(peer: RelayPeer | undefined): void {
     this.#peer = peer
     this.#skipUntilMs = Number.NEGATIVE_INFINITY
   }
@@ -108,7 +108,7 @@ export class Relay {
       .sleep(RESPONSE_TIMEOUT_MS * this.#clock.pace, signal)
       .then((): RelayResponse => NO_RESPONSE)
     try {
-      return await Promise.race([peer.queryDelivered(keys, signal), timeout])
+      return await Promise.race([peer.queryDeliveredKeys(keys, signal), timeout])
     } catch {
       return NO_RESPONSE
     } finally {

@@ -126,17 +126,17 @@ export class AlertResender {
     const { signal } = this.#stopping
     const loadIncidents = (delivery: number) => {
       const result = transactions.run(({ rows }) =>
-        rows.incidents([...new Set(rows.deliveryEvents(delivery).map(({ incident }) => incident))]),
+        rows.incidents([...new Set(rows.listDeliveryEvents(delivery).map(({ incident }) => incident))]),
       )
       return result.ok ? result.value : []
     }
-    await this.#logErrors(() => this.#trackedAlerts.readRecent(loadIncidents, signal))
+    await this.#logErrors(() => this.#trackedAlerts.trackRecentlySent(loadIncidents, signal))
     let lastReloadMs = Number.NEGATIVE_INFINITY
     while (!signal.aborted) {
       this.#sleeper.arm()
       if (clock.now().monoMs - lastReloadMs >= RELOAD_INTERVAL_MS) {
         lastReloadMs = clock.now().monoMs
-        await this.#logErrors(() => this.#trackedAlerts.readFiring(signal))
+        await this.#logErrors(() => this.#trackedAlerts.trackStoredFiringAlerts(signal))
       }
       const dueMs = this.#servers.map((server) => this.#checkServer(server))
       const { monoMs } = clock.now()
@@ -318,7 +318,7 @@ class TrackedAlerts {
    * Starts tracking the stored firing alerts that were sent to this channel. This runs at startup and then
    * periodically, because alerts may also be sent by the other relay instance or directly from memory.
    */
-  async readFiring(signal: AbortSignal): Promise<void> {
+  async trackStoredFiringAlerts(signal: AbortSignal): Promise<void> {
     const { store } = this.#deps
     let beforeId = Number.MAX_SAFE_INTEGER
     while (!signal.aborted) {
@@ -339,7 +339,10 @@ class TrackedAlerts {
    * Starts tracking the alerts that the previous process sent recently, including those that have since been resolved.
    * `loadIncidents` returns the incidents of a delivery.
    */
-  async readRecent(loadIncidents: (delivery: number) => readonly Incident[], signal: AbortSignal): Promise<void> {
+  async trackRecentlySent(
+    loadIncidents: (delivery: number) => readonly Incident[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, store } = this.#deps
     const { wallMs, monoMs } = clock.now()
     let beforeId = Number.MAX_SAFE_INTEGER

@@ -43,7 +43,7 @@ function bufferEvent(tx: AlertTransaction, receiver: string, incident: Incident,
   const { policy } = setup
   const { severity } = incident
   const relayDelayMs = isFromWebhook(incident) ? setup.relayWaitMs : 0
-  const isDeferred = isDeferredByQuietHours(policy.quietHours, severity, setup.quietHoursMinuteOfDay(nowMs))
+  const isDeferred = isDeferredByQuietHours(policy.quietHours, severity, setup.getQuietHoursMinuteOfDay(nowMs))
   const why: DeferredAlertEvent['why'] = isDeferred ? 'quiet-hours' : relayDelayMs > 0 ? 'relay' : 'group'
   const groupDelayMs = severity === 'emergency' ? 0 : policy.groupWaitMs
   tx.rows.holdEvent({
@@ -59,7 +59,7 @@ function bufferEvent(tx: AlertTransaction, receiver: string, incident: Incident,
 
 /** Returns the time at which the current quiet hours end. */
 export function quietHoursEndMs({ nowMs, setup }: AlertTransaction): number {
-  return nextTimeOfDayMs(setup.policy.quietHours?.toMinute ?? 0, setup.quietHoursMinuteOfDay(nowMs), nowMs)
+  return nextTimeOfDayMs(setup.policy.quietHours?.toMinute ?? 0, setup.getQuietHoursMinuteOfDay(nowMs), nowMs)
 }
 
 /**
@@ -96,7 +96,7 @@ export type FlushResult = {
 /** Creates notifications for the buffered alert events that are now due. */
 export function flushDueGroups(tx: AlertTransaction, relay: Relay): FlushResult {
   const limit = MAX_EVENTS_PER_FLUSH + relay.pendingKeyCount
-  const dueEvents = tx.rows.dueHeldEvents(tx.nowMs, limit)
+  const dueEvents = tx.rows.listDueHeldEvents(tx.nowMs, limit)
   const relayQueryKeys: string[] = []
   let waiting = 0
   for (const bufferedEvents of groupDueEvents(dueEvents)) {
@@ -221,7 +221,7 @@ function isStillRelevant(
 }
 
 function isStillInQuietHours({ nowMs, setup }: AlertTransaction, { severity }: Incident): boolean {
-  return isDeferredByQuietHours(setup.policy.quietHours, severity, setup.quietHoursMinuteOfDay(nowMs))
+  return isDeferredByQuietHours(setup.policy.quietHours, severity, setup.getQuietHoursMinuteOfDay(nowMs))
 }
 
 /** Marks an incident as notified after the other relay delivered it, so that its resolution is sent too. */

@@ -162,7 +162,7 @@ const ESCALATION_BATCH_SIZE = 50
 
 /** Advances the escalation chains whose next step is due. Returns true if more may be due. */
 export function escalateDueNotifications(tx: AlertTransaction): boolean {
-  const due = tx.rows.dueNotifications(tx.nowMs, ESCALATION_BATCH_SIZE)
+  const due = tx.rows.listDueNotifications(tx.nowMs, ESCALATION_BATCH_SIZE)
   for (const { id } of due) reviewNotification(tx, id)
   return due.length === ESCALATION_BATCH_SIZE
 }
@@ -180,7 +180,7 @@ export function reviewNotification(tx: AlertTransaction, id: number): void {
   if (notification?.state !== 'open') return
   const { rows, setup, nowMs } = tx
   const receiver = setup.receiver(notification.receiver)
-  const events = rows.notificationEvents(id)
+  const events = rows.listNotificationEvents(id)
   const incidents = rows.incidents(listIncidentIds(events))
   const deliveries = rows.listNotificationDeliveries(id)
   const nextStep = nextEscalationStep(receiver, notification.step, setup.isPresent)
@@ -392,7 +392,7 @@ export function queueMessageEdits(tx: AlertTransaction, incident: Incident, only
   for (const { name } of setup.policy.channels) {
     const edits = (onlyChannel ?? name) === name && setup.getEditSupport(name)
     const message = edits === false ? undefined : rows.findPostedMessage(name, incident.id)
-    if (message === undefined || rows.queuedDeliveriesForIncidents(name, [incident.id], 0, 1).length > 0) continue
+    if (message === undefined || rows.listQueuedIncidentDeliveries(name, [incident.id], 0, 1).length > 0) continue
     const incidents = rows.incidents(message.incidents)
     if (edits === 'end' && incidents.some(needsAcknowledgement)) continue
     queueUpdate(tx, name, incidents, 'update', 'update')
@@ -457,7 +457,7 @@ export function moveToDeadLetters(tx: AlertTransaction, delivery: Delivery, code
   tx.rows.updateDelivery(deadLetter)
   const hasNoChannel = isNoChannelDeadLetter(deadLetter)
   const line = hasNoChannel ? sentence : `Delivery via ${delivery.channel} failed: ${sentence}`
-  addTimelineEntries(tx, listIncidentIds(tx.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
+  addTimelineEntries(tx, listIncidentIds(tx.rows.listDeliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
   // Raise no alert if no channel is configured. Running without channels is the operator's choice, and `config check`
   // already reports it.

@@ -33,7 +33,7 @@ describe('a restart', () => {
     watch.receiveHeartbeat('site')
     await watch.clock.settle()
     expect(watch.received().at(-1)).toBe('resolved HeartbeatMissing site')
-    expect(watch.emitted[1]?.startsMs).toBe(watch.emitted[0]?.startsMs)
+    expect(watch.emittedUpdates[1]?.startsMs).toBe(watch.emittedUpdates[0]?.startsMs)
     await watch.monitor.close()
   })
 

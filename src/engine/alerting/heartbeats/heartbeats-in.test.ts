@@ -48,7 +48,7 @@ describe('a sender', () => {
       sentence: 'The heartbeat from site was received.',
     })
     await watch.clock.settle()
-    expect(watch.emitted).toMatchObject([
+    expect(watch.emittedUpdates).toMatchObject([
       { status: 'firing', severity: 'warning', labels: { alertname: 'HeartbeatIll', severity: 'warning' } },
     ])
     watch.receiveHeartbeat('site')
@@ -78,7 +78,7 @@ describe('a sender', () => {
       'firing HeartbeatMissing b',
       'firing HeartbeatMissing c',
     ])
-    expect(watch.emitted[2]?.annotations.summary).toBe('c has never sent a heartbeat')
+    expect(watch.emittedUpdates[2]?.annotations.summary).toBe('c has never sent a heartbeat')
     await watch.monitor.close()
   })
 })
@@ -97,7 +97,7 @@ describe("Alertmanager's Watchdog", () => {
     expect(take(watch, alertOf(WATCHDOG, { source: 'own' }))).toBe(false)
     expect(watch.monitor.status()).toMatchObject([{ state: 'well' }])
     await watch.clock.settle()
-    expect(watch.emitted).toEqual([])
+    expect(watch.emittedUpdates).toEqual([])
     await watch.monitor.close()
   })
 
@@ -123,7 +123,7 @@ describe("Alertmanager's Watchdog", () => {
     expect(take(watch, alertOf(WATCHDOG, { status: 'resolved' }))).toBe(true)
     await watch.clock.settle()
     expect(watch.received()).toEqual(['firing HeartbeatIll prometheus'])
-    expect(watch.emitted[0]?.annotations.description).toContain('that Prometheus has stopped')
+    expect(watch.emittedUpdates[0]?.annotations.description).toContain('that Prometheus has stopped')
     take(watch, alertOf(WATCHDOG))
     await watch.clock.settle()
     expect(watch.received()).toEqual(['firing HeartbeatIll prometheus', 'resolved HeartbeatIll prometheus'])
@@ -146,7 +146,7 @@ describe('clocks', () => {
     async (byMs) => {
       const watch = new HeartbeatMonitorHarness({ name: 'site' })
       await watch.sendHeartbeats('site', 10, MINUTE)
-      watch.clock.aheadMs = byMs
+      watch.clock.wallOffsetMs = byMs
       await watch.sendHeartbeats('site', 10, MINUTE)
       expect(watch.received()).toEqual([])
       expect(watch.monitor.status()).toMatchObject([{ periodMs: MINUTE }])
@@ -254,6 +254,6 @@ test('a closed heartbeat monitor reports and writes nothing', async () => {
   await watch.clock.advance(24 * 60 * MINUTE)
   watch.receiveHeartbeat('site', { isHealthy: false, reasons: ['x'] })
   await watch.clock.settle()
-  expect(watch.emitted).toEqual([])
+  expect(watch.emittedUpdates).toEqual([])
   expect(watch.recordStore.writes).toBe(writes)
 })

@@ -60,7 +60,7 @@ describe('while the watchdog is healthy', () => {
       [true, 120],
       [true, 180],
     ])
-    expect(out.status()).toEqual([{ name: 'outside', type: 'fake', lastSentMs: clock.now().wallMs, lastOk: true }])
+    expect(out.status()).toEqual([{ name: 'outside', type: 'fake', lastSentAtMs: clock.now().wallMs, lastOk: true }])
     await out.close()
   })
 

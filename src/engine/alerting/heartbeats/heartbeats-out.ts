@@ -161,7 +161,7 @@ class HeartbeatLoop {
     if (this.#lastAttempt === undefined) return { name, type }
     const { wallMs, outcome } = this.#lastAttempt
     const errorFields = outcome.ok ? {} : { sentence: outcome.sentence }
-    return { name, type, lastSentMs: wallMs, lastOk: outcome.ok, ...errorFields }
+    return { name, type, lastSentAtMs: wallMs, lastOk: outcome.ok, ...errorFields }
   }
 
   async close(): Promise<void> {
@@ -196,7 +196,7 @@ class HeartbeatLoop {
     if (health.isStartingUp || (!health.isHealthy && nowMs < this.#graceEndsAtMs)) return CHECK_INTERVAL_MS
     const changed = this.#lastReportedHealthy !== health.isHealthy
     const nextSendMs = changed ? nowMs : Math.min(this.#dueMs, this.#retryAtMs ?? Number.POSITIVE_INFINITY)
-    return Math.max(nextSendMs, this.#rateLimiter.nextAllowedMs(nowMs)) - nowMs
+    return Math.max(nextSendMs, this.#rateLimiter.getNextAllowedAtMs(nowMs)) - nowMs
   }
 
   async #sendHeartbeat(health: HealthResult): Promise<void> {
@@ -299,7 +299,7 @@ class SendRateLimiter {
     this.#backoffUntilMs = Math.min(atMs, nowMs + MAX_BACKOFF_MS)
   }
 
-  nextAllowedMs(nowMs: number): number {
+  getNextAllowedAtMs(nowMs: number): number {
     const [oldest] = this.#sendTimesMs
     const isFull = this.#sendTimesMs.length === this.#maxPerMinute && oldest !== undefined
     return Math.max(nowMs, this.#backoffUntilMs, isFull ? oldest + MINUTE_MS : 0)

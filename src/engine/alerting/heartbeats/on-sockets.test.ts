@@ -19,7 +19,7 @@ const failing: (string | undefined)[] = []
 beforeEach(async () => {
   const manners = new HealthchecksEmulator({
     pingKey: 'unused',
-    bodyLimit: 10_000,
+    maxBodyBytes: 10_000,
     returnsOkOnError: false,
     nowMs: () => performance.now(),
   })
@@ -68,7 +68,7 @@ test('an external check goes down with the reasons as soon as health is bad, and
 
 test('a lost ping is sent again', async () => {
   server.mode = 'reset'
-  server.requestsLeftInMode = 2
+  server.modeRequestsRemaining = 2
   out.start()
   await until(() => check.pings.length === 1)
   expect(check).toMatchObject({ status: 'up', pings: [{ action: 'success' }] })

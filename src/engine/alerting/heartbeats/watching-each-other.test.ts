@@ -17,7 +17,7 @@ const HEALTHY: HealthResult = { isHealthy: true, isStartingUp: false, reasons: [
 
 /** The heartbeat parts of one watchdog, which both expects heartbeats from its peer and sends its own. */
 class Instance {
-  readonly emitted: AlertUpdate[] = []
+  readonly emittedUpdates: AlertUpdate[] = []
   readonly disk = new FakeRecordStore()
   readonly in: HeartbeatMonitor
   readonly out: HeartbeatScheduler
@@ -30,7 +30,7 @@ class Instance {
       store: this.disk as unknown as AlertStore,
       expectations: [{ name: expects }],
       emit: async (updates) => {
-        this.emitted.push(...updates)
+        this.emittedUpdates.push(...updates)
         return { ok: true }
       },
     })
@@ -45,7 +45,7 @@ class Instance {
   }
 
   received(): string[] {
-    return this.emitted.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
+    return this.emittedUpdates.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
   }
 
   async die(): Promise<void> {
@@ -105,7 +105,7 @@ describe('two watchdogs that monitor each other', () => {
     a.out.scheduleHealthCheck()
     await clock.advance(1_000)
     expect(b.received()).toEqual(['firing HeartbeatIll a'])
-    expect(b.emitted[0]?.annotations.description).toBe(
+    expect(b.emittedUpdates[0]?.annotations.description).toBe(
       'a reports: A critical alert has remained undelivered for 11 min.',
     )
     await clock.advance(60 * MINUTE)

@@ -9,7 +9,7 @@ it.each([0.1, 1, 10])('inbox rows are read about as often as they are processed 
   let monoMs = 0
   let read = 0
   let waiting = Array.from({ length: 1_000 }, (_, id): InboxRow => {
-    return { id, receivedMs: 0, incoming: [{ kind: 'note', code: 'x', sentence: 'x', atMs: 0 }] }
+    return { id, receivedAtMs: 0, incoming: [{ kind: 'note', code: 'x', sentence: 'x', atMs: 0 }] }
   })
   const rows = {
     inbox(limit: number) {

@@ -79,7 +79,7 @@ const MAX_TIMELINE_ENTRIES = 50
 
 /** Turns an inbox row into incidents and alert events, and then deletes the row. */
 function processRow(tx: AlertTransaction, row: InboxRow): void {
-  const receivedMs = Math.min(row.receivedMs, tx.nowMs)
+  const receivedMs = Math.min(row.receivedAtMs, tx.nowMs)
   for (const item of row.incoming) processItem(tx, item, receivedMs)
   tx.rows.removeInboxRows([row.id])
 }
@@ -103,15 +103,15 @@ function computeIncidentChanges(tx: AlertTransaction, receivedUpdate: AlertUpdat
   const { fingerprint, status } = update
   const unlabeledUpdate = withoutOccurrenceLabel(receivedUpdate)
   const oneOffUpdate = unlabeledUpdate && withoutAddedSeverity(rows, unlabeledUpdate)
-  const originalIncident = oneOffUpdate && rows.lastIncident(oneOffUpdate.fingerprint)
+  const originalIncident = oneOffUpdate && rows.findLatestIncident(oneOffUpdate.fingerprint)
   if (oneOffUpdate !== undefined && originalIncident !== undefined) {
     return [
       applyLoopedBackAlert(oneOffUpdate, originalIncident, rows.timeline(originalIncident.id, MAX_TIMELINE_ENTRIES)),
     ]
   }
   const history = {
-    firing: rows.firingIncident(fingerprint),
-    last: rows.lastIncident(fingerprint),
+    firing: rows.findFiringIncident(fingerprint),
+    last: rows.findLatestIncident(fingerprint),
     wasNotified: () => {
       const key = eventKey({ ...update, id: 0 }, status, receivedMs)
       return setup.routing.receivers.some((receiver) => rows.hasReceiverEvent(receiver, key))
@@ -127,9 +127,9 @@ function computeIncidentChanges(tx: AlertTransaction, receivedUpdate: AlertUpdat
  * may send such an alert back, and the copy would not match the original with the extra label.
  */
 function withoutAddedSeverity(rows: AlertTransaction['rows'], update: AlertUpdate): AlertUpdate {
-  if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update
+  if (update.source !== 'alertmanager' || rows.findLatestIncident(update.fingerprint) !== undefined) return update
   const strippedUpdate = withoutSeverityLabel(update)
-  const originalIncident = strippedUpdate && rows.lastIncident(strippedUpdate.fingerprint)
+  const originalIncident = strippedUpdate && rows.findLatestIncident(strippedUpdate.fingerprint)
   const wasForwarded =
     originalIncident !== undefined &&
     isResentPeriodically(originalIncident) &&

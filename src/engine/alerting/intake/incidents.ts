@@ -69,7 +69,7 @@ const REMINDER_BATCH_SIZE = 100
 
 /** Sends reminders for incidents that are still firing and unacknowledged. Returns true if more may be due. */
 export function sendDueReminders(tx: AlertTransaction): boolean {
-  const due = tx.rows.incidentsDueForReminder(tx.nowMs, REMINDER_BATCH_SIZE)
+  const due = tx.rows.listIncidentsDueForReminder(tx.nowMs, REMINDER_BATCH_SIZE)
   for (const incident of due) sendReminder(tx, incident)
   return due.length === REMINDER_BATCH_SIZE
 }
@@ -82,7 +82,7 @@ function sendReminder(tx: AlertTransaction, incident: Incident): void {
     return
   }
   const { remindAtMs = nowMs, ...rest } = incident
-  if (isDeferredByQuietHours(setup.policy.quietHours, incident.severity, setup.quietHoursMinuteOfDay(nowMs))) {
+  if (isDeferredByQuietHours(setup.policy.quietHours, incident.severity, setup.getQuietHoursMinuteOfDay(nowMs))) {
     return rows.updateIncident({ ...rest, remindAtMs: quietHoursEndMs(tx) })
   }
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
@@ -131,7 +131,7 @@ export class MutingSweep {
   /** Re-evaluates muting for one page of incidents, and returns true if more pages are left. */
   inspect(tx: AlertTransaction): boolean {
     if (this.#cursors.muted !== undefined)
-      this.#processPage(tx, 'muted', (cursor) => tx.rows.mutedIncidents(cursor, SWEEP_PAGE_SIZE))
+      this.#processPage(tx, 'muted', (cursor) => tx.rows.listMutedIncidents(cursor, SWEEP_PAGE_SIZE))
     else if (this.#cursors.firing !== undefined)
       this.#processPage(tx, 'firing', (cursor) => tx.rows.firingIncidents(cursor, SWEEP_PAGE_SIZE))
     return this.#cursors.muted !== undefined || this.#cursors.firing !== undefined

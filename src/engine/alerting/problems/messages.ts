@@ -15,7 +15,7 @@ import { getProblemRecord, saveChannelRecord } from './records.ts'
 // This file builds the notification messages for problems and records which ones were sent to each channel. A problem
 // is a group of alerts with a common cause.
 
-export type LoadedProblemMember = ProblemMember & { readonly incident: Incident; readonly hasLeft: boolean }
+export type LoadedProblemMember = ProblemMember & { readonly incident: Incident; readonly hasLeftProblem: boolean }
 
 /** The options for sending a problem notification. `key` identifies the problem's record. */
 export type SentProblemMessage = ProblemSendOptions & { readonly key: number }
@@ -32,7 +32,7 @@ export function loadProblemMembers(
     const incident = incidents.get(id)
     return incident === undefined
       ? []
-      : [{ incident, alert: toProblemAlert(incident, site), role, hasLeft: left === true }]
+      : [{ incident, alert: toProblemAlert(incident, site), role, hasLeftProblem: left === true }]
   })
 }
 
@@ -63,9 +63,9 @@ export function buildNextProblemMessage(
   ).length
   return nextProblemMessage({
     ...{ record, members, nowMs },
-    events: events.map((event) => ({ ...event, isUnmuted: isUnmuted(event) })),
+    events: events.map((event) => ({ ...event, isUnmuteReminder: isUnmuted(event) })),
     channelRecord: getChannelRecord(record, channel),
-    editSupport: setup.getEditSupport(channel),
+    messageEditSupport: setup.getEditSupport(channel),
     inhibitedCount: inhibited - listedInhibitedCount,
     remindEveryMs: setup.policy.remindEveryMs,
   })

@@ -77,7 +77,9 @@ export function deleteProblemRecord(tx: AlertTransaction, { key }: ProblemRecord
   tx.rows.deleteRecord('problem', String(key))
 }
 
-export function indexGuestsByCause(records: readonly ProblemRecord[]): NonNullable<ProblemContext['formerGuests']> {
+export function indexGuestsByCause(
+  records: readonly ProblemRecord[],
+): NonNullable<ProblemContext['previousGuestsByCause']> {
   return Object.fromEntries(
     records
       .filter((record) => isProblemOpen(record) && record.guests.length > 0)
@@ -98,7 +100,7 @@ export function getSiteSnapshot(tx: AlertTransaction): SiteSnapshot | undefined 
   const site = tx.setup.site()
   const cached = snapshotCache.get(site.state)
   if (cached !== undefined && Math.abs(site.now.wallMs - cached.context.now.wallMs) < SNAPSHOT_CACHE_MS) return cached
-  const siteWithGuests = { ...site, formerGuests: indexGuestsByCause(listProblemRecords(tx)) }
+  const siteWithGuests = { ...site, previousGuestsByCause: indexGuestsByCause(listProblemRecords(tx)) }
   const snapshot = {
     context: siteWithGuests,
     causes: listCauses(siteWithGuests, listCurrentAlerts(siteWithGuests, [])),

@@ -43,12 +43,12 @@ export class ProblemTracker {
   #hasActiveProblems = false
 
   /** The maximum time that the dispatcher may sleep before it calls `inspect` again. */
-  get sleepMs(): number {
+  get maxSleepMs(): number {
     return this.#hasActiveProblems ? ACTIVE_INTERVAL_MS : Number.POSITIVE_INFINITY
   }
 
   inspect(tx: AlertTransaction): false {
-    const isDue = Math.abs(tx.nowMs - this.#lastCheckMs) >= Math.min(this.sleepMs, IDLE_INTERVAL_MS)
+    const isDue = Math.abs(tx.nowMs - this.#lastCheckMs) >= Math.min(this.maxSleepMs, IDLE_INTERVAL_MS)
     if (tx.setup.site === undefined || !(isDue || (!this.#hasActiveProblems && hasCachedRecords(tx)))) return false
     const activeRecords = listProblemRecords(tx).filter(({ key }) => updateProblem(tx, key))
     pruneRecords(tx)
@@ -70,7 +70,7 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
   const record = advanceProblem(tx, stored)
   const members = loadProblemMembers(tx, record)
   const { setup, nowMs } = tx
-  const leadMember = members.find(({ hasLeft }) => !hasLeft) ?? members[0]
+  const leadMember = members.find(({ hasLeftProblem }) => !hasLeftProblem) ?? members[0]
   for (const [channel, channelRecord] of Object.entries(record.channels)) {
     if (!setup.isPresent(channel)) continue
     const { sendOptions, text } = buildNextProblemMessage(tx, record, members, channel, []) ?? {}
@@ -81,7 +81,7 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
     const isDeferred = isDeferredByQuietHours(
       setup.policy.quietHours,
       channelRecord.severity,
-      setup.quietHoursMinuteOfDay(nowMs),
+      setup.getQuietHoursMinuteOfDay(nowMs),
     )
     const isRecent =
       Math.abs(nowMs - channelRecord.shownMs) < MIN_EDIT_INTERVAL_MS && text?.acknowledgedBy === undefined

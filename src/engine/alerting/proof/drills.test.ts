@@ -37,7 +37,7 @@ describe('a drill', () => {
     expect(bench.channel('mail').acceptedMessages).toMatchObject([{ kind: 'drill', alerts: [], status: 'notice' }])
     // The drill message does not create an alert.
     expect(bench.path.list({ limit: 9 })).toEqual([])
-    expect(bench.path.status()).toMatchObject({ drill: { ok: true }, lastSuccessfulDrillMs: report.startedMs })
+    expect(bench.path.status()).toMatchObject({ drill: { ok: true }, lastSuccessfulDrillAtMs: report.startedMs })
     expect(bench.observations.at(-1)).toMatchObject({ code: 'drill-passed' })
     await bench.stop()
   })
@@ -61,7 +61,7 @@ describe('a drill', () => {
       code: 'drill-failed',
       sentence: expect.stringContaining('mail: it answered 401'),
     })
-    expect(bench.path.status().lastSuccessfulDrillMs).toBeUndefined()
+    expect(bench.path.status().lastSuccessfulDrillAtMs).toBeUndefined()
     await bench.stop()
   })
 
@@ -131,7 +131,7 @@ describe('scheduled drills', () => {
     const next = await new AlertHarness({ drill: DAILY, store: bench.store, clock: bench.clock }).start()
     await next.advance(HOUR + 2 * MINUTE)
     expect(next.channel('chat').acceptedMessages).toHaveLength(1)
-    expect(next.path.status().drillDueMs).toBeGreaterThan(next.wallMs + 23 * HOUR)
+    expect(next.path.status().drillDueAtMs).toBeGreaterThan(next.wallMs + 23 * HOUR)
     await next.advance(24 * HOUR)
     expect(next.channel('chat').acceptedMessages).toHaveLength(2)
     await next.stop()
@@ -171,7 +171,7 @@ describe('scheduled drills', () => {
     bench.path.reconfigure({ policy: bench.policy, channels, drill: undefined })
     await bench.advance(50 * HOUR)
     expect(bench.channel('chat').acceptedMessages).toHaveLength(1)
-    expect(bench.path.status().drillDueMs).toBeUndefined()
+    expect(bench.path.status().drillDueAtMs).toBeUndefined()
     await bench.stop()
   })
 

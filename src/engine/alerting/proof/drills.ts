@@ -59,7 +59,7 @@ export class DrillRunner {
   }
 
   /** The start time of the last drill that succeeded on every channel. */
-  get lastSuccessMs(): number | undefined {
+  get lastSuccessAtMs(): number | undefined {
     return this.#storedState.okMs
   }
 
@@ -245,7 +245,7 @@ export class TestMessageSender {
   }
 
   /** Handles a drill's test alert that Alertmanager has sent back to the watchdog's webhook. */
-  handleReturnedAlert({ labels }: AlertUpdate): void {
+  handleDrillAlert({ labels }: AlertUpdate): void {
     this.#pendingRoundTrips.get(labels.drill_id ?? '')?.()
   }
 

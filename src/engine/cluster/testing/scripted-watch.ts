@@ -9,7 +9,7 @@ const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'The fake do
 export class ScriptedWatch implements ClusterWatch {
   readonly cluster: string
   readonly started: string[] = []
-  readonly refreshed: Section[] = []
+  readonly refreshedSections: Section[] = []
   readonly listeners = new Set<() => void>()
   /** Called when a guest is started. Tests can replace it to control the result. */
   onStart: (guest: string, signal?: AbortSignal) => Promise<ApiOutcome<TaskOutcome>> = async () => ({
@@ -46,7 +46,7 @@ export class ScriptedWatch implements ClusterWatch {
   }
 
   async refresh(sections: readonly Section[]): Promise<void> {
-    this.refreshed.push(...sections)
+    this.refreshedSections.push(...sections)
   }
 
   async journal() {

@@ -75,7 +75,7 @@ export class FakeHaCluster implements WritableCluster {
    * Returns a cluster client for a simulated process. Once that process has been killed, its requests no longer reach
    * the cluster.
    */
-  clientForProcess(isAlive: () => boolean): WritableCluster {
+  createProcessClient(isAlive: () => boolean): WritableCluster {
     const never = new Promise<never>(() => {})
     return {
       cluster: this.cluster,

@@ -29,7 +29,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
   cipherMismatchBehavior: Bmc['cipherMismatchBehavior'] = 'unknown'
   privilege = 3
   /** The completion code that the BMC returns for the Get System GUID command. */
-  guidStatus = COMPLETION_OK
+  guidCompletionCode = COMPLETION_OK
   readonly #sessions = new RmcpSessions(this)
   readonly #udp = createSocket('udp4')
 
@@ -95,7 +95,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
       case COMMAND.deviceId:
         return [COMPLETION_OK, 0x20, 1, 1, 0, 2, 0x80, 0, 0, 0, 0, 0]
       case COMMAND.systemGuid:
-        return this.guidStatus === COMPLETION_OK ? [COMPLETION_OK, ...this.guid] : [this.guidStatus]
+        return this.guidCompletionCode === COMPLETION_OK ? [COMPLETION_OK, ...this.guid] : [this.guidCompletionCode]
       case COMMAND.setPrivilege:
         return [COMPLETION_OK, argument]
       case COMMAND.closeSession:

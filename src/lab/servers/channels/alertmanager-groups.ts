@@ -33,7 +33,7 @@ export type SentNotification = {
   readonly resolved: readonly StoredAlert[]
 }
 
-type Group = { readonly alerts: Map<string, StoredAlert>; nextMs: number; hasFlushed: boolean }
+type Group = { readonly alerts: Map<string, StoredAlert>; nextEventAtMs: number; hasFlushed: boolean }
 type LogEntry = { readonly atMs: number; readonly firing: ReadonlySet<string>; readonly resolved: ReadonlySet<string> }
 
 /** The interval at which empty groups are removed. */
@@ -63,22 +63,22 @@ export class AlertmanagerGroups {
     const existingGroup = this.#groups.get(key)
     const group =
       existingGroup === undefined || this.#isCleanedUp(existingGroup, nowMs)
-        ? { alerts: new Map(), nextMs: nowMs + groupWaitMs, hasFlushed: false }
+        ? { alerts: new Map(), nextEventAtMs: nowMs + groupWaitMs, hasFlushed: false }
         : existingGroup
     this.#groups.set(key, group)
     group.alerts.set(alert.fingerprint, alert)
     // An alert that started more than `group_wait` ago is flushed immediately.
-    if (!group.hasFlushed && alert.startsMs + groupWaitMs < nowMs) group.nextMs = nowMs
+    if (!group.hasFlushed && alert.startsMs + groupWaitMs < nowMs) group.nextEventAtMs = nowMs
   }
 
   /** Runs every flush that is due at or before `nowMs`. */
   advance(nowMs: number): void {
     for (;;) {
-      const [next] = [...this.#groups].sort(([, a], [, b]) => a.nextMs - b.nextMs)
-      if (next === undefined || next[1].nextMs > nowMs) return
+      const [next] = [...this.#groups].sort(([, a], [, b]) => a.nextEventAtMs - b.nextEventAtMs)
+      if (next === undefined || next[1].nextEventAtMs > nowMs) return
       const [key, group] = next
-      const atMs = group.nextMs
-      group.nextMs += this.#route.groupIntervalMs
+      const atMs = group.nextEventAtMs
+      group.nextEventAtMs += this.#route.groupIntervalMs
       group.hasFlushed = true
       this.#flush(key, group, atMs)
       if (this.#isCleanedUp(group, nowMs)) this.#groups.delete(key)
@@ -89,8 +89,10 @@ export class AlertmanagerGroups {
    * Reports whether an empty alert group has been cleaned up. If so, the next alert starts a new group, which waits for
    * `group_wait` again.
    */
-  #isCleanedUp({ alerts, nextMs, hasFlushed }: Group, nowMs: number): boolean {
-    return hasFlushed && alerts.size === 0 && nowMs - (nextMs - this.#route.groupIntervalMs) >= CLEANUP_INTERVAL_MS
+  #isCleanedUp({ alerts, nextEventAtMs, hasFlushed }: Group, nowMs: number): boolean {
+    return (
+      hasFlushed && alerts.size === 0 && nowMs - (nextEventAtMs - this.#route.groupIntervalMs) >= CLEANUP_INTERVAL_MS
+    )
   }
 
   restart(): void {

@@ -50,7 +50,7 @@ export class ChannelServer {
   mode: ChannelMode = 'up'
   responseDelayMs = 500
   /** If set, `mode` applies to only this many requests, after which the server is `up` again. */
-  requestsLeftInMode: number | undefined
+  modeRequestsRemaining: number | undefined
   /** Every request that was received, regardless of the response. */
   readonly requests: ChannelRequest[] = []
   readonly #emulator: ChannelEmulator
@@ -111,9 +111,9 @@ export class ChannelServer {
   }
 
   #nextMode(): ChannelMode {
-    if (this.requestsLeftInMode === undefined) return this.mode
-    if (this.requestsLeftInMode === 0) return 'up'
-    this.requestsLeftInMode -= 1
+    if (this.modeRequestsRemaining === undefined) return this.mode
+    if (this.modeRequestsRemaining === 0) return 'up'
+    this.modeRequestsRemaining -= 1
     return this.mode
   }
 

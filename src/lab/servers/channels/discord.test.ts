@@ -8,7 +8,7 @@ let server: ChannelServer
 let now = 0
 beforeEach(async () => {
   now = 0
-  manners = new DiscordEmulator({ threads: [THREAD], bucket: { maxCalls: 3, windowMs: 2000, now: () => now } })
+  manners = new DiscordEmulator({ threadIds: [THREAD], bucket: { maxCalls: 3, windowMs: 2000, now: () => now } })
   server = await ChannelServer.open(manners)
 })
 afterEach(() => server.stop())

@@ -20,12 +20,12 @@ export type DiscordOptions = {
   readonly webhookId?: string
   readonly token?: string
   /** The IDs of the threads in the webhook's channel. */
-  readonly threads?: readonly string[]
+  readonly threadIds?: readonly string[]
   /** Whether the channel is a forum, which accepts messages only in threads. */
   readonly forum?: boolean
   readonly bucket?: BucketOptions
   /** The retry delay in seconds that a 429 response reports in `ratelimit` mode. */
-  readonly retryAfter?: number
+  readonly retryAfterSeconds?: number
 }
 
 type EditRejectionReason = 'foreign' | 'old'
@@ -57,10 +57,10 @@ export class DiscordEmulator implements ChannelEmulator {
   constructor(options: DiscordOptions = {}) {
     this.webhookId = options.webhookId ?? '223704706495545344'
     this.token = options.token ?? 'lab-webhook-token'
-    this.#threads = new Set(options.threads)
+    this.#threads = new Set(options.threadIds)
     this.#isForum = options.forum ?? false
     this.#bucket = new RateLimitBucket(options.bucket ?? { maxCalls: 5, windowMs: 2000 })
-    this.#retryAfter = options.retryAfter ?? 0.75
+    this.#retryAfter = options.retryAfterSeconds ?? 0.75
   }
 
   /** The path of the webhook URL. */

@@ -37,7 +37,7 @@ const FIELD_VALIDATORS: Readonly<Record<string, (value: unknown) => boolean>> = 
  */
 export function parsePublishRequest(
   text: string,
-  limits: { messageLimit: number; titleLimit: number | undefined },
+  limits: { maxMessageBytes: number; titleLimit: number | undefined },
 ): ParsedPublishRequest {
   const failure = (code: number, error: string) => ({ code, error })
   const body = parseObject(text)
@@ -55,7 +55,7 @@ export function parsePublishRequest(
     return failure(40_057, 'invalid request: title too long')
   }
   const message = String(body.message ?? '').trim() || 'triggered'
-  if (Buffer.byteLength(String(body.message ?? '')) > limits.messageLimit) {
+  if (Buffer.byteLength(String(body.message ?? '')) > limits.maxMessageBytes) {
     return failure(40_014, 'invalid request: attachments not allowed')
   }
   return {

@@ -9,7 +9,7 @@ export type NtfyOptions = {
   /**
    * The maximum message size in bytes. Larger messages are rejected, as on an ntfy server with attachments disabled.
    */
-  readonly messageLimit?: number
+  readonly maxMessageBytes?: number
   /** The maximum title size in bytes. Only some servers have this limit. */
   readonly titleLimit?: number
   /**
@@ -36,7 +36,7 @@ export class NtfyEmulator implements ChannelEmulator {
   #lastRefillMs: number
 
   constructor(options: NtfyOptions = {}) {
-    const defaults = { readable: true, messageLimit: 4096, burst: 60, refillMs: 5000, now: Date.now }
+    const defaults = { readable: true, maxMessageBytes: 4096, burst: 60, refillMs: 5000, now: Date.now }
     this.#options = { ...defaults, ...options }
     this.#rateLimitTokens = this.#options.burst
     this.#lastRefillMs = this.#options.now()
@@ -91,9 +91,9 @@ export class NtfyEmulator implements ChannelEmulator {
   }
 
   #publish(request: ChannelRequest): ChannelReply {
-    const { messageLimit, titleLimit, now } = this.#options
-    if (Buffer.byteLength(request.text) > 2 * messageLimit) return errorReply(413, 41_303, 'JSON body too large')
-    const found = parsePublishRequest(request.text, { messageLimit, titleLimit })
+    const { maxMessageBytes, titleLimit, now } = this.#options
+    if (Buffer.byteLength(request.text) > 2 * maxMessageBytes) return errorReply(413, 41_303, 'JSON body too large')
+    const found = parsePublishRequest(request.text, { maxMessageBytes, titleLimit })
     if ('error' in found) return errorReply(400, found.code, found.error)
     const authError = this.#authorizationError(request)
     if (authError !== undefined) return authError

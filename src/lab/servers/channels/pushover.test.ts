@@ -71,7 +71,7 @@ describe('the Pushover emulator', () => {
   })
 
   it('Pushover rejects a message once the monthly quota is used up', () => {
-    const pushover = new PushoverEmulator({ monthlyLimit: 1, resetSeconds: 77 })
+    const pushover = new PushoverEmulator({ monthlyLimit: 1, quotaResetAtSeconds: 77 })
     expect(pushover.reply(request(least)).status).toBe(200)
     expect(pushover.reply(request(least))).toMatchObject({
       status: 429,

@@ -9,7 +9,7 @@ export type PushoverOptions = {
   /** The number of messages allowed per month. */
   readonly monthlyLimit?: number
   /** The Unix time in seconds at which the monthly quota resets. */
-  readonly resetSeconds?: number
+  readonly quotaResetAtSeconds?: number
 }
 
 const SOUNDS =
@@ -27,7 +27,7 @@ export class PushoverEmulator implements ChannelEmulator {
   readonly name = 'pushover'
   readonly messages: PushoverMessage[] = []
   /** The emergency messages that repeat until they are acknowledged, keyed by receipt. */
-  readonly repeatingEmergencies = new Map<string, PushoverMessage>()
+  readonly activeEmergencyMessages = new Map<string, PushoverMessage>()
   readonly token: string
   readonly user: string
   readonly #monthlyLimit: number
@@ -38,7 +38,7 @@ export class PushoverEmulator implements ChannelEmulator {
     this.token = options.token ?? 'aLabApplicationToken0000000001'
     this.user = options.user ?? 'uLabUserKey0000000000000000001'
     this.#monthlyLimit = options.monthlyLimit ?? 10_000
-    this.#quotaResetSeconds = options.resetSeconds ?? 2_000_000_000
+    this.#quotaResetSeconds = options.quotaResetAtSeconds ?? 2_000_000_000
   }
 
   reply(request: ChannelRequest): ChannelReply {
@@ -67,22 +67,22 @@ export class PushoverEmulator implements ChannelEmulator {
     this.messages.push(form)
     if (form.priority !== '2') return this.#jsonReply(200, { status: 1 })
     const id = `r${this.#requestCount}`.padEnd(30, '0')
-    this.repeatingEmergencies.set(id, form)
+    this.activeEmergencyMessages.set(id, form)
     return this.#jsonReply(200, { status: 1, receipt: id })
   }
 
   /** Cancels emergency messages. Cancelling by tag succeeds and returns a count even if no message matches. */
   #cancelEmergency(tag: string | undefined, receipt = ''): ChannelReply {
     if (tag === undefined) {
-      if (this.repeatingEmergencies.delete(receipt)) return this.#jsonReply(200, { status: 1 })
+      if (this.activeEmergencyMessages.delete(receipt)) return this.#jsonReply(200, { status: 1 })
       return this.#jsonReply(404, {
         receipt: 'not found',
         errors: ['receipt not found; may be invalid or expired'],
         status: 0,
       })
     }
-    const tagged = [...this.repeatingEmergencies].filter(([, { tags = '' }]) => tags.split(',').includes(tag))
-    for (const [id] of tagged) this.repeatingEmergencies.delete(id)
+    const tagged = [...this.activeEmergencyMessages].filter(([, { tags = '' }]) => tags.split(',').includes(tag))
+    for (const [id] of tagged) this.activeEmergencyMessages.delete(id)
     return this.#jsonReply(200, { status: 1, canceled: tagged.length })
   }
 

@@ -25,7 +25,7 @@ export type SlackOptions = {
   readonly channelError?: 'channel_not_found' | 'channel_is_archived' | 'action_prohibited' | 'no_team'
   readonly bucket?: BucketOptions
   /** The retry delay, in seconds, to send in 429 responses while the emulator is in `ratelimit` mode. */
-  readonly retryAfter?: number
+  readonly retryAfterSeconds?: number
 }
 
 const STATUS_BY_CHANNEL_ERROR = {
@@ -54,7 +54,7 @@ export class SlackEmulator implements ChannelEmulator {
     this.#channelError = options.channelError
     // Slack allows one message per second, with short bursts.
     this.#bucket = new RateLimitBucket(options.bucket ?? { maxCalls: 5, windowMs: 5000 })
-    this.#retryAfter = options.retryAfter ?? 1
+    this.#retryAfter = options.retryAfterSeconds ?? 1
   }
 
   /** The path of the webhook URL. */

@@ -31,7 +31,7 @@ export type TelegramOptions = {
   /** The rate limit, which applies to each chat separately. */
   readonly bucket?: BucketOptions
   /** The retry delay, in seconds, to send in 429 responses while the emulator is in `ratelimit` mode. */
-  readonly retryAfter?: number
+  readonly retryAfterSeconds?: number
 }
 
 type RequestParameters = Readonly<Record<string, unknown>>
@@ -58,7 +58,7 @@ export class TelegramEmulator implements ChannelEmulator {
     this.#chats = options.chats ?? { '-1001234567890': { topics: [7] } }
     // Telegram allows 20 messages per minute in a group.
     this.#bucketOptions = options.bucket ?? { maxCalls: 20, windowMs: 60_000 }
-    this.#retryAfter = options.retryAfter ?? 3
+    this.#retryAfter = options.retryAfterSeconds ?? 3
   }
 
   get messages(): readonly TelegramMessage[] {

@@ -26,7 +26,7 @@ export type HealthchecksOptions = {
    * The maximum number of bytes that the server stores from a ping's body. If undefined, there is no limit and the
    * `Ping-Body-Limit` header is omitted.
    */
-  readonly bodyLimit: number | undefined
+  readonly maxBodyBytes: number | undefined
   /**
    * Whether to report errors as HTTP 200 with the body `OK (not found)` or `OK (rate limited)`. The hosted service and
    * older servers behave this way.
@@ -74,7 +74,7 @@ export class HealthchecksEmulator implements ChannelEmulator {
     if (check.pings.filter((ping) => ping.atMs > atMs - MINUTE_MS).length >= MAX_PINGS_PER_MINUTE) {
       return this.rateLimitReply()
     }
-    const body = Buffer.from(request.text).subarray(0, this.#options.bodyLimit).toString('utf8')
+    const body = Buffer.from(request.text).subarray(0, this.#options.maxBodyBytes).toString('utf8')
     this.#recordPing(check, { action: target.action, body: request.method === 'POST' ? body : '', rid, atMs })
     return { ...textReply(created ? 201 : 200, created ? 'Created' : 'OK'), headers: this.#responseHeaders() }
   }
@@ -88,9 +88,9 @@ export class HealthchecksEmulator implements ChannelEmulator {
   }
 
   #responseHeaders(): Record<string, string> {
-    const { bodyLimit } = this.#options
+    const { maxBodyBytes } = this.#options
     const headers = { 'content-type': 'text/plain', 'access-control-allow-origin': '*' }
-    return bodyLimit === undefined ? headers : { ...headers, 'ping-body-limit': String(bodyLimit) }
+    return maxBodyBytes === undefined ? headers : { ...headers, 'ping-body-limit': String(maxBodyBytes) }
   }
 
   #findChecks({ uuid, pingKey, slug }: PingTarget): LabCheck[] {

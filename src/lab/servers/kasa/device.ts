@@ -7,20 +7,20 @@ import { parseObject, type RequestContext, type RequestKind } from './reply.ts'
 import { BoundedLog, type LoggedQuery, type ProtocolViolation, type ViolationCode } from './violations.ts'
 
 /**
- * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `onChange`
- * updates the network sockets to match the simulation.
+ * The parts of the lab that an emulated device uses. `advanceToNow` runs the simulated events that are due, and
+ * `onChange` updates the network sockets to match the simulation.
  */
 export type DeviceEnvironment = {
   readonly world: World
-  readonly realMs: () => number
+  readonly realNowMs: () => number
   readonly randomBytes: (count: number) => Buffer
-  catchUp(): void
+  advanceToNow(): void
   onChange(): void
 }
 
 /** The device's response to a request. `cut` resets the connection. `silence` leaves it open and sends nothing. */
 export type DeviceResponse =
-  | { readonly kind: 'answer'; readonly text: string; readonly isDuplicated: boolean }
+  | { readonly kind: 'answer'; readonly text: string; readonly shouldSendTwice: boolean }
   | { readonly kind: 'garbage'; readonly garbage: MalformedResponseKind; readonly text: string }
   | { readonly kind: 'cut' }
   | { readonly kind: 'silence' }
@@ -70,7 +70,7 @@ export class Device {
    * device is already serving another request.
    */
   tryLock(): (() => void) | undefined {
-    this.requestStartTimes.add(this.environment.realMs())
+    this.requestStartTimes.add(this.environment.realNowMs())
     if (this.#busy) {
       this.recordViolation('concurrent-query', 'a request came while another was in progress')
       return undefined
@@ -92,7 +92,7 @@ export class Device {
     const request = parseObject(text)
     if (request === undefined) {
       this.recordViolation('malformed-request', 'a request that is not a JSON object')
-      return { kind: 'answer', text: '{"err_code":-2,"err_msg":"invalid json"}', isDuplicated: false }
+      return { kind: 'answer', text: '{"err_code":-2,"err_msg":"invalid json"}', shouldSendTwice: false }
     }
     const { dialect } = this.model
     const { kind, ...summary } = dialect.summarize(this.strip, request)
@@ -102,8 +102,13 @@ export class Device {
       return { kind: 'silence' }
     }
     if (this.faults.responseDelayMs > 0) await setTimeout(this.faults.responseDelayMs)
-    this.environment.catchUp()
-    this.queries.add({ atMs: this.environment.world.nowMs, realMs: this.environment.realMs(), transport, ...summary })
+    this.environment.advanceToNow()
+    this.queries.add({
+      atMs: this.environment.world.nowMs,
+      realNowMs: this.environment.realNowMs(),
+      transport,
+      ...summary,
+    })
     if (fault?.kind === 'lose-command') return { kind: fault.failureMode ?? 'cut' }
     if (fault?.kind === 'error-answer') return jsonResponse(dialect.error(request, fault.errCode, fault.errMsg))
     const reply = JSON.stringify(dialect.handleRequest(this.#requestContext(fault), request))
@@ -116,7 +121,7 @@ export class Device {
       case 'garbage-answer':
         return { kind: 'garbage', garbage: fault.garbage, text: reply }
       default:
-        return { kind: 'answer', text: reply, isDuplicated: fault?.kind === 'double-answer' }
+        return { kind: 'answer', text: reply, shouldSendTwice: fault?.kind === 'double-answer' }
     }
   }
 
@@ -160,5 +165,5 @@ async function watchForConnectionReset(client: Socket, ms: number): Promise<bool
 }
 
 function jsonResponse(value: unknown): DeviceResponse {
-  return { kind: 'answer', text: JSON.stringify(value), isDuplicated: false }
+  return { kind: 'answer', text: JSON.stringify(value), shouldSendTwice: false }
 }

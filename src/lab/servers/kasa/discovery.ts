@@ -54,7 +54,7 @@ function handleLegacyDiscovery({ device, getTransportInfo }: DiscoveryContext, m
   const text = xorDecrypt(message)
   if (!text.includes('get_sysinfo')) return undefined
   const { environment, strip, faults } = device
-  environment.catchUp()
+  environment.advanceToNow()
   const requestContext = {
     world: environment.world,
     strip,

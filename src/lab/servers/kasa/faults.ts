@@ -12,7 +12,7 @@ export type StripFaults = {
   /**
    * The device reports two-digit child (outlet) IDs, `00` to `05`, but still requires the full 42-digit ID in commands.
    */
-  twoDigitChildIds: boolean
+  usesTwoDigitChildIds: boolean
   /**
    * The delay before a request is executed, in milliseconds of real time. The request is executed even if the client
    * has timed out.
@@ -28,15 +28,15 @@ export type StripFaults = {
    * The format of power meter readings. `milli` uses integers such as `power_mw` (hardware 2.0), and `floats` uses
    * decimals such as `power` (older firmware). `none` means that the device has no meter.
    */
-  meter: 'milli' | 'floats' | 'none'
+  meterFormat: 'milli' | 'floats' | 'none'
   /** The session lifetime that the device announces and enforces, in seconds of real time. */
   sessionTimeoutSeconds: number
   /** An OFF command cancels the outlet's countdown, as has been reported for the KP115. */
-  offCancelsTimer: boolean
+  cancelsTimerOnPowerOff: boolean
   /**
    * After a power loss the HTTP port stays closed until a discovery datagram arrives, as on a P110 with firmware 1.4.6.
    */
-  httpClosedUntilDiscovery: boolean
+  requiresDiscoveryBeforeHttp: boolean
   /** Extra fields to include in the device information of a Tapo outlet. */
   tapoInfo: Readonly<Record<string, unknown>>
   /**
@@ -54,15 +54,15 @@ export const NO_FAULTS: StripFaults = {
   dropsSessionAfterRequest: false,
   minHandshakeIntervalMs: 0,
   handshakeDelayMs: 0,
-  twoDigitChildIds: false,
+  usesTwoDigitChildIds: false,
   responseDelayMs: 0,
   fragmentsResponses: false,
   closesConnections: false,
   ackWithoutApplying: false,
-  meter: 'milli',
+  meterFormat: 'milli',
   sessionTimeoutSeconds: 86_400,
-  offCancelsTimer: false,
-  httpClosedUntilDiscovery: false,
+  cancelsTimerOnPowerOff: false,
+  requiresDiscoveryBeforeHttp: false,
   tapoInfo: {},
   aesLoginVersion: 2,
   tpapPasscodeIncludesUsername: false,

@@ -39,7 +39,7 @@ describe('injected faults', () => {
 
   test('a late command is applied after the client has seen it fail', async () => {
     let nowMs = 0
-    const lab = await startTestLab({ realMs: () => nowMs })
+    const lab = await startTestLab({ realNowMs: () => nowMs })
     lab.strip('strip').scheduleFault({ kind: 'late-command', count: 1, delayMs: 300_000 })
     lab.strip('strip').scheduleFault({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
     const client = await connectTestKlapClient(lab)
@@ -52,7 +52,7 @@ describe('injected faults', () => {
     await lab.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 1, on: true })
     expect(isOutletOn(lab, 1)).toBe(true)
     nowMs += 300_000
-    lab.catchUp()
+    lab.advanceToNow()
     expect(isOutletOn(lab, 1)).toBe(false)
   })
 

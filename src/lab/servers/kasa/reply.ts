@@ -9,7 +9,10 @@ import {
 import type { StripFaults } from './faults.ts'
 import type { LoggedQuery, ViolationCode } from './violations.ts'
 
-/** The state that a request handler can access. `commandOptions` determines whether and when a command reaches the relay. */
+/**
+ * The state that a request handler can access. `commandOptions` determines whether and when a command reaches the
+ * relay.
+ */
 export type RequestContext = {
   readonly world: World
   readonly strip: Strip
@@ -59,5 +62,5 @@ export function parseObject(text: string): Record<string, unknown> | undefined {
 
 export function switchOutlet({ world, faults, commandOptions }: RequestContext, outlet: Outlet, on: boolean): void {
   sendRelayCommand(world, outlet, on, faults.ackWithoutApplying ? { applies: false } : commandOptions)
-  if (faults.offCancelsTimer && !on) clearTimers(outlet)
+  if (faults.cancelsTimerOnPowerOff && !on) clearTimers(outlet)
 }

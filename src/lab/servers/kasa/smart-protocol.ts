@@ -129,7 +129,7 @@ function handleMeterRequest(
   method: string,
   outlet: Outlet,
 ): Reply {
-  if (faults.meter === 'none') return UNKNOWN_METHOD_REPLY
+  if (faults.meterFormat === 'none') return UNKNOWN_METHOD_REPLY
   const { watts, totalWattHours } = readOutlet(world, outlet)
   const milliwatts = Math.round(watts * 1000)
   if (method === 'get_current_power') return successReply({ current_power: Math.floor(watts) })

@@ -64,7 +64,7 @@ export class StripServer {
     this.#device = new Device(strip, environment, MODELS[options.model ?? 'HS300'])
     this.#aesServer = new AesServer(this.#device)
     this.#tpapServer = new TpapServer(this.#device)
-    this.#sessions = new KlapSessions(environment.realMs, environment.randomBytes)
+    this.#sessions = new KlapSessions(environment.realNowMs, environment.randomBytes)
     this.#transport = options.transport
     this.#defaultTransport = options.transport === 'legacy-xor' ? 'klap-v2' : options.transport
     this.#credentials = options.credentials
@@ -129,8 +129,8 @@ export class StripServer {
   }
 
   /** Returns the number of consecutive failed TPAP logins. */
-  failedLogins(): number {
-    return this.#tpapServer.failedLogins
+  failedLoginCount(): number {
+    return this.#tpapServer.failedLoginCount
   }
 
   setCredentials(credentials: Credentials): void {
@@ -173,7 +173,7 @@ export class StripServer {
       // The power strip has rebooted, which invalidates all sessions. On a real strip, a reboot also closes the legacy
       // port, even if the user enabled it in the account settings. Revert to the default transport to emulate this.
       this.#lastBootCount = this.#strip.bootCount
-      this.#awaitsDiscovery = this.faults.httpClosedUntilDiscovery
+      this.#awaitsDiscovery = this.faults.requiresDiscoveryBeforeHttp
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport
       this.expireSessions()
     }

@@ -21,7 +21,7 @@ export type ProtocolViolation = {
 /** An entry in the device's request log. `child` is the outlet number. */
 export type LoggedQuery = {
   readonly atMs: number
-  readonly realMs: number
+  readonly realNowMs: number
   readonly transport: string
   /** A comma-separated list of `module.method` names. */
   readonly methods: string

@@ -29,11 +29,11 @@ export async function openBackupServer(
   address: string | undefined,
   port: number | undefined,
   wall: NodeWallClock,
-  getLab: () => { readonly world: World; catchUp(): void },
+  getLab: () => { readonly world: World; advanceToNow(): void },
 ): Promise<PbsServer | undefined> {
   if (address === undefined || port === undefined) return undefined
   return PbsServer.open(address, port, () => {
-    getLab().catchUp()
+    getLab().advanceToNow()
     const { world } = getLab()
     return { nowS: wall.toUnixSeconds(world.nowMs), snapshots: listLabSnapshots(world, wall) }
   })

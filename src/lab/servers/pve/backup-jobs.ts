@@ -22,7 +22,7 @@ export function nextBackupRunMs(schedule: string, wallMs: number): number {
   return (Math.floor((wallMs - atMs) / intervalMs) + 1) * intervalMs + atMs
 }
 
-const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archive: readonly Task[] }>()
+const schedulers = new WeakMap<Cluster, { lastCheckedAtMs: number; readonly archive: readonly Task[] }>()
 
 /**
  * Runs the backup jobs that have become due since the last call, as pvescheduler does (pve-manager, PVE/Jobs.pm). Jobs
@@ -33,25 +33,25 @@ const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archiv
  */
 export function runBackupJobs(context: SchedulerContext): readonly Task[] {
   const { world, cluster, wallClock } = context
-  const scheduler = schedulers.get(cluster) ?? { lastCheckedMs: world.nowMs, archive: generatePastRuns(context) }
+  const scheduler = schedulers.get(cluster) ?? { lastCheckedAtMs: world.nowMs, archive: generatePastRuns(context) }
   schedulers.set(cluster, scheduler)
   for (const job of cluster.backupJobs) {
     const dueMs = wallClock.toLabMs(
       nextBackupRunMs(job.schedule, wallClock.toUnixMs(world.nowMs)) - parseSchedule(job.schedule).intervalMs,
     )
-    if (job.enabled === false || dueMs <= scheduler.lastCheckedMs || cluster.backupFault === 'miss') continue
+    if (job.enabled === false || dueMs <= scheduler.lastCheckedAtMs || cluster.backupFault === 'miss') continue
     for (const { name, running, quorate, bootedMs, health } of cluster.nodes) {
       const canRun = running && quorate && bootedMs <= dueMs && !health.stoppedServices.has('pvescheduler')
       const run = canRun ? buildBackupTask(cluster, job, name) : undefined
       if (run !== undefined) addTask(world, cluster, { ...run, forMs: 0 })
     }
   }
-  scheduler.lastCheckedMs = world.nowMs
+  scheduler.lastCheckedAtMs = world.nowMs
   return scheduler.archive
 }
 
 function generatePastRuns({ world, cluster, wallClock }: SchedulerContext): Task[] {
-  const healthyCluster = { ...cluster, backupsFail: false, backupFault: undefined }
+  const healthyCluster = { ...cluster, shouldFailBackups: false, backupFault: undefined }
   const jobs = cluster.backupJobs.filter(({ enabled, schedule }) => enabled !== false && schedule.includes(':'))
   const runs = jobs.flatMap((job) =>
     Array.from({ length: PAST_RUN_COUNT }, (_, night) => {
@@ -77,8 +77,11 @@ function buildBackupTask(cluster: Cluster, { vmids, storage }: BackupJobSpec, no
   if (guests.length === 0 && vmids !== undefined) return undefined
   const lines = [
     `INFO: starting new backup job: vzdump ${vmids?.join(' ') ?? '--all 1'} --quiet 1 --notes-template '{{guestname}}' --storage ${storage} --mode snapshot`,
-    ...backupLogLines(guests.slice(cluster.backupFault === 'omit' && guests.length > 1 ? 1 : 0), cluster.backupsFail),
+    ...backupLogLines(
+      guests.slice(cluster.backupFault === 'omit' && guests.length > 1 ? 1 : 0),
+      cluster.shouldFailBackups,
+    ),
   ]
-  const finalStatus = cluster.backupsFail && guests.length > 0 ? 'job errors' : 'OK'
+  const finalStatus = cluster.shouldFailBackups && guests.length > 0 ? 'job errors' : 'OK'
   return { node, type: 'vzdump', id: guests.length === 1 ? `${guests[0]?.vmid}` : '', finalStatus, lines }
 }

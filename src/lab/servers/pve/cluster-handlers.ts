@@ -126,7 +126,7 @@ export function memoryUsedBytes({ memoryBytes, health }: ClusterNode): number {
 }
 
 export function rootUsedBytes({ health }: ClusterNode): number {
-  return health.rootFull === true ? Math.ceil(ROOT_DISK_BYTES * 0.94) : ROOT_DISK_USED_BYTES
+  return health.isRootDiskFull === true ? Math.ceil(ROOT_DISK_BYTES * 0.94) : ROOT_DISK_USED_BYTES
 }
 
 /** Returns a pseudo-random CPU usage between 0.05 and 0.45, which changes every 10 simulated seconds. */

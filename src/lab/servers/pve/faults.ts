@@ -15,7 +15,7 @@ export type PveFaults = {
   /** The faults apply only to paths with this prefix. By default they apply to all paths. */
   readonly only: string
   /** The number of filler lines to insert at the start of the node's journal. */
-  readonly journalPadding: number
+  readonly journalPaddingLines: number
   /** If set, the node reports this Proxmox version and behaves like it. */
   readonly version: ProxmoxVersion | undefined
   /** If set, the node reports this cluster name instead of its own. */
@@ -26,7 +26,7 @@ export const NO_PVE_FAULTS: PveFaults = {
   responseDelayMs: 0,
   responseMode: 'as-usual',
   only: '/',
-  journalPadding: 0,
+  journalPaddingLines: 0,
   version: undefined,
   reportedClusterName: undefined,
 }

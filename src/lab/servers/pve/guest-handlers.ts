@@ -41,7 +41,7 @@ export function buildGuestRow(
  * as `paused`. If QEMU does not respond, the status remains `running`.
  */
 function getRunState({ guest, status }: GuestView): string {
-  const halted = status === 'running' ? getGuestSystem(guest).halted : undefined
+  const halted = status === 'running' ? getGuestSystem(guest).haltReason : undefined
   return halted === undefined || halted === 'blocked' ? status : halted
 }
 
@@ -109,7 +109,7 @@ function guestStatusFields(call: ApiCall, view: GuestView): Record<string, unkno
     ...tagsField(guest),
     ...(guest.lock === undefined ? {} : { lock: guest.lock }),
     ...(guest.template ? { template: 1 } : {}),
-    ...(isRunning ? { pid: 200 + guest.vmid + 1000 * getGuestSystem(guest).processCount } : {}),
+    ...(isRunning ? { pid: 200 + guest.vmid + 1000 * getGuestSystem(guest).processStartCount } : {}),
     ...(guest.type === 'lxc' ? { type: 'lxc', swap: 0, maxswap: 536_870_912 } : {}),
   }
 }
@@ -146,8 +146,8 @@ export const guestStatusHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
  * not respond, `qmpstatus` has the same value as `status`.
  */
 function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
-  const { halted, frozen, bootedMs } = getGuestSystem(guest)
-  if (status !== 'running' || halted === 'blocked') return { qmpstatus: status }
+  const { haltReason, frozen, bootedMs } = getGuestSystem(guest)
+  if (status !== 'running' || haltReason === 'blocked') return { qmpstatus: status }
   const freeBytes = Math.floor(guest.memoryBytes / 2)
   const totalBytes = guest.memoryBytes
   const ballooninfo = {
@@ -160,7 +160,7 @@ function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
     minor_page_faults: (frozen?.sinceMs ?? world.nowMs) - bootedMs,
   }
   return {
-    qmpstatus: halted ?? status,
+    qmpstatus: haltReason ?? status,
     balloon: totalBytes,
     ballooninfo,
     freemem: freeBytes,
@@ -184,7 +184,7 @@ export const guestConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
     const common = {
       digest: configDigest(guest),
       [type === 'lxc' ? 'rootfs' : 'scsi0']: `${diskVolumeId(guest)},size=8G`,
-      ...(guest.passthrough ? PASSTHROUGH_CONFIG[type] : {}),
+      ...(guest.hasPassthrough ? PASSTHROUGH_CONFIG[type] : {}),
       ...(guest.mapping === undefined ? {} : { hostpci1: `mapping=${guest.mapping}` }),
       ...(guest.onboot ? { onboot: 1 } : {}),
       ...(guest.startup === undefined ? {} : { startup: guest.startup }),
@@ -224,8 +224,8 @@ export function requireGuestAgent(call: ApiCall): Guest {
   const { guest } = view
   if (!guest.agent) throw new PveHttpError(500, 'No QEMU guest agent configured')
   if (view.status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} is not running`)
-  const { agent, frozen, halted } = getGuestSystem(guest)
-  if (agent === 'stopped' || frozen || halted) throw new PveHttpError(500, 'QEMU guest agent is not running')
+  const { agent, frozen, haltReason } = getGuestSystem(guest)
+  if (agent === 'stopped' || frozen || haltReason) throw new PveHttpError(500, 'QEMU guest agent is not running')
   return guest
 }
 

@@ -70,7 +70,7 @@ export type SendOptions = {
   /** Whether to compress the body even if the client does not accept gzip, as Proxmox does for the journal. */
   readonly compressed: boolean
   /** The time on the node that received the request, in Unix milliseconds. */
-  readonly clockMs: number
+  readonly nodeTimeMs: number
 }
 
 /** Sends a response with the same headers and compression as pveproxy. */
@@ -83,7 +83,7 @@ export function sendReply(
   const acceptsGzip = /\bgzip\b/.test(`${request.headers['accept-encoding'] ?? ''}`)
   const shouldCompress = options.compressed || (acceptsGzip && reply.body.length > GZIP_THRESHOLD_BYTES)
   const body = shouldCompress ? gzipSync(reply.body) : Buffer.from(reply.body)
-  const date = new Date(options.clockMs).toUTCString()
+  const date = new Date(options.nodeTimeMs).toUTCString()
   response.writeHead(reply.status, toReasonPhrase(reply.reasonPhrase), {
     Date: date,
     Expires: date,

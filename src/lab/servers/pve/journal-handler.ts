@@ -46,10 +46,10 @@ function journalResult(lines: readonly string[]): ResultWithExtraFields {
 function allJournalLines({ node, world, faults }: ApiCall): JournalLine[] {
   const lines = node.boots.flatMap((boot) => boot.lines.map((entry) => ({ entry, boot })))
   const [first] = lines
-  if (faults.journalPadding === 0 || first === undefined) return lines
+  if (faults.journalPaddingLines === 0 || first === undefined) return lines
   const text = `${'a line of a very long journal, '.repeat(6)}of which there is no end`
   const entry = { serial: 0, atMs: Math.min(first.entry.atMs, world.nowMs), source: 'pvestatd[128]', text }
-  return [...Array.from({ length: faults.journalPadding }, () => ({ entry, boot: first.boot })), ...lines]
+  return [...Array.from({ length: faults.journalPaddingLines }, () => ({ entry, boot: first.boot })), ...lines]
 }
 
 function formatLines({ wallClock, node }: ApiCall, lines: readonly JournalLine[]): string[] {

@@ -43,7 +43,7 @@ export const migrationCheckHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
             },
           ]
         : [],
-      local_resources: guest.passthrough ? ['hostpci0'] : [],
+      local_resources: guest.hasPassthrough ? ['hostpci0'] : [],
       'mapped-resources': [],
       'mapped-resource-info': {},
     }

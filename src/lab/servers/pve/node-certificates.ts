@@ -26,7 +26,7 @@ export class NodeCertificates {
   }
 
   #getNodeCertificate(host: string): string {
-    const node = this.#options.nodeCertificates ? findNode(this.#world, host)?.node : undefined
+    const node = this.#options.hasPerNodeCertificates ? findNode(this.#world, host)?.node : undefined
     if (node === undefined) return LAB_CERTIFICATE
     const certificate =
       this.#certificatesByHost.get(host) ??
@@ -36,7 +36,7 @@ export class NodeCertificates {
         issuer: CA_SUBJECT,
         issuerKey: createPrivateKey(LAB_KEY),
         subjectAltNames: [node.address, host, `${host}.lab.invalid`],
-        isAuthority: false,
+        isCertificateAuthority: false,
         fromMs: Date.UTC(2020, 0),
         untilMs: Date.UTC(2049, 0),
       })

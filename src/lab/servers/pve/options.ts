@@ -39,19 +39,19 @@ export type PveOptions = {
    * Gives each node its own certificate, signed by `LAB_CERTIFICATE` as the cluster's CA. By default all nodes present
    * `LAB_CERTIFICATE` itself, so a client can pin the same fingerprint for every node.
    */
-  readonly nodeCertificates?: boolean
+  readonly hasPerNodeCertificates?: boolean
   /**
    * Custom certificates, such as those from ACME, keyed by host name. A node presents its custom certificate instead of
    * its default one. Each must be issued for `LAB_KEY`.
    */
   readonly customCertificates?: Readonly<Record<string, string>>
   /** Returns the wall-clock time at which the lab starts, in Unix milliseconds. The default is `Date.now`. */
-  readonly wallStartMs?: () => number
+  readonly getWallClockStartMs?: () => number
   /**
    * How many times faster the simulation runs than the nodes' clocks. The default is the lab's time scale, which makes
    * the nodes' clocks run at real speed.
    */
-  readonly wallScale?: number
+  readonly wallClockScale?: number
 }
 
 /** How long Proxmox takes to report each kind of failure, in milliseconds of real time. */

@@ -81,7 +81,7 @@ describe('authentication and permissions', () => {
 
   test('the API rejects an expired ticket', async () => {
     let realMs = 0
-    const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => realMs })
+    const lab = await start({}, { getWallClockStartMs: () => 1_795_200_000_000 }, { realNowMs: () => realMs })
     const form = { username: LAB_API_USER.name, password: LAB_API_USER.password }
     const login = await requestNodeApi(lab, 'pve1', '/access/ticket', { method: 'POST', form, headers: {} })
     const headers = { Cookie: `PVEAuthCookie=${encodeURIComponent((login.data as Row).ticket as string)}` }
@@ -333,7 +333,7 @@ describe('write operations', () => {
   })
 
   test('RRD data is the same on every request', async () => {
-    const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => 0 })
+    const lab = await start({}, { getWallClockStartMs: () => 1_795_200_000_000 }, { realNowMs: () => 0 })
     const hour = '/nodes/pve1/rrddata?timeframe=hour'
     const [one, two] = [await rows(lab, 'pve1', hour), await rows(lab, 'pve2', hour)]
     expect(one).toEqual(two)
@@ -345,14 +345,14 @@ describe('write operations', () => {
 })
 
 test('a node with clock skew reports its own time', async () => {
-  const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => 0 })
+  const lab = await start({}, { getWallClockStartMs: () => 1_795_200_000_000 }, { realNowMs: () => 0 })
   await lab.applyAction({ kind: 'clock-skew', host: 'pve2', skewMs: 90_000 })
   const [right, wrong] = [await requestNodeApi(lab, 'pve1', '/version'), await requestNodeApi(lab, 'pve2', '/version')]
   expect(Date.parse(wrong.headers.date!) - Date.parse(right.headers.date!)).toBe(90_000)
 })
 
 test('an LRM reports its shutdown or reboot mode while its node is still up', async () => {
-  const lab = await start({}, {}, { realMs: () => 0 })
+  const lab = await start({}, {}, { realNowMs: () => 0 })
   await lab.applyAction({ kind: 'reboot', host: 'pve2' })
   await lab.applyAction({ kind: 'node-maintenance', host: 'pve3' })
   const status = async (id: string) =>
@@ -377,12 +377,12 @@ describe('injected API faults', () => {
     api.setFaults('pve1', { version: '7.4', reportedClusterName: 'other' })
     expect((await requestNodeApi(lab, 'pve1', '/version')).data).toMatchObject({ release: '7.4' })
     expect((await rows(lab, 'pve1', '/cluster/status'))[0]).toMatchObject({ name: 'other' })
-    api.setFaults('pve1', { journalPadding: 20_000 })
+    api.setFaults('pve1', { journalPaddingLines: 20_000 })
     expect(
       ((await requestNodeApi(lab, 'pve1', '/nodes/pve1/journal?since=0')).data as string[]).length,
     ).toBeGreaterThan(20_000)
     expect((await requestNodeApi(lab, 'pve2', '/version')).status).toBe(200)
-    expect(api.calls().at(-1)).toEqual({ node: 'pve2', verb: 'GET', path: '/version', status: 200 })
+    expect(api.calls().at(-1)).toEqual({ node: 'pve2', httpMethod: 'GET', path: '/version', status: 200 })
   })
 
   test('an unresponsive or slow node sends no response and does not delay stopping the lab', async () => {

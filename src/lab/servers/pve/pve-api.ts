@@ -22,19 +22,19 @@ const MAX_RECORDED_CALLS = 2_000
 export type PveEnvironment = {
   readonly world: World
   readonly wallClock: NodeWallClock
-  readonly catchUp: () => void
+  readonly advanceToNow: () => void
   /** Called after a request has changed the simulated world. */
   readonly onWorldChange: () => void
 }
 
 export type RecordedCall = {
   readonly node: string
-  readonly verb: string
+  readonly httpMethod: string
   readonly path: string
   readonly status: number
 }
 
-type PreparedReply = { readonly reply: Reply; readonly isJournal: boolean; readonly run?: () => void }
+type PreparedReply = { readonly reply: Reply; readonly isJournalResponse: boolean; readonly run?: () => void }
 
 /**
  * Emulates the Proxmox API of every node in the lab. Each node responds from its own view of the cluster, and proxies
@@ -89,12 +89,12 @@ export class PveApi {
     response: ServerResponse,
     isResponding: () => boolean,
   ): Promise<void> {
-    this.#environment.catchUp()
+    this.#environment.advanceToNow()
     const faults = this.#faults.get(host) ?? NO_PVE_FAULTS
     const url = new URL(request.url ?? '/', 'https://lab.invalid')
     const path = url.pathname.slice(API_PATH_PREFIX.length)
     const faultsApply = path.startsWith(faults.only)
-    const { reply, isJournal, run } = await this.#prepareReply(
+    const { reply, isJournalResponse, run } = await this.#prepareReply(
       host,
       request,
       url,
@@ -104,13 +104,13 @@ export class PveApi {
     if (run !== undefined) response.once('close', run)
     if (faultsApply && faults.responseDelayMs > 0) await this.#wait(faults.responseDelayMs)
     if (this.#stopController.signal.aborted || response.destroyed || !isResponding()) return
-    this.#recordCall({ node: host, verb: request.method ?? '', path, status: reply.status })
+    this.#recordCall({ node: host, httpMethod: request.method ?? '', path, status: reply.status })
     if (!faultsApply || faults.responseMode === 'as-usual' || faults.responseMode === 'unauthorized') {
-      const clockMs = this.#environment.wallClock.toUnixMs(
+      const nodeTimeMs = this.#environment.wallClock.toUnixMs(
         this.#environment.world.nowMs,
         findNode(this.#environment.world, host)?.node,
       )
-      sendReply(request, response, reply, { compressed: isJournal && reply.status === 200, clockMs })
+      sendReply(request, response, reply, { compressed: isJournalResponse && reply.status === 200, nodeTimeMs })
     } else if (faults.responseMode !== 'silent') {
       sendMalformed(response, faults.responseMode, reply)
     }
@@ -131,14 +131,17 @@ export class PveApi {
       const isWrite = request.method !== 'GET'
       if (faults.responseMode === 'unauthorized') throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
       if (path === '/access/ticket')
-        return { reply: toSuccessReply(this.#handleTicketRequest(request, requestParameters), false), isJournal: false }
+        return {
+          reply: toSuccessReply(this.#handleTicketRequest(request, requestParameters), false),
+          isJournalResponse: false,
+        }
       const caller = this.#authenticator.caller(request.headers, isWrite)
       if (path === '/access/permissions') {
         const grants = Object.entries(caller.grants).map(([aclPath, privileges]) => [
           aclPath,
           Object.fromEntries(privileges.map((privilege) => [privilege, 1])),
         ])
-        return { reply: toSuccessReply(Object.fromEntries(grants), false), isJournal: false }
+        return { reply: toSuccessReply(Object.fromEntries(grants), false), isJournalResponse: false }
       }
       if (path.startsWith('/access/')) {
         const data = this.accessControl.serve(
@@ -148,7 +151,7 @@ export class PveApi {
           caller,
           found.cluster.version,
         )
-        return { reply: toSuccessReply(data, false), isJournal: false }
+        return { reply: toSuccessReply(data, false), isJournalResponse: false }
       }
       const route = findRoute(request.method, path)
       if (route === undefined) throw new PveHttpError(501, `Method '${request.method} ${path}' not implemented`)
@@ -172,19 +175,24 @@ export class PveApi {
       }
       const result = route.handler({ ...call, certificates: this.#certificates.get(node.name) })
       if (isWrite) this.#applyWrites()
-      const isJournal = route.path.endsWith('/journal')
-      if (!(result instanceof ResultWithCallback)) return { reply: toSuccessReply(result, isJournal), isJournal }
-      return { reply: toSuccessReply(result.data, false), isJournal, run: () => this.#runDeferredEffect(result) }
+      const isJournalResponse = route.path.endsWith('/journal')
+      if (!(result instanceof ResultWithCallback))
+        return { reply: toSuccessReply(result, isJournalResponse), isJournalResponse }
+      return {
+        reply: toSuccessReply(result.data, false),
+        isJournalResponse,
+        run: () => this.#runDeferredEffect(result),
+      }
     } catch (error) {
       if (!(error instanceof PveHttpError)) throw error
       if (error.afterMs > 0) await this.#wait(error.afterMs)
-      return { reply: toErrorReply(error), isJournal: false }
+      return { reply: toErrorReply(error), isJournalResponse: false }
     }
   }
 
   #runDeferredEffect(result: ResultWithCallback): void {
     if (this.#stopController.signal.aborted) return
-    this.#environment.catchUp()
+    this.#environment.advanceToNow()
     result.run()
     this.#applyWrites()
   }
@@ -195,7 +203,7 @@ export class PveApi {
    */
   #applyWrites(): void {
     scheduleClusterSteps(this.#environment.world)
-    this.#environment.catchUp()
+    this.#environment.advanceToNow()
     this.#environment.onWorldChange()
   }
 

@@ -12,8 +12,8 @@ export const listStorages: RouteHandler = ({ cluster, caller, parameters }) =>
   cluster.storages
     .filter(({ name }) => hasPrivilege(caller, `/storage/${name}`, 'Datastore.Audit', 'Datastore.AllocateSpace'))
     .filter(({ type }) => (parameters.type ?? type) === type)
-    .map(({ name, type, content, shared, servedBy }) => ({
-      ...{ storage: name, type, content, server: servedBy },
+    .map(({ name, type, content, shared, serverHost }) => ({
+      ...{ storage: name, type, content, server: serverHost },
       ...(shared && { shared: 1 }),
       ...(type === 'pbs' && {
         ...{ server: 'pbs.invalid', datastore: LAB_DATASTORE, namespace: LAB_NAMESPACE, username: 'backup@pbs' },

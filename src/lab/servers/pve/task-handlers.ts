@@ -48,7 +48,8 @@ export const listClusterTasks: RouteHandler = (call) => {
   return recentTasks(call).flatMap((task) => {
     if (!isTaskVisible(call, task)) return []
     const peer = viewer.peers[task.node]
-    const untilMs = task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.lostMs ?? 0)
+    const untilMs =
+      task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.leftClusterAtMs ?? 0)
     if (task.startMs > untilMs) return []
     const { pid: _pid, pstart: _pstart, ...row } = buildTaskRow(call, task, untilMs)
     return [{ ...row, saved: '1' }]

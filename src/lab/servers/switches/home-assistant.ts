@@ -18,7 +18,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
    * A `polling` integration reads the device only when `update_entity` is called. A `push` integration receives updates
    * from the device, but never notices when the device goes offline.
    */
-  integration: 'polling' | 'push' = 'polling'
+  integrationType: 'polling' | 'push' = 'polling'
   /** The entity domain. Some Home Assistant integrations expose a smart plug as a light. */
   domain: 'switch' | 'light' = 'switch'
   hasAssumedState = false
@@ -55,7 +55,8 @@ export class HomeAssistantServer extends HttpSwitchServer {
 
   protected handleRequest({ method, url, headers, body }: SwitchRequest): SwitchResponse {
     if (headers.authorization !== `Bearer ${this.login?.password}`) return UNAUTHORIZED
-    if (this.#entities.size === 0 || (this.integration === 'push' && this.isDeviceReachable)) this.#refreshEntities()
+    if (this.#entities.size === 0 || (this.integrationType === 'push' && this.isDeviceReachable))
+      this.#refreshEntities()
     const [, resource, rest] = /^\/api\/(\w+)(?:\/(.+))?$/.exec(url.pathname) ?? []
     const data = parseJsonObject(body) ?? {}
     switch (`${method} ${resource}`) {
@@ -84,7 +85,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
 
   #callService(name: string | undefined, outlet: Outlet | undefined): SwitchResponse {
     if (name === 'homeassistant/update_entity') {
-      if (outlet !== undefined && this.integration === 'polling') this.#refreshEntities()
+      if (outlet !== undefined && this.integrationType === 'polling') this.#refreshEntities()
       return { body: [] }
     }
     const [, domain, state] = /^(switch|light)\/turn_(on|off)$/.exec(name ?? '') ?? []
@@ -93,7 +94,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
     const on = state === 'on'
     this.switchRelay(outlet, on)
     // Many integrations optimistically show the requested state until their next poll.
-    if (this.integration === 'polling')
+    if (this.integrationType === 'polling')
       this.#setEntityState(this.#switchEntityId(outlet.index), on ? 'on' : 'off', this.#switchAttributes(outlet))
     return { body: [] }
   }

@@ -9,10 +9,10 @@ import { Listener, type ListenerMode } from '../listener.ts'
 export type Login = { readonly username: string; readonly password: string }
 
 /**
- * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `onChange`
- * updates the network sockets to match the simulation.
+ * The parts of the lab that an emulated device uses. `advanceToNow` runs the simulated events that are due, and
+ * `onChange` updates the network sockets to match the simulation.
  */
-export type SwitchEnvironment = { readonly world: World; readonly strip: Strip; catchUp(): void; onChange(): void }
+export type SwitchEnvironment = { readonly world: World; readonly strip: Strip; advanceToNow(): void; onChange(): void }
 
 /** A fault that affects the next `count` switching commands. Delays are in milliseconds of simulated time. */
 export type SwitchFault = { readonly count: number } & (
@@ -113,7 +113,7 @@ export abstract class SwitchServer {
    * responding or an injected fault drops the response. The caller should then close the connection.
    */
   protected exchange<Answer>(handler: () => Answer): Answer | undefined {
-    this.environment.catchUp()
+    this.environment.advanceToNow()
     if (!this.#listener.isResponding()) return undefined
     this.#dropsResponse = false
     const reply = handler()

@@ -12,8 +12,8 @@ export class TasmotaServer extends HttpSwitchServer {
    */
   hasOldFirmware = false
   /** Whether all relays share one meter, as they do on most strips. */
-  sharesMeter = false
-  stateText = { on: 'ON', off: 'OFF' }
+  hasSharedMeter = false
+  stateLabels = { on: 'ON', off: 'OFF' }
   /**
    * Whether to emulate the OpenBeken firmware, which supports only some Tasmota commands and returns `{}` for the
    * others.
@@ -78,14 +78,14 @@ export class TasmotaServer extends HttpSwitchServer {
 
   #relayStates(outlets: readonly Outlet[]): object {
     const key = (index: number) => (this.environment.strip.outlets.length === 1 ? 'POWER' : `POWER${index + 1}`)
-    return Object.fromEntries(outlets.map(({ index, on }) => [key(index), this.stateText[on ? 'on' : 'off']]))
+    return Object.fromEntries(outlets.map(({ index, on }) => [key(index), this.stateLabels[on ? 'on' : 'off']]))
   }
 
   #status(): object {
     const { outlets, deviceId } = this.environment.strip
     const bits = outlets.reduce((lowerBits, { on }) => `${Number(on)}${lowerBits}`, '')
     const watts = outlets.map((item) => Math.round(item.watts))
-    const hasOneMeter = this.sharesMeter || outlets.length === 1
+    const hasOneMeter = this.hasSharedMeter || outlets.length === 1
     return {
       Status: {
         Module: 0,

@@ -11,7 +11,7 @@ const ACCESS_DENIED = 'ERR ACCESS-DENIED'
 export type UpsdEnvironment = {
   readonly world: World
   /** Advances the simulated world to the current time. */
-  readonly catchUp: () => void
+  readonly advanceToNow: () => void
   readonly onChange: () => void
   /** The sessions that are logged in to each UPS, keyed by UPS name. */
   readonly logins: Map<string, Set<UpsdSession>>
@@ -33,7 +33,7 @@ export class UpsdSession {
   }
 
   handleLine(line: string): UpsdResponse {
-    this.#environment.catchUp()
+    this.#environment.advanceToNow()
     const args = splitNutLine(line)
     if (args === undefined) return { lines: ['ERR UNKNOWN-COMMAND'] }
     const [verb = '', ...rest] = args

@@ -77,7 +77,7 @@ function setReplicationFailing(world: World, action: Extract<ClusterAction, { jo
 
 /** Runs a backup of all guests, as one task on each node that has guests. */
 function backUpAllGuests(world: World, cluster: Cluster, fails: boolean): LabActionResult {
-  cluster.backupsFail = fails
+  cluster.shouldFailBackups = fails
   endBackupFaults(world, cluster)
   const finalStatus = fails ? 'job errors' : 'OK'
   for (const node of cluster.nodes) {

@@ -27,8 +27,8 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
     case 'guest-freeze':
       if (guest.type !== 'qemu' || !guest.running)
         return actionRefused('not-possible-now', `${guest.id} is not a running VM`)
-      getGuestSystem(guest).halted = action.state ?? 'io-error'
-      return actionSucceeded(`${guest.id} is frozen (${getGuestSystem(guest).halted})`)
+      getGuestSystem(guest).haltReason = action.state ?? 'io-error'
+      return actionSucceeded(`${guest.id} is frozen (${getGuestSystem(guest).haltReason})`)
     case 'guest-resume':
       return resumeGuest(guest)
     case 'guest-oom':
@@ -85,11 +85,11 @@ export function startGuest(world: World, cluster: Cluster, guest: Guest): LabAct
 export function resumeGuest(guest: Guest): LabActionResult {
   if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
   const system = getGuestSystem(guest)
-  if (system.halted === 'internal-error' || system.halted === 'guest-panicked') {
+  if (system.haltReason === 'internal-error' || system.haltReason === 'guest-panicked') {
     const sentence = `VM ${guest.vmid} qmp command 'cont' failed - Resetting the Virtual Machine is required`
     return actionRefused('not-possible-now', sentence)
   }
-  system.halted = undefined
+  system.haltReason = undefined
   return actionSucceeded(`${guest.id} is running`)
 }
 
@@ -107,8 +107,8 @@ function simulateOomKill(world: World, cluster: Cluster, guest: Guest): LabActio
 function backUpGuest(world: World, cluster: Cluster, guest: Guest, forMs: number): LabActionResult {
   if (guest.lock !== undefined) return actionRefused('not-possible-now', `${guest.id} is locked (${guest.lock})`)
   guest.lock = 'backup'
-  const finalStatus = cluster.backupsFail ? 'job errors' : 'OK'
-  const lines = backupLogLines([guest], cluster.backupsFail)
+  const finalStatus = cluster.shouldFailBackups ? 'job errors' : 'OK'
+  const lines = backupLogLines([guest], cluster.shouldFailBackups)
   addTask(world, cluster, { node: guest.node, type: 'vzdump', id: `${guest.vmid}`, forMs, finalStatus, lines })
   return actionSucceeded(`${guest.id} is being backed up`)
 }

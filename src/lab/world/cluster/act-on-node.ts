@@ -74,8 +74,8 @@ function setOneWayPartition(cluster: Cluster, node: Node, from: string, cut: boo
 }
 
 function setLinkDisconnected(cluster: Cluster, link: string, cut: boolean): void {
-  if (cut) cluster.cutLinks.add(link)
-  else cluster.cutLinks.delete(link)
+  if (cut) cluster.blockedLinks.add(link)
+  else cluster.blockedLinks.delete(link)
 }
 
 function stopWatchdogMux(world: World, cluster: Cluster, node: Node): LabActionResult {
@@ -93,7 +93,7 @@ function stopWatchdogMux(world: World, cluster: Cluster, node: Node): LabActionR
   syncJournal(world, node)
   if (!hasClient) return actionSucceeded(`watchdog-mux on ${node.name} has exited; the device is closed`)
   node.watchdogMuxStopped = true
-  node.lrm.watchdogUnfedSinceMs = world.nowMs
+  node.lrm.keepAliveStoppedAtMs = world.nowMs
   node.lrm.fenceCountdownStep = 0
   return actionSucceeded(`watchdog-mux on ${node.name} was stopped; the device resets the node in 10 s`)
 }

@@ -58,7 +58,7 @@ test('after any sequence of faults, at most one partition has quorum, no guest r
           for (const other of quorate) {
             // Cutting single links creates no clear partitions, because two disconnected nodes may both reach a third.
             const cut = [`${node.name}>${other.name}`, `${other.name}>${node.name}`].some((link) =>
-              cluster.cutLinks.has(link),
+              cluster.blockedLinks.has(link),
             )
             const seen = listVisibleMembers(cluster, node)
             if (cut) expect(seen.some((member) => listVisibleMembers(cluster, other).includes(member))).toBe(true)
@@ -72,7 +72,7 @@ test('after any sequence of faults, at most one partition has quorum, no guest r
         for (const node of cluster.nodes) {
           if (!['up', 'shutting-down'].includes(node.host.state)) expect(node.running).toBe(false)
           if (node.lrm.state === 'active' && node.running && !node.quorate) {
-            expect(node.lrm.watchdogUnfedSinceMs).toBeDefined()
+            expect(node.lrm.keepAliveStoppedAtMs).toBeDefined()
           }
         }
       }

@@ -235,7 +235,7 @@ describe('high availability', () => {
     pass(world, 12 * S)
     expect(node(world, 'pve2')).toMatchObject({
       quorate: false,
-      lrm: { state: 'lost_agent_lock', watchdogUnfedSinceMs: 0 },
+      lrm: { state: 'lost_agent_lock', keepAliveStoppedAtMs: 0 },
     })
   })
 

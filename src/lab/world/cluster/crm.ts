@@ -37,13 +37,14 @@ function electMaster(world: World, cluster: Cluster): Node | undefined {
   if (ha.services.length === 0) return undefined
   const currentMaster = cluster.nodes.find(({ name }) => name === ha.master)
   if (currentMaster?.running === true && currentMaster.quorate && !currentMaster.watchdogMuxStopped) {
-    ha.masterReleased = false
+    ha.isMasterLockReleased = false
     ha.masterHealthy = true
     return currentMaster
   }
   if (ha.masterHealthy) ha.masterTimestampMs = world.nowMs
   ha.masterHealthy = false
-  const lockExpiresAtMs = ha.masterTimestampMs + (ha.masterReleased ? CRM_LOOP_INTERVAL_MS : MANAGER_LOCK_TIMEOUT_MS)
+  const lockExpiresAtMs =
+    ha.masterTimestampMs + (ha.isMasterLockReleased ? CRM_LOOP_INTERVAL_MS : MANAGER_LOCK_TIMEOUT_MS)
   if (ha.master !== undefined && world.nowMs < lockExpiresAtMs) {
     scheduleStepAt(world, cluster, lockExpiresAtMs)
     return undefined
@@ -55,7 +56,7 @@ function electMaster(world: World, cluster: Cluster): Node | undefined {
   appendJournal(world, cluster, next, 'pve-ha-crm', 'status change slave => master')
   ha.master = next.name
   ha.masterHealthy = true
-  ha.masterReleased = false
+  ha.isMasterLockReleased = false
   cluster.changed = true
   return next
 }

@@ -19,7 +19,7 @@ export function getGuestSystem(guest: Guest): GuestSystem {
     agent: 'running',
     startedMs: guest.sinceMs,
     node: guest.node,
-    processCount: 0,
+    processStartCount: 0,
     bootCount: 0,
     bootedMs: guest.sinceMs,
     bootedByWatchdog: false,
@@ -27,7 +27,7 @@ export function getGuestSystem(guest: Guest): GuestSystem {
   }
   const { system } = guest
   const restarted = system.startedMs !== guest.sinceMs
-  if (restarted || system.node !== guest.node) system.processCount += 1
+  if (restarted || system.node !== guest.node) system.processStartCount += 1
   system.node = guest.node
   if (!restarted) return system
   if (system.pending !== undefined) guest.watchdog = system.pending.watchdog
@@ -37,7 +37,7 @@ export function getGuestSystem(guest: Guest): GuestSystem {
     bootedMs: guest.sinceMs,
     bootedByWatchdog: false,
   }
-  return Object.assign(system, boot, { frozen: undefined, halted: undefined, pending: undefined })
+  return Object.assign(system, boot, { frozen: undefined, haltReason: undefined, pending: undefined })
 }
 
 export function hasWatchdogDriver(guest: Guest): boolean {
@@ -65,7 +65,7 @@ export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatch
   system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + GUEST_BOOT_MS }
   system.bootedByWatchdog = byWatchdog
   // If a VM is reset after an internal error or a panic, QEMU leaves it paused until it is resumed.
-  if (system.halted === 'internal-error' || system.halted === 'guest-panicked') system.halted = 'paused'
+  if (system.haltReason === 'internal-error' || system.haltReason === 'guest-panicked') system.haltReason = 'paused'
   for (const event of ['RESET', 'RESET']) logQemuEvent(world, cluster, guest, event)
   scheduleStepAt(world, cluster, world.nowMs + GUEST_BOOT_MS)
 }
@@ -78,7 +78,7 @@ export function stepGuestSystems(world: World, cluster: Cluster): void {
   for (const guest of cluster.guests) {
     const system = guest.system && getGuestSystem(guest)
     const frozen = system?.frozen
-    if (system === undefined || frozen === undefined || system.halted !== undefined) continue
+    if (system === undefined || frozen === undefined || system.haltReason !== undefined) continue
     if (isDue(frozen.expiresMs)) {
       frozen.expiresMs = undefined
       runWatchdogAction(world, cluster, guest)
@@ -97,7 +97,7 @@ function runWatchdogAction(world: World, cluster: Cluster, guest: Guest): void {
   cluster.changed = true
   const action = /action=(\w+)/.exec(guest.watchdog ?? '')?.[1] ?? 'reset'
   if (action === 'reset') resetGuest(world, cluster, guest, true)
-  if (action === 'pause') getGuestSystem(guest).halted = 'watchdog'
+  if (action === 'pause') getGuestSystem(guest).haltReason = 'watchdog'
   if (action === 'poweroff') Object.assign(guest, { running: false, sinceMs: world.nowMs })
 }
 

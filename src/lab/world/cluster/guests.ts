@@ -27,10 +27,10 @@ export function stepGuests(world: World, cluster: Cluster): void {
  * HA-managed guests are skipped.
  */
 function startOnbootGuests(world: World, cluster: Cluster, node: Node): void {
-  if (!canRunGuests(node) || !node.quorate || node.lastAutostartBoot === node.bootCount) return
+  if (!canRunGuests(node) || !node.quorate || node.lastAutostartBootCount === node.bootCount) return
   const atMs = Math.max(node.bootedMs, node.quorumSinceMs) + AUTOSTART_DELAY_MS
   if (world.nowMs < atMs) return scheduleStepAt(world, cluster, atMs)
-  node.lastAutostartBoot = node.bootCount
+  node.lastAutostartBootCount = node.bootCount
   const onbootGuests = cluster.guests
     .filter((guest) => guest.node === node.name && guest.onboot && !guest.template && !isHaManaged(cluster, guest))
     .toSorted((a, b) => parseStartupOrder(a) - parseStartupOrder(b) || a.vmid - b.vmid)
@@ -38,7 +38,7 @@ function startOnbootGuests(world: World, cluster: Cluster, node: Node): void {
   onbootGuests.forEach((guest, index) => {
     if (guest.running) return
     guest.startsAtMs = world.nowMs + GUEST_START_MS + index * AUTOSTART_SPACING_MS
-    guest.startsWithNode = true
+    guest.isAutostarting = true
     lines.push(`Starting ${guestLabel(guest)}`)
   })
   const forMs = GUEST_START_MS + onbootGuests.length * AUTOSTART_SPACING_MS
@@ -79,7 +79,7 @@ function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void 
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node) || guest.running) return
   const startError = findGuestStartError(world, cluster, node, guest)
-  const user = isHaManaged(cluster, guest) || guest.startsWithNode ? 'root@pam' : 'watchdog@pve'
+  const user = isHaManaged(cluster, guest) || guest.isAutostarting ? 'root@pam' : 'watchdog@pve'
   const type = guest.type === 'qemu' ? 'qmstart' : 'vzstart'
   addTask(world, cluster, {
     node: node.name,
@@ -89,11 +89,11 @@ function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void 
     forMs: 0,
     finalStatus: startError ?? 'OK',
   })
-  if (guest.startsWithNode && startError !== undefined) {
+  if (guest.isAutostarting && startError !== undefined) {
     const startAllTask = cluster.tasks.findLast((task) => task.type === 'startall' && task.node === node.name)
     startAllTask?.lines.push(`Starting ${guestLabel(guest)} failed: ${startError}`)
   }
-  guest.startsWithNode = false
+  guest.isAutostarting = false
   cluster.changed = true
   const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
   if (startError !== undefined) {

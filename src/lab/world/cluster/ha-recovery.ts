@@ -106,7 +106,7 @@ export function findMissingResourceError(cluster: Cluster, node: Node, guest: Gu
     return `volume '${guest.storage}:vm-${guest.vmid}-disk-0' does not exist`
   if (storage?.type === 'rbd' && cluster.cephFlags !== undefined && !isCephWritable(cluster))
     return 'start failed: got timeout'
-  if (guest.passthrough && (guest.deviceNode ?? node.name) !== node.name) {
+  if (guest.hasPassthrough && (guest.deviceNode ?? node.name) !== node.name) {
     return guest.type === 'qemu' ? `no PCI device found for '0000:01:00'` : `directory '/srv/media' does not exist`
   }
   if (!hasRequiredDeviceMapping(cluster, node, guest)) return `PCI device mapping not found for '${guest.mapping}'`
@@ -125,10 +125,10 @@ function hasRequiredDeviceMapping({ mappings }: Cluster, node: Node, { mapping }
 function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node): boolean {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (guest.diskNode !== undefined || !hasRequiredDeviceMapping(cluster, target, guest)) return false
-  if (guest.passthrough && guest.type === 'lxc') return false
+  if (guest.hasPassthrough && guest.type === 'lxc') return false
   const isUsable = ({ name }: Node) =>
     storage === undefined ||
-    (isStorageEnabled(storage, name) && (storage.shared || storage.unmountedOn?.[name] === undefined))
+    (isStorageEnabled(storage, name) && (storage.shared || storage.unmountedAtMsByNode?.[name] === undefined))
   return isUsable(source) && isUsable(target)
 }
 

@@ -9,7 +9,14 @@ export function homeClusterSpec(): ClusterSpec {
     qdevice: { algorithm: 'ffsplit', host: '10.99.0.9' },
     storages: [
       { name: 'local', content: 'vztmpl,iso,images,rootdir,backup' },
-      { name: 'nas', type: 'nfs', content: 'images,backup', shared: true, servedBy: 'nas', totalBytes: 8 * 1024 ** 4 },
+      {
+        name: 'nas',
+        type: 'nfs',
+        content: 'images,backup',
+        shared: true,
+        serverHost: 'nas',
+        totalBytes: 8 * 1024 ** 4,
+      },
     ],
     guests: [
       {

@@ -11,7 +11,7 @@ import type { BootEndReason, Cluster, Node } from './types.ts'
 const MIN_BOOT_MS = 10_000
 /**
  * The time from the start of a clean shutdown until the node leaves the cluster. The actual delay is capped at 75% of
- * the host's `shutdownMs`.
+ * the host's `shutdownDurationMs`.
  */
 const GUEST_SHUTDOWN_MS = 15_000
 
@@ -32,7 +32,7 @@ export function syncNodesWithHosts(world: World, cluster: Cluster): void {
 }
 
 function continueShutdown(world: World, cluster: Cluster, node: Node): void {
-  const leaveAtMs = node.host.sinceMs + Math.min(GUEST_SHUTDOWN_MS, node.host.shutdownMs * 0.75)
+  const leaveAtMs = node.host.sinceMs + Math.min(GUEST_SHUTDOWN_MS, node.host.shutdownDurationMs * 0.75)
   if (world.nowMs < leaveAtMs) scheduleStepAt(world, cluster, leaveAtMs)
   else leaveCluster(world, cluster, node)
 }
@@ -77,7 +77,7 @@ function startNode(world: World, cluster: Cluster, node: Node): void {
 
 /** Resumes a node whose host has recovered from a hang without rebooting. */
 function resumeNode(world: World, node: Node): void {
-  node.lrm.watchdogUnfedSinceMs = undefined
+  node.lrm.keepAliveStoppedAtMs = undefined
   node.lrm.fenceCountdownStep = 0
   markRunning(world, node)
 }
@@ -96,7 +96,7 @@ function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): voi
   if (!node.running) return
   markNotRunning(world, node)
   // The kernel is still running, but user space no longer feeds the HA watchdog, so the watchdog will reset the node.
-  if (state === 'wedged' && node.lrm.state === 'active') node.lrm.watchdogUnfedSinceMs ??= world.nowMs
+  if (state === 'wedged' && node.lrm.state === 'active') node.lrm.keepAliveStoppedAtMs ??= world.nowMs
 }
 
 function markNotRunning(world: World, node: Node): void {
@@ -144,7 +144,7 @@ function evacuateServices(world: World, cluster: Cluster, node: Node): void {
 function leaveCluster(world: World, cluster: Cluster, node: Node): void {
   if (cluster.ha.master === node.name) {
     appendJournal(world, cluster, node, 'pve-ha-crm', 'voluntary release CRM lock')
-    cluster.ha.masterReleased = true
+    cluster.ha.isMasterLockReleased = true
   }
   closeWatchdog(world, cluster, node)
   node.stopping = undefined
@@ -169,7 +169,7 @@ function handleHostDown(world: World, cluster: Cluster, node: Node, previousStat
   if (!isClean) node.leftCleanly = false
   const { lrm } = node
   lrm.state = 'wait_for_agent_lock'
-  lrm.watchdogUnfedSinceMs = undefined
+  lrm.keepAliveStoppedAtMs = undefined
   lrm.waitingSinceMs = undefined
   lrm.fenceCountdownStep = 0
   for (const guest of cluster.guests) if (guest.node === node.name) stopGuest(world, guest)

@@ -41,22 +41,22 @@ export function appendJournal(
   if (boot === undefined || boot.endMs !== undefined) return
   const pid = DAEMON_PIDS[who]
   const lastLineAtMs = boot.lines.at(-1)?.atMs ?? boot.startMs
-  node.lineCount += 1
+  node.journalLineCount += 1
   const taggedSource = pid === undefined ? who : `${who}[${pid}]`
-  boot.lines.push({ serial: node.lineCount, atMs: Math.max(lastLineAtMs, atMs), source: taggedSource, text })
+  boot.lines.push({ serial: node.journalLineCount, atMs: Math.max(lastLineAtMs, atMs), source: taggedSource, text })
   if (boot.lines.length > MAX_LINES) boot.lines.splice(0, boot.lines.length - MAX_LINES)
 }
 
 /** Marks all journal lines so far as written to disk, as a clean shutdown or an explicit sync does. */
 export function syncJournal(world: World, node: Node): void {
   const boot = node.boots.at(-1)
-  if (boot !== undefined) boot.syncedMs = world.nowMs
+  if (boot !== undefined) boot.syncedAtMs = world.nowMs
 }
 
 export function beginBoot(cluster: Cluster, node: Node, startMs: number): void {
   node.bootCount += 1
   const id = generateBootId(`${cluster.name}/${node.name}`, node.bootCount)
-  node.boots.push({ id, number: node.bootCount, startMs, endMs: undefined, lines: [], syncedMs: startMs })
+  node.boots.push({ id, number: node.bootCount, startMs, endMs: undefined, lines: [], syncedAtMs: startMs })
   if (node.boots.length > MAX_BOOTS) node.boots.shift()
 }
 
@@ -68,7 +68,7 @@ export function endBoot(world: World, node: Node, abrupt: boolean): void {
   if (boot === undefined || boot.endMs !== undefined) return
   boot.endMs = world.nowMs
   if (!abrupt) return
-  const persistedUntilMs = Math.max(boot.syncedMs, world.nowMs - WRITEBACK_DELAY_MS)
+  const persistedUntilMs = Math.max(boot.syncedAtMs, world.nowMs - WRITEBACK_DELAY_MS)
   while ((boot.lines.at(-1)?.atMs ?? 0) > persistedUntilMs) boot.lines.pop()
 }
 

@@ -43,7 +43,7 @@ function updateLrmState(world: World, cluster: Cluster, node: Node): void {
       return stepActiveLrm(world, cluster, node)
     case 'lost_agent_lock':
       if (!node.quorate) return
-      lrm.watchdogUnfedSinceMs = undefined
+      lrm.keepAliveStoppedAtMs = undefined
       lrm.fenceCountdownStep = 0
       return setLrmState(world, cluster, node, 'active')
     default:
@@ -56,15 +56,15 @@ function stepActiveLrm(world: World, cluster: Cluster, node: Node): void {
   if (!node.quorate) {
     // The watchdog timeout starts when the link fails. The node loses quorum a few seconds later, when corosync detects
     // the failure.
-    lrm.watchdogUnfedSinceMs ??= node.quorumSinceMs - LEAVE_DELAY_MS
-    lrm.lockMs = lrm.watchdogUnfedSinceMs
+    lrm.keepAliveStoppedAtMs ??= node.quorumSinceMs - LEAVE_DELAY_MS
+    lrm.lockMs = lrm.keepAliveStoppedAtMs
     const lockLostAtMs = node.quorumSinceMs + LRM_LOOP_INTERVAL_MS
     if (world.nowMs < lockLostAtMs) return scheduleStepAt(world, cluster, lockLostAtMs)
     const message = `lost lock 'ha_agent_${node.name}_lock - cfs lock update failed - Permission denied`
     appendJournal(world, cluster, node, 'pve-ha-lrm', message)
     return setLrmState(world, cluster, node, 'lost_agent_lock')
   }
-  lrm.watchdogUnfedSinceMs = undefined
+  lrm.keepAliveStoppedAtMs = undefined
   lrm.fenceCountdownStep = 0
   if (node.maintenance && !hasActiveServices(cluster, node)) return closeWatchdog(world, cluster, node)
   if (hasManagedServices(cluster, node) && cluster.ha.armed === 'armed') {
@@ -82,7 +82,7 @@ export function closeWatchdog(world: World, cluster: Cluster, node: Node): void 
   const { lrm } = node
   if (lrm.state !== 'active' && lrm.state !== 'lost_agent_lock') return
   appendJournal(world, cluster, node, 'pve-ha-lrm', 'watchdog closed (disabled)')
-  lrm.watchdogUnfedSinceMs = undefined
+  lrm.keepAliveStoppedAtMs = undefined
   lrm.lockMs = Number.NEGATIVE_INFINITY
   setLrmState(world, cluster, node, 'wait_for_agent_lock')
 }
@@ -142,14 +142,14 @@ function stepWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm, host } = node
   // softdog runs inside the kernel, so it cannot reset a machine whose kernel has hung.
   const isKernelRunning = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
-  if (lrm.watchdogUnfedSinceMs === undefined || !isKernelRunning) return
+  if (lrm.keepAliveStoppedAtMs === undefined || !isKernelRunning) return
   const delaysMs = node.watchdogMuxStopped
     ? [DEVICE_WATCHDOG_TIMEOUT_MS]
     : [MUX_WARNING_DELAY_MS, MUX_CLIENT_TIMEOUT_MS, MUX_EXIT_DELAY_MS, WATCHDOG_RESET_DELAY_MS]
   for (;;) {
     const delayMs = delaysMs[lrm.fenceCountdownStep]
     if (delayMs === undefined) return
-    const atMs = lrm.watchdogUnfedSinceMs + delayMs
+    const atMs = lrm.keepAliveStoppedAtMs + delayMs
     if (world.nowMs < atMs) return scheduleStepAt(world, cluster, atMs)
     lrm.fenceCountdownStep += 1
     if (lrm.fenceCountdownStep === delaysMs.length) return resetNode(world, cluster, node)
@@ -172,7 +172,7 @@ function logWatchdogCountdown(world: World, cluster: Cluster, node: Node, step: 
 }
 
 function resetNode(world: World, cluster: Cluster, node: Node): void {
-  node.lrm.watchdogUnfedSinceMs = undefined
+  node.lrm.keepAliveStoppedAtMs = undefined
   node.lrm.fenceCountdownStep = 0
   node.selfFenceCount = (node.selfFenceCount ?? 0) + 1
   cluster.changed = true

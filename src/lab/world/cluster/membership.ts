@@ -16,11 +16,17 @@ export const JOIN_DELAY_MS = 3_000
  */
 export function canReceiveMessages(cluster: Cluster, node: Node, peer: Node): boolean {
   if (!node.running || !peer.running || node.host.isNetworkDown || peer.host.isNetworkDown) return false
-  return !cluster.cutLinks.has(`${peer.name}>${node.name}`)
+  return !cluster.blockedLinks.has(`${peer.name}>${node.name}`)
 }
 
 export function getOrCreatePeer(node: Node, name: string): Peer {
-  node.peers[name] ??= { heard: false, reachabilityChangedAtMs: 0, member: false, lostMs: 0, lastRunningGuestIds: [] }
+  node.peers[name] ??= {
+    heard: false,
+    reachabilityChangedAtMs: 0,
+    member: false,
+    leftClusterAtMs: 0,
+    lastRunningGuestIds: [],
+  }
   return node.peers[name]
 }
 
@@ -67,7 +73,7 @@ function updatePeer(world: World, cluster: Cluster, node: Node, peer: Node): boo
   peerState.member = heard
   cluster.changed = true
   if (!heard) {
-    peerState.lostMs = world.nowMs
+    peerState.leftClusterAtMs = world.nowMs
     const runningGuests = cluster.guests.filter((guest) => guest.node === peer.name && guest.running)
     peerState.lastRunningGuestIds = runningGuests.map(({ id }) => id)
   }

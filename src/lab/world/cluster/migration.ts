@@ -13,7 +13,7 @@ export const MIGRATION_DURATION_MS = 20_000
 export function findMigrationError(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (!canRunGuests(target)) return `Can't connect to destination address using public key`
-  if (guest.passthrough) {
+  if (guest.hasPassthrough) {
     return guest.type === 'qemu'
       ? `can't migrate VM which uses local devices: hostpci0`
       : `cannot migrate local bind mount point 'mp0'`

@@ -58,8 +58,8 @@ export function createNodeHealth(): NodeHealth {
 
 /** Clears the faults that do not survive a reboot. */
 export function clearFaultsAtBoot({ health, host }: Node): void {
-  if (health.nextCardHangMs !== undefined) host.isNetworkDown = false
-  health.nextCardHangMs = undefined
+  if (health.nextNicHangLogAtMs !== undefined) host.isNetworkDown = false
+  health.nextNicHangLogAtMs = undefined
   health.stoppedPools.clear()
   health.stoppedServices.clear()
   health.memoryFull = false
@@ -86,17 +86,17 @@ export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, acti
       return actionSucceeded(`the memory of ${name} is ${health.memoryFull ? '98 % used' : 'back to normal'}`)
     case 'root-full':
     case 'root-freed':
-      health.rootFull = action.kind === 'root-full'
-      return actionSucceeded(`the root disk of ${name} is ${health.rootFull ? '94 % full' : 'back to normal'}`)
+      health.isRootDiskFull = action.kind === 'root-full'
+      return actionSucceeded(`the root disk of ${name} is ${health.isRootDiskFull ? '94 % full' : 'back to normal'}`)
     case 'hang-card':
       node.host.isNetworkDown = true
-      health.nextCardHangMs = world.nowMs
+      health.nextNicHangLogAtMs = world.nowMs
       return actionSucceeded(`the network card of ${name} hangs`)
     case 'link-down':
     case 'link-flap':
     case 'link-up':
       if (cluster.nodes.length < 2) return actionRefused('not-possible-now', `${name} has no other node to link to`)
-      health.nextFlapMs = action.kind === 'link-flap' ? world.nowMs + LINK_FLAP_INTERVAL_MS : undefined
+      health.nextLinkFlapAtMs = action.kind === 'link-flap' ? world.nowMs + LINK_FLAP_INTERVAL_MS : undefined
       setSecondaryLinkState(world, cluster, node, action.kind === 'link-up')
       return actionSucceeded(
         `corosync link 1 of ${name} is ${action.kind.slice('link-'.length).replace('flap', 'flapping')}`,
@@ -135,7 +135,7 @@ function actOnDisk(
     const text = `I/O error, dev ${disk.name}, sector ${sector} op 0x0:(READ) flags 0x0 phys_seg 1 prio class 0`
     appendJournal(world, cluster, node, 'kernel', text)
   }
-  node.health.nextSmartdMs = world.nowMs
+  node.health.nextSmartdReportAtMs = world.nowMs
   return actionSucceeded(`${label} ${disk.condition === 'failed' ? 'has failed' : 'has read errors'}`)
 }
 
@@ -196,17 +196,17 @@ export function stepNodeHealth(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     const { health } = node
     if (!node.running) continue
-    if (health.nextFlapMs !== undefined && health.nextFlapMs <= world.nowMs) {
+    if (health.nextLinkFlapAtMs !== undefined && health.nextLinkFlapAtMs <= world.nowMs) {
       setSecondaryLinkState(world, cluster, node, !health.secondLinkUp)
-      health.nextFlapMs = world.nowMs + LINK_FLAP_INTERVAL_MS
+      health.nextLinkFlapAtMs = world.nowMs + LINK_FLAP_INTERVAL_MS
     }
-    if (health.nextSmartdMs !== undefined && health.nextSmartdMs <= world.nowMs) {
+    if (health.nextSmartdReportAtMs !== undefined && health.nextSmartdReportAtMs <= world.nowMs) {
       const warnings = health.disks.flatMap((disk) => formatSmartdWarning(disk) ?? [])
       for (const warning of warnings) appendJournal(world, cluster, node, 'smartd', warning)
-      health.nextSmartdMs = warnings.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
+      health.nextSmartdReportAtMs = warnings.length === 0 ? undefined : world.nowMs + SMARTD_INTERVAL_MS
     }
     stepHungNic(world, cluster, node)
-    for (const atMs of [health.nextFlapMs, health.nextSmartdMs, health.nextCardHangMs]) {
+    for (const atMs of [health.nextLinkFlapAtMs, health.nextSmartdReportAtMs, health.nextNicHangLogAtMs]) {
       if (atMs !== undefined) scheduleStepAt(world, cluster, atMs)
     }
   }
@@ -214,10 +214,10 @@ export function stepNodeHealth(world: World, cluster: Cluster): void {
 
 function stepHungNic(world: World, cluster: Cluster, node: Node): void {
   const { health, host } = node
-  if (health.nextCardHangMs === undefined || health.nextCardHangMs > world.nowMs) return
+  if (health.nextNicHangLogAtMs === undefined || health.nextNicHangLogAtMs > world.nowMs) return
   const text = host.isNetworkDown ? 'Detected Hardware Unit Hang:' : 'NIC Link is Up 1000 Mbps Full Duplex'
   appendJournal(world, cluster, node, 'kernel', `${NIC_LOG_PREFIX}: ${text}`)
-  health.nextCardHangMs = host.isNetworkDown ? world.nowMs + NIC_HANG_LOG_INTERVAL_MS : undefined
+  health.nextNicHangLogAtMs = host.isNetworkDown ? world.nowMs + NIC_HANG_LOG_INTERVAL_MS : undefined
 }
 
 /** smartd names an NVMe disk by its controller, such as `/dev/nvme0`. */

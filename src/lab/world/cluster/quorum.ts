@@ -32,7 +32,7 @@ export function countPresentVotes(cluster: Cluster, node: Node): number {
 
 export function canReachQdevice(cluster: Cluster, node: Node): boolean {
   if (cluster.qdevice?.up !== true || !node.running || node.qdeviceStopped) return false
-  return !node.host.isNetworkDown && !cluster.cutLinks.has(`>${node.name}`)
+  return !node.host.isNetworkDown && !cluster.blockedLinks.has(`>${node.name}`)
 }
 
 /**

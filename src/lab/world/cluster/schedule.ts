@@ -9,7 +9,7 @@ export function scheduleClusterSteps(world: World): void {
 
 /** Schedules a simulation step for the cluster at `atMs`, unless an earlier one is already scheduled. */
 export function scheduleStepAt(world: World, cluster: Cluster, atMs: number): void {
-  if (cluster.nextMs !== undefined && cluster.nextMs <= atMs) return
-  cluster.nextMs = atMs
+  if (cluster.nextEventAtMs !== undefined && cluster.nextEventAtMs <= atMs) return
+  cluster.nextEventAtMs = atMs
   enqueue(world, atMs, { kind: 'cluster-step', cluster, atMs })
 }

@@ -26,7 +26,7 @@ export type GuestSpec = {
   /** The storage that holds the guest's disk, by default the cluster's first storage. */
   readonly storage?: string
   /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */
-  readonly passthrough?: boolean
+  readonly hasPassthrough?: boolean
   /**
    * If set, HA may run the guest only on these nodes. Since Proxmox VE 9, the API reports this as a strict node
    * affinity rule. Earlier releases report a restricted HA group.
@@ -64,7 +64,7 @@ export type StorageSpec = {
   /** Whether the nodes share the storage. By default, each node has its own. */
   readonly shared?: boolean
   /** The lab host that serves the storage. The storage is inactive while that host is down. */
-  readonly servedBy?: string
+  readonly serverHost?: string
   /** If set, the storage is available only on these nodes. */
   readonly nodes?: readonly string[]
   readonly totalBytes?: number

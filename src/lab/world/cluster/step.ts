@@ -23,7 +23,7 @@ const MAX_STEP_ITERATIONS = 40
  * such as timestamps, load and uptime are computed when they are read.
  */
 export function stepCluster(world: World, cluster: Cluster): void {
-  cluster.nextMs = undefined
+  cluster.nextEventAtMs = undefined
   for (let iteration = 0; iteration < MAX_STEP_ITERATIONS; iteration += 1) {
     cluster.changed = false
     syncNodesWithHosts(world, cluster)

@@ -2,14 +2,14 @@ import type { World } from '../types.ts'
 import type { Cluster, Node, Storage } from './types.ts'
 
 /**
- * Reports whether a node can currently use the storage. A storage with a `servedBy` host is active only while that host
- * is up and reachable.
+ * Reports whether a node can currently use the storage. A storage with a `serverHost` host is active only while that
+ * host is up and reachable.
  */
 export function isStorageActive(world: World, storage: Storage, node: Node): boolean {
-  if (!node.running || !isStorageEnabled(storage, node.name) || storage.unmountedOn?.[node.name] !== undefined)
+  if (!node.running || !isStorageEnabled(storage, node.name) || storage.unmountedAtMsByNode?.[node.name] !== undefined)
     return false
-  if (storage.servedBy === undefined) return true
-  const server = world.hosts.find(({ name }) => name === storage.servedBy)
+  if (storage.serverHost === undefined) return true
+  const server = world.hosts.find(({ name }) => name === storage.serverHost)
   return server?.state === 'up' && !server.isNetworkDown && !node.host.isNetworkDown
 }
 
@@ -25,7 +25,7 @@ const STORAGE_STATUS_TTL_MS = 300_000
 
 /** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */
 export function hasStaleAvailableStatus(world: World, storage: Storage, node: Node): boolean {
-  const sinceMs = storage.unmountedOn?.[node.name]
+  const sinceMs = storage.unmountedAtMsByNode?.[node.name]
   return sinceMs !== undefined && world.nowMs - sinceMs < STORAGE_STATUS_TTL_MS
 }
 

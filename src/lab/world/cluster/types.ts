@@ -15,7 +15,7 @@ export type Peer = {
    * The time at which the peer left the cluster. This node keeps reporting the last known status of the peer's guests
    * for `GUEST_STATUS_TTL_MS` after that time.
    */
-  lostMs: number
+  leftClusterAtMs: number
   lastRunningGuestIds: readonly string[]
 }
 
@@ -43,7 +43,7 @@ export type Lrm = {
    * The time at which the local resource manager stopped sending keep-alives to watchdog-mux. Not set if the connection
    * was closed cleanly.
    */
-  watchdogUnfedSinceMs: number | undefined
+  keepAliveStoppedAtMs: number | undefined
   /** How many steps of the countdown to a watchdog reset have been completed. */
   fenceCountdownStep: number
 }
@@ -62,7 +62,7 @@ export type Boot = {
   endMs: number | undefined
   readonly lines: JournalEntry[]
   /** The journal lines up to this time are on disk and survive a crash. */
-  syncedMs: number
+  syncedAtMs: number
 }
 
 /** How the node last went down. */
@@ -98,19 +98,19 @@ export type NodeHealth = {
   /** The sleeping disks that API requests have woken, such as `/dev/sda`. A disk is listed once per wake-up. */
   readonly wokenDisks: string[]
   /** When smartd next reports the failed disks, if there are any. */
-  nextSmartdMs?: number
+  nextSmartdReportAtMs?: number
   scrubEndsAtMs?: number
   scrubErrors: number
   thinMetadataFull?: boolean
   readonly stoppedPools: Set<string>
   readonly stoppedServices: Set<string>
   memoryFull?: boolean
-  rootFull?: boolean
+  isRootDiskFull?: boolean
   secondLinkUp: boolean
   /** When the second link next changes its state, if it is flapping. */
-  nextFlapMs?: number
+  nextLinkFlapAtMs?: number
   /** When the kernel next logs that the network card is hung. Undefined if the card is working. */
-  nextCardHangMs?: number
+  nextNicHangLogAtMs?: number
 }
 
 export type Node = {
@@ -147,9 +147,9 @@ export type Node = {
   readonly lrm: Lrm
   readonly boots: Boot[]
   bootCount: number
-  lineCount: number
+  journalLineCount: number
   /** The value of `bootCount` when the node last started its `onboot` guests. */
-  lastAutostartBoot: number
+  lastAutostartBootCount: number
   maintenance: boolean
   /**
    * The time at which the local resource manager stops reporting maintenance mode. This is shortly after maintenance
@@ -182,7 +182,7 @@ export type Guest = {
   /** The time at which the guest will finish starting. Undefined if it is not starting. */
   startsAtMs: number | undefined
   /** Whether the guest is being started automatically because its node has booted. */
-  startsWithNode: boolean
+  isAutostarting: boolean
   readonly createdMs: number
   readonly template: boolean
   tags: readonly string[]
@@ -202,7 +202,7 @@ export type Guest = {
   readonly cores: number
   readonly memoryBytes: number
   readonly storage: string
-  readonly passthrough?: boolean
+  readonly hasPassthrough?: boolean
   readonly haNodes?: readonly string[]
   readonly maxRelocate?: number
   readonly bridge: string
@@ -261,7 +261,7 @@ export type HaState = {
   masterTimestampMs: number
   masterHealthy: boolean
   /** Whether the HA master released its lock, so that the next master does not have to wait for the lock to expire. */
-  masterReleased: boolean
+  isMasterLockReleased: boolean
   readonly nodeStates: Record<string, NodeState>
   readonly unknownSinceMs: Record<string, number>
   armed: 'armed' | 'disarming' | 'disarmed'
@@ -271,12 +271,12 @@ export type HaState = {
 
 export type Storage = {
   /** Maps the name of each node that has unmounted the storage to the time of the unmount. */
-  unmountedOn?: Record<string, number>
+  unmountedAtMsByNode?: Record<string, number>
   readonly name: string
   readonly type: string
   readonly content: string
   readonly shared: boolean
-  readonly servedBy: string | undefined
+  readonly serverHost: string | undefined
   readonly nodes?: readonly string[]
   readonly totalBytes: number
   readonly usedBytes: number
@@ -338,12 +338,12 @@ export type Cluster = {
   readonly tasks: Task[]
   taskCount: number
   /** The corosync links that are cut. An entry `a>b` means that messages from node a do not reach node b. */
-  readonly cutLinks: Set<string>
+  readonly blockedLinks: Set<string>
   readonly ha: HaState
-  backupsFail: boolean
+  shouldFailBackups: boolean
   readonly journalsEnabled: boolean
   /** The time of the next scheduled simulation step. */
-  nextMs: number | undefined
+  nextEventAtMs: number | undefined
   /** Whether the current iteration of `stepCluster` has changed the cluster. If so, another iteration runs. */
   changed: boolean
   /** The sequence number of the most recent corosync ring. */
@@ -365,14 +365,14 @@ export type GuestSystem = GuestSoftware & {
   /** When and on which node the current QEMU process was started. */
   startedMs: number
   node: string
-  processCount: number
+  processStartCount: number
   bootCount: number
   bootedMs: number
   bootedByWatchdog: boolean
   /** Set while the guest's operating system is unresponsive after a hang or a reset. Cleared when it has rebooted. */
   frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsAtMs?: number; upMs?: number }
   /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
-  halted?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'blocked'
+  haltReason?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'blocked'
   /** A change to the `watchdog` option that takes effect the next time the VM is started. */
   pending?: { readonly watchdog: string | undefined }
   /**

@@ -58,7 +58,7 @@ export function buildGuestView(world: World, viewer: Node, guest: Guest): GuestV
     const isRunning = guest.running && guest.node === node
     return { guest, node, status: isRunning ? 'running' : 'stopped', asOfMs: world.nowMs }
   }
-  const lostMs = peer?.lostMs ?? Number.NEGATIVE_INFINITY
+  const lostMs = peer?.leftClusterAtMs ?? Number.NEGATIVE_INFINITY
   if (world.nowMs - lostMs > GUEST_STATUS_TTL_MS) return { guest, node, status: 'unknown', asOfMs: lostMs }
   return {
     guest,

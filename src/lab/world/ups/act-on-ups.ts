@@ -44,7 +44,7 @@ function setUpsInputPower(world: World, ups: Ups, on: boolean): LabActionResult 
   // Update the battery charge first, so that the elapsed time is accounted for at the previous charge or discharge
   // rate.
   updateCharge(world, ups)
-  ups.inputOn = on
+  ups.hasInputPower = on
   if (hasMainsPower(world, ups)) ups.output = true
   scheduleBatteryEmpty(world, ups)
   propagatePower(world, 'mains')

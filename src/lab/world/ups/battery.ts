@@ -4,7 +4,7 @@ import type { World } from '../types.ts'
 
 /** Reports whether the UPS currently has mains power. */
 export function hasMainsPower(world: World, ups: Ups): boolean {
-  return world.mainsOn && ups.inputOn
+  return world.mainsOn && ups.hasInputPower
 }
 
 /**

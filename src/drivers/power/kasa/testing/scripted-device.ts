@@ -38,13 +38,13 @@ export class ScriptedDevice {
   readonly states = [1, 1, 1, 1, 1, 1]
   credentials: KasaCredentials = { username: 'user@example.com', password: 'sesame-open' }
   version: KlapVersion = 'v2'
-  cookieTimeout = 86_400
+  cookieTimeoutSeconds = 86_400
   /** Overrides the reply to a message. If it returns undefined, the default reply is sent. */
   respond: (message: Json) => Json | undefined = () => undefined
-  sysinfo: () => Json = () => this.stripSysinfo()
+  sysinfo: () => Json = () => this.buildPowerStripSysinfo()
   httpPort = 0
   legacyPort = 0
-  handshakes = 0
+  handshakeCount = 0
   legacyRequestCount = 0
   readonly #queuedFaults = new Map<Stage, (ScriptedFault | 'ok')[]>()
   readonly #permanentFaults = new Map<Stage, ScriptedFault>()
@@ -55,9 +55,9 @@ export class ScriptedDevice {
 
   static async start(): Promise<ScriptedDevice> {
     const device = new ScriptedDevice()
-    await device.openKlap()
-    await device.openLegacy()
-    await device.closeLegacy()
+    await device.startKlapServer()
+    await device.startLegacyServer()
+    await device.stopLegacyServer()
     return device
   }
 
@@ -70,7 +70,7 @@ export class ScriptedDevice {
     this.#permanentFaults.set(stage, fault)
   }
 
-  stripSysinfo(): Json {
+  buildPowerStripSysinfo(): Json {
     const children = this.states.map((state, index) => ({
       id: `${this.deviceId}0${index}`,
       alias: `socket ${index}`,
@@ -81,28 +81,28 @@ export class ScriptedDevice {
     return { ...identity, ...firmware, child_num: children.length, children, err_code: 0 }
   }
 
-  async openKlap(): Promise<void> {
+  async startKlapServer(): Promise<void> {
     this.#http = createHttp((request, response) => void this.#onHttp(request, response))
     this.httpPort = await this.#listen(this.#http, this.httpPort)
   }
 
-  async closeKlap(): Promise<void> {
+  async stopKlapServer(): Promise<void> {
     await this.#close(this.#http)
     this.#session = undefined
   }
 
-  async openLegacy(): Promise<void> {
+  async startLegacyServer(): Promise<void> {
     this.#legacy = createTcp((socket) => this.#onLegacy(socket))
     this.legacyPort = await this.#listen(this.#legacy, this.legacyPort)
   }
 
-  async closeLegacy(): Promise<void> {
+  async stopLegacyServer(): Promise<void> {
     await this.#close(this.#legacy)
   }
 
   async stop(): Promise<void> {
-    if (this.#http?.listening) await this.closeKlap()
-    if (this.#legacy?.listening) await this.closeLegacy()
+    if (this.#http?.listening) await this.stopKlapServer()
+    if (this.#legacy?.listening) await this.stopLegacyServer()
   }
 
   async #listen(server: HttpServer | TcpServer, port: number): Promise<number> {
@@ -136,12 +136,12 @@ export class ScriptedDevice {
   }
 
   #handshake1(localSeed: Buffer, response: ServerResponse, fault: ScriptedFault | 'ok'): void {
-    this.handshakes += 1
+    this.handshakeCount += 1
     const remote = randomBytes(16)
     const auth = authHash(this.version, this.credentials)
     const cookie = `TP_SESSIONID=${randomBytes(8).toString('hex').toUpperCase()}`
     this.#session = { localSeed, remote, authHash: auth, keys: deriveKeys(localSeed, remote, auth), cookie }
-    response.setHeader('Set-Cookie', `${cookie};TIMEOUT=${this.cookieTimeout}`)
+    response.setHeader('Set-Cookie', `${cookie};TIMEOUT=${this.cookieTimeoutSeconds}`)
     const proof = fault === 'mismatch' ? randomBytes(32) : serverProof(this.version, localSeed, remote, auth)
     this.#reply(response, fault, Buffer.concat([remote, proof]))
   }

@@ -58,7 +58,7 @@ export class KasaAccount {
    * Remembers the username exactly as the device accepted it. Protocols that cannot try every capitalization use this
    * spelling later.
    */
-  rememberAccepted({ username }: KasaCredentials): void {
+  recordAcceptedCredentials({ username }: KasaCredentials): void {
     this.#acceptedUsername = username
   }
 

@@ -53,7 +53,7 @@ export type ExchangeFailure = {
   /** The stage at which the exchange failed. */
   readonly stage: 'connect' | 'handshake' | 'request'
   /** Whether the request was sent in an existing session. */
-  readonly reusedSession?: boolean
+  readonly wasSessionReused?: boolean
 }
 
 export type ExchangeResult =

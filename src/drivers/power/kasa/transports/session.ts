@@ -123,7 +123,7 @@ export class SessionTransport implements Transport {
     else if (wasUsed && !result.ok && SESSION_DROP_CAUSES.includes(result.cause)) this.#consecutiveDrops += 1
     if (result.ok) return result
     this.discardSession()
-    return { ...result, reusedSession: current !== undefined }
+    return { ...result, wasSessionReused: current !== undefined }
   }
 
   #getValidSession(): CachedSession | undefined {

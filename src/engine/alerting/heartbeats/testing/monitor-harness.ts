@@ -11,12 +11,12 @@ const HEALTHY = { isHealthy: true, reasons: [] }
 
 /** A manual clock that can simulate wall clock jumps and reboots. */
 export class SettableClock extends ManualClock {
-  aheadMs = 0
+  wallOffsetMs = 0
   bootId = 'boot'
 
   override now(): Instant {
     const { wallMs, monoMs } = super.now()
-    return { wallMs: wallMs + this.aheadMs, bootId: this.bootId, monoMs }
+    return { wallMs: wallMs + this.wallOffsetMs, bootId: this.bootId, monoMs }
   }
 }
 
@@ -24,7 +24,7 @@ export class SettableClock extends ManualClock {
 export class HeartbeatMonitorHarness {
   readonly clock = new SettableClock()
   readonly recordStore = new FakeRecordStore()
-  readonly emitted: AlertUpdate[] = []
+  readonly emittedUpdates: AlertUpdate[] = []
   readonly changes: string[] = []
   commitHandler: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome> = async () => ({ ok: true })
   monitor: HeartbeatMonitor
@@ -55,7 +55,7 @@ export class HeartbeatMonitorHarness {
   }
 
   received(): string[] {
-    return this.emitted.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
+    return this.emittedUpdates.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
   }
 
   /** Creates a new monitor. The previous monitor is treated as crashed, so its writes and alerts are discarded. */
@@ -74,7 +74,7 @@ export class HeartbeatMonitorHarness {
       emit: async (updates) => {
         if (generation !== this.#generation) return new Promise(() => {})
         const outcome = await this.commitHandler(updates)
-        if (outcome.ok) this.emitted.push(...updates)
+        if (outcome.ok) this.emittedUpdates.push(...updates)
         return outcome
       },
       onChange: (name, state) => {

@@ -25,7 +25,7 @@ export function handleMeterRequest(
   const child = requestedOutlet === 'none' ? (context.strip.outlets[0] ?? 'unknown') : requestedOutlet
   if (child === 'unknown') return ENTRY_NOT_FOUND
   const { watts, totalWattHours } = readOutlet(context.world, child)
-  if (context.faults.meter === 'floats') {
+  if (context.faults.meterFormat === 'floats') {
     const power = Math.round(watts * 1e6) / 1e6
     return { voltage: MAINS_VOLTS, current: power / MAINS_VOLTS, power, total: totalWattHours / 1000, err_code: 0 }
   }

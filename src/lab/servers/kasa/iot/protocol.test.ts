@@ -27,9 +27,9 @@ describe('the HS300 dialect', () => {
       (await client.query(SYSINFO_REQUEST)).system.get_sysinfo.children.map((c: { state: number }) => c.state),
     ).toEqual([0, 1, 1, 1, 1, 1])
     expect(await meter(0)).toMatchObject({ power_mw: 0 })
-    lab.strip('strip').set({ meter: 'floats' })
+    lab.strip('strip').set({ meterFormat: 'floats' })
     expect(await meter(1)).toMatchObject({ power: 60, voltage: 120, current: 0.5, err_code: 0 })
-    lab.strip('strip').set({ meter: 'none' })
+    lab.strip('strip').set({ meterFormat: 'none' })
     expect(await client.query({ ...buildChildContext(0), emeter: { get_realtime: {} } })).toEqual({
       emeter: { err_code: -1, err_msg: 'module not support' },
     })
@@ -73,7 +73,7 @@ describe('the HS300 dialect', () => {
 
   test('an HS300 that lists two-digit child IDs still requires the full ID in commands', async () => {
     const lab = await startTestLab()
-    lab.strip('strip').set({ twoDigitChildIds: true })
+    lab.strip('strip').set({ usesTwoDigitChildIds: true })
     const client = await connectTestKlapClient(lab)
     const { children } = (await client.query(SYSINFO_REQUEST)).system.get_sysinfo
     expect(children.map((c: { id: string }) => c.id)).toEqual(['00', '01', '02', '03', '04', '05'])

@@ -45,7 +45,7 @@ function handleModuleRequest(
   methods: Record<string, unknown>,
   child: AddressedOutlet,
 ): Reply {
-  if (module === 'emeter' && requestContext.faults.meter === 'none') return MODULE_NOT_SUPPORTED
+  if (module === 'emeter' && requestContext.faults.meterFormat === 'none') return MODULE_NOT_SUPPORTED
   if (module === 'count_down' && !requestContext.strip.hasTimers) return MODULE_NOT_SUPPORTED
   const handler = { system: handleSystemRequest, emeter: handleMeterRequest, count_down: handleCountdownRequest }[
     module

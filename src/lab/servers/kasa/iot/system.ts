@@ -22,7 +22,9 @@ export function handleSystemRequest(
 }
 
 function buildSysinfo({ world, strip, faults }: Pick<RequestContext, 'world' | 'strip' | 'faults'>): Reply {
-  const children = readOutlets(world, strip).map((view) => describeChild(view, faults.twoDigitChildIds, strip.deviceId))
+  const children = readOutlets(world, strip).map((view) =>
+    describeChild(view, faults.usesTwoDigitChildIds, strip.deviceId),
+  )
   return {
     sw_ver: '1.1.2 Build 241220 Rel.171333',
     hw_ver: '2.0',
@@ -36,7 +38,7 @@ function buildSysinfo({ world, strip, faults }: Pick<RequestContext, 'world' | '
     alias: `TP-LINK_Power Strip_${strip.name}`,
     status: 'new',
     mic_type: 'IOT.SMARTPLUGSWITCH',
-    feature: faults.meter === 'none' ? 'TIM' : 'TIM:ENE',
+    feature: faults.meterFormat === 'none' ? 'TIM' : 'TIM:ENE',
     mac: '00:00:5E:00:53:01',
     updating: 0,
     led_off: 0,
@@ -53,7 +55,7 @@ function describeChild(view: OutletView, twoDigits: boolean, deviceId: string): 
     id: (twoDigits ? '' : deviceId) + shortChildId(view.outlet),
     state: view.on ? 1 : 0,
     alias: view.alias,
-    on_time: Math.floor(view.onForMs / 1000),
+    on_time: Math.floor(view.onDurationMs / 1000),
     next_action: { type: -1 },
   }
 }

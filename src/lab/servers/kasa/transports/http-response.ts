@@ -23,7 +23,7 @@ export async function deliverDeviceResponse(
   if (deviceResponse.kind === 'answer') {
     const body = seal(deviceResponse.text)
     await sendHttpResponse(device, response, 200, body)
-    if (deviceResponse.isDuplicated) socket?.write(buildRawHttpResponse(body, body.length))
+    if (deviceResponse.shouldSendTwice) socket?.write(buildRawHttpResponse(body, body.length))
     return
   }
   const random = device.environment.randomBytes

@@ -18,7 +18,7 @@ const decodeBase64 = (value: unknown) => Buffer.from(String(value), 'base64')
  * session at a time. After too many failed logins, it permanently rejects further logins.
  */
 export class TpapServer {
-  failedLogins = 0
+  failedLoginCount = 0
   readonly #device: Device
   #verifier: Verifier | undefined
   #session: Session | undefined
@@ -43,7 +43,7 @@ export class TpapServer {
   }
 
   #login(params: Reply, credentials: Credentials, port: number): Reply {
-    if (this.failedLogins >= MAX_FAILED_LOGINS) return this.#loginErrorReply(-2101, 5)
+    if (this.failedLoginCount >= MAX_FAILED_LOGINS) return this.#loginErrorReply(-2101, 5)
     if (params.sub_method === 'pake_register') return this.#handlePakeRegister(params, credentials)
     if (params.sub_method === 'pake_share') return this.#handlePakeShare(params)
     if (params.sub_method !== 'discover') return BAD_PARAMETERS_REPLY
@@ -54,7 +54,7 @@ export class TpapServer {
   }
 
   #loginErrorReply(code: number, lockedMinute: number): Reply {
-    const failedAttempts = this.failedLogins
+    const failedAttempts = this.failedLoginCount
     return {
       error_code: code,
       error_info: { lockedMinute, failedAttempts, remainAttempts: MAX_FAILED_LOGINS - failedAttempts },
@@ -97,7 +97,7 @@ export class TpapServer {
   #handlePakeShare(params: Reply): Reply {
     const keyExchange = this.#verifier?.finish(decodeBase64(params.user_share), decodeBase64(params.user_confirm))
     this.#verifier = undefined
-    this.failedLogins = keyExchange === undefined ? this.failedLogins + 1 : 0
+    this.failedLoginCount = keyExchange === undefined ? this.failedLoginCount + 1 : 0
     if (keyExchange === undefined) return this.#loginErrorReply(-2203, 0)
     const { randomBytes } = this.#device.environment
     const stok = randomBytes(16).toString('hex')

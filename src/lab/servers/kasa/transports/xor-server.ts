@@ -72,7 +72,7 @@ async function deliverDeviceResponse(device: Device, socket: Socket, response: D
     return
   }
   const frame = xorFrame(response.text)
-  await sendFrame(device, socket, response.isDuplicated ? Buffer.concat([frame, frame]) : frame)
+  await sendFrame(device, socket, response.shouldSendTwice ? Buffer.concat([frame, frame]) : frame)
   if (device.faults.closesConnections) socket.end()
 }
 

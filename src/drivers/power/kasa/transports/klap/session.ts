@@ -42,7 +42,7 @@ export function klapHandshake({ endpoint, account, runtime }: TransportContext):
         'mismatch',
         `${account.describeRejection()} (if the credentials are correct, ${COMPATIBILITY_HINT})`,
       )
-    account.rememberAccepted(match.credentials)
+    account.recordAcceptedCredentials(match.credentials)
     const proof = clientProof(match.version, localSeed, remoteSeed, match.authHash)
     const handshake2 = await post(endpoint, '/app/handshake2', proof, { Cookie: sessionCookie.cookie }, signal)
     if (!handshake2.ok) return handshakeFailure(handshake2.cause, handshake2.description)

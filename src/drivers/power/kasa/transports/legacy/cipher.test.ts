@@ -24,5 +24,5 @@ test('a frame is read from any number of pieces', () => {
 })
 
 test('a frame that announces an excessive length is rejected immediately', () => {
-  expect(readFrame(Buffer.from('HTTP/1.1 400'), 65_536)).toEqual({ kind: 'oversized', declaredBytes: 0x48545450 })
+  expect(readFrame(Buffer.from('HTTP/1.1 400'), 65_536)).toEqual({ kind: 'oversized', declaredLengthBytes: 0x48545450 })
 })

@@ -37,14 +37,14 @@ export function xorFrame(text: string): Buffer {
 
 export type Frame =
   | { readonly kind: 'partial' }
-  | { readonly kind: 'oversized'; readonly declaredBytes: number }
+  | { readonly kind: 'oversized'; readonly declaredLengthBytes: number }
   | { readonly kind: 'complete'; readonly text: string }
 
 /** Parses the first frame in the bytes received so far and ignores anything after it. */
 export function readFrame(received: Buffer, maxBytes: number): Frame {
   if (received.length < LENGTH_BYTES) return { kind: 'partial' }
-  const declaredBytes = received.readUInt32BE(0)
-  if (declaredBytes > maxBytes) return { kind: 'oversized', declaredBytes }
-  if (received.length < LENGTH_BYTES + declaredBytes) return { kind: 'partial' }
-  return { kind: 'complete', text: xorDecrypt(received.subarray(LENGTH_BYTES, LENGTH_BYTES + declaredBytes)) }
+  const declaredLengthBytes = received.readUInt32BE(0)
+  if (declaredLengthBytes > maxBytes) return { kind: 'oversized', declaredLengthBytes }
+  if (received.length < LENGTH_BYTES + declaredLengthBytes) return { kind: 'partial' }
+  return { kind: 'complete', text: xorDecrypt(received.subarray(LENGTH_BYTES, LENGTH_BYTES + declaredLengthBytes)) }
 }

@@ -71,7 +71,10 @@ export class XorTransport implements Transport {
       received = Buffer.concat([received, chunk])
       const frame = readFrame(received, MAX_REPLY_BYTES)
       if (frame.kind === 'oversized')
-        fail('garbage', `the response from port ${port} is too large (declared length: ${frame.declaredBytes} bytes)`)
+        fail(
+          'garbage',
+          `the response from port ${port} is too large (declared length: ${frame.declaredLengthBytes} bytes)`,
+        )
       if (frame.kind === 'complete') settle({ ok: true, text: frame.text, transport: 'legacy-xor' })
     })
     socket.on('error', (error) => {

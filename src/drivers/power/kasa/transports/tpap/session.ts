@@ -204,7 +204,7 @@ async function logIn(
   const grant = await sendLoginStep(endpoint, 'pake_share', share, sessionGrantSchema, signal)
   if (!grant.ok) return grant
   const { dev_confirm: confirm, sessionId, stok, start_seq: firstSeq } = grant.value
-  if (confirm.length !== proof.verifierConfirm.length || !timingSafeEqual(confirm, proof.verifierConfirm)) {
+  if (confirm.length !== proof.verifierConfirmation.length || !timingSafeEqual(confirm, proof.verifierConfirmation)) {
     return handshakeFailure('denied', 'the device accepted the login, but failed to prove that it knows the password')
   }
   const id = sessionId || stok

@@ -28,7 +28,7 @@ export type ProverInput = {
 export type Proof = {
   readonly share: Buffer
   readonly confirmation: Buffer
-  readonly verifierConfirm: Buffer
+  readonly verifierConfirmation: Buffer
   readonly sharedKey: Buffer
 }
 
@@ -46,7 +46,7 @@ export function prove(input: ProverInput): Proof | undefined {
   return {
     share: ours,
     confirmation: createHmac('sha256', keys.subarray(0, 32)).update(theirs).digest(),
-    verifierConfirm: createHmac('sha256', keys.subarray(32)).update(ours).digest(),
+    verifierConfirmation: createHmac('sha256', keys.subarray(32)).update(ours).digest(),
     sharedKey: Buffer.from(hkdfSync('sha256', mainKey, '', 'SharedKey', 32)),
   }
 }

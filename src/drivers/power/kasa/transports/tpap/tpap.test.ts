@@ -23,7 +23,7 @@ test('SPAKE2+ reproduces the test vector of RFC 9383, appendix C', () => {
       '04ef3bd051bf78a2234ec0df197f7828060fe9856503579bb1733009042c15c0c1de127727f418b5966afadfdd95a6e4591d171056b333dab97a79c7193e341727',
     ),
     confirmation: hex('926cc713504b9b4d76c9162ded04b5493e89109f6d89462cd33adc46fda27527'),
-    verifierConfirm: hex('9747bcc4f8fe9f63defee53ac9b07876d907d55047e6ff2def2e7529089d3e68'),
+    verifierConfirmation: hex('9747bcc4f8fe9f63defee53ac9b07876d907d55047e6ff2def2e7529089d3e68'),
     sharedKey: hex('0c5f8ccd1413423a54f6c1fb26ff01534a87f893779c6e68666d772bfd91f3e7'),
   })
 })
