@@ -8,10 +8,7 @@ export type Backoff = (outcome: ActionResult['outcome'], attempts: number) => nu
 
 export const INITIAL_ATTEMPT: ActionAttempt = { attempts: 0 }
 
-/**
- * How long to keep waiting for a result after an action is cancelled at its time limit. After that, the result is
- * considered lost.
- */
+/** How long to wait for an action's result after the action has timed out. The result is then considered lost. */
 const RESULT_GRACE_MS = 30_000
 
 /**
@@ -41,7 +38,7 @@ export function sendPowerPlanAction(
   return startActionAttempt(draft, previous, limitMs, (id) => ({ kind: 'action', action: { id, limitMs, ...work } }))
 }
 
-/** Returns the attempt, updated with the result of its action and the time of the next retry. */
+/** Records an action's result and the earliest time for a retry. Returns the updated attempt record. */
 export function finishActionAttempt(
   draft: Draft,
   { attempts, askedAt }: ActionAttempt,

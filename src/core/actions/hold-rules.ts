@@ -26,8 +26,8 @@ export type HoldTarget = {
   /** Whether guest patching is in progress and may involve the target. */
   readonly patching?: boolean
   /**
-   * Whether the decision to run the action has already been saved. If so, the action is not blocked when the state
-   * store becomes unavailable.
+   * Whether the decision to run the action has already been saved. If so, the action can run even while the state store
+   * is unavailable.
    */
   readonly isCommitted?: boolean
 }
@@ -68,8 +68,8 @@ export const dryRunRule = (sentence: string): HoldRule<'dry-run'> => ({
 })
 
 /**
- * Blocks the action if the watchdog was in dry-run mode when the power failure began. Later mode changes are ignored,
- * because a power failure plan that has shut hosts down must also start them again.
+ * Blocks the action if the watchdog was in dry-run mode when the power failure began. Later mode changes are ignored.
+ * Otherwise, switching to dry-run mode after a shutdown would prevent the hosts from being started again.
  */
 export const outageDryRunRule: HoldRule = {
   code: 'dry-run',
@@ -81,8 +81,10 @@ export const outageDryRunRule: HoldRule = {
 }
 
 /**
- * Blocks the action if the configured mode is dry-run. The watchdog can also force dry-run mode after losing its state.
- * This rule ignores the forced mode, because nodes would otherwise keep running until the UPS battery is empty.
+ * Blocks the action if dry-run mode is set in the configuration.
+ *
+ * The watchdog also switches itself to dry-run mode when it loses its stored state. This rule does not apply in that
+ * case, so that nodes are still shut down before the UPS battery runs out.
  */
 export const configuredDryRunRule: HoldRule = {
   code: 'dry-run',
@@ -100,9 +102,9 @@ const REQUEST_DESCRIPTIONS = {
 type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
 /**
- * Returns a rule that blocks the action while the host is paused, in maintenance or being updated. `owner` selects
- * which of these three cases to check. Each case is stored as a power request, whose `blocks` list must include
- * `blockedPurpose` for the rule to apply.
+ * Returns a rule that blocks the action while the host is paused, in maintenance or being updated. `owner` selects one
+ * of these three states. The watchdog stores each state as a power request. The rule applies only if that request lists
+ * `blockedPurpose` in `blocks`.
  */
 export const powerCutBlockedRule = <Code extends string>(
   code: Code,
@@ -156,8 +158,8 @@ function getRequestOwner({ purpose, goal }: PowerRequest): RequestOwner {
 }
 
 /**
- * Returns the hosts that an action on the target may affect. If the target node is not matched to a configured host,
- * all unmatched hosts are included, because the node could be any of them.
+ * Returns the hosts that an action on the target may affect. Sometimes the watchdog cannot tell which configured host
+ * is the target's Proxmox node. The result then includes every host that has not been matched to a node.
  */
 function listAffectedHosts(state: State, { node, host, guestHost }: HoldTarget): readonly string[] {
   const guestHosts = guestHost === undefined ? [] : [guestHost]
@@ -188,7 +190,10 @@ export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldR
   },
 })
 
-/** An update of any host blocks the action, because an update also migrates guests to and from other hosts. */
+/**
+ * Blocks the action while any host is being updated. An update affects the other hosts too, because it migrates guests
+ * between them.
+ */
 export const updateInProgressRule: HoldRule = {
   code: 'updating',
   conditionText: 'At least one host is being updated or tested.',

@@ -29,8 +29,8 @@ export const HOLD_REASONS = ['leadership', 'store', 'pause', 'maintenance', 'wor
 export type HoldReason = (typeof HOLD_REASONS)[number]
 
 /**
- * The rules that can block one kind of action. Every `HoldReason` is a required key, so that none is forgotten when an
- * action is added. An empty list means that the reason never blocks the action.
+ * The rules that can block one kind of action, grouped by `HoldReason`. All keys are required, so that a new action
+ * cannot omit a reason by accident. An empty list means that the reason never blocks the action.
  */
 type HoldRuleSet<Code extends string = string> = { readonly description: string } & Readonly<
   Record<HoldReason, readonly HoldRule<Code>[]>
@@ -58,8 +58,8 @@ const POWER_SWITCH_HOLD_RULES = {
 } as const
 
 /**
- * The rules that can block cutting the power to an outlet, by purpose. They report the same codes as the safety guards
- * (`GuardCode` in codes.ts). Turning an outlet on is never blocked.
+ * The rules that can prevent an outlet from being turned off, keyed by the purpose of the action. The rules use the
+ * same codes as the safety guards (`GuardCode` in codes.ts). Turning an outlet on is never blocked.
  */
 const SWITCH_RULES_BY_PURPOSE = {
   'switch-recovery': {

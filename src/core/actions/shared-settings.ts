@@ -5,7 +5,7 @@ import { getRunDisplayName } from '../queries/proofs.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { State } from '../state/types.ts'
 
-/** A cluster-wide setting that several watchdog features, as well as operators, may rely on at the same time. */
+/** A cluster-wide setting that is shared. Several watchdog features and human operators may depend on it at once. */
 export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
 
 /**
@@ -20,8 +20,8 @@ export type SettingOwner = {
   /** Whether this owner needs the setting to stay as it is. */
   readonly needsSetting: boolean
   /**
-   * Whether this owner must undo the setting. An owner must do so if it applied the setting, or shares it with the
-   * owner that applied it. If `mustRevertSetting` is false for all owners, the setting was applied manually.
+   * Whether this owner is responsible for reverting the setting. The owner that applied the setting is responsible, and
+   * so is any owner that shares it. If no owner is responsible, an operator applied the setting manually.
    */
   readonly mustRevertSetting: boolean
   /** True if the command to undo the setting has already been sent. The setting may then be reverted at any moment. */
@@ -78,8 +78,8 @@ function listDisarmOwners({ disarms }: State, cluster: string): readonly Setting
 }
 
 /**
- * Returns the `SettingOwner` that represents the power failure plan. Its `needsSetting` stays true until the cluster's
- * nodes are running again. It can be true even if the plan has not applied the setting yet.
+ * Returns the `SettingOwner` for the power failure plan. The plan needs the setting until the cluster's nodes are
+ * running again. `needsSetting` can be true even before the plan has applied the setting.
  */
 function findPowerPlanOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = activePowerOutage(state)

@@ -18,13 +18,15 @@ export type AlertSubjectKind =
   | 'watchdog'
   | 'node'
   | 'guest'
-  /** The alert is raised by a check, which declares the alert's labels itself. */
+  /** The alert comes from a Proxmox health check (see src/core/checks). The check defines the alert's labels. */
   | 'checked'
 
 /** A kind of object in a Proxmox cluster. Alerts about such objects have the subject `CLUSTER/NAME` or `CLUSTER`. */
 export type ClusterSubjectKind = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
 
-/** The name of an alert that a check raises. src/core/checks/catalog.ts lists them. */
+/**
+ * The name of an alert that is raised by a Proxmox health check. The checks are listed in src/core/checks/catalog.ts.
+ */
 export type CheckAlertName = `Pve${string}` | `Pbs${string}`
 
 /** The definition of a built-in alert. The reference documentation is generated from these definitions. */
@@ -33,10 +35,10 @@ export type AlertDefinition = {
   readonly about: AlertSubjectKind
   /**
    * How the alert fires and resolves.
-   * - `condition`: it fires and resolves according to a condition on the watchdog's state.
-   * - `raised`: an event fires it, and a condition on the watchdog's state resolves it.
-   * - `observed`: another component reports when it fires and resolves.
-   * - `notice`: it describes a one-time event and is reported once.
+   * - `condition`: the alert fires while a condition on the watchdog's state is true.
+   * - `raised`: an event triggers the alert. It resolves based on the watchdog's state.
+   * - `observed`: another component fires and resolves the alert.
+   * - `notice`: the alert describes a one-time event and is reported once.
    */
   readonly kind: 'condition' | 'raised' | 'observed' | 'notice'
   /** A description of the alert for users. */
@@ -72,7 +74,8 @@ export type AlertRecord = {
   /** The time when the alert entered this state. */
   readonly since: Instant
   /**
-   * The time when the alert's condition became false. It is set while the alert is waiting to resolve or be dropped.
+   * The time when the alert's condition became false. It is set only during the delay before the alert is resolved or
+   * discarded.
    */
   readonly overSince?: Instant
   /**

@@ -12,7 +12,7 @@ export const ALERT_SOURCES = ['own', 'alertmanager', 'proxmox', 'generic', 'dead
 export type AlertSource = (typeof ALERT_SOURCES)[number]
 
 /**
- * An update about one alert, in a format common to all sources. The watchdog stores the update in its inbox before
+ * A status update for one alert. All alert sources use this format. The watchdog stores the update in its inbox before
  * responding to the sender. Timestamps are wall-clock milliseconds, because they are exchanged with other machines.
  */
 export type AlertUpdate = {
@@ -124,8 +124,10 @@ export type AlertEvent = {
 }
 
 /**
- * An alert event whose delivery is delayed. The event waits to be grouped with others, for quiet hours to end, or for
- * the primary watchdog instance (relay) to send it first.
+ * An alert event whose delivery is delayed. `why` gives the reason:
+ * - `group`: the event is waiting to be grouped with other events.
+ * - `quiet-hours`: the event is waiting for quiet hours to end.
+ * - `relay`: the primary watchdog instance gets a chance to send the event first.
  */
 export type DeferredAlertEvent = AlertEvent & {
   readonly id: number
@@ -137,7 +139,10 @@ export type DeferredAlertEvent = AlertEvent & {
   readonly dueMs: number
 }
 
-/** A group of events that is being delivered along a receiver's escalation chain. */
+/**
+ * A group of alert events for one receiver. The events are sent to the receiver's channels, one escalation step after
+ * another.
+ */
 export type Notification = {
   readonly id: number
   readonly receiver: string
@@ -157,9 +162,9 @@ export type Notification = {
 export const DELIVERY_STATES = ['queued', 'sending', 'delivered', 'merged', 'dropped', 'dead'] as const
 /**
  * The state of a delivery.
- * - `sending`: an attempt is in progress. If this state is found at startup, the message may or may not have arrived.
+ * - `sending`: an attempt is in progress. After a restart, this state means that the outcome is unknown.
  * - `merged`: another message on the same channel already included the delivery's alerts.
- * - `dropped`: the peer relay delivered the message, or the message is no longer needed.
+ * - `dropped`: the other watchdog instance (the peer relay) delivered the message, or it is no longer needed.
  * - `dead`: the message was rejected permanently or has expired.
  */
 export type DeliveryState = (typeof DELIVERY_STATES)[number]
@@ -178,7 +183,7 @@ export type Delivery = {
   readonly dueMs: number
   readonly expiresMs: number
   readonly attempts: number
-  /** True if the channel rejected the formatted message, so that retries use plain text. */
+  /** True if the channel rejected the formatted message. Retries then use plain text. */
   readonly plain: boolean
   readonly digest: boolean
   /** Records which parts of a multi-part message were already sent. Only the notifier interprets the value. */

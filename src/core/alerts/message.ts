@@ -22,14 +22,17 @@ export type MessageAlert = {
   readonly acknowledgedBy?: string
   /** The most recent timeline entries, oldest first. */
   readonly timeline: readonly { readonly atMs: number; readonly sentence: string }[]
-  /** The number of alerts that this alert inhibits, such as the alerts about the guests and services on a dead host. */
+  /**
+   * The number of other alerts that this alert inhibits. For example, the alert for a dead host inhibits the alerts for
+   * its guests and services.
+   */
   readonly folded: number
   /**
    * Set if this entry represents a problem (a group of related alerts). `lines` is shown instead of the description,
    * and describes the problem as of `asOfMs`.
    */
   readonly problem?: { readonly lines: readonly string[]; readonly asOfMs: number }
-  /** True for planned work, which is shown as in progress instead of with a severity. */
+  /** True if the alert is about planned work. The message then shows the work as in progress and omits the severity. */
   readonly planned?: boolean
   /**
    * The alert's state, for channels that track state, such as Alertmanager.

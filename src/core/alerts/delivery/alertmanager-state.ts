@@ -21,7 +21,10 @@ export const ONE_TIME_ALERT_MS = 900_000
 /** The lifetime of a firing alert that will not be resent. */
 const UNREPEATED_ALERT_LIFETIME_MS = 21_600_000
 
-/** The label that distinguishes repeated one-time events. Without it they would look like one ongoing alert. */
+/**
+ * A label that is unique to each occurrence of a one-time event. Without this label, Alertmanager would treat repeated
+ * events as one ongoing alert.
+ */
 const OCCURRENCE_LABEL = 'watchdog_occurrence'
 
 const STARTING_EVENT_KINDS: readonly AlertEvent['kind'][] = ['firing', 'escalated']
@@ -64,8 +67,8 @@ export function withOccurrenceLabel(labels: Labels, occurrence: string): Labels 
 }
 
 /**
- * Removes the occurrence label from an alert that came back from Alertmanager. Returns undefined if the alert has no
- * such label.
+ * Removes `OCCURRENCE_LABEL` from an alert that the watchdog forwarded to Alertmanager and then received back. Returns
+ * undefined if the alert has no such label.
  */
 export function withoutOccurrenceLabel(update: AlertUpdate): AlertUpdate | undefined {
   const { [OCCURRENCE_LABEL]: occurrence, ...labels } = update.labels
@@ -81,8 +84,8 @@ export function withRoutingLabels(incident: Incident): Incident {
 }
 
 /**
- * Removes the `severity` label, which the watchdog may have added, from an alert that came back from Alertmanager.
- * Returns undefined if the alert has no such label.
+ * Removes the `severity` label from an alert that the watchdog forwarded to Alertmanager and then received back.
+ * `withRoutingLabels` may have added that label. Returns undefined if the alert has no such label.
  */
 export function withoutSeverityLabel(update: AlertUpdate): AlertUpdate | undefined {
   const { severity, ...labels } = update.labels

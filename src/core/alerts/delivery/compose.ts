@@ -62,7 +62,7 @@ export function composeAlertMessage(
   }
 }
 
-/** The content of a message about a problem, which groups a root cause with the alerts that result from it. */
+/** The content of a message about a problem. A problem is a group of alerts that have the same root cause. */
 export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsMs' | 'endsMs' | 'acknowledgedBy'> &
   Pick<Message, 'title' | 'thread' | 'late'> & {
     readonly lines: readonly string[]
@@ -169,7 +169,7 @@ function formatMessageTitle(alerts: readonly MessageAlert[]): string {
 
 const LATE_DELIVERY_MS = 300_000
 
-/** Explains the delay if a message is sent long after it was created: `Delivered 3 h late: the connection failed.` */
+/** Returns a note for a message that is sent late, such as `Delivered 3 h late: the connection failed.` */
 export function describeDeliveryDelay(
   { createdMs, lastError }: Pick<Delivery, 'createdMs' | 'lastError'>,
   nowMs: number,

@@ -25,9 +25,9 @@ export function listEscalationTargets(
 }
 
 /**
- * Returns the highest escalation step to notify immediately. Normally only the first step is notified. Emergencies go
- * to all steps, and so do critical alerts if `criticalAllAtOnce` is set. A resolution goes to every step up to
- * `reachedStep`, the highest step that the firing alert reached.
+ * Returns the highest escalation step to notify immediately. Normally this is the first step. Emergencies are sent to
+ * all steps at once, and so are critical alerts if `criticalAllAtOnce` is set. When an alert resolves, all steps up to
+ * `reachedStep` are notified, because they were notified when it fired.
  */
 export function lastImmediateEscalationStep(
   receiver: ReceiverPolicy,
@@ -64,7 +64,7 @@ export type EscalationContext = {
    * prove that a user was notified.
    */
   readonly forwardsToWatchdog: (channel: string) => boolean
-  /** True if a channel in the escalation chain already received the same events through another receiver. */
+  /** True if another receiver has already delivered the same events to one of this receiver's channels. */
   readonly isDeliveredElsewhere: boolean
   /**
    * True if escalation must continue because a firing alert is unacknowledged. This applies only to receivers that
@@ -95,8 +95,8 @@ export function nextEscalationAction(context: EscalationContext): EscalationActi
 }
 
 /**
- * Reports whether a message is treated as delivered. This includes dropped messages, because they were either delivered
- * by the peer relay or are no longer needed.
+ * Reports whether a message is treated as delivered. Dropped messages are included. A message is dropped if the other
+ * watchdog instance (the peer relay) delivered it, or if it is no longer needed.
  */
 export function countsAsDelivered({ state }: Delivery): boolean {
   return state === 'delivered' || state === 'merged' || state === 'dropped'

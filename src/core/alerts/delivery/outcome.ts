@@ -98,16 +98,16 @@ function retryRemainingRecipients(
 }
 
 /**
- * Returns the delay before a message is resent from its first part. The first retry is immediate, and later retries use
- * the regular backoff.
+ * Returns the delay before a multi-part message is sent again from the beginning. The first retry is immediate, and
+ * later retries use the regular backoff.
  */
 function resendDelayMs({ failures, random }: AttemptContext): number {
   return failures === 0 ? 0 : retryBackoffMs(failures, random)
 }
 
 /**
- * Records how much of a multi-part message was sent. It also saves the text, so that a retry sends the remaining parts
- * of the same text.
+ * Records how much of a multi-part message was sent. The text is saved too, so that it cannot change before the
+ * remaining parts are sent.
  */
 export function withProgress(delivery: Delivery, progress: string | undefined, sentText: string): Delivery {
   return progress === undefined ? delivery : { ...delivery, progress, frozen: delivery.frozen ?? sentText }

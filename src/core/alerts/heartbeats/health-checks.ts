@@ -39,9 +39,10 @@ export type HealthFacts = {
 }
 
 /**
- * The result of the health checks. `isHealthy` means that all of them passed. `isStartingUp` means that none failed,
- * but the first probe round since startup has not finished yet. `reasons` are sentences for users and contain no
- * secrets.
+ * The result of the health checks.
+ * - `isHealthy`: all checks passed.
+ * - `isStartingUp`: no check failed, but the first probe round since startup has not finished yet.
+ * - `reasons`: explanations for the user. They contain no secrets.
  */
 export type HealthResult = {
   readonly isHealthy: boolean

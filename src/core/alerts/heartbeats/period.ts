@@ -17,8 +17,8 @@ const MAX_REPLICA_DELAY_MS = 45_000
  */
 const MAX_REPLICA_DELAY_FRACTION = 0.4
 /**
- * The minimum time to observe heartbeats before estimating the sender's interval. A shorter series may just be a user
- * testing the heartbeat URL.
+ * How long heartbeats must be observed before the sender's interval is estimated. A few heartbeats in quick succession
+ * may come from a user who is testing the URL.
  */
 const MIN_LEARNING_SPAN_MS = 90_000
 /**
@@ -28,14 +28,16 @@ const MIN_LEARNING_SPAN_MS = 90_000
 const MAX_INTERVAL_RATIO = 2
 
 /**
- * Estimates how often a sender sends heartbeats, and returns the period in milliseconds. `intervalsMs` holds the
- * observed intervals, oldest first. Returns undefined until there are at least three heartbeats that span 90 s.
+ * Estimates a sender's heartbeat period in milliseconds. `intervalsMs` holds the observed intervals, oldest first.
+ * Returns undefined until there are at least three heartbeats that span 90 s.
  *
- * Duplicates from replicas cause unusually short intervals, so each short interval is merged into the next one. The
- * function then takes the lower median, because lost heartbeats and outages make some intervals too long.
+ * A replicated sender sends several copies of each heartbeat, which causes very short intervals. Each short interval is
+ * therefore added to the next one. The result is the median, because lost heartbeats and outages make some intervals
+ * too long. If there are two middle values, the smaller one is used.
  *
- * The period can be longer than the one configured in the sender. For example, Alertmanager repeats a notification only
- * at multiples of `group_interval`. If `repeat_interval` equals `group_interval`, the period is twice that value.
+ * The actual period can be longer than the sender's configuration suggests. For example, Alertmanager repeats a
+ * notification only at multiples of `group_interval`. If `repeat_interval` equals `group_interval`, the period is twice
+ * that value.
  */
 export function estimatePeriodMs(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
@@ -71,8 +73,8 @@ export function appendInterval(intervalsMs: readonly number[], ms: number): read
 }
 
 /**
- * Updates the stored intervals when a missing sender resumes after a gap of `ms`. The gap may be an outage, or the
- * sender may now send less often. Intervals shorter than `ms / 2` are dropped so that a longer period is learned
+ * Updates the stored intervals when a sender's heartbeats resume after a gap of `ms`. The gap may have been an outage,
+ * but it may also be the sender's new period. Intervals shorter than `ms / 2` are dropped, so that the estimate adapts
  * quickly. Otherwise, a sender that has slowed down would repeatedly be reported as missing.
  */
 export function recordIntervalAfterOutage(intervalsMs: readonly number[], ms: number): readonly number[] {

@@ -76,7 +76,7 @@ export function markMissingIfOverdue(
   return withPendingUpdate({ ...record, missing }, missing)
 }
 
-/** Records a heartbeat. A delayed heartbeat never moves the time of the last heartbeat backwards. */
+/** Records a heartbeat. If heartbeats arrive out of order, `record.last` keeps the most recent time. */
 export function recordHeartbeat(
   expectation: ExpectedSender,
   record: SenderRecord,
@@ -127,7 +127,7 @@ export function resolveSenderAlerts(record: SenderRecord, nowMs: number): Sender
   return next
 }
 
-/** Removes the given updates from the record once they have been submitted. */
+/** Removes alert updates from the record's queue (`owed`). Call it after the updates have been submitted. */
 export function withoutSubmittedUpdates(record: SenderRecord, updates: ReadonlySet<AlertUpdate>): SenderRecord {
   const owed = record.owed.filter((update) => !updates.has(update))
   return owed.length === record.owed.length ? record : { ...record, owed }

@@ -4,7 +4,7 @@ import type { Instant } from '../../time.ts'
 /** A sender from which heartbeats are expected. */
 export type ExpectedSender = {
   readonly name: string
-  /** The interval between heartbeats. It is learned if not set. */
+  /** The interval between heartbeats. If undefined, the interval is estimated from the received heartbeats. */
   readonly intervalMs?: number
   /** How late a heartbeat may be. The default is twice the interval, and at least 90 s. */
   readonly graceMs?: number
@@ -31,8 +31,8 @@ export type SenderRecord = {
   readonly since: Instant
   readonly last?: Instant
   /**
-   * The time of the first heartbeat in the latest burst (heartbeats within `BURST_WINDOW_MS`). The next interval is
-   * measured from this time. It is cleared when the watchdog starts or resumes.
+   * The start time of the most recent burst. A burst is a group of heartbeats that arrive within `BURST_WINDOW_MS`. The
+   * next interval is measured from this time. The field is cleared when the watchdog starts or resumes.
    */
   readonly burst?: Instant
   readonly intervalsMs: readonly number[]

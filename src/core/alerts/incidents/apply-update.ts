@@ -24,8 +24,8 @@ export type StoredIncidents = {
 }
 
 /**
- * Applies an alert update to the stored incidents. This is idempotent, because a sender that missed the response may
- * send its payload again.
+ * Applies an alert update to the stored incidents. This is idempotent, because a sender may retry its webhook request
+ * if the response was lost.
  */
 export function applyAlertUpdate(
   update: AlertUpdate,
@@ -62,11 +62,12 @@ function isDuplicateNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotif
 }
 
 /**
- * The alert sources whose resolutions can be lost in transit. Such a source may report a firing alert again with a
- * later start time. The watchdog then assumes that it missed a resolution, and opens a new incident.
+ * The alert sources whose "resolved" updates can be lost in transit. Suppose that such a source reports a later start
+ * time for an alert that is still firing. The watchdog then assumes that it missed the resolution, and opens a new
+ * incident.
  *
- * Other sources update the existing incident instead. The watchdog's own alerts are never lost or reordered, and other
- * external sources may repeat an alert with a new start time.
+ * For all other sources, the watchdog updates the existing incident. Its own alerts are never lost or reordered. The
+ * other external sources may send a new start time when they merely repeat an alert.
  */
 const LOSSY_ALERT_SOURCES: readonly AlertSource[] = ['alertmanager']
 
@@ -95,8 +96,8 @@ function applyFiringUpdate(
 }
 
 /**
- * Handles a resolution for an alert that has no firing incident. Both a firing and a resolved event are emitted, so
- * that the alert does not go unreported.
+ * Handles a "resolved" update for an alert that has no firing incident. It emits a firing event and then a resolved
+ * event, so that the user still learns about the alert.
  */
 function openAndResolveIncident(update: AlertUpdate, endsMs: number, nowMs: number): IncidentChange {
   const { incident, lines, events } = openIncident(update, nowMs)
@@ -116,9 +117,11 @@ function openIncident(update: AlertUpdate, nowMs: number): IncidentChange {
 }
 
 /**
- * Returns the start time for a new incident. If necessary, `startsMs` is moved to just after the end of the previous
- * incident. This is needed because Alertmanager reuses the old start time after it briefly loses an alert. The new
- * incident would then be dropped as a duplicate.
+ * Returns the start time for a new incident. This is `startsMs`, or 1 ms after the previous incident ended if that is
+ * later.
+ *
+ * Alertmanager can briefly lose an alert and then report it again with the original start time. Without the adjustment,
+ * the new incident would be dropped as a duplicate.
  */
 function computeIncidentStartMs(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
@@ -130,8 +133,8 @@ function updateFiringIncident(firing: Incident, update: AlertUpdate, nowMs: numb
   const { severity, annotations, labels, link, extra } = update
   const incident: Incident = {
     ...firing,
-    // A built-in alert may have arrived through another source first. In that case, change the source to `own`, so that
-    // other sources cannot resolve the alert.
+    // An external source may have reported a built-in alert before the watchdog raised it. Change the source to `own`
+    // in that case, so that external sources cannot resolve the alert.
     source: update.source === 'own' ? 'own' : firing.source,
     severity,
     annotations,
@@ -196,10 +199,10 @@ function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: num
 }
 
 /**
- * Reports whether a resolution can be ignored as a duplicate. The last incident must already be resolved, and one of
- * the following must be true:
- * - The resolved alert started before the last incident ended.
- * - The resolved alert has no duration. Some sources send such a resolution every time they report success.
+ * Reports whether a "resolved" update is a duplicate and can be ignored. The last incident must already be resolved,
+ * and one of the following must be true:
+ * - The update's start time is not after the end of the last incident.
+ * - The update's start and end times are equal. Some sources send such an update every time they report success.
  */
 function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false
@@ -207,7 +210,7 @@ function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incide
 }
 
 const LOOPED_BACK_NOTE = 'Alertmanager has received it and sent it back.'
-/** The text of `LOOPED_BACK_NOTE` in earlier versions, which stored timelines may still contain. */
+/** The text that earlier versions used for `LOOPED_BACK_NOTE`. Stored timelines may still contain it. */
 const FORMER_LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
 
 /**
@@ -232,11 +235,11 @@ export function applyLoopedBackAlert(
 }
 
 /**
- * Reports whether the update is an alert that the watchdog forwarded and has now received back. Built-in alerts are
- * always recognized. Other alerts, such as those from scripts and Proxmox, are recognized only if `mayReturn` is set.
+ * Reports whether the watchdog itself forwarded this alert and has now received it back. Built-in alerts are always
+ * checked. Alerts from other sources, such as scripts and Proxmox, are checked only if `mayReturn` is true.
  *
- * A forwarded alert may come back as resolved because it expired in Alertmanager. That does not mean that the problem
- * is fixed.
+ * The check matters because a forwarded alert can expire in Alertmanager. Alertmanager then reports the alert as
+ * resolved, although the problem may still exist.
  */
 function isLoopedBackAlert(
   update: AlertUpdate,
@@ -249,7 +252,7 @@ function isLoopedBackAlert(
   return mayReturn && update.source === 'alertmanager' && isSameOccurrence
 }
 
-/** Adds a note to the timeline of each given incident, and triggers an edit of its messages. */
+/** Adds a note to the timeline of each incident, and emits an `update` event to edit the messages already sent. */
 export function applyNote(note: AlertNote, incidents: readonly Incident[]): readonly IncidentChange[] {
   return incidents.map((incident) => ({
     incident,

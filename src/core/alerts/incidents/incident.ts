@@ -47,7 +47,10 @@ export function newIncident(update: AlertUpdate, status: Incident['status'], now
   }
 }
 
-/** Acknowledges an incident. This stops reminders, and stops escalation chains that wait for an acknowledgement. */
+/**
+ * Acknowledges an incident, which stops its reminders. It also stops escalation for receivers that require an
+ * acknowledgement.
+ */
 export function acknowledgeIncident(incident: Incident, by: string, comment: string, nowMs: number): IncidentChange {
   const { remindAtMs: _, ...rest } = incident
   return {
@@ -58,8 +61,9 @@ export function acknowledgeIncident(incident: Incident, by: string, comment: str
 }
 
 /**
- * Returns the time of the next reminder, or undefined if none is needed. Reminders are due at multiples of `everyMs`
- * after the incident's start, so that two relays compute the same time. The result is at least `everyMs / 2` from now.
+ * Returns the time of the next reminder, or undefined if none is needed. The result is at least `everyMs / 2` from now.
+ * Reminders are due at multiples of `everyMs` after the incident's start, so redundant watchdog instances compute the
+ * same time.
  */
 export function nextReminderMs(
   { startsMs, status, acknowledged }: Pick<Incident, 'startsMs' | 'status' | 'acknowledged'>,
@@ -81,8 +85,8 @@ export function markNotified(incident: Incident, everyMs: number, nowMs: number)
 type EventKeyFields = Pick<Incident, 'id' | 'fingerprint' | 'source' | 'severity' | 'startsMs'>
 
 /**
- * The alert sources that arrive by webhook. If a peer relay is configured, it receives the same alerts from these
- * sources.
+ * The alert sources that send their alerts by webhook. If a second watchdog instance (a peer relay) is configured,
+ * these sources send each alert to both instances.
  */
 const WEBHOOK_SOURCES: readonly AlertSource[] = ['alertmanager', 'proxmox', 'generic']
 
@@ -91,9 +95,13 @@ export function isFromWebhook({ source }: Pick<Incident, 'source'>): boolean {
 }
 
 /**
- * Returns the deduplication key of an event. Two relays that receive the same webhook compute the same key. Local
- * alerts use the incident ID instead of the start time, which can shift when the clock is set. Events that can repeat
- * get a suffix: the severity for an escalation, and the time for a reminder or an update.
+ * Returns the deduplication key of an event.
+ *
+ * For a webhook alert, the key contains the start time, so all watchdog instances compute the same key. For any other
+ * alert, it contains the incident ID, because the start time can shift when the system clock is set.
+ *
+ * Some events can occur more than once per incident, so their keys get a suffix. The suffix is the severity for an
+ * escalation, and the time for a reminder or an update.
  */
 export function eventKey(incident: EventKeyFields, kind: AlertEventKind, atMs: number): string {
   const occurrenceId = isFromWebhook(incident) ? incident.startsMs : `#${incident.id}`
