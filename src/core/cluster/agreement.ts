@@ -27,7 +27,7 @@ export type RatedView = {
 /** The result of comparing the views of all nodes. */
 export type ViewComparison = {
   readonly views: Readonly<Record<string, RatedView>>
-  /** The node whose report of the cluster state is trusted. This is the most recently polled node that has quorum. */
+  /** The most recently polled node that has quorum. The watchdog trusts the cluster state that this node reports. */
   readonly trustedNode?: string
   readonly differences: readonly ViewDifference[]
   /**
@@ -41,7 +41,7 @@ export type ViewComparison = {
    * - Two nodes with quorum list different members.
    * - A node without quorum sees a member that a node with quorum does not see.
    *
-   * A node without quorum is trusted only to block a watchdog action, never to allow one.
+   * Data from a node without quorum can block a watchdog action, but it can never allow one.
    */
   readonly uncertaintyReason?: string
 }

@@ -58,8 +58,8 @@ export function isAbortedBackupRun(run: BackupRun): boolean {
 }
 
 /**
- * Reports whether any backup task that finished after `sinceS` still has an unread log. If so, the backup results may
- * be incomplete. If `node` is given, tasks on other nodes are ignored.
+ * Reports whether the log of a finished backup task has not been read yet. If so, the backup results may be incomplete.
+ * Only tasks that finished after `sinceS` are checked. If `node` is given, tasks on other nodes are ignored.
  */
 export function hasUnreadBackupLog(tasks: readonly Task[], sinceS = 0, node?: string): boolean {
   return tasks.some(
@@ -72,9 +72,11 @@ export function hasUnreadBackupLog(tasks: readonly Task[], sinceS = 0, node?: st
 }
 
 /**
- * Returns `enabled` if an enabled backup job includes the guest, and `disabled` otherwise. The guest must be in at
- * least one job. The distinction is needed because Proxmox reports a guest as covered even if its jobs are all disabled
- * (pve-manager 9.2.11, PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
+ * Returns `enabled` if an enabled backup job includes the guest, and `disabled` otherwise. Call it only for a guest
+ * that is in at least one job.
+ *
+ * Proxmox itself reports a guest as covered even if all of the guest's jobs are disabled (pve-manager 9.2.11,
+ * PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
  */
 export function getBackupJobState(guest: GuestResource, { jobs }: BackupSettings): 'enabled' | 'disabled' {
   if (jobs.every(({ enabled }) => enabled)) return 'enabled'
@@ -84,8 +86,8 @@ export function getBackupJobState(guest: GuestResource, { jobs }: BackupSettings
 export const NO_ALERT_TAG = 'no-alert'
 
 /**
- * Reports whether a guest should be in a backup job. Templates, guests on the exclude list of an enabled job, and
- * guests tagged `no-alert` are exempt.
+ * Reports whether a guest should be in a backup job. Returns false for a template, for a guest tagged `no-alert`, and
+ * for a guest that an enabled job explicitly excludes.
  */
 export function isBackupExpected({ template, tags, vmid }: GuestResource, backups?: BackupSettings): boolean {
   const isExcluded = backups?.jobs.some(({ enabled, exclude }) => enabled && exclude?.includes(vmid) === true) === true

@@ -16,8 +16,8 @@ export type BootStartVerdict =
 /** The tolerated difference between the clocks of the nodes and the watchdog. */
 const CLOCK_TOLERANCE_S = 60
 /**
- * The length of a node's task list, which holds its running and most recently finished tasks (pve-common,
- * PVE/RESTEnvironment.pm).
+ * The maximum length of a node's task list. The list holds the running tasks and the most recently finished ones
+ * (pve-common, PVE/RESTEnvironment.pm).
  */
 const TASK_LIST_LENGTH = 25
 /** The console and backup task types, which do not change the state of a stopped guest. */
@@ -111,9 +111,9 @@ export function wasStartedStoppedOrMovedSince(guest: GuestRef, sinceS: number, t
 }
 
 /**
- * Reports whether a guest was added after its node booted or was not due to start at boot. Returns false if the node's
- * task list is too short to prove that the guest was never started. Do not call this for a guest that is known to have
- * been started.
+ * Reports whether a guest was created after its node booted, or was skipped by the node's `startall` task. Returns
+ * false if the node's task list is too short to prove that the guest was never started. Do not call this for a guest
+ * that is known to have been started.
  */
 export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[]): boolean {
   const startallTask = findStartallTask(guest.node, boot, tasks)
@@ -199,13 +199,13 @@ export type NodeBoot = {
   /** The boot time in seconds, on the node's own clock. */
   readonly bootedAtS: number
   /**
-   * The guests that are assumed to have been due to start at boot. They have been on the node since the watchdog first
-   * saw this boot, and were never seen with `onboot` disabled.
+   * The guests that probably had `onboot` enabled when the node booted. They have been on the node since the watchdog
+   * detected this boot, and were never seen with `onboot` disabled.
    */
   readonly onbootGuestIds: readonly string[]
   /**
-   * The guests that have been in use since the boot: seen running, started or stopped. Also includes guests that came
-   * from another node where they were expected to run.
+   * The guests that have run or been started, stopped or moved since the boot. A guest from another node is also
+   * included if it had `onboot` enabled or was in use on that node.
    */
   readonly guestIdsUsedSinceBoot: readonly string[]
 }

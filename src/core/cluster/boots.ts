@@ -6,8 +6,8 @@ import { isRunning } from './tasks.ts'
 export type BootsByNode = Readonly<Record<string, NodeBoot>>
 
 /**
- * The highest uptime at which the watchdog's first poll of a node still covers the current boot. If the node has been
- * up longer, a guest may have been started and stopped before polling began.
+ * If a node's uptime at the first poll is within this limit, the node is treated as monitored since boot. If the node
+ * has been up longer, a guest may have been started and stopped before polling began.
  */
 const MAX_UPTIME_AT_FIRST_POLL_S = 1_800
 /**
@@ -75,8 +75,9 @@ export function isFirstStartPending({ id }: GuestModel, { onbootGuestIds, guestI
 }
 
 /**
- * Removes guests from `onbootGuestIds` if they were not due to start at boot, for example because they were created
- * later. The result is saved in the boot record because it depends on tasks that Proxmox soon drops from its task list.
+ * Removes guests from `onbootGuestIds` if the node was not supposed to start them at boot. An example is a guest that
+ * was created after the boot. The result is saved in the boot record, because Proxmox soon drops the relevant tasks
+ * from its task list.
  */
 function excludeGuestsAddedSinceBoot(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
@@ -140,8 +141,8 @@ function listOnbootGuestsSinceBoot(
 }
 
 /**
- * Returns the guests that have run or been started, stopped or moved since the boot. They are remembered until the next
- * boot, so that a guest that briefly disappears from the guest list is not mistaken for a new one.
+ * Returns the guests that have run or been started, stopped or moved since the boot. Each guest stays in the result
+ * until the next boot. Otherwise, a guest that briefly disappears from the guest list would be mistaken for a new one.
  */
 function listGuestsUsedSinceBoot(
   previous: NodeBoot | undefined,

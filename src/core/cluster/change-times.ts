@@ -3,8 +3,8 @@ import { elapsedMs, type Instant } from '../time.ts'
 import type { ClusterStatus, HaStatus, Section, TimedReading } from './types.ts'
 
 /**
- * Functions that extract the values to compare between nodes, such as quorum and membership. There is at most one
- * function per section (kind of polled data).
+ * Maps a section (a kind of polled data) to a function that extracts key values, such as quorum and membership. These
+ * values are later compared between nodes.
  */
 const FACT_EXTRACTORS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
   status: ({ quorate, configVersion, members }: ClusterStatus) => ({
@@ -29,8 +29,8 @@ export function memberFactKey(node: string): string {
 }
 
 /**
- * Returns `reading` with change times added in its `since` map. Each value from `FACT_EXTRACTORS` is compared with the
- * previous reading, `before`. If the value differs, its change time is set to the time of `reading`.
+ * Records when each value from `FACT_EXTRACTORS` last changed, and returns `reading` with these times in `since`. A
+ * value that differs from the previous poll result (`before`) gets the current poll's timestamp.
  */
 export function withChangeTimes<T>(
   section: Section,
@@ -57,9 +57,9 @@ const MAX_REPORTING_LAG_MS = 5_000
 type ReadingTimes = Pick<TimedReading<unknown>, 'at' | 'since'>
 
 /**
- * Reports whether two nodes' readings of `factKey` can be compared. Nodes are polled at different times, so their
- * readings may differ just because the value changed between the polls. The result is true if each node's last change
- * was at least `MAX_REPORTING_LAG_MS` before the earlier poll.
+ * Reports whether the values that two nodes reported for `factKey` can be compared. Nodes are polled at different
+ * times, so the values may differ just because something changed between the polls. Returns true if both values last
+ * changed at least `MAX_REPORTING_LAG_MS` before the earlier poll.
  */
 export function areReadingsConcurrent(a: ReadingTimes, b: ReadingTimes, factKey: string): boolean {
   const earlierReadAt = elapsedMs(a.at, b.at) < 0 ? b.at : a.at

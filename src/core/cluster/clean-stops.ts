@@ -23,19 +23,16 @@ export type CleanStopIndicators = Readonly<
 export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
 
 /**
- * A suspected shutdown is discarded if the node is still up after this long. Most likely, a user only stopped the
- * guests and did not shut down the node.
+ * How long a node may stay up after it appears to begin shutting down. After that, the shutdown is treated as a false
+ * alarm. Most likely, a user stopped all guests without shutting down the node.
  */
 const UNCONFIRMED_STOP_TIMEOUT_MS = 300_000
-/**
- * How long to remember a clean stop while the node stays down. After that, the node is treated like any other node that
- * is down.
- */
+/** How long to remember that a node went down on purpose. After that, it is treated like any other offline node. */
 const CLEAN_STOP_RETENTION_MS = 24 * 3_600_000
 
 /**
- * Updates the clean stop indicators from the cluster model. Call it on every evaluation, passing the previous result as
- * `before`.
+ * Updates the record of which nodes are shutting down or rebooting on purpose. Call it on every evaluation, passing the
+ * previous result as `before`.
  */
 export function updateCleanStopIndicators(before: CleanStopIndicators, model: ClusterModel): CleanStopIndicators {
   const after: Record<string, CleanStopIndicators[string]> = {}
@@ -49,8 +46,9 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
     const ageMs = elapsedMs(at, model.at)
     const isBack = previous?.isDown === true && node.isPresent === true && detectedKind === undefined
     const isExpired = ageMs > (isDown ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_TIMEOUT_MS)
-    // During a reboot, the node's local resource manager (LRM) stays in maintenance mode until the node goes down. If
-    // the LRM becomes active again instead, there was no reboot. The node was just slow to leave maintenance mode.
+    // A node can appear to be rebooting because its local resource manager (LRM) is in maintenance mode. In a real
+    // reboot, the LRM stays in that mode until the node goes down. If the LRM becomes active again, the node was just
+    // slow to leave maintenance mode.
     const hasLeftMaintenance = previous?.isDueToMaintenance && node.isPresent === true && node.lrm?.mode === 'active'
     if (isBack || (detectedKind === undefined && (isExpired || hasLeftMaintenance))) continue
     const isDueToMaintenance =

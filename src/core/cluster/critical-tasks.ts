@@ -4,9 +4,11 @@ import { isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /**
- * The Proxmox task types that leave work half done if their node loses power. Package list refreshes and guest starts
- * and stops are omitted, because they can be repeated. Two cases cannot be detected: replication runs without a task,
- * and an upgrade from the web interface looks like any other console (`vncshell`).
+ * The Proxmox task types that leave work half done if their node loses power. Tasks that can safely be repeated are
+ * omitted, such as refreshing package lists or starting and stopping guests.
+ *
+ * Two kinds of work cannot be detected. Replication runs without a task, and an upgrade from the web interface looks
+ * like any other console (`vncshell`).
  */
 const UNINTERRUPTIBLE_TASKS: Readonly<Record<string, string>> = {
   vzdump: 'a backup',

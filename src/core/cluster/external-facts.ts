@@ -17,15 +17,17 @@ export type ExternalFacts = {
   /** The nodes that are in maintenance, are being updated by the watchdog, or were switched off on purpose. */
   readonly nodesExpectedDown?: readonly string[]
   /**
-   * Set while the power failure plan is running in the cluster. The text is the reason shown for suppressing alerts
-   * about the resulting outages. The plan sends its own notifications instead.
+   * The reason to show for suppressing outage alerts while the power failure plan is running. The plan sends its own
+   * notifications about these outages. Undefined if the plan is not running in this cluster.
    */
   readonly powerFailure?: string
   /** The configured hosts of the cluster. */
   readonly hosts?: readonly ClusterHost[]
   /** The hosts that have been matched to a cluster node since the watchdog started. */
   readonly hostsMatchedToNodes?: readonly string[]
-  /** The configured endpoints, each with its node if known. A node that has no endpoint has an empty `endpoint`. */
+  /**
+   * The configured API endpoints and their nodes, if known. A node without an endpoint is listed with `endpoint: ''`.
+   */
   readonly endpoints?: readonly { readonly endpoint: string; readonly node?: string }[]
   /** The Backup Servers that are sometimes switched off on purpose. */
   readonly intermittentBackupServers?: readonly BackupServerIdentity[]

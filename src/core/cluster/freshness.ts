@@ -2,7 +2,7 @@ import { elapsedMs, type Instant } from '../time.ts'
 import { SECTION_TABLE } from './sections.ts'
 import type { Section, TimedReading } from './types.ts'
 
-/** The default interval for polling the cluster data that is read most frequently. */
+/** The default poll interval for the most frequently polled cluster data. */
 export const DEFAULT_POLL_MS = 15_000
 
 /**
@@ -11,7 +11,7 @@ export const DEFAULT_POLL_MS = 15_000
  */
 export const MAX_VIEW_AGE_MS = 60_000
 
-/** Returns how many milliseconds a reading of `section` stays fresh. */
+/** Returns the age in milliseconds at which the polled data for `section` becomes stale. */
 export function maxSectionAgeMs(section: Section, pollMs = DEFAULT_POLL_MS): number {
   const limit = SECTION_TABLE[section].maxAge
   return 'minutes' in limit ? limit.minutes * 60_000 : Math.max(MAX_VIEW_AGE_MS, limit.polls * pollMs)

@@ -87,7 +87,7 @@ function isGuestRunning(
   return status === 'unknown' ? undefined : true
 }
 
-/** Returns the newest configuration that any node reported for each guest, because guests can move between nodes. */
+/** Returns the newest configuration of each guest. All nodes are searched, because guests can move between nodes. */
 function newestGuestConfigs(
   context: TrustedViewContext,
 ): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {

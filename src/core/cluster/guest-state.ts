@@ -19,8 +19,8 @@ export function isManagedByHa({ ha, row }: GuestModel): boolean {
 }
 
 /**
- * Reports whether a guest should be running. The requested HA state is used for a guest that HA manages, and the
- * `onboot` setting for any other guest. Returns undefined if that information is not available.
+ * Reports whether a guest should be running. If HA manages the guest, this depends on its requested HA state. Otherwise
+ * it depends on the `onboot` setting. Returns undefined if that information is not available.
  */
 export function shouldRun(guest: GuestModel): boolean | undefined {
   if (guest.template) return false

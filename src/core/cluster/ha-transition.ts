@@ -4,8 +4,8 @@ import type { HaService, HaStatus } from './types.ts'
 
 export type HaTransition = {
   /**
-   * The reason why cutting power now could interfere with HA. Undefined if HA is known to be idle or unavailable in
-   * this Proxmox version.
+   * The reason why cutting power now could interfere with HA. Undefined if HA is known to be idle, or if this Proxmox
+   * version has no HA API.
    */
   readonly busy?: string
   /**
@@ -16,7 +16,8 @@ export type HaTransition = {
 }
 
 /**
- * The pve-ha-manager states in which a service is moving. States such as `error`, `freeze` and `ignored` are stable.
+ * The pve-ha-manager states of a service that is being moved to another node. A service in `error`, `freeze` or
+ * `ignored` stays where it is.
  */
 const MOVING_SERVICE_STATES = new Set(['fence', 'recovery', 'migrate', 'relocate'])
 const FAILOVER_SERVICE_STATES = new Set(['fence', 'recovery'])
@@ -46,7 +47,7 @@ function haTransitionFromStatus(ha: HaStatus, isOnline: (node: string) => boolea
     ...(movingServices.length > 4
       ? [`${movingServices.length - 4} more ${movingServices.length === 5 ? 'service is' : 'services are'} being moved`]
       : []),
-    // HA does not fence nodes if it has no services.
+    // HA fences nodes only if at least one HA service is configured.
     ...(ha.services.length === 0 ? [] : lostNodes.map((node) => `${node} is not responding or is about to be fenced`)),
     ...(isMasterLost ? [`the HA manager on ${ha.master?.node} is offline and no other node has taken over`] : []),
     ...(ha.armed === 'disarming' ? ['disarming is in progress'] : []),

@@ -4,7 +4,7 @@ import { NOT_A_NODE } from '../state/policy.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 
-/** The fields of a configured host that are used to find its Proxmox node. */
+/** The subset of a host's configuration that is needed to match the host to a Proxmox node. */
 export type ClusterHost = {
   readonly name: string
   readonly address: string
@@ -94,8 +94,8 @@ export function listHostsWithNodes(state: State, cluster: string): readonly Clus
  * Finds hosts that may belong to this cluster but match none of its nodes. Returns a map from host name to a message
  * that explains how to fix the configuration.
  *
- * `externalHosts` are hosts that are not assigned to any cluster under `proxmox`. They are checked too, because the
- * user may have forgotten their `cluster` setting.
+ * `externalHosts` are the hosts whose cluster is not listed in the `proxmox` section of the configuration. They are
+ * checked too, because the user may have forgotten to set `hosts[].cluster`.
  */
 export function findUnmatchedHosts(
   { cluster, nodes }: { readonly cluster: string; readonly nodes: readonly Node[] },

@@ -13,7 +13,7 @@ import type { GuestConfig, Task } from './types.ts'
  */
 export type StartAttemptsByNode = Readonly<Record<string, StartAttempts>>
 type StartAttempts = {
-  /** The sequence number of the node boot that these start attempts belong to. */
+  /** Identifies the boot during which the attempts were made (see `NodeBoot.number`). */
   readonly bootNumber: number
   readonly attemptedGuestIds: readonly string[]
   /** The earliest time to start the next guest. It is determined by the startup delay of the previous guest. */
@@ -44,9 +44,9 @@ export type GuestStartDecision = {
 }
 
 /**
- * Selects the next `onboot` guest that did not start when its node booted. Each call returns at most one guest, in
- * start order. No guest is selected unless the cluster has quorum and its data is fresh. Nodes that are still starting
- * their guests are skipped.
+ * Selects the next guest to start among the `onboot` guests that did not start at boot. Each call returns at most one
+ * guest, in start order. No guest is selected unless the cluster has quorum and its data is fresh. Nodes that are still
+ * starting their guests are skipped.
  */
 export function planNextGuestStart(
   before: StartAttemptsByNode,
@@ -93,7 +93,7 @@ export function guestsNotStartedAtBoot(node: string, boot: NodeBoot, model: Clus
     .sort(byStartOrder)
 }
 
-/** The data that is read about a guest right before it is started. */
+/** The data that the watchdog fetches right before it starts a guest. */
 export type PreStartReading = {
   readonly config: GuestConfig
   /** All tasks on the guest's node since the boot. Undefined if they could not be read. */

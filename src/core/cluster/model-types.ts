@@ -52,7 +52,7 @@ export type ClusterModel = {
   /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
   readonly ceph?: TrustedReading<CephStatus>
-  /** For each kind of cluster-wide data, the age of the newest reading and whether that reading is fresh. */
+  /** The age and freshness of each kind of cluster-wide data, based on the latest poll result. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
   readonly unreachableEndpointErrors: Readonly<Record<string, ReadError>>
@@ -81,8 +81,9 @@ export type NodeModel = {
   readonly haState?: string
   readonly lrm?: LrmStatus
   /**
-   * True if an operator requested HA maintenance mode for the node. Also true if the node is still a cluster member and
-   * HA reports it as in maintenance, which happens before a reboot.
+   * True if an operator requested HA maintenance mode for the node. Also true if HA itself put the node into
+   * maintenance mode, as it does before a reboot. The second case applies only while the node is still a cluster
+   * member.
    */
   readonly inMaintenance: boolean
   /**

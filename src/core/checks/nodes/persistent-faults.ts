@@ -6,9 +6,10 @@ import { findNodeByName } from '../frame/subjects.ts'
 type FiringAlert = { readonly subject: string; readonly since: Instant; readonly sentence?: string }
 
 /**
- * Builds an `isKnown` function that keeps a firing alert open until `hasEnded` confirms that the fault is gone. Use it
- * for faults that may be logged only once. The watchdog forgets journal messages when it restarts, which would
- * otherwise resolve the alert.
+ * Builds an `isKnown` function that keeps a firing alert open until `hasEnded` confirms that the fault is gone.
+ *
+ * Use it for faults that may be logged only once. The watchdog forgets journal messages when it restarts, so without
+ * this function a restart would resolve the alert.
  */
 export function keepFiringUntil(
   name: CheckAlertName,
@@ -42,8 +43,9 @@ export function hasBootedSince({ model }: ClusterContext, node: string, at: Inst
 }
 
 /**
- * Returns the later of `since` and the time at which this process began to monitor the cluster. Journal data is lost on
- * restart, so the watchdog cannot know whether a fault recurred before the process started.
+ * Returns the start of the period in which a fault is known not to have recurred. This is `since` or the time at which
+ * this process began to monitor the cluster, whichever is later. Earlier time does not count, because journal data is
+ * lost on restart.
  */
 export function quietPeriodStart({ evidence: { watchedSince } }: ClusterContext, since: Instant): Instant {
   return watchedSince !== undefined && elapsedMs(since, watchedSince) > 0 ? watchedSince : since

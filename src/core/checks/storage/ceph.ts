@@ -16,7 +16,7 @@ const NODE_DOWN_WARNING_PATTERN =
   /^(?:MON_DOWN|MON_CLOCK_SKEW|MGR_DOWN|OSD_(?:\w+_)?DOWN|OSD_FLAGS|OSDMAP_FLAGS|OSD_SLOW_PING_TIME_\w+|PG_AVAILABILITY|PG_DEGRADED|OBJECT_MISPLACED|SLOW_OPS|FS_DEGRADED|FS_WITH_FAILED_MDS|MDS_INSUFFICIENT_STANDBY|MDS_SLOW_METADATA_IO)\b/
 const NOOUT_FLAG_WARNING = 'OSDMAP_FLAGS: noout flag(s) set'
 
-/** Reports whether Ceph is not installed on the node that is regularly polled for the Ceph status. */
+/** Reports whether the regular Ceph status poll fails because the polled node does not have Ceph installed. */
 function isCephUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
   const codes = nodes.flatMap(({ online, errors }) => (online === true && errors.ceph?.code) || [])
   return trusted && ceph?.fresh !== true && codes.length > 0 && codes.every((code) => code === 'not-supported')

@@ -66,7 +66,7 @@ const MAX_REPORTS = 128
  */
 const UNLISTED_DISK_REPORT_TTL_MS = 7 * DAY
 /**
- * The disk list must be this much newer than a smartd report to prove that the disk was removed. The margin ensures
+ * A disk is treated as removed if a disk list omits it more than this long after its smartd report. The margin ensures
  * that the list was requested after smartd logged the report.
  */
 const DISK_LIST_MARGIN_MS = 2 * MINUTE

@@ -22,11 +22,11 @@ export type Disk = {
   readonly replacedAt?: Instant
   /** The SMART status, or undefined if it was not read. */
   readonly health?: string
-  /** The number of consecutive readings since the SMART status became bad, or 0 if it is not bad. */
+  /** The number of SMART polls since the status became bad, including the first bad result. 0 if it is not bad. */
   readonly failures: number
-  /** The number of consecutive readings in which an SSD did not report its status. */
+  /** The number of consecutive SMART polls in which an SSD did not report its status. */
   readonly misses: number
-  /** The percentage of its rated life that an SSD has used. It can exceed 100. */
+  /** How much of an SSD's rated life is used up, in percent. The value can exceed 100. */
   readonly wearPercent?: number
 }
 
@@ -106,8 +106,8 @@ export const diskChangesReading: JournalReading<Instant> = {
 }
 
 /**
- * Returns the time of a boot or a disk change (addition or removal) that happened after the disks were last listed.
- * Such an event invalidates the list, because it can change device names. Returns undefined if there was none.
+ * Returns the time of an event that has made the disk list outdated, or undefined if there was none. Such an event is a
+ * reboot or the addition or removal of a disk, all of which can change device names.
  */
 function findDiskListInvalidationTime({
   clusters,
@@ -168,8 +168,8 @@ function parseRemainingLife(attributes: readonly Row[]): number | undefined {
     usable.filter(({ name }) => pattern.test(asText(name))),
   )
   const value = maybeNumber(found?.normalized ?? found?.value)
-  // On some firmware versions of the Kingston A400, the normalized value increases with wear and the raw value holds
-  // the remaining life.
+  // Some Kingston A400 firmware versions report the remaining life in the raw value. Their normalized value increases
+  // with wear.
   const raw = numberOrZero(found?.raw)
   return found?.name === 'SSD_Life_Left' && value === 100 - raw ? Math.max(value, raw) : value
 }

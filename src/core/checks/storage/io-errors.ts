@@ -71,8 +71,8 @@ function listDiskErrors(context: ClusterContext): (LastDiskError & { readonly no
 function haveErrorsEnded(context: ClusterContext, node: string, disk: string, at: Instant, sentence?: string): boolean {
   if (elapsedMs(quietPeriodStart(context, at), context.now) > context.threshold(IO_ERROR_QUIET_PERIOD, { node }))
     return true
-  // Treat the errors as ended after a reboot if Proxmox does not list the disk. Such a disk (iSCSI, for example) is
-  // reconnected at boot and often gets a new name.
+  // Some disks, such as iSCSI disks, are not in the Proxmox disk list. They are reconnected at boot and often get a new
+  // name, so a reboot clears their errors.
   if (findDisk(context, node, disk) === undefined && hasBootedSince(context, node, at)) return true
   return isDiskReplaced(context, node, disk, at, sentence)
 }

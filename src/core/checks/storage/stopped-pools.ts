@@ -53,8 +53,8 @@ const poolModesReading: JournalReading<readonly PoolMode[]> = {
 const isThinPool = (pool: string) => /^\d/.test(pool)
 
 /**
- * Reports whether a pool that stopped at `stoppedAt` works again. ZFS logs nothing when it resumes a pool, so its
- * polled state is used instead.
+ * Reports whether a pool has resumed since it stopped at `stoppedAt`. ZFS logs nothing when it resumes a pool, so the
+ * polled state of a ZFS pool is checked instead.
  */
 function hasResumed(context: ClusterContext, node: string, pool: string, stoppedAt: Instant): boolean {
   if (hasBootedSince(context, node, stoppedAt) || isNodeRemoved(context, node)) return true

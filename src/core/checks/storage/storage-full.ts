@@ -28,7 +28,8 @@ function computeUsedRatio({ active, usedBytes, totalBytes }: StorageModel): numb
 }
 
 /**
- * Returns the storages without duplicates. A shared storage has one entry per node, and an active entry is preferred.
+ * Returns the storages without duplicates. The model lists a shared storage once per node. This function keeps one of
+ * those entries, preferably an active one.
  */
 function distinctStorages({ model }: ClusterContext): readonly StorageModel[] {
   const storages = new Map<string, StorageModel>()

@@ -19,9 +19,9 @@ const THIN_METADATA_USAGE_THRESHOLD: Threshold = {
 }
 
 /**
- * Reports whether the node has an LVM storage. If it does, Proxmox already runs LVM commands there every ten seconds,
- * so one more is harmless. Otherwise an LVM command could wake a disk, because LVM reads the label of each physical
- * volume.
+ * Reports whether the node has an LVM storage. Callers use this to avoid waking disks, because LVM commands read the
+ * label of each physical volume. On a node with an LVM storage, Proxmox already runs such commands every ten seconds,
+ * so one more is harmless.
  */
 export function hasLvmStorage(clusters: readonly ClusterModel[], node: string): boolean {
   return clusters.some(({ storages }) =>
@@ -38,8 +38,8 @@ export const thinPoolsReading: Reading<readonly ThinPool[]> = {
   isStored: true,
   requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters, previous }) {
-    // Skip the request if all pools are empty and the node has no LVM storage. The pool that the Proxmox installer
-    // creates is often left behind, empty, after its storage has been removed.
+    // Skip the request if all pools are empty and the node has no LVM storage. This is common: the Proxmox installer
+    // creates a pool, and the empty pool remains when the user removes its storage.
     const isUnused = previous?.every(({ dataRatio }) => dataRatio === 0) === true
     if (isUnused && !hasLvmStorage(clusters, node)) return []
     const ratio = (used: unknown, size: unknown) =>

@@ -62,8 +62,8 @@ export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
   *read({ node, clusters }) {
     const response = yield* tryGet('/nodes/{node}/disks/zfs', { node })
     if (!response.ok) {
-      // `zpool list` also fails if the ZFS kernel module is not loaded, so ignore a failed command unless the node has
-      // a ZFS storage.
+      // `zpool list` fails on a node that has not loaded the ZFS kernel module. A failed command is therefore an error
+      // only if the node has a ZFS storage.
       const usesZfs = clusters.some(({ storages }) =>
         storages.some((storage) => storage.node === node && storage.type === 'zfspool'),
       )

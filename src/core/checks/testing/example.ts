@@ -4,7 +4,7 @@ import { fail, get, NOT_APPLICABLE, type Reading, tryGet } from '../frame/readin
 
 type Fan = { readonly name: string; readonly state: string }
 
-/** A fictitious reading with a follow-up request, for testing the check framework itself. */
+/** A sample reading for testing the check framework. It lists a node's fans and then requests the state of each fan. */
 export const fansReading: Reading<readonly Fan[]> = {
   name: 'fans',
   description: 'the fans',

@@ -36,7 +36,7 @@ export class FailedRequest {
 }
 
 /**
- * Formats a request as the key under which its response is looked up, such as `/nodes/pve1/disks/smart?disk=/dev/sda`.
+ * Formats a request as a URL, such as `/nodes/pve1/disks/smart?disk=/dev/sda`. Canned responses are keyed by this URL.
  */
 function formatRequestUrl({ path, params = {} }: ReadRequest): string {
   const query = Object.entries(params).filter(([name, value]) => value !== undefined && !path.includes(`{${name}}`))
@@ -45,8 +45,8 @@ function formatRequestUrl({ path, params = {} }: ReadRequest): string {
 }
 
 /**
- * Runs a reading against canned responses. Each request is looked up first with its query string and then without.
- * Requests that have no response fail as `not-supported`.
+ * Runs a reading's `read` function against canned responses. Each response is looked up by the full URL first, and then
+ * by the path alone. Requests that have no response fail with `not-supported`.
  */
 export function runReadingWithResponses<T>(
   reading: Reading<T>,
