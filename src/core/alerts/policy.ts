@@ -16,7 +16,7 @@ export type AlertPolicy = {
   readonly groupBy: readonly string[]
   /** The interval between reminders, or 0 to disable them. */
   readonly remindEveryMs: number
-  /** A message that is still undelivered after this time becomes a dead letter. */
+  /** How long to keep trying to deliver a message before marking it as a dead letter (undeliverable). */
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
   /**
@@ -35,7 +35,7 @@ export type AlertPolicy = {
 export type ChannelPolicy = {
   readonly name: string
   readonly type: string
-  /** True if the channel works without the site's uplink. */
+  /** True if the channel works without an internet connection. */
   readonly local: boolean
   /**
    * True if the channel forwards to an Alertmanager that sends the alerts back to the watchdog. Such a channel does not
@@ -58,7 +58,11 @@ export type ReceiverPolicy = {
   readonly escalateAfterMs: number
   /** If true, a critical alert is sent to the channels of all escalation steps at once. */
   readonly criticalAllAtOnce: boolean
-  /** Whether escalation stops when a channel accepts the message or only when a user acknowledges it. */
+  /**
+   * When escalation stops:
+   * - `delivered`: when a channel accepts the message.
+   * - `acknowledged`: when a user acknowledges the alert.
+   */
   readonly until: 'delivered' | 'acknowledged'
 }
 

@@ -6,8 +6,8 @@ import type { AuditedCluster, AuditFinding } from './types.ts'
 const REARM_OVERDUE_MS = 900_000
 
 /**
- * Returns a finding if HA is disarmed in the cluster, whether or not the watchdog disarmed it. Also returns a finding
- * for each node that is overdue to be re-armed.
+ * Returns a finding if HA is disarmed in the cluster, regardless of who disarmed it. Also returns a finding for each
+ * node that should have been re-armed by now.
  */
 export function disarmedHaFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
   const scope = { cluster }

@@ -50,11 +50,12 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
 type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
- * Returns the finding for a node whose watchdog device is open although HA is not active on that node. If the cluster
- * has HA services, HA will use the device again. Otherwise the open device is an unnecessary risk, although it is the
- * Proxmox default.
+ * Returns the finding for a node where HA is inactive but the watchdog device is still open (the Proxmox default). If
+ * the cluster has HA services, the finding is informational, because HA will use the device again. Otherwise the open
+ * device is an unnecessary risk.
  *
- * `hasClient` is true if the HA manager is connected to watchdog-mux. Such a node can have no other client.
+ * `hasClient` is true if a client is connected to watchdog-mux. Because HA is inactive on this node, that client is
+ * assumed to be the HA manager.
  */
 function openWatchdogDeviceFinding(
   facts: NodeFacts,

@@ -29,12 +29,16 @@ export function hasWatchdogMuxClient(facts: NodeFacts): boolean | undefined {
   if (inside !== undefined) return inside.marker && (inside.units['watchdog-mux']?.pid ?? 0) > 0
   if (lrm?.watchdog === 'active' || lrm?.state === 'active') return true
   if (journal !== undefined && (journal.lrm === 'active' || journal.crm === 'active')) return true
-  // The HA manager also connects to watchdog-mux while HA has services. Old versions do not report that connection. On
-  // the manager's node, return false only if the journal shows that the manager closed its watchdog.
+  // The cluster's HA manager also connects to watchdog-mux if any HA services exist. Old Proxmox versions do not report
+  // that connection. So if this node runs the manager, rely on the journal to confirm that the manager has
+  // disconnected.
   return hasLrmReleasedWatchdog(facts) && (!master || journal?.crm === 'closed') ? false : undefined
 }
 
-/** Reports whether the LRM has released its watchdog. An idle LRM keeps it open for a few more minutes. */
+/**
+ * Reports whether the local resource manager (LRM) has closed its watchdog. It does so a few minutes after it runs out
+ * of work.
+ */
 function hasLrmReleasedWatchdog({ lrm, journal }: NodeFacts): boolean {
   if (lrm?.watchdog === 'active') return false
   return lrm?.watchdog === 'standby' || lrm?.state === 'idle' || journal?.lrm === 'closed'

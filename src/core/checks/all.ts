@@ -1,4 +1,4 @@
-// Exports every check, one per line. The rest of the program derives what it needs from each check's declaration.
+// Exports all checks, one per line.
 export { serverDatastores } from './backup-server/datastores.ts'
 export { serverJobs } from './backup-server/server-jobs.ts'
 export { serverSnapshots } from './backup-server/snapshots.ts'

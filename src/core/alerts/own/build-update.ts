@@ -9,7 +9,9 @@ import type { AlertContext } from './condition.ts'
 import { splitOutletKey } from './device-conditions.ts'
 import { ORPHANED_OUTLET_PREFIX } from './operation-conditions.ts'
 
-/** The value of the `source` label, which identifies built-in alerts when they come back from another system. */
+/**
+ * The `source` label of built-in alerts. It identifies them if an external system forwards them back to the watchdog.
+ */
 export const BUILT_IN_SOURCE_LABEL = 'proxmox-watchdog'
 
 /** Returns the labels of an alert. They determine its fingerprint, so they must not change while it fires. */
@@ -95,7 +97,7 @@ function buildAnnotations(name: string, summary: string, description: string): L
   return { summary, description, runbook_url: buildRunbookLink(name) }
 }
 
-/** Returns the severity that the alert fired with, which may differ from the one in this version's catalog. */
+/** Returns the severity from the stored labels. The alert catalog may have changed since the alert fired. */
 function severityOf(labels: Labels): AlertUpdate['severity'] {
   return labels.severity as AlertUpdate['severity']
 }

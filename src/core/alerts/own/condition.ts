@@ -118,8 +118,8 @@ export class AlertContext {
   #isBooting(host: HostPolicy): boolean {
     const until = this.state.hosts[host.name]?.bootGraceUntil
     if (until === undefined || isReached(until, this.now)) return false
-    // The deadline is unreliable if the watchdog's machine has rebooted since, because the wall clock may have been set
-    // back. In that case, end the host's grace period no later than `bootGraceMs` after this process started.
+    // If the watchdog's machine has rebooted since the deadline was set, the wall clock may have jumped backwards. To
+    // keep that from extending the grace period, end it at most `bootGraceMs` after this process started.
     return until.bootId === this.now.bootId || processUptimeMs(this.state, this.now) < host.bootGraceMs
   }
 

@@ -22,7 +22,7 @@ const DEAD_HOST_CONDITIONS = getConditions([
   'ProxmoxWouldPowerCycle',
 ])
 const OUTLET_NAME_CONDITIONS = getConditions(['OutletNameMismatch', 'OutletMissing'])
-/** The alerts that depend on the stored record of a host, whether or not the host responds. */
+/** The alerts that are derived from a host's stored state. They can fire even while the host is responding. */
 const HOST_RECORD_CONDITIONS = [
   ...getConditions(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']),
   ...OUTLET_NAME_CONDITIONS,
@@ -54,8 +54,8 @@ const UPDATE_CONDITIONS = getConditions(['UpdateStopped', 'UpdateLeftPaused'])
 const OUTAGE_CONDITIONS = getConditions(['PowerNodeNotOff', 'PowerHostNotBack'])
 
 /**
- * Opens alerts whose conditions became true while the current input was processed. For speed, it examines only the
- * state that changed. It also skips hosts that are up or already known to be dead.
+ * Opens alerts whose conditions have just become true. For speed, it examines only the state that the current input
+ * changed.
  */
 export function openNewAlerts(context: AlertContext): void {
   const { changes } = context.draft

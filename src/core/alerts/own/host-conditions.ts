@@ -33,8 +33,8 @@ const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[
 const healthChanged: ChangeDetector = (before, after, host) =>
   before.liveHosts[host] !== after.liveHosts[host] || powerControlChanged(before, after, host)
 /**
- * Returns a change detector like `healthChanged`. While the host has the given verdict (such as `down`), the detector
- * ignores health changes.
+ * Returns a variant of `healthChanged` that ignores health updates while the host's status is `verdict`, such as
+ * `down`.
  */
 const healthChangedUnlessVerdict =
   (verdict: LiveHostState['verdict']): ChangeDetector =>
@@ -234,7 +234,7 @@ function createHostEvaluator(
   }
 }
 
-/** Wraps `evaluate` like `createHostEvaluator`, and also treats the alert's condition as false while the host is up. */
+/** Like `createHostEvaluator`, but the alert's condition is also false while the host is up. */
 function createUnhealthyHostEvaluator(
   evaluate: (
     context: AlertContext,

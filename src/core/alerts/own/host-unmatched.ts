@@ -3,7 +3,7 @@ import { processUptimeMs } from '../../state/elapsed.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import type { Condition } from './condition.ts'
 
-/** If no Proxmox cluster is registered within this time after startup, the watchdog assumes that none is configured. */
+/** How long to wait after startup for the list of configured Proxmox clusters before assuming that there are none. */
 const CLUSTER_REGISTRATION_TIMEOUT_MS = 60_000
 
 export const unmatchedHostCondition: Condition = {

@@ -113,8 +113,9 @@ function canSkipEvaluation(
 }
 
 /**
- * Resumes the timer of a pending alert whose condition is true again. It moves `since` forward by the time that the
- * condition was false. An intermittent failure thus fires the alert once its failing periods add up to `forMs`.
+ * Resumes the timer of a pending alert whose condition has become true again. `since` is moved forward to exclude the
+ * time during which the condition was false. As a result, several short failures can add up to `forMs` and fire the
+ * alert.
  */
 function resumePendingTimer(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record

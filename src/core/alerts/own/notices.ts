@@ -60,8 +60,8 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
 }
 
 /**
- * Returns the notices (one-time notifications) for the input that the core is processing. Some of these notices explain
- * why an outlet was switched.
+ * Returns the notices (one-time notifications) that the current input triggers, such as a notice that a host was turned
+ * off.
  */
 export function collectNotices(context: AlertContext): AlertUpdate[] | undefined {
   const { previousState } = context
@@ -99,8 +99,9 @@ export function collectNotices(context: AlertContext): AlertUpdate[] | undefined
 }
 
 /**
- * Reports whether an event needs a one-time notification. A completed power cycle normally does not, because the
- * ProxmoxPowerCycle alert reports it. However, that alert does not fire for a cycle resumed from a breadcrumb file.
+ * Reports whether an event needs a one-time notification. Power cycles normally need none, because the
+ * ProxmoxPowerCycle alert covers them. The exception is an interrupted cycle that was resumed from a breadcrumb file,
+ * which does not fire that alert.
  */
 function needsNotice(context: AlertContext, { code, operation: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return passesRateLimit(context, code)

@@ -12,7 +12,10 @@ import { type Condition, getRaisedAlertDescription, isRaised, targetDisplayName 
  * configured.
  */
 export const ORPHANED_OUTLET_PREFIX = 'orphan:'
-/** How long an overdue power-on is retried before the emergency alert fires. Most retries succeed within seconds. */
+/**
+ * If an outlet is still off at its deadline, the emergency alert waits until power-on has been tried for this long.
+ * Most retries succeed within seconds.
+ */
 const POWER_ON_RETRY_GRACE_MS = 60_000
 /** The events that describe how a power operation ended. */
 const OPERATION_END_EVENTS: readonly EventCode[] = [
@@ -106,14 +109,15 @@ export function isFullPowerCycle({ kind, request }: PowerOperation): boolean {
 }
 
 /**
- * Reports whether an OFF command has been committed to the stored state for at least one of the operation's outlets.
+ * Reports whether the operation has recorded an OFF command for any of its outlets. The command is recorded before it
+ * is sent.
  */
 export function hasCommittedPowerOff({ outlets }: PowerOperation): boolean {
   for (const { offCommittedAt } of outlets) if (offCommittedAt !== undefined) return true
   return false
 }
 
-/** Reports whether turning the power on is failing, or an outlet has stayed off past its deadline. */
+/** Reports whether the operation is failing to restore power, or an outlet is still off after its deadline. */
 export function isPowerOnOverdue(context: AlertContext, operation: PowerOperation): boolean {
   if (operation.phase !== 'all-on' && operation.phase !== 'stuck') return false
   if (operation.onFailureReported === true || operation.phase === 'stuck') return true

@@ -93,7 +93,7 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
   ),
 }
 
-/** The checks in src/core/checks/ evaluate these alerts and supply their descriptions. */
+/** The conditions for alerts that are raised by the checks in src/core/checks/. Each check supplies the description. */
 const checkAlertConditions = Object.fromEntries(
   [...CHECK_ALERTS].map(([name, { firstStep }]): [string, Condition] => [
     name,
@@ -102,7 +102,8 @@ const checkAlertConditions = Object.fromEntries(
         (subject, description) => checkAlertSummary(name, subject, description),
         'The problem is resolved.',
       ),
-      // A description stored by an earlier version may already contain `firstStep`, so remove it before appending it.
+      // Append the troubleshooting hint (`firstStep`). Earlier versions stored the hint as part of the description, so
+      // strip any existing copy first.
       describe: (_context, _subject, record) =>
         `${ensureFullStop(getRaisedAlertDescription(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
     },
@@ -153,8 +154,8 @@ export const observedAlertConditions: Record<ObservedAlertName, Condition> = {
 }
 
 /**
- * Builds a condition that is set by `raiseAlert` and `clearAlert`. `defaultResolution` describes the resolution unless
- * `clearAlert` provides a description.
+ * Builds a condition that `raiseAlert` sets to true and `clearAlert` sets to false. `defaultResolution` is the
+ * resolution message to use if `clearAlert` does not provide one.
  */
 function createExplicitCondition(
   summary: string | ((subject: string, description: string) => string),

@@ -35,8 +35,8 @@ export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): 
   const transitions = advanceAllAlerts(context, records)
   const notices = collectNotices(context)
   const { incoming } = draft
-  // Order matters, because timeline notes are only added to firing alerts. Append the notes after the newly fired
-  // alerts and before the resolved ones.
+  // A timeline note can only be attached to a firing alert. Queue the notes after the updates that fire alerts, and
+  // before the updates that resolve alerts.
   if (transitions !== undefined) append(incoming, transitions.fired)
   if (notices !== undefined) append(incoming, notices)
   if (notes !== undefined) append(incoming, notes)

@@ -60,7 +60,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   UpsNotHeard: {
     hasInputChanged: upsChanged,
-    // A separate alert covers a UPS that reports its output as off.
+    // If the UPS has reported that its output is off, the UpsOff alert fires instead of this one.
     evaluate: createUpsEvaluator(({ state, now }, unit, upsState) =>
       hasFreshStatus(state, unit, now) || reportsOutputOff(upsState) ? 'over' : 'holds',
     ),

@@ -10,10 +10,12 @@ const DEAD_HOST_RULE_BASE = {
 }
 
 /**
- * While a host is dead, these rules inhibit the alerts about its guests and services. The host's name may be in the
- * `host`, `node`, `instance` or `hostname` label. Alerts about the host's power are not inhibited, because they report
- * the progress of the recovery. If the dead host's alert is silenced, it stops inhibiting cluster alerts (`Pve*`) but
- * still inhibits the others.
+ * While a host is dead, these rules inhibit the alerts about its guests and services. They look for the host's name in
+ * the `host`, `node`, `instance` and `hostname` labels. Alerts about the host's power are never inhibited, because they
+ * report the progress of the recovery.
+ *
+ * If a user silences the alert for the dead host, cluster alerts (`Pve*`) are no longer inhibited. Other alerts remain
+ * inhibited.
  */
 export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
   { ...DEAD_HOST_RULE_BASE, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
@@ -125,8 +127,9 @@ type MatchableAlert = { readonly labels: Labels; readonly severity: AlertSeverit
 const SEPARATOR = '\u0000'
 
 /**
- * Returns the keys under which an inhibiting alert is indexed. Alert A inhibits alert B if one of A's keys is among B's
- * `inhibitionTargetKeys`. Lookups by key take constant time, even with thousands of inhibiting alerts.
+ * Returns the index keys for an alert that can inhibit other alerts. Alert A inhibits alert B if
+ * `inhibitionSourceKeys(A)` and `inhibitionTargetKeys(B)` share a key. The index keeps lookups fast, even with
+ * thousands of inhibiting alerts.
  */
 export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   const labels = getMatchLabels(alert)

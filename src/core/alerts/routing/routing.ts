@@ -67,8 +67,9 @@ function parseInhibitionRule({ source, target, equal, ...rest }: InhibitionPolic
 }
 
 /**
- * Returns the key that groups a receiver's alerts. It consists of the `groupBy` labels, the severity and `holdReason`.
- * Alerts deferred by quiet hours thus get their own group and do not delay other alerts.
+ * Returns the key that determines which of a receiver's alerts are sent together. The key consists of the `groupBy`
+ * labels, the severity and `holdReason` (why the alert is deferred). Including `holdReason` keeps alerts that are
+ * deferred by quiet hours from delaying other alerts.
  */
 export function buildGroupKey(
   holdReason: DeferredAlertEvent['why'],

@@ -125,7 +125,7 @@ export function isFeature(name: string): name is ProxmoxFeature {
   return Object.hasOwn(FEATURES, name)
 }
 
-/** Returns the privileges needed to read the cluster sections and the data for the checks, without duplicates. */
+/** Returns the privileges needed to poll the cluster state and run the cluster checks, without duplicates. */
 function listCheckPrivileges(): readonly RequiredPrivilege[] {
   const readings = [...Object.values(SECTION_TABLE), ...collectDeclarations(CHECKS.cluster, (check) => check.readings)]
   const needs = readings.flatMap((reading) => reading.requiredPrivileges)

@@ -7,9 +7,11 @@ export type Permissions = Readonly<Record<string, readonly string[]>>
 export type MissingPrivilege = { readonly path: string; readonly privilege: string }
 
 /**
- * Returns the privileges that a feature needs but `permissions` do not grant, with their paths. An unlisted path
- * inherits from its nearest parent. An entry for a subpath replaces the inherited privileges (pveum(1)), so a privilege
- * can be missing on just one node or guest. `major` is the major version of Proxmox VE.
+ * Returns the privileges that the token lacks for a feature, with their paths. `major` is the major version of Proxmox
+ * VE.
+ *
+ * A path inherits the privileges of its nearest parent, unless it has its own entry in `permissions` (see pveum(1)). A
+ * privilege can therefore be missing on a single node or guest.
  */
 export function findMissingPrivileges(
   feature: ProxmoxFeature,
@@ -26,8 +28,8 @@ export function findMissingPrivileges(
 }
 
 /**
- * Reports whether `permissions` allow a feature to be used on the given guest. Do not use it for features that also
- * need privileges on other paths.
+ * Reports whether `permissions` allow a feature to be used on the given guest. It checks only `/vms/VMID`, so it is not
+ * suitable for features that also need privileges on other paths.
  */
 export function hasPrivilegesOnGuest(
   feature: ProxmoxFeature,

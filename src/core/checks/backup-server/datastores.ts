@@ -12,7 +12,9 @@ export type Datastore = {
   readonly freeBytes?: number
   /** When the server expects the datastore to be full. A time in the past means that its usage is not growing. */
   readonly estimatedFullAtS?: number
-  /** Why the datastore cannot be read. Undefined for a removable datastore that is not plugged in. */
+  /**
+   * The error that prevents the datastore from being read. An unplugged removable datastore is not treated as an error.
+   */
   readonly error?: string
   readonly isUnplugged: boolean
 }
@@ -20,11 +22,11 @@ export type Datastore = {
 export const DATASTORE_AUDIT_PRIVILEGE = { path: '/datastore', anyOf: ['Datastore.Audit'], below: true } as const
 
 /**
- * Reports whether the token has a privilege on a path. The server omits objects that the token may not see, so an empty
- * list does not prove that none exist.
+ * Reports whether the token has a privilege on a path. Use it to interpret an empty list, because the server silently
+ * omits objects that the token is not allowed to see.
  */
 export function* hasPrivilege(path: string, privilege: string): ReadSteps<boolean> {
-  // In the response, a privilege has the value true if it propagates to subpaths. Require that it does.
+  // The response maps each privilege to its propagate flag. Accept the privilege only if it propagates to subpaths.
   return asRow(asRow(yield* get('/access/permissions', { path }))?.[path])?.[privilege] === true
 }
 

@@ -20,8 +20,8 @@ export type ServerJob = {
   readonly last?: { readonly status: string; readonly endS?: number }
   readonly isRunning: boolean
   /**
-   * When the next run is due. The server calculates this time from the last run, so for an overdue job it stays in the
-   * past until the job runs.
+   * The time at which the next run is due. The server calculates it from the last run, so it is in the past if the job
+   * is overdue.
    */
   readonly dueAtS?: number
   /** When the job was read from the server. */
@@ -43,9 +43,9 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readA
   const status = maybeText(job['last-run-state'])
   const schedule = maybeText(job.schedule)
   const nextS = maybeNumber(job['next-run'])
-  // Keep the previous due time for a garbage collection that has never succeeded. The server reports no last run for
-  // such a job, and calculates the next run from the current time (proxmox-backup 3.2.4, src/api2/admin/datastore.rs,
-  // garbage_collection_status).
+  // If a garbage collection job has never succeeded, the server calculates its next run from the current time. The due
+  // time would keep moving and the job would never be overdue, so keep the value from the previous poll. See
+  // garbage_collection_status in src/api2/admin/datastore.rs (proxmox-backup 3.2.4).
   const hasNeverSucceeded = kind === 'gc' && job.upid == null && schedule === previousJob?.schedule
   const dueAtS = hasNeverSucceeded ? (previousJob?.dueAtS ?? nextS) : nextS
   return {
@@ -143,8 +143,8 @@ function createResolutionPredicate(isResolved: (job: ServerJob, context: BackupS
     if (reading !== undefined && context.read(reading).state === 'unknown') return false
     const job = listServerJobs(context).find((candidate) => jobSubject(candidate) === subject)
     if (job !== undefined) return isResolved(job, context)
-    // The server also omits a garbage collection job if its datastore cannot be read, so treat the job as removed only
-    // if the datastore no longer exists.
+    // The job is not listed, which usually means that it was removed. However, the server also omits the garbage
+    // collection job of an unreadable datastore. For that kind of job, check that the datastore is gone too.
     const isRemoved =
       context.read(datastores).state === 'known' && !listDatastores(context).some(({ name }) => name === id)
     return kind !== 'gc' || isRemoved
@@ -192,8 +192,8 @@ export const serverJobs: BackupServerCheck = {
             subject: jobSubject(job),
             sentence: `${jobTitle(job)} on ${context.source} was due at ${formatTimestamp(job.dueAtS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
           })),
-      // After the watchdog restarts, a garbage collection that has never run appears to be on time. To avoid resolving
-      // the alert by mistake, also require that the job has run or is no longer scheduled.
+      // A watchdog restart resets the due time of a garbage collection job that has never run, so the job no longer
+      // looks late. Keep the alert firing until the job has run or its schedule has been removed.
       isKnown: createResolutionPredicate(
         (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueAtS === undefined),
       ),

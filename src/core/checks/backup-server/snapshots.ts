@@ -21,8 +21,9 @@ export type GuestSnapshots = {
   readonly newestSnapshotAtS?: number
   readonly count: number
   /**
-   * Set if at least one job backs up the guest to this storage. `gapS` is the longest gap between runs of the most
-   * frequent of these jobs. `sinceS` is when the watchdog first saw the guest in one of them.
+   * The guest's backup schedule for this storage, or undefined if no job backs the guest up there.
+   * - `gapS` is the longest interval between two runs. If there are several jobs, the most frequent one is used.
+   * - `sinceS` is when the watchdog first saw the guest in such a job.
    */
   readonly expectedSchedule?: {
     readonly gapS: number
@@ -60,8 +61,8 @@ export type Snapshots = {
 
 const GROUP_POLL_INTERVAL_S = 600
 /**
- * How often the snapshots of an unchanged backup group are listed again. This is needed to detect a manual
- * verification, which does not change the list of backup groups.
+ * How often to list the snapshots of a backup group that appears unchanged. A manual verification updates the
+ * snapshots, but is not visible in the list of backup groups.
  */
 const SNAPSHOT_LIST_INTERVAL_S = 3 * 3_600
 /**
@@ -221,8 +222,8 @@ const SNAPSHOT_OVERDUE_THRESHOLD: Threshold = {
 }
 
 /**
- * How much earlier than its backup task a snapshot may be timestamped, to allow for clock skew. Normally a snapshot's
- * timestamp is slightly later than the start of the task.
+ * The allowance for clock skew. A snapshot is normally timestamped just after its backup task starts, but timestamps up
+ * to this much earlier are accepted.
  */
 const CLOCK_TOLERANCE_S = 300
 

@@ -58,9 +58,11 @@ export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, con
 }
 
 /**
- * Reports whether every guest that an aborted job missed has been backed up since. A job aborts if, for example, its
- * storage is missing. The missed guests are taken from the first of these that is available:
- * 1. The task log, which names them only if the job lists its guests explicitly.
+ * A backup job can abort before it reaches all guests, for example if its storage is missing. This function reports
+ * whether all of the missed guests have been backed up since then.
+ *
+ * It identifies the missed guests from the first available source:
+ * 1. The task log. The log names the guests only if the job lists them explicitly.
  * 2. The guests that were backed up on the node the day before.
  * 3. All guests on the node that are in a backup job.
  */
@@ -68,8 +70,8 @@ function areMissedGuestsBackedUp(run: BackupRun, context: ClusterContext): boole
   const { node, startS, endS, log } = run
   const { runs, byGuest } = getBackupIndex(context)
   const loggedStorage = findBackupRunStorage(run)
-  // If no enabled job uses the aborted run's storage, that storage will get no further backups, so accept a backup to
-  // any storage.
+  // Normally the guests must be backed up to the same storage that the aborted run used. If no enabled job uses that
+  // storage anymore, accept a backup to any storage.
   const storage = listEnabledJobs(context.model).some((job) => job.storage === loggedStorage)
     ? loggedStorage
     : undefined
