@@ -64,9 +64,10 @@ export function buildSharedVerdicts(
 }
 
 /**
- * Returns the host state to share with the other instances. If only the host's kernel replies, the shared state becomes
- * `wedged` immediately, because one reply proves that the host is alive. The local state becomes `wedged` only after
- * several probe rounds.
+ * Returns the host state to share with the other instances.
+ *
+ * A host is `wedged` if only its kernel replies to probes. Locally, this state takes several probe rounds to
+ * confirm. It is shared after the first round, because a single reply proves that the host is alive.
  */
 function toSharedVerdict({ verdict, wedgedRounds }: LiveHostState): LiveHostState['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict

@@ -18,8 +18,8 @@ import { reportUpsProblems } from '../ups/battery/units.ts'
 import { isReplicatedChange, LOCAL_ALERTS } from './rows.ts'
 
 /**
- * Matches the codes of events that come from this instance's own observations. A non-leader drops all other events,
- * which it would otherwise emit repeatedly because it cannot update the replicated state.
+ * Matches the events that describe this instance's own observations. A non-leader drops all other events. It cannot
+ * update the replicated state, so it would otherwise emit the same event again and again.
  */
 const LOCAL_EVENT_CODES = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
 const SHARED_ALERTS = Object.keys(BUILT_IN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
@@ -68,7 +68,9 @@ function recordLocalObservations(draft: Draft, input: Input, isDetached: boolean
   )
 }
 
-/** Evaluates the alerts on a reduced state that contains only this instance's own data. */
+/**
+ * Evaluates the alerts that concern only this instance (`LOCAL_ALERTS`). Hosts, power devices and UPSes are ignored.
+ */
 function evaluateLocalAlerts(draft: Draft, input: Input): void {
   const { policy, alerts, liveRound } = draft.state
   const disabledAlerts = [...SHARED_ALERTS, ...(policy.disabledAlerts ?? [])]

@@ -62,8 +62,8 @@ export type Member = {
   /** A digest of each section of the instance's configuration. */
   readonly settings: Readonly<Record<string, string>>
   /**
-   * The highest transaction counter value that the instance has seen. Set only if the instance is ahead of etcd, for
-   * example after etcd was restored from a backup.
+   * The highest transaction counter that the instance has seen. Set only if the counter in etcd is lower, for example
+   * because etcd was restored from a backup.
    */
   readonly ahead?: number
 }

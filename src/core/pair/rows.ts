@@ -103,12 +103,12 @@ export function diffAgainstEtcdRows(
 }
 
 /**
- * Returns the write priority of a row; lower values are written first. The order matters because a leader may die
+ * Returns the write priority of a row. Lower values are written first. The order matters because a leader may die
  * between two transactions.
  *
- * The `meta` row comes first, because it reserves IDs. Power operations come last, so that related rows are already
- * stored. For example, the cycle count is stored before a power cycle begins, and the host's boot deadline before the
- * cycle ends.
+ * The `meta` row comes first, because it reserves IDs. Power operations come last, after the rows that they depend on.
+ * For example, the cycle count must be stored before a power cycle begins. Likewise, the host's boot deadline must be
+ * stored before the cycle ends.
  */
 function getWritePriority(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0

@@ -7,8 +7,8 @@ import type { HeadRecord } from './records.ts'
 // and advances it with its own monotonic clock.
 
 /**
- * Maps the clock that the instances share (pair time) to local time. `pairMs` on the shared clock corresponds to `at`
- * on the local clock.
+ * Maps the shared clock (pair time) to the local clock. `pairMs` is the shared time and `at` is the local time of the
+ * same moment.
  */
 export type SharedClockMapping = {
   readonly pairMs: number
@@ -47,7 +47,7 @@ export function updateClockMapping(
   }
   const ageMs = toSharedClockMs(current, now) - head.pairMs
   if (maxAgeMs !== undefined && (current.isGuess || ageMs > maxAgeMs)) return measured
-  // A negative age means that the local clock is slow or was stopped.
+  // If the leader's write appears to be in the future, the local clock runs slow or was paused.
   return ageMs < -CLOCK_TOLERANCE_MS ? { ...measured, isGuess: current.isGuess } : current
 }
 
@@ -78,8 +78,11 @@ export function decodeRow(text: string, mapping: SharedClockMapping, now: Instan
 }
 
 /**
- * Converts a time on the shared clock to local time. The result gets a different boot ID if the mapping is an estimate
- * or the time predates this machine's boot. It is then treated like any timestamp from before a reboot.
+ * Converts a time on the shared clock to local time.
+ *
+ * The local monotonic clock cannot represent the time if it predates this machine's boot, or if the mapping is only an
+ * estimate. In these cases the result gets a placeholder boot ID, so callers treat it as a timestamp from before a
+ * reboot.
  */
 export function toLocalInstant(pairMs: number, mapping: SharedClockMapping, now: Instant): Instant {
   const at = addMs(now, pairMs - toSharedClockMs(mapping, now))

@@ -32,8 +32,8 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
   for (const { operation, outlet } of listPossiblyOffOutlets(draft.state)) {
     const offElapsedMs =
       outlet.offConfirmedAt === undefined ? 0 : elapsedSinceMs(draft.state, outlet.offConfirmedAt, draft.now)
-    // The former leader may take one etcd lease period to notice that it has lost leadership. After that, allow time
-    // for two commands: one to read the outlet and one to switch it.
+    // The former leader may keep running this power cycle until its etcd lease expires. Add time for two more device
+    // commands, because it may still read the outlet and then switch it.
     const remainingMs = Math.max(0, operation.holdMs - offElapsedMs) + leaseMs + 2 * getSlowestCommandMs(draft, outlet)
     pendingRestores[outletKey(outlet.ref)] = { operation: operation.id, until: addMs(draft.now, remainingMs) }
   }
@@ -61,8 +61,8 @@ export function listPossiblyOffOutlets(state: State): { operation: PowerOperatio
 }
 
 /**
- * Discards an outlet's last reading. The reading may predate the former leader's OFF command, and would then wrongly
- * suggest that the outlet is back on.
+ * Discards an outlet's last reading, which may have been taken before the former leader turned the outlet off. Such a
+ * reading would wrongly suggest that the outlet is back on.
  */
 function discardReading(draft: Draft, { ref }: OutletProgress): void {
   const device = draft.state.liveDevices[ref.device]
@@ -72,8 +72,8 @@ function discardReading(draft: Draft, { ref }: OutletProgress): void {
 }
 
 /**
- * Allows more time for pending OFF commands to take effect. The former leader may still be running, and may yet send
- * the last command that it committed to etcd.
+ * Allows more time for pending OFF commands to take effect. The former leader may have recorded a command in etcd
+ * without sending it yet. If that instance is still running, it could send the command after the takeover.
  */
 export function extendOffCommandDeadlines(draft: Draft): void {
   const sendDeadlineMs = draft.state.policy.offLeavesWithinMs ?? OFF_COMMAND_SEND_DEADLINE_MS

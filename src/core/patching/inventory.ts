@@ -27,8 +27,8 @@ export function buildInventory(
       .filter(({ template }) => !template)
       .map((guest) => ({ cluster, guest, groups: buildInventoryGroups(cluster, guest) })),
   )
-  // A guest must not have the name of a group, because Ansible patterns cannot tell them apart. `localhost` is reserved
-  // for the control machine.
+  // Ansible patterns cannot distinguish a host from a group with the same name, so group names are reserved.
+  // `localhost` is reserved for the control machine.
   const reservedNames = ['', 'all', 'ungrouped', 'localhost', ...entries.flatMap(({ groups }) => groups)]
   const nameCounts = countOccurrences([...reservedNames, ...entries.map(({ guest }) => sanitizeName(guest.name))])
   const addressCounts = countOccurrences(
@@ -66,8 +66,8 @@ export function buildInventory(
 }
 
 /**
- * Reports whether a patch run may be working on a guest. Ansible identifies guests by inventory name. If that name
- * matches no known guest, any guest could be the one being patched.
+ * Reports whether Ansible may be patching the guest right now. Ansible reports the inventory name of each guest that it
+ * is patching. If a reported name matches no known guest, this function returns true for every guest.
  */
 export function isPossiblyBeingPatched(
   runs: readonly PatchRun[],

@@ -50,8 +50,8 @@ export function predictCephAfterNodeLoss(
     const outcome = blockedPools.every(({ hasCustomRule }) => hasCustomRule) ? 'unknown' : 'blocked'
     return { outcome, reason: formatList(reasons), pools: blockedPools.map(({ name }) => name) }
   }
-  // Check Ceph's health as well. It is polled more often than the topology, and also shows whether recovery is still in
-  // progress.
+  // The OSD and monitor lists may be out of date, so also use Ceph's health checks, which are polled more often. They
+  // also show whether Ceph is still recovering data.
   const isAllUp = osds.every(({ up }) => up) && monitors.every(({ inQuorum }) => inQuorum)
   const degradedChecks = model.ceph.value.checks.filter(isCephDegradedCheck)
   if (isAllUp && degradedChecks.length > 0)

@@ -42,7 +42,7 @@ export type FailoverFacts = {
 }
 
 /**
- * `FailoverFacts` plus lookup indexes. With the indexes, the prediction for a whole cluster is linear in the number of
+ * `FailoverFacts` plus lookup indexes. The indexes keep the cost of a cluster-wide prediction linear in the number of
  * guests.
  */
 export type FailoverContext = FailoverFacts & {
@@ -52,7 +52,10 @@ export type FailoverContext = FailoverFacts & {
   readonly jobsByGuest: ReadonlyMap<number, readonly ReplicationModel[]>
   /** The enabled storages, by `NODE/STORAGE`. */
   readonly storages: ReadonlyMap<string, StorageModel>
-  /** The bridges that running guests use, as `NODE/BRIDGE`. These must exist, even if the token cannot list them. */
+  /**
+   * The bridges that running guests use, as `NODE/BRIDGE`. A bridge that is in use is known to exist, even if the API
+   * token cannot list it.
+   */
   readonly bridgesInUse: ReadonlySet<string>
   /** The number of guests on each node, as counted by HA's basic scheduler. */
   readonly guestCounts: ReadonlyMap<string, number>
@@ -91,15 +94,15 @@ export function occupiesNode(guest: GuestModel): boolean {
  * Reports whether HA's basic scheduler counts a guest towards the load of its node.
  *
  * Since pve-ha-manager 5.1.2, the scheduler also counts running guests that HA does not manage. The API does not expose
- * the package version, so check whether HA reports its armed state instead. That field was added in 5.1.3, a few days
- * later.
+ * the package version. Instead, the version is inferred from the presence of HA's armed state, which was added a few
+ * days later in 5.1.3.
  */
 function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
   if (isManagedByHa(guest)) return occupiesNode(guest)
   return ha?.value.armed !== 'unknown' && guest.row.status === 'running'
 }
 
-/** A machine or guest that may serve a storage. A storage configuration can refer to it by name or by address. */
+/** A machine or guest that may act as a storage server. A storage configuration can refer to it by name or address. */
 export type Server = { readonly name: string; readonly addresses: readonly string[] }
 
 export function toServer({ name, ip }: Pick<NodeModel, 'name' | 'ip'>): Server {

@@ -44,13 +44,16 @@ export type Failover = {
   readonly viableNodes?: readonly string[]
   readonly replica?: ReplicationModel
   /**
-   * Checks the other nodes that HA might choose under a different load. If the guest would fail to start on one of
-   * them, returns the reason.
+   * HA's choice of node depends on the load, which may change. This function checks the other candidate nodes. If the
+   * guest would fail to start on one of them, it returns the reason.
    */
   readonly findLatentRisk?: () => string | undefined
 }
 
-/** The states from which HA fences and recovers a resource (`manage` in PVE/HA/Manager.pm, pve-ha-manager 5.2.0). */
+/**
+ * HA fences and recovers a resource only if it is in one of these states. See `manage` in PVE/HA/Manager.pm
+ * (pve-ha-manager 5.2.0).
+ */
 const RECOVERABLE_HA_STATES = /^(?:started|stopped|request_\w+|migrate|relocate|fence|recovery)$/
 
 function isRecoveredByHa(guest: GuestModel): boolean {
@@ -148,8 +151,8 @@ class HaRecoverySimulation {
   }
 
   /**
-   * Marks a failover as uncertain if the guest must run on the same node as another guest that may fail to start. HA
-   * would then relocate both guests, possibly to a node where this guest cannot start.
+   * Marks a failover as uncertain if an affinity rule ties the guest to a partner that may fail to start. If the
+   * partner fails, HA relocates both guests, possibly to a node where this guest cannot start.
    */
   applyAffinityRisk(failover: Failover, failovers: readonly Failover[]): Failover {
     const { guest, outcome } = failover
@@ -265,7 +268,7 @@ function summarizeAttempt({ outcome, target, reasons }: StartAttempt): Pick<Fail
   return { outcome, target, reason: reasons.length === 0 ? undefined : formatList(reasons.slice(0, MAX_REASONS)) }
 }
 
-/** Merges the results for all the nodes that HA might choose. */
+/** Combines the predicted start attempts on all candidate nodes into a single result. */
 function mergeAttempts(attempts: readonly StartAttempt[]): StartAttempt {
   const outcomes = new Set(attempts.map(({ outcome }) => outcome))
   const targets = new Set(attempts.map(({ target }) => target))

@@ -50,8 +50,8 @@ function classifyVolume(name: string): GuestRequirements['disks'][number]['kind'
 }
 
 /**
- * Lists the settings that tie a container to its node. Proxmox refuses to migrate bind mounts (PVE/LXC/Migrate.pm). It
- * does not check for passed-through devices, so such a container migrates and then fails to start.
+ * Lists the settings that tie a container to its node. Proxmox refuses to migrate a container with bind mounts
+ * (PVE/LXC/Migrate.pm). It does migrate a container with passed-through devices, but the container then fails to start.
  */
 export function listContainerNodeDependencies(config: Row): readonly string[] {
   const hasRawMount = Array.isArray(config.lxc) && config.lxc.some(isHostMount)

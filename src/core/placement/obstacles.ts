@@ -18,7 +18,9 @@ export type Obstacle = {
   readonly kind: 'fails' | 'doubt' | 'unread'
   /** A clause that describes the obstacle. */
   readonly reason: string
-  /** Whether Proxmox also refuses to migrate the guest away from the node, so that HA cannot try another node. */
+  /**
+   * Whether the obstacle also prevents migration. If so, HA cannot move the guest to another node after a failed start.
+   */
   readonly blocksRelocation?: boolean
 }
 
@@ -125,8 +127,8 @@ export function listNodeObstacles(
   if (needsReplica && findReplicaJob(site, guest, node) === undefined) {
     found.push(fatalObstacle(`${node} has no replica of its disks`, true))
   }
-  // The kernel allows memory to be overcommitted, unless a single VM is larger than the machine's memory. A container's
-  // memory setting is only an upper limit, so it never prevents a start.
+  // The kernel overcommits memory, so a VM fails to start only if it needs more than the node's total memory. A
+  // container's memory setting is just an upper limit, so it never prevents a start.
   if (type === 'qemu' && target.memoryBytes > 0 && row.memoryMaxBytes > target.memoryBytes) {
     found.push(fatalObstacle(`${node} has less memory than it needs`))
   }
@@ -158,8 +160,8 @@ function findBridgeObstacle(
 ): Obstacle | undefined {
   const nodeBridges = site.bridges.get(node)
   if (nodeBridges?.includes(bridge) === true || site.bridgesInUse.has(`${node}/${bridge}`)) return undefined
-  // Proxmox hides bridges that the API token has no permission to see. An unlisted bridge is therefore treated as
-  // missing only if the token can see the same bridge on the guest's current node.
+  // The bridge is not listed on the target node, but the API token may just lack permission to see it. Treat the bridge
+  // as missing only if the token can see it on the guest's current node.
   const isVisible = nodeBridges !== undefined && site.bridges.get(guest.node)?.includes(bridge) === true
   return isVisible
     ? fatalObstacle(`${node} lacks the bridge ${bridge}`)

@@ -190,8 +190,8 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
 }
 
 /**
- * Returns the outlets that a power-on request has to turn on. These are the target's outlets that were turned off by a
- * power-off request or by hand.
+ * Returns the target's outlets that were turned off by a power-off request or by hand. A power-on request turns these
+ * outlets back on.
  */
 function listPoweredOffOutlets(state: State, target: string, host: HostPolicy | undefined): DeviceRef[] {
   const hostOutletKeys = new Set(host?.levels.flat().map(outletKey))
@@ -253,8 +253,8 @@ export function createOperation(
 }
 
 /**
- * Reports whether the host appears dead. If an operator requests a power cycle, a dead host is probed again first, in
- * case it has just come back.
+ * Reports whether the host appears dead. When an operator requests a power cycle of such a host, the watchdog first
+ * probes it once more, in case it has just recovered.
  */
 function appearsDead(draft: Draft, target: string): boolean {
   const liveHost = draft.state.liveHosts[target]
@@ -310,7 +310,7 @@ function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
 }
 
 /**
- * The lifetime of a request to turn a host on. The request can expire safely, because the resulting power operation
- * retries indefinitely.
+ * The lifetime of a power-on request. Expiry is harmless: once the power operation has started, it keeps retrying even
+ * without the request.
  */
 export const POWER_ON_REQUEST_TTL_MS = 3_600_000

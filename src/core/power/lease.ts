@@ -4,15 +4,15 @@ import { elapsedMs } from '../time.ts'
 import { createRequest } from './requests.ts'
 
 /**
- * How long a lease on a host lasts without renewal. The holder (a rolling update or the power failure plan) must keep
- * renewing it. An abandoned lease therefore cannot block recovery forever.
+ * How long a lease on a host lasts without renewal. Leases expire so that an abandoned lease cannot block recovery
+ * forever. The holder (a rolling update or the power failure plan) must therefore renew its lease regularly.
  */
 const TTL_MS = 15 * 60_000
 const RENEW_AFTER_MS = 5 * 60_000
 
 /**
- * Creates a lease on a host, or renews `lease` if it is due. A lease keeps other features from switching the host's
- * power. The holder must call this function in every decision.
+ * Creates a lease on a host, or renews `lease` if renewal is due. A lease keeps other features from switching the
+ * host's power. The holder must call this function each time the decision loop runs.
  */
 export function acquireOrRenewLease(
   draft: Draft,

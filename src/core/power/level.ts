@@ -5,8 +5,9 @@ import type { State } from '../state/types.ts'
 import { findOutletConflict, type OutletConflict } from './outlet-conflicts.ts'
 
 /**
- * Returns the indexes of the host's reachable outlet levels, starting at `from`. Level 0 holds the primary outlets, and
- * higher levels are fallbacks. A level is reachable if all its power devices responded to their last poll.
+ * Returns the indexes of the reachable entries in `host.levels`, starting at `from`. Each level is a set of outlets
+ * that can power-cycle the host. Level 0 is the primary set, and higher levels are fallbacks. A level is reachable if
+ * all its power devices responded to their last poll.
  */
 export function listReachableOutletLevels(state: State, host: HostPolicy, from: number): number[] {
   const levels: number[] = []
@@ -17,8 +18,8 @@ export function listReachableOutletLevels(state: State, host: HostPolicy, from: 
 }
 
 /**
- * Returns the first outlet level (primary or fallback) that is reachable and has no outlet conflict, or undefined if
- * there is none.
+ * Selects the set of outlets to switch and returns its index in `host.levels`. It picks the first set, starting at
+ * `from`, that is reachable and has no outlet conflict. Returns undefined if no set qualifies.
  */
 export function firstUsableDeviceLevel(
   state: State,
@@ -32,8 +33,9 @@ export function firstUsableDeviceLevel(
 }
 
 /**
- * Returns an outlet conflict on the given fallback level, if there is one. A name mismatch blocks only automatic
- * requests, because an operator may have checked the cabling.
+ * Returns a conflict that prevents switching the outlets in `host.levels[level]`, if there is one. A missing outlet
+ * blocks every request. A mismatched outlet name blocks only automatic requests, because an operator may have checked
+ * the cabling.
  */
 export function findOutletConflictAtLevel(
   state: State,

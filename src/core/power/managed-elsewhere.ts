@@ -19,8 +19,9 @@ export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
 }
 
 /**
- * The hosts and outlets that are taken out of automatic recovery, for example by maintenance or a power-off request.
- * Paused hosts are not included, because a pause does not suppress alerts.
+ * Returns the hosts and outlets that are excluded from automatic recovery, for example by maintenance or a power-off
+ * request. The result also suppresses alerts. Paused hosts are therefore omitted, because they should still raise
+ * alerts.
  */
 const targetsManagedElsewhere = memoizeByCollection((requests: State['requests']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()

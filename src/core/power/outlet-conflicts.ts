@@ -80,7 +80,10 @@ function describeNameConflict(
   return `Outlet ${outletKey(ref)} is configured for ${host.name}, but another outlet on the device is named after that host${hint}.`
 }
 
-/** Returns a hint if the device numbers its outlets from 0, because the labels printed on a strip start at 1. */
+/**
+ * Returns a hint for the user if the device numbers its outlets from 0. The numbers are easy to confuse, because the
+ * labels printed on a power strip start at 1.
+ */
 function zeroBasedNumberingHint({ aliases, outlets }: PinnedDeviceIdentity): string[] {
   return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets are numbered from 0'] : []
 }
@@ -92,8 +95,8 @@ function describeOutletRange(outlets: readonly string[]): string {
 }
 
 /**
- * Emits an event for each outlet conflict. If `baseline` is given, only `baseline.device` is checked. Conflicts that
- * already existed in the device's previous record (`baseline.pin`) are then skipped.
+ * Emits an event for each outlet conflict. If `baseline` is given, only new conflicts on `baseline.device` are
+ * reported. A conflict is new if it did not exist in `baseline.pin`, the device's previous record.
  */
 export function reportOutletConflicts(
   draft: Draft,

@@ -232,8 +232,8 @@ function collectAliases(readings: Readonly<Record<string, TimedOutletReading>>):
 }
 
 /**
- * Stores the outlet names. A rename may mean that a plug was moved, so the outlet of the affected host has to be
- * verified again.
+ * Stores the outlet names that the device reports. If an outlet was renamed, its host may have been plugged in
+ * elsewhere. The host's outlet mapping then has to be verified again.
  */
 function storeAliases(
   draft: Draft,
@@ -361,17 +361,18 @@ function detectWrongOutletMapping(
 }
 
 /**
- * Reports whether a power meter may still show a value from before the host started.
+ * Reports whether a power meter may still show a value from before the host started. If so, a reading of 0 W is not yet
+ * treated as evidence that the wrong outlet is configured.
  *
- * Waiting for a newer value is safe even if the wrong outlet is configured. That outlet draws no power, so switching it
- * would not affect another machine.
+ * This delay is safe even if the outlet really is wrong. The outlet draws no power, so switching it would not affect
+ * another machine.
  */
 function isMeterPossiblyStale({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)
   const liveHost = state.liveHosts[name]
   if (bootGraceUntil !== undefined || liveHost?.verdict === 'down') return true
-  // A host's status also changes on the first probes after the watchdog starts. Ignore that change, because it does not
-  // mean that the host has just booted.
+  // A status change normally means that the host has just booted. The exception is the initial change during the first
+  // probe rounds after the watchdog starts, so ignore that one.
   const hasReturned =
     liveHost !== undefined &&
     elapsedMs(getRoundState(state).startedAt, liveHost.verdictSince) > 2 * state.policy.intervalMs

@@ -10,7 +10,10 @@ const DEFAULT_LOW_RUNTIME_MS = 2 * 60_000
 /** The assumed time to recharge an empty battery. Manufacturers state three to eight hours. */
 export const ASSUMED_CHARGING_MS = 5 * 3_600_000
 
-/** Simulates one battery in a forecast. Its energy is measured in milliseconds of runtime at the initial load. */
+/**
+ * Simulates one UPS battery. The stored energy is expressed as runtime: the number of milliseconds that the battery
+ * would last at the initial load.
+ */
 export class BatteryModel {
   readonly unit: string
   readonly loadShares: UpsLoadShares

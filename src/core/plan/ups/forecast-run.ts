@@ -29,8 +29,8 @@ export class ForecastRun {
   readonly #policy: UpsPolicy
   readonly #watchdogHost: string | undefined
   /**
-   * The state of the power devices before the simulation. A running host is assumed to keep drawing the power that was
-   * measured then.
+   * The state of the power devices at the start of the simulation. Each host is assumed to draw its initial power for
+   * as long as it runs.
    */
   readonly #devices: State['liveDevices']
   #bootedAtMs = 0
@@ -54,7 +54,8 @@ export class ForecastRun {
     this.#periodicTasks = [
       { intervalMs: UPS_POLL_INTERVAL_MS, nextEventAtMs: 0, run: () => this.#pollUpses() },
       { intervalMs: CLUSTER_POLL_INTERVAL_MS, nextEventAtMs: 0, run: () => this.#pollClusters() },
-      // Intervals below one second add no accuracy, and would make simulating a day take minutes.
+      // Use intervals of at least one second. Shorter intervals add no accuracy, and a simulated day would take minutes
+      // to compute.
       ...[
         { intervalMs: Math.max(SECOND, intervalMs), run: () => this.#runProbeRound() },
         { intervalMs: Math.max(SECOND, deviceCheckMs), run: () => this.#pollPowerDevices() },

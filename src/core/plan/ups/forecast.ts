@@ -29,8 +29,8 @@ const MAINS_RETURN_DELAY_MS = 5 * 60_000
 const TIMELINE_EVENT_PATTERN = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 
 /**
- * Simulates a power failure that begins now, or the rest of the current one. The simulation runs the real decision code
- * without side effects. Returns undefined if no UPS is configured.
+ * Simulates a power failure that begins now. If one is already in progress, the simulation continues it. The real
+ * decision code runs without side effects. Returns undefined if no UPS is configured.
  */
 export function forecastOutage(state: State, at: Instant, assumptions: ForecastAssumptions = {}): Forecast | undefined {
   const { ups } = state.policy

@@ -38,8 +38,8 @@ export class SiteModel {
   readonly #sites = new Map<string, PowerPlanCluster>()
   readonly #guests = new Map<string, SimulatedGuest[]>()
   /**
-   * For each cluster, when the last HA local resource manager (LRM) releases its watchdog. A cluster has no entry while
-   * HA is managing its services.
+   * The time at which all HA local resource managers (LRMs) have released their watchdog devices, by cluster. A cluster
+   * has no entry while HA is managing its services.
    */
   readonly #haReleasedAtMs = new Map<string, number>()
   /** The hosts that were still running when their UPS battery ran out. */
@@ -273,8 +273,8 @@ export class SiteModel {
   }
 
   /**
-   * Simulates disarming or arming HA. If the services are only set to `ignored`, the LRMs keep their watchdogs for
-   * another ten minutes.
+   * Simulates disarming or arming HA. The `ignore` method sets the HA services to `ignored` instead of disarming HA.
+   * With that method, the local resource managers (LRMs) take about ten minutes to release their watchdog devices.
    */
   #setHa({ do: actionType, cluster, method }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
     if (actionType === 'quiet-ha') {
