@@ -71,8 +71,8 @@ function groupIntoFindings(
 }
 
 /**
- * Builds an `isKnown` function that keeps an alert open while any of its backups is in the `unknown` state.
- * `getSubject` maps a backup to its alert subject.
+ * Builds an `isKnown` function for a backup alert. The alert stays open while any backup with the same subject is in
+ * the `unknown` state. `getSubject` returns the alert subject of a backup.
  */
 function areBackupStatesKnown(getSubject: (backup: ExpectedBackup) => string): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) =>

@@ -42,7 +42,7 @@ export function parseCalendar(schedule: string): Calendar | undefined {
   const [, weekdays, years, months, days, hours, minutes] = parts
   const weekday = weekdays === undefined ? () => true : parseWeekdays(weekdays)
   const [year, month, day] = [parseField(years, 0), parseField(months, 1), parseField(days, 1)]
-  // An event without a time is due at midnight. A time that is a single number means that minute of every hour.
+  // A schedule without a time is due at midnight. A single number is a minute, so `15` is due hourly at :15.
   const [hour, minute] = [parseField(minutes === undefined ? '0' : hours, 0), parseField(minutes ?? '0', 0)]
   if (!weekday || !year || !month || !day || !hour || !minute) return undefined
   const timesS: number[] = []
@@ -124,7 +124,10 @@ export function formatTimestamp(atS: number, offsetS?: number): string {
   return `${year}-${padTwoDigits(month)}-${padTwoDigits(day)} ${clock}${offsetS === undefined ? ' UTC' : ''}`
 }
 
-/** Converts a day number to a date with Howard Hinnant's civil_from_days, because the core must not use Date. */
+/**
+ * Converts days since 1970 to a date, using Howard Hinnant's civil_from_days algorithm. Code in src/core must not use
+ * `Date`.
+ */
 function toCivilDate(daysSince1970: number): { year: number; month: number; day: number } {
   const shifted = daysSince1970 + 719_468
   const era = Math.floor(shifted / 146_097)

@@ -18,18 +18,18 @@ export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
 }
 
 /**
- * How early a run may start and still be treated as the scheduled run. This allows for a one-hour change in the UTC
- * offset, such as a daylight saving change. Jobs that run at least hourly have no such tolerance.
+ * A backup that starts up to this long before its due time is still treated as the scheduled run. This allows for a
+ * one-hour change in the UTC offset, such as daylight saving time. It does not apply to jobs that run at least hourly.
  */
 const EARLY_START_TOLERANCE_S = 3_900
 /**
- * A scheduled task that starts this close to a job's due time is attributed to that job. The scheduler checks for due
- * jobs once a minute.
+ * If a scheduled task starts within this many seconds of a job's due time, it is treated as a run of that job. The
+ * Proxmox scheduler checks for due jobs once a minute.
  */
 const SCHEDULER_TOLERANCE_S = 300
 /**
- * If the watchdog caused Proxmox to skip a run, the backup is not reported as overdue for this long. This gives a
- * nightly job time to run again.
+ * Proxmox skips a backup if the node is down when it is due. If the watchdog caused the downtime, the backup is
+ * reported as overdue only after this grace period. This gives a nightly job time to run again.
  */
 const SKIPPED_RUN_GRACE_S = 86_400
 
@@ -41,7 +41,7 @@ export type ExpectedBackup = {
   readonly guest: GuestModel
   readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
   readonly lastGood?: GuestBackup
-  /** Details of the missed backup. They are set even if a running backup task may still back up the guest. */
+  /** Details of the missed backup. Also set in the `running` state, when the guest may yet be backed up. */
   readonly missedBackupDetails?: MissedBackupDetails
   /** Why the state is unknown. Omitted if another alert already reports the reason. */
   readonly unknownReason?: string
@@ -52,10 +52,10 @@ export type MissedBackupDetails = {
   readonly hasJobRun: boolean
   /** When the missed run was due. Undefined if the node's time zone is unknown. */
   readonly dueAtS?: number
-  /** Set if the watchdog caused `nodeAtDueTime` to be down when the run was due. Describes what the watchdog did. */
+  /** Describes the watchdog action that took `nodeAtDueTime` down, if the run was due during that downtime. */
   readonly watchdogActionDescription?: string
   readonly nodeAtDueTime: string
-  /** True if the backup is missing only because the watchdog caused the node to be down. */
+  /** True if the only reason for the missing backup is node downtime caused by the watchdog. */
   readonly isCausedByWatchdog: boolean
   readonly suppressedBy?: string
 }
@@ -63,7 +63,7 @@ export type MissedBackupDetails = {
 /** The most recent time at which a job was due on a node, and the runs since then. */
 type ScheduleSlot = {
   readonly dueAtS: number
-  /** Runs that started at or after this time are treated as the run that was due at `dueS`. */
+  /** A backup that started at or after this time is treated as the run scheduled for `dueAtS`. */
   readonly fromSeconds: number
   readonly isDueTimeExact: boolean
   /** The tasks on all nodes that are, or may be, runs of the job. */
@@ -145,8 +145,8 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       }
       if (last === undefined && verdict === 'not-run' && history.fromSeconds > slot.dueAtS) return withState('unknown')
 
-      // Also check the node of the last backup, because HA or an update may have moved the guest off a node that was
-      // down.
+      // HA or a rolling update may have moved the guest off a node that was down. So check both the guest's current
+      // node and the node that last backed it up.
       const findOutageCause = (name: string) => context.evidence.explainWatchdogOutage?.(name, slot.dueAtS * 1000)
       const offNode = [node, last?.node ?? node].find(
         (name) => slot.isDueTimeExact && findOutageCause(name) !== undefined,
@@ -224,7 +224,8 @@ const getBackupCommand = ({ log }: Task) => (typeof log === 'object' ? log.comma
  * have existed at the due time.
  */
 function classifyMissingBackup({ runs }: ScheduleSlot, { node, vmid }: GuestModel, existed: boolean) {
-  // Consider unread logs on all nodes, because the guest may have been on another node at the time.
+  // A task whose log has not been read may have backed up the guest. Consider tasks on all nodes, because the guest may
+  // have migrated since.
   if (runs.some((run) => run.log === 'unread' && (run.id === '' || run.id === String(vmid)))) return 'unread'
   if (runs.length > 0 && runs.every((run) => excludesGuest(getBackupCommand(run), vmid))) return 'waiting'
   const nodeRuns = finishedBackupRuns(runs).filter(
@@ -233,7 +234,7 @@ function classifyMissingBackup({ runs }: ScheduleSlot, { node, vmid }: GuestMode
   if (nodeRuns.length === 0) return 'not-run'
   if (nodeRuns.some(isAbortedBackupRun)) return 'failed'
   if (nodeRuns.some((run) => isTaskSuccessful(run) && !getBackupCommand(run) && !hasResults(run))) return 'unread'
-  // If the run of a pool job omitted the guest, the guest was probably added to the pool afterwards.
+  // If the job backs up a pool and its run omitted the guest, the guest probably joined the pool after the run.
   return existed && !nodeRuns.every((run) => getBackupCommand(run)?.pool !== undefined) ? 'left-out' : 'waiting'
 }
 

@@ -24,11 +24,13 @@ export function listEnabledJobs({ backups }: ClusterModel): readonly BackupJob[]
 }
 
 /**
- * Returns the guests that a job is known to back up, excluding templates.
+ * Returns the guests that a job is known to back up, excluding templates. Guests that Proxmox lists as having
+ * no backup job are also excluded.
  *
- * The token may be unable to see a guest's pool. Such a guest is assigned to a pool job in two cases:
- * - `isInPool` returns true.
- * - Proxmox does not list the guest as lacking a backup job, and no other job could cover it.
+ * The API token may lack permission to see which pool a guest is in. If the job backs up a pool, such a guest is
+ * included in two cases:
+ * - `isInPool` returns true for the guest.
+ * - No other job could cover the guest.
  */
 export function listJobGuests(model: ClusterModel, job: BackupJob, isInPool?: (guest: GuestModel) => boolean) {
   const otherJobs = model.backups?.value.jobs.filter((other) => other !== job) ?? []
@@ -53,7 +55,7 @@ export const backupJobKey = ({ id, schedule, storage }: BackupJob) => `${id} ${s
 
 /**
  * Records when each guest was first seen in each job, because Proxmox does not record when a job was created or edited.
- * This reading sends no requests.
+ * The times are derived from the cluster model, so no API requests are sent.
  */
 export const jobMembers: Reading<JobMembers> = {
   name: 'backup-job-members',

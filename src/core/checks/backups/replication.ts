@@ -53,7 +53,10 @@ const replicationFailedAlert: CheckAlert = {
   describeResolution: replicationResolutionMessage('succeeded'),
 }
 
-/** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
+/**
+ * Returns a reason to suppress the alert if a reboot of the source or target node explains the job's failure. Proxmox
+ * retries failed jobs automatically.
+ */
 function rebootSuppressionReason(
   { source, target, lastTryS }: ReplicationStatus,
   { boots, cleanStops, model }: ClusterContext,
@@ -69,8 +72,8 @@ function rebootSuppressionReason(
 }
 
 /**
- * Proxmox waits up to half an hour before it retries a failed job (pve-guest-common, PVE/ReplicationState.pm,
- * job_status).
+ * How long to wait after a node boots for a failed job to be retried. Proxmox waits up to half an hour between attempts
+ * (pve-guest-common, PVE/ReplicationState.pm, job_status).
  */
 const REPLICATION_BOOT_GRACE_S = 2_400
 

@@ -26,7 +26,7 @@ const TASKS_PATH = '/nodes/{node}/tasks'
 const FULL_TASK_LIST_LIMIT = 5_000
 /** If a node lists at least this many tasks, log rotation may have removed older ones. */
 const MIN_TASKS_AFTER_ROTATION = 400
-/** At least this many runs are kept, regardless of the schedules, so that the last successful backup can be found. */
+/** The minimum number of runs to keep, however old they are, so that the last successful backup can be found. */
 const MIN_RUNS = 20
 const MAX_RUNS = 300
 const LOG_LINES_PER_PAGE = 5_000
@@ -75,7 +75,10 @@ export const backupHistory: Reading<BackupHistory> = {
 
 const hasLog = ({ log }: Task) => typeof log === 'object' && log.whole
 
-/** Merges the finished backup tasks of several lists, newest first. Among duplicates, it prefers one that has a log. */
+/**
+ * Merges the finished backup tasks of several lists, newest first. If a task appears more than once, a copy with a log
+ * is preferred.
+ */
 function mergeRuns(...lists: (readonly Task[])[]): Task[] {
   const byId = new Map<string, Task>()
   for (const task of lists.flat()) {
@@ -154,8 +157,8 @@ export const getBackupIndex = memoizeByIdentity((context: ClusterContext): Backu
 })
 
 /**
- * Reports whether two storages may be the same. Undefined matches any storage, because a job without a storage uses the
- * node's default, and a run that ends early may not log its storage.
+ * Reports whether two storage names may refer to the same storage. Undefined matches any name, because the storage is
+ * not always known. A job without a storage uses the node's default, and a run that ends early may not log its storage.
  */
 export function mayBeSameStorage(a: string | undefined, b: string | undefined): boolean {
   return a === undefined || b === undefined || a === b

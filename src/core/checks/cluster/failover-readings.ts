@@ -85,8 +85,9 @@ const bridgesReading: Reading<readonly string[]> = {
 }
 
 /**
- * The poll interval of the resource mapping and Ceph readings. It is short so that they quickly detect when the cluster
- * starts using these features. If nothing has changed, they send requests only every REFRESH_INTERVAL_MS.
+ * The poll interval for resource mappings and the Ceph layout. It is short so that the watchdog notices quickly when
+ * the cluster starts using either feature. Otherwise, a poll reuses the previous result until it is REFRESH_INTERVAL_MS
+ * old.
  */
 const OPTIONAL_FEATURE_POLL_MS = 2 * MINUTE
 const isRecent = (at: Instant, now: Instant) => elapsedMs(at, now) < REFRESH_INTERVAL_MS

@@ -23,8 +23,8 @@ function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
 }
 
 /**
- * Returns a reason to suppress the alert while a node is offline or in maintenance. During that time, guests run on
- * other nodes than usual and HA has fewer nodes to fail over to. The absent node is reported separately.
+ * Returns a reason to suppress the alert while a node is offline or in maintenance. During that time, guests may be
+ * away from their usual nodes, and HA has fewer failover targets. The unavailable node is reported separately.
  */
 function describeUnavailableNode({ model, evidence }: ClusterContext): string | undefined {
   const absentNode = model.nodes.find(

@@ -76,8 +76,8 @@ const haFencingAlert: CheckAlert = {
 }
 
 /**
- * The HA service states that are harmless or that another alert reports. `disabled` is not a state of the HA manager;
- * the API derives it from `stopped`.
+ * The HA service states that are either harmless or covered by another alert. The API reports some stopped services as
+ * `disabled`, although the HA manager itself has no such state.
  */
 const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== 'recovery'), 'disabled'])
 
@@ -115,7 +115,10 @@ const haStuckAlert: CheckAlert = {
   describeResolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),
 }
 
-/** Watchdog warnings older than this are ignored, because a node is reset within two minutes of the first warning. */
+/**
+ * The maximum age of a journal warning that the HA watchdog is about to reset a node. Older warnings are ignored,
+ * because the reset happens within two minutes of the first warning.
+ */
 const FENCE_COUNTDOWN_MS = 150_000
 
 const fenceCountdownAlert: CheckAlert = {
@@ -130,7 +133,7 @@ const fenceCountdownAlert: CheckAlert = {
     Object.entries(evidence.imminentFences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
-  // Without data on imminent fencing, the check cannot tell whether the countdown has stopped, so the alert stays open.
+  // Keep the alert open while fencing warnings are unavailable, because the node may still be about to reset.
   isKnown: ({ evidence }) => evidence.imminentFences !== undefined,
   describeResolution: nodeResolutionMessage(({ name, online, own }) => {
     const prefix = `The HA watchdog on ${name} is no longer counting down to a reset`

@@ -77,9 +77,10 @@ const nodeLeftAlert: CheckAlert = {
     const { members, endpoints, withoutHost, spareHosts } = compareWithConfiguration(context)
     const isMember = (node: string | undefined) => members.some(({ name }) => name === node)
     const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))
-    // A configured host that is not a cluster member may never have been one. Treat it as a former node in two cases:
-    // - It was seen as a member earlier.
-    // - An endpoint points at it and is not matched to a member, and every member already has its own host entry.
+    // Some configured hosts were never cluster members. A non-member host is treated as a former node in two cases:
+    // - The host was seen as a member earlier.
+    // - Every current member has its own host entry, and a leftover endpoint points at this host. A leftover endpoint
+    //   is one that is not matched to any member.
     const seen = [
       ...(context.evidence.hostsMatchedToNodes ?? []),
       ...context.open('PveNodeLeft').map(({ subject }) => subject),

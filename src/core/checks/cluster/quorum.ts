@@ -84,8 +84,8 @@ const quorumAtRiskAlert: CheckAlert = {
   findProblems(context) {
     const { nodes } = context.model
     const margin = clusterWideMargin(context.model)
-    // A single node, or a two-node cluster without a QDevice, can never survive a node failure. The audit reports that
-    // instead.
+    // A single node, or a two-node cluster without a QDevice, can never survive a node failure. The audit reports such
+    // setups, so they do not trigger this alert.
     if (
       margin === undefined ||
       nodes.length < 2 ||

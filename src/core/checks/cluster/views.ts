@@ -42,7 +42,7 @@ const clusterViewMismatchAlert: CheckAlert = {
   describeResolution: () => 'The nodes agree on the state of the cluster again.',
 }
 
-/** Reports whether any poll has succeeded or failed since startup. Nothing is known before that. */
+/** Reports whether at least one poll of the cluster has finished since startup, successfully or not. */
 function hasBeenPolled({ viewComparison, unreachableEndpointErrors }: ClusterModel): boolean {
   return Object.keys(viewComparison.views).length + Object.keys(unreachableEndpointErrors).length > 0
 }
@@ -103,7 +103,10 @@ function formatErrorSuffix(node: NodeModel, model: ClusterModel): string {
   return error === undefined ? '.' : `: ${error.sentence}`
 }
 
-/** Finds a node's endpoint by address, because an endpoint that never responded has no known node name. */
+/**
+ * Finds a node's unreachable endpoint. Endpoints are matched by address, because an endpoint's node name is unknown
+ * until it responds.
+ */
 function findUnreachableEndpoint(
   { name, ip }: NodeModel,
   { unreachableEndpointErrors }: ClusterModel,

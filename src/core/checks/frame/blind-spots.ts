@@ -34,9 +34,9 @@ export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
 const SERVER_OFF_FAILURES: ReadonlySet<ApiFailure> = new Set(['unreachable', 'timeout'])
 
 export type BlindSpot = UncheckedItem & {
-  /** The reading for which the token lacks a privilege. */
+  /** The API query that failed, if the cause is a privilege that the API token lacks. */
   readonly forbiddenReading?: Pick<Reading, 'description' | 'requiredPrivileges'>
-  /** True if the blind spot is expected, or if another alert reports its cause. */
+  /** True if the data is expected to be unavailable, or if another alert already reports the cause. */
   readonly hasKnownCause?: boolean
 }
 
@@ -92,7 +92,10 @@ function findUnreadableSections({ sections = [] }: AnyCheck, { model }: ClusterC
   return spots
 }
 
-/** Describes the journal as if it were a reading, so that a missing privilege is reported in the same way. */
+/**
+ * The description and required privileges of the journal. They have the same form as in a `Reading`, so that the same
+ * code can report missing privileges for both.
+ */
 const JOURNAL_READING_METADATA: Pick<Reading, 'description' | 'requiredPrivileges'> = {
   description: 'the journal',
   requiredPrivileges: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
@@ -138,8 +141,8 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
     ...new Set(getBlindSpots(context).flatMap((spot) => spot.forbiddenReading ?? [])),
   ]
   /**
-   * Reports whether every reading either has current data or failed because of a missing privilege. After a restart,
-   * open alerts do not resolve until this returns true.
+   * Reports whether every API query of the checks has either returned current data or failed for lack of a privilege.
+   * After the watchdog restarts, open alerts do not resolve until this returns true.
    */
   const hasTriedAll = (context: CheckContext, subject: string) =>
     checks.every((check) => {

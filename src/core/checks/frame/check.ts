@@ -22,7 +22,7 @@ export type CheckArea = (typeof CHECK_AREAS)[number]
 export const CHECK_STATES = ['ok', 'failing', 'unknown', 'not-applicable'] as const
 export type CheckState = (typeof CHECK_STATES)[number]
 
-/** An alert that has been raised and not yet cleared, possibly before the watchdog restarted. */
+/** An alert that has been raised and not yet cleared. It may have been raised before the watchdog last restarted. */
 export type OpenAlert = {
   readonly name: string
   readonly subject: string
@@ -38,7 +38,7 @@ export type CheckContext = {
   /** The configured name of the cluster or Backup Server. */
   readonly source: string
   readonly now: Instant
-  /** Returns the state of a reading. Omit `node` if the reading is polled once for the whole cluster or server. */
+  /** Returns the result of a polled API query. Omit `node` if the query is for the whole cluster or server. */
   read<T>(reading: Reading<T>, node?: string): ReadingState<T>
   /** Returns a reading's current value for each node. Skips nodes whose value is unknown or not applicable. */
   listKnownValues<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: Instant }[]
@@ -53,7 +53,7 @@ export type CheckContext = {
   readonly grantCommand?: (needs: readonly RequiredPrivilege[]) => string
 }
 
-/** The cluster data that checks can use without declaring a reading. */
+/** The cluster data that is available to every check, without any additional API queries. */
 export type ClusterFacts = {
   readonly model: ClusterModel
   readonly boots: BootsByNode
@@ -70,18 +70,18 @@ export type BackupServerContext = CheckContext & { readonly clusters: readonly C
 export type Finding = {
   /** The affected object, such as `pve1/tank`. It is empty for the cluster or server itself. */
   readonly subject: string
-  /** The description shown to users. It must not contain elapsed times, so that it changes only when the facts do. */
+  /**
+   * The description shown to users. It must not contain elapsed times, because the text should change only when the
+   * problem changes.
+   */
   readonly sentence: string
   /** Additional labels that cannot be derived from the subject. */
   readonly labels?: Labels
-  /**
-   * Additional label sets for the metric that Prometheus alerts on. The finding is exported as one series per label
-   * set.
-   */
+  /** Additional label sets for this finding's Prometheus metric. One series is exported per label set. */
   readonly series?: readonly Labels[]
   /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
   readonly suppressedBy?: string
-  /** Identifies the occurrence. A new value makes the alert fire again even if it never resolved. */
+  /** Identifies this occurrence of the problem. If the ID changes, the alert fires again even if it never resolved. */
   readonly occurrenceId?: string
 }
 
@@ -103,8 +103,8 @@ export type CheckAlert<Context = ClusterContext> = {
   /** Suppresses new alerts while the power failure plan shuts the cluster down and starts it again. */
   readonly isExpectedInPowerFailure?: boolean
   /**
-   * A Prometheus rule to use instead of the generated one. It also works for users who scrape only
-   * prometheus-pve-exporter.
+   * A custom Prometheus rule that replaces the generated rule for this alert. The custom rule works even if Prometheus
+   * scrapes only prometheus-pve-exporter.
    */
   readonly exporterRule?: {
     readonly expr: string
@@ -120,12 +120,12 @@ export type CheckAlert<Context = ClusterContext> = {
   /** Returns all current problems. It is called every few seconds. */
   findProblems(context: Context): readonly Finding[]
   /**
-   * Reports whether current data confirms that a problem has ended. It is called for each open alert that
-   * `findProblems` no longer returns. The alert stays open until the result is true. The default requires all of the
-   * check's sections and readings to be current for the subject's node.
+   * Reports whether current data confirms that a problem is gone. It is called for each open alert that `findProblems`
+   * no longer returns, and the alert stays open until it returns true. By default, all polled data that the check uses
+   * must be current for the subject's node.
    */
   isKnown?(context: Context, subject: string): boolean
-  /** Describes how the alert ended: either the subject has recovered, or the check no longer applies to it. */
+  /** Returns the message for a resolved alert. It says that the subject has recovered or is no longer checked. */
   describeResolution(subject: string, context: Context): string
 }
 
@@ -183,8 +183,8 @@ type BaseCheck<Context> = {
    */
   applies?(context: Context): boolean
   /**
-   * Returns what the check cannot evaluate. Unreadable sections and readings are reported automatically and need not be
-   * included.
+   * Returns the items that the check cannot evaluate. There is no need to include data that could not be fetched,
+   * because fetch errors are reported automatically.
    */
   listUncheckedItems?(context: Context): readonly UncheckedItem[]
   /** Returns the rows that the web page and the API show. It is called only on request. */

@@ -14,12 +14,12 @@ import { type CheckSettings, DEFAULT_CHECK_SETTINGS, thresholdValue } from './th
 
 /** The data that the engine has collected for the checks of one source (a cluster or a Backup Server). */
 export type CheckInputs = {
-  /** The results of the readings, by `readingKey`. */
+  /** The results of the polled API queries, keyed by `readingKey`. */
   readonly readings?: ReadonlyMap<string, ReadingRecord>
-  /** The values of the journal readings, by `readingKey`. */
+  /** The values derived from the nodes' journals, keyed by `readingKey`. */
   readonly journals?: ReadonlyMap<string, unknown>
   readonly settings?: CheckSettings
-  /** The open alerts of all sources. */
+  /** The open alerts of all clusters and Backup Servers. */
   readonly open?: readonly OpenAlert[]
   readonly grantCommand?: CheckContext['grantCommand']
   readonly mayBeOff?: boolean

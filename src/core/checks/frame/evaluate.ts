@@ -22,7 +22,7 @@ export type EvaluatedCheckAlert = {
   readonly findings: readonly Finding[]
   /** The open alerts whose problem is gone, as confirmed by current data. */
   readonly ended: readonly OpenAlert[]
-  /** The open alerts that the check no longer reports, but whose problem is not yet confirmed to be gone. */
+  /** The open alerts that the check no longer reports. They stay open until current data confirms the recovery. */
   readonly unconfirmedAlerts: readonly OpenAlert[]
 }
 
@@ -169,8 +169,8 @@ function findingToObservations(
   previousEpisode: string | undefined,
 ): AlertObservation[] {
   if (suppressedBy !== undefined) {
-    // Suppression clears a pending alert. A firing alert is left unchanged, because its problem began before the
-    // suppression did.
+    // A suppressed finding clears its alert if the alert is still pending. A firing alert is left unchanged, because
+    // the problem existed before it was suppressed.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: suppressedBy }]
   }
   const activeObservation: AlertObservation = { name, subject, holds: true, sentence, ...(labels && { labels }) }

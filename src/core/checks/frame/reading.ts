@@ -16,50 +16,55 @@ export type ReadRequest = {
 }
 export type ReadResponse = Result<{ value: unknown }, CodedFailure<ApiFailure>>
 
-/** The steps of a reading. The generator only describes requests; the engine sends them one at a time. */
+/**
+ * A generator that yields the API requests of a `Reading`. It does no I/O; the engine sends the requests one at a time.
+ */
 export type ReadSteps<T> = Generator<
   (ReadRequest & { readonly isOptional?: true }) | CodedFailure<ApiFailure>,
   T,
   ReadResponse
 >
 
-/** Sends a GET request and returns the `data` field of the response. If the request fails, the whole reading fails. */
+/**
+ * Sends a GET request and returns the `data` field of the response. If the request fails, the calling `Reading.read` is
+ * aborted with that error.
+ */
 export function* get(path: string, params?: ReadRequest['params']): ReadSteps<unknown> {
   const response = yield { path, params }
   return response.ok ? response.value : undefined
 }
 
 /**
- * Like `get`, but lets the caller handle a failed request. A request that hangs or is aborted still fails the whole
- * reading.
+ * Like `get`, but returns a failure to the caller. If the request hangs or is canceled, the calling `Reading.read` is
+ * still aborted.
  */
 export function* tryGet(path: string, params?: ReadRequest['params']): ReadSteps<ReadResponse> {
   return yield { path, params, isOptional: true }
 }
 
-/** Aborts the reading with a failure that `tryGet` returned. */
+/** Aborts the calling `Reading.read` with a failure that `tryGet` returned. */
 export function* fail(response: CodedFailure<ApiFailure>): ReadSteps<undefined> {
   yield response
   return undefined
 }
 
-/** The result of a reading on a node that does not have the feature, such as ZFS. */
+/** The value that `Reading.read` returns if a node does not have the queried feature, such as ZFS. */
 export const NOT_APPLICABLE = Symbol('not applicable')
 
 export type ReadContext<T> = {
-  /** The node being read. It is empty unless the reading is polled per node. */
+  /** The name of the node being queried. Empty if the query is for the whole cluster or server. */
   readonly node: string
   readonly now: Instant
-  /** The cluster being read, or all clusters if the source is a Backup Server. */
+  /** The cluster being queried. When a Backup Server is queried, this lists all clusters. */
   readonly clusters: readonly ClusterModel[]
   readonly server?: BackupServerIdentity
-  /** The last value of this reading for this node, however old it is. */
+  /** The last value that this query returned for this node, however old it is. */
   readonly previous?: T
-  /** Returns the value of a journal reading for this node. */
+  /** Returns the value that `reading` has derived from this node's journal. */
   journal?<V>(reading: JournalReading<V>): V | undefined
 }
 
-/** Data that is polled only for checks. Several checks may share one reading, which is then polled once. */
+/** An API query that is polled to provide data for checks. If several checks share a query, it is polled only once. */
 export type Reading<T = unknown> = {
   /** A unique name, used as the `section` label of the API call metrics. */
   readonly name: string
@@ -71,8 +76,8 @@ export type Reading<T = unknown> = {
   /** The age after which the value is treated as unknown. The default is twice the interval plus five minutes. */
   readonly maxAgeMs?: number
   /**
-   * True if each request occupies one of pvedaemon's three workers. If such a request hangs, all slow readings of the
-   * node are paused and then retried with a long backoff.
+   * True if each request occupies one of pvedaemon's three workers. If such a request hangs, all slow queries to that
+   * node are paused and later retried with a long backoff.
    */
   readonly isSlow?: boolean
   /**
@@ -98,8 +103,8 @@ export function mayStillBeRunning(code: ApiFailure): boolean {
 }
 
 /**
- * Runs a reading. The generator yields each request and must be resumed with the response. It returns the value of the
- * reading or a failure.
+ * Runs `reading.read` and returns its value or a failure. The generator yields each API request, and the caller must
+ * resume it with the response.
  */
 export function* runReading<T>(
   reading: Reading<T>,
@@ -132,7 +137,7 @@ function isFatalForReading(code: ApiFailure): boolean {
   return mayStillBeRunning(code) || code === 'aborted'
 }
 
-/** The current state of a reading on one node. */
+/** The current state of a polled API query on one node. */
 export type ReadingState<T> =
   | { readonly state: 'known'; readonly value: T; readonly at: Instant }
   | { readonly state: 'not-applicable' }
@@ -143,7 +148,7 @@ export type ReadingState<T> =
       readonly error?: ReadError
     }
 
-/** The result of polling a reading on one node: the last value and the last error. */
+/** The result of polling an API query on one node: the last value and the last error. */
 export type ReadingRecord = {
   readonly last?: { readonly value: unknown; readonly at: Instant }
   readonly error?: ReadError
@@ -158,8 +163,7 @@ export function maxReadingAgeMs({ maxAgeMs, intervalMs }: Reading): number {
 }
 
 /**
- * A reading that derives a per-node value from journal lines as they arrive. The value is lost when the watchdog
- * restarts.
+ * Derives a value for each node from its journal lines as they arrive. The value is lost when the watchdog restarts.
  */
 export type JournalReading<T = unknown> = {
   readonly name: string
@@ -176,7 +180,9 @@ export type JournalReading<T = unknown> = {
   ): T | undefined
 }
 
-/** Passes new journal lines of a node to the readings, and stores their values by `readingKey`. */
+/**
+ * Passes a node's new journal lines to each `JournalReading`, and stores the updated values under their `readingKey`.
+ */
 export function applyJournalLines(
   values: Map<string, unknown>,
   readings: readonly JournalReading[],

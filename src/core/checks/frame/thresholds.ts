@@ -30,8 +30,8 @@ const SELECTOR_WEIGHTS = [
 ] as const
 
 /**
- * Returns the value of a threshold for `target`. The most specific matching override takes precedence, or the last one
- * if several are equally specific. If no override matches, the configured value or the default is returned.
+ * Returns the value of a threshold for `target`. The most specific matching override wins. If several are equally
+ * specific, the last one wins. If no override matches, the configured value or the default is returned.
  */
 export function thresholdValue(
   { thresholds, overrides }: CheckSettings,

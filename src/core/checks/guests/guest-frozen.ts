@@ -36,8 +36,9 @@ function findPauseTask({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): T
 }
 
 /**
- * Reports whether the VM is paused on purpose. A pause by a user is accepted for up to `thresholds.guestPaused`. A
- * suspend by the guest OS is accepted if the VM is not required to run.
+ * Reports whether the VM is paused on purpose, which is the case if either of these holds:
+ * - A user paused the VM no longer than `thresholds.guestPaused` ago.
+ * - The guest OS suspended itself, and the VM is not required to run.
  */
 function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean {
   if (guest.frozen === 'suspended') return shouldRun(guest) === false

@@ -28,8 +28,8 @@ const stuckLock: CheckAlert = {
       .map((guest) => ({
         subject: guest.id,
         sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
-        // Suppress the finding while a task runs, instead of dropping it, so that an open alert does not resolve. The
-        // lock may still be stale, because a new task (such as the nightly backup) does not remove it.
+        // While a task runs, the finding is suppressed rather than dropped, so that an open alert does not resolve. A
+        // new task, such as the nightly backup, does not remove a stale lock.
         suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,

@@ -13,8 +13,8 @@ type OomKill = {
   /** Whether the whole node ran out of memory, rather than the guest reaching its own limit. */
   readonly isGlobal: boolean
   /**
-   * True if the kill stops the whole guest. False if it hit a container process other than init, so the container may
-   * still be running.
+   * True if the OOM kill stops the whole guest. False if the killed process was in a container and was not its init
+   * process. In that case, the container may still be running.
    */
   readonly isFatal: boolean
   readonly at: Instant
@@ -35,8 +35,8 @@ const RECENT_KILL_WINDOW_MS = 5 * MINUTE
 const RECOVERED_AFTER_S = 600
 
 /**
- * Matches the killed process's cgroup in the kernel's OOM message (Linux, mm/oom_kill.c). The pattern uses the
- * `task_memcg` field, because `oom_memcg` names the cgroup that reached its memory limit instead.
+ * Matches the cgroup of the killed process in the kernel's OOM message (Linux, mm/oom_kill.c). That cgroup is in the
+ * `task_memcg` field. The similar `oom_memcg` field names the cgroup that reached its memory limit.
  */
 const VICTIM_CGROUP_PATTERN = /task_memcg=\/(?:qemu\.slice\/(\d+)\.scope|lxc\/(\d+)([^,]*))/
 

@@ -58,8 +58,8 @@ const linkStatesReading: JournalReading<LinkStates> = {
     if (identifier !== 'corosync') return before
     const configured = /Configured link number (\d+)/.exec(message)?.[1]
     if (configured !== undefined) {
-      // corosync logs its link numbers in ascending order at each start and reload. Drop stored numbers that are equal
-      // to or higher than the new one, because they are left over from an earlier start or reload.
+      // corosync logs all its link numbers in ascending order at each start and reload. Any stored number that is not
+      // lower than this one must be from an earlier start or reload, so drop it.
       return { ...before, configured: [...(before.configured ?? []).filter((entry) => entry < configured), configured] }
     }
     const lostPeerId = Number(/host: (\d+) has no active links/.exec(message)?.[1])
@@ -82,9 +82,9 @@ function applyLinkChange(links: readonly Link[], change: Omit<Link, 'isPeerLost'
   const others = links.flatMap((entry) => {
     if (entry === last) return []
     if (entry.peerId !== peerId || !entry.isPeerLost) return [entry]
-    // `entry` is a different link to the same peer, and the peer is marked as lost. If the changed link came up, the
-    // peer is reachable again. If it went down, the peer must have reconnected unnoticed, so `entry` is outdated and is
-    // dropped.
+    // `entry` is another link to the same peer, recorded while the peer was unreachable. If `change` is a link coming
+    // up, the peer is reachable again. If it is a link going down, the peer must have reconnected unnoticed in the
+    // meantime. `entry` is then outdated, so drop it.
     return isUp ? [{ ...entry, isPeerLost: false }] : []
   })
   return [...others, { ...change, isPeerLost: false, flaps }].slice(-MAX_LINKS)
