@@ -59,7 +59,10 @@ export function decideRecovery(context: RecoveryContext): RecoveryDecision {
     : { action: 'hold', monitorState, hold }
 }
 
-/** Returns an external condition that could explain why a VM is stalled, or could keep it from booting again. */
+/**
+ * Returns a reason not to reset a VM, such as a lock, a running task or a storage problem. Such conditions can make a
+ * healthy VM appear hung, or keep it from booting after a reset.
+ */
 export function findClusterResetBlocker(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
   if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
     return {
@@ -96,9 +99,11 @@ export function findGuestStorageProblem(
 }
 
 /**
- * Returns a hold (a reason not to reset the VM) if other VMs appear to be hung too, which suggests a storage problem.
- * Another VM is considered hung if its state is `io-error` or `unresponsive`. An inactive VM is also considered hung if
- * it has missed a guest agent ping, or has been inactive for about as long as this VM.
+ * Blocks the reset of a VM if other VMs appear to be hung too, which suggests a storage problem. Another VM is
+ * considered hung in any of these cases:
+ * - Its state is `io-error` or `unresponsive`.
+ * - It is inactive and has missed a guest agent ping.
+ * - It has been inactive for about as long as the VM to be reset, or longer.
  */
 function findMultipleHungGuestsBlocker({ guest, model, guestStates, policy, now }: RecoveryContext): Hold | undefined {
   const guestInactiveMs = Math.max(
@@ -174,8 +179,8 @@ export function wasResetInLastDay({ record }: GuestMonitorState, now: Instant): 
 }
 
 /**
- * Returns the reason why the watchdog may not reset a hung VM, such as a failure of its own network. Dry-run mode is
- * checked last, so that it is reported only if nothing else blocks the reset.
+ * Returns the reason why a hung VM must not be reset, for example because proxmox-watchdog has lost its network
+ * connection. Dry-run mode is reported only if nothing else blocks the reset.
  */
 export function findGlobalResetBlocker(state: State, target: HoldTarget, now: Instant): Hold | undefined {
   const [hold] = listActiveHolds(state, 'guest-recovery', target, now)

@@ -14,8 +14,8 @@ import type {
 import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * The updated tracking state of a VM. If a new expiry of the VM's watchdog was detected, `resetSource` names the source
- * that reported it.
+ * The updated monitoring state of a VM. `resetSource` is set if the VM's watchdog has just been found to have expired.
+ * It names the source of that information, such as the guest agent.
  */
 export type GuestMonitorUpdate = GuestMonitorState & { readonly resetSource?: ResetSource }
 
@@ -24,7 +24,10 @@ export type GuestMonitorUpdate = GuestMonitorState & { readonly resetSource?: Re
  * classified as a probable watchdog reset.
  */
 export const RESET_EVIDENCE_WAIT_MS = 180_000
-/** Another source may report a watchdog expiry before the journal does. This is how far the journal may lag behind. */
+/**
+ * The maximum expected delay of the journal. A watchdog expiry may appear in the journal this long after another
+ * source, such as the guest agent, reported it.
+ */
 const JOURNAL_LAG_MS = 3_600_000
 const MAX_STORED_JOURNAL_LINES = 20
 
@@ -102,15 +105,17 @@ export function recordPageFaults(monitor: GuestMonitorState, { faults }: VmSampl
 }
 
 /**
- * Records the boot information that the guest agent reports. A watchdog reset is counted only if the guest has rebooted
- * since the last check. This avoids duplicates, because the driver's `bootstatus` flag stays set until the next boot.
+ * Records the boot information that the guest agent reports. After a watchdog reset, the driver's `bootstatus` flag
+ * stays set until the next boot. To avoid duplicates, a reset is counted only if the guest has rebooted since the last
+ * check.
  */
 export function recordGuestBoot(
   { record, observations }: GuestMonitorState,
   boot: GuestBoot,
   now: Instant,
 ): GuestMonitorUpdate {
-  // The agent may start before the driver is loaded, so wait for the driver before evaluating the boot.
+  // The guest agent may start before the watchdog driver is loaded. Wait for the driver, because it reports whether the
+  // watchdog caused this boot.
   if (boot.timer === undefined) {
     const restart =
       observations.restart && elapsedMs(observations.restart.at, now) < RESET_EVIDENCE_WAIT_MS
@@ -132,8 +137,8 @@ export function recordGuestBoot(
 const RESTART_TASK_PATTERN = /^(?:qm(?:reset|reboot|start|stop|shutdown|rollback|restore|resume)|qmigrate|ha\w+)$/
 
 /**
- * Classifies a VM restart that the guest agent did not explain. `device` is the VM's active watchdog, and `tasks` are
- * the Proxmox tasks around the restart.
+ * Decides whether the watchdog caused a VM restart when the guest agent has not reported a cause. `device` is the VM's
+ * active watchdog device. `tasks` are the Proxmox tasks from around the time of the restart.
  */
 export function classifyUnexplainedRestart(
   { record, observations }: GuestMonitorState,

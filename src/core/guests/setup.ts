@@ -7,9 +7,11 @@ export function guestSystemFromOsId(id: string): GuestSystem | undefined {
 }
 
 /**
- * A script that makes systemd feed the i6300esb watchdog, now and after each boot. It installs a systemd unit instead
- * of static configuration files, because modules-load.d does not load blacklisted modules and /dev/watchdog0 may be a
- * different watchdog. The unit does nothing if the device is missing or another program already feeds it.
+ * A script that makes systemd feed the i6300esb watchdog, now and after each boot. It installs a systemd unit, which
+ * does nothing if the device is missing or another program already feeds it.
+ *
+ * Static configuration files would not be enough: modules-load.d does not load blacklisted modules, and /dev/watchdog0
+ * may be a different watchdog.
  */
 export const WATCHDOG_FEED_SCRIPT = String.raw`cat >/usr/local/sbin/feed-i6300esb <<'EOF'
 #!/bin/sh -e

@@ -13,8 +13,8 @@ export interface TimeZoneCalendar {
   /** Converts a timestamp to local time. `weekday` is 0 for Sunday. */
   toLocalTime(wallMs: number): CivilTime & { readonly weekday: number }
   /**
-   * Converts local time to a timestamp. Out-of-range days and hours skipped by a daylight saving change are normalized.
-   * For example, day 0 is the last day of the previous month.
+   * Converts local time to a timestamp. An out-of-range day is normalized, so day 0 is the last day of the previous
+   * month. A time that does not exist because of a daylight saving change is normalized too.
    */
   toWallMs(civil: CivilTime): number
 }

@@ -18,8 +18,8 @@ export function chartColumnValues(
 }
 
 /**
- * Rounds the maximum of an axis up to 1, 2 or 5 times a power of ten. Byte rates are rounded in the binary unit that
- * fits them, such as KiB/s or MiB/s.
+ * Rounds the maximum of an axis up to 1, 2 or 5 times a power of ten. Byte rates are first converted to a suitable
+ * binary unit, such as KiB/s or MiB/s.
  */
 export function niceAxisMaximum(max: number, unit: 'ratio' | 'bytes-per-second' | 'load'): number {
   if (unit === 'ratio') return [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1].find((axisMax) => max <= axisMax) ?? Math.ceil(max)

@@ -14,8 +14,8 @@ export const TIMEFRAMES = [
 export type Timeframe = (typeof TIMEFRAMES)[number][0]
 
 /**
- * How far a requested range may exceed the span of a timeframe. The ends of a timeframe are not exact, because the
- * newest data point is incomplete and the oldest covers a whole interval.
+ * How far a requested range may extend beyond a timeframe, in seconds. A timeframe has no exact boundaries: its newest
+ * data point is incomplete, and its oldest data point covers a whole interval.
  */
 const TIMEFRAME_TOLERANCE_S = 60
 

@@ -69,8 +69,8 @@ function imageChangeNotices(result: CheckedImage, previous: PreviousImageResult 
   const updates: string[] = []
   const newerTagsText = describeNewerTags(result)
   if (newerTagsText !== undefined && newerTagsText !== describeNewerTags(previous ?? {})) updates.push(newerTagsText)
-  // Do not report an update the first time that an unpinned tag is checked, because the digest of the running image is
-  // unknown. The current digest is only recorded.
+  // If the tag is not pinned to a digest, the digest of the running image is unknown. The first check therefore records
+  // the registry's digest as a baseline and does not report it as an update.
   const isBehind = result.isPinOutdated ?? previous?.digest !== undefined
   if (isBehind && digest !== undefined && digest !== previous?.digest) updates.push(`Its tag now points to ${digest}.`)
   return updates.length === 0

@@ -4,7 +4,7 @@
  * - `missing`: the registry does not have the image, or the reference is invalid.
  * - `unknown`: the registry gave no clear response.
  *
- * `missing` is downgraded to `unknown` if the image might never be pulled.
+ * A missing image is reported as `unknown` if it is not certain that the image is actually used.
  */
 export const IMAGE_STATES = ['exists', 'missing', 'unknown'] as const
 

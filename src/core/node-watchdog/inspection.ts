@@ -25,7 +25,8 @@ export type NodeWatchdogFacts = {
 export type DeviceHolder = { readonly device: string; readonly pid: number; readonly command: string }
 
 /**
- * An entry of /sys/class/watchdog. Fields that the driver does not report are omitted, and ipmi_watchdog has no entry.
+ * A watchdog device listed in /sys/class/watchdog. Fields that the driver does not report are omitted. The
+ * ipmi_watchdog driver does not appear in that directory.
  */
 export type NodeWatchdogDevice = {
   readonly name: string

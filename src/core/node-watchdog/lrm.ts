@@ -1,12 +1,12 @@
 import type { ClusterModel } from '../cluster/model-types.ts'
 
 /**
- * How long an idle HA local resource manager (LRM) takes to release its lock and watchdog. Until then, its node resets
- * if it loses quorum.
+ * How long an idle HA local resource manager (LRM) takes to release its lock and watchdog. Until then, the LRM's node
+ * resets if it loses quorum.
  *
- * The LRM must have no services for more than 60 rounds of 10 s. The count starts one round after the HA manager drops
- * the `ignored` services. See `$max_active_idle_rounds` in PVE/HA/LRM.pm (unchanged from pve-ha-manager 3.6.1 to
- * 5.2.0).
+ * The LRM releases them after more than 60 idle iterations of its main loop, which take 10 s each. It starts counting
+ * one iteration after the HA manager drops the `ignored` services. See `$max_active_idle_rounds` in PVE/HA/LRM.pm
+ * (unchanged from pve-ha-manager 3.6.1 to 5.2.0).
  */
 export const LRM_IDLE_MS = 640_000
 

@@ -28,8 +28,8 @@ export function buildDisarmObservation(
   const { busy } = detectHaTransition(model)
   // HA activity is expected while HA is being disarmed, so it is not reported as a reason to wait.
   const haActivity = ha?.armed === 'disarming' ? undefined : busy
-  // While HA is being re-armed, it may still report `disarmed`. Treat HA as busy during that time, so that a new disarm
-  // request does not mistake the stale status for success.
+  // HA may still report `disarmed` while it is being re-armed. Treat HA as busy during that time. Otherwise, a new
+  // disarm request would see the stale status and assume that it had succeeded.
   const rearmingOwner = owners.find(({ isUndoing }) => isUndoing)
   return {
     ...base,

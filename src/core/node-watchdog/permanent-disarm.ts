@@ -9,9 +9,11 @@ export const MAX_INSPECTION_AGE_MS = 15_000
 const STOP_MUX_TIMEOUT_MS = 1_800_000
 
 /**
- * Returns the next step of a permanent disarm, once HA has released the watchdog. The steps are to mask watchdog-mux,
- * stop it, unload softdog, and verify that the device is closed. watchdog-mux is stopped only if a fresh inspection
- * shows that it has no clients and that the watchdog device can be stopped.
+ * Returns the next step of a permanent disarm, after HA has released the watchdog. The steps are:
+ * 1. Mask watchdog-mux.
+ * 2. Stop watchdog-mux. A fresh inspection must first show that it has no clients and that the device can be stopped.
+ * 3. Unload softdog.
+ * 4. Verify that the watchdog device is closed.
  */
 export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { inside, now } = observation

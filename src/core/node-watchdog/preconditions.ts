@@ -22,8 +22,8 @@ export function isDisarmedManually({ armedState, owners }: DisarmObservation): b
 }
 
 /**
- * Returns the reason to refuse a disarm request, if there is one. The check runs when the request arrives, and is
- * repeated until HA or watchdog-mux has been modified.
+ * Returns the reason to refuse a disarm request, if there is one. The check is repeated until the request makes its
+ * first change to HA or watchdog-mux. It runs again before watchdog-mux is stopped.
  */
 export function checkDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node, cluster } = request
@@ -65,8 +65,8 @@ function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservat
 }
 
 /**
- * Returns the reason not to stop watchdog-mux, if an inspection of the node shows one. Connected clients are not
- * checked here, because they only delay the disarm.
+ * Checks a node's inspection results and returns the reason why watchdog-mux must not be stopped, if there is one.
+ * Connected clients are not a reason to refuse, because the caller waits for them to disconnect.
  */
 export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<DisarmRefusal> | undefined {
   if (!facts.root)
@@ -92,8 +92,8 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
 }
 
 /**
- * Builds the refusal for a cluster in which HA has no services left, but an LRM still holds its watchdog. The user has
- * to wait, because the LRM's idle timeout cannot be shortened.
+ * Builds the error for the case where HA has no services left, but a local resource manager (LRM) still holds its
+ * watchdog. The user has to wait, because the LRM's idle timeout cannot be shortened.
  */
 function buildWatchdogInUseRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObservation): Hold<DisarmRefusal> {
   const verbPhrase = nodesHoldingWatchdog.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'

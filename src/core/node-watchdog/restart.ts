@@ -3,8 +3,9 @@ import type { Instant } from '../time.ts'
 import { addMs } from '../time.ts'
 
 /**
- * Adjusts the timestamps of a stored disarm request after a reboot. The time until re-arming is recomputed from the
- * wall clock, but is capped at the requested duration so that a wrong clock cannot leave HA disarmed for years.
+ * Adjusts the timestamps of a stored disarm request after the machine that runs proxmox-watchdog has rebooted. The time
+ * until re-arming is recomputed from the wall clock. It is capped at the requested duration, so that a wrong clock
+ * cannot leave HA disarmed for years.
  */
 export function adjustDisarmAfterReboot(row: DisarmRow, now: Instant): DisarmRow {
   const { rearmAt, forMs = 0 } = row

@@ -3,7 +3,7 @@ import type { Failure, Result } from '../result.ts'
 import type { Instant } from '../time.ts'
 import type { NodeWatchdogFacts } from './inspection.ts'
 
-/** The latest observations, from which the next step is decided. */
+/** The observed state of a node and its cluster. It determines the next step of a disarm request. */
 export type DisarmObservation = {
   readonly now: Instant
   /** Whether a node with quorum has recently reported the status of the cluster. */

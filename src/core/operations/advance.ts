@@ -8,10 +8,7 @@ import { runChecksBeforePowerCut } from './prechecks.ts'
 import { advancePowerOffPhase, startTurningOn } from './turning-off.ts'
 import { advancePowerOnPhase } from './turning-on.ts'
 
-/**
- * Advances each running power operation by one step. An operation that was just created is skipped until it has been
- * committed.
- */
+/** Advances each running power operation by one step. A new operation is skipped until it has been saved. */
 export function advanceOperations(draft: Draft, before: State['operations']): void {
   for (const { id } of listOperations(draft.state.operations)) {
     const operation = draft.state.operations[id]
@@ -34,7 +31,10 @@ function advanceOperation(draft: Draft, operation: PowerOperation): void {
   }
 }
 
-/** Starts turning the outlets on once `mustBeOnBy` has passed, regardless of what the operation is waiting for. */
+/**
+ * Starts turning the outlets on if the deadline for restoring power (`mustBeOnBy`) has passed. This happens even if the
+ * operation is still waiting for an earlier step.
+ */
 function turnOnIfOverdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
   if (operation.mustBeOnBy === undefined || (operation.phase !== 'all-off' && operation.phase !== 'holding'))
     return undefined

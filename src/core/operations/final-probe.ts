@@ -12,17 +12,19 @@ const PROBE_INTERVAL_MS = 2_000
 const FINAL_PROBE_PREFIX = 'last look: '
 
 /**
- * Returns the time limit for sending an OFF command, measured from the final probe or the operator's request. The
- * override (`offLeavesWithinMs`) is only for running the watchdog on an accelerated clock against real-time devices.
+ * Returns the time limit for sending an OFF command, measured from the final probe or the operator's request.
+ * `offLeavesWithinMs` overrides the default. It is needed only if the watchdog's clock is accelerated while the devices
+ * run in real time.
  */
 function getOffCommandDeadlineMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_COMMAND_SEND_DEADLINE_MS
 }
 
 /**
- * Reports whether the final probe is recent enough to cut power, and repeats the probe if it is not. The wall clock is
- * checked too, because the monotonic clock stops during a suspend. If the wall clock jumps, the only cost is an extra
- * probe.
+ * Reports whether the host's final probe is recent enough to allow a power cut. If not, the host is probed again.
+ *
+ * The probe's age is measured on both clocks, because the monotonic clock stops while the system is suspended. At
+ * worst, a jump of the wall clock causes an extra probe.
  */
 export function ensureFreshFinalProbe(draft: Draft, operation: PowerOperation): boolean {
   const probe = operation.finalProbe
@@ -51,8 +53,8 @@ function repeatFinalProbe(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Issues an OFF command that is dropped unless it is sent shortly after the final probe. If the operation has no final
- * probe, the deadline is measured from now.
+ * Issues an OFF command with a send deadline. The deadline is measured from the host's final probe, or from now if the
+ * operation has no final probe. A command that misses the deadline is dropped.
  */
 export function issueOffCommand(draft: Draft, operation: PowerOperation, index: number): void {
   const baseTime = operation.finalProbe?.answeredAt ?? draft.now
@@ -65,8 +67,8 @@ export function issueOffCommand(draft: Draft, operation: PowerOperation, index: 
 }
 
 /**
- * Reports whether a probe reply from the host should cancel the operation. This applies to operations that were started
- * because the host appeared to be dead.
+ * Reports whether the operation should be cancelled if the host replies to a probe. True for operations that were
+ * started because the host appeared to be dead.
  */
 const shouldCancelOnProbeReply = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
@@ -148,9 +150,11 @@ function lastReceivedAt(results: readonly Evidence[]): Instant {
 }
 
 /**
- * Reports whether a probe result proves that the host is alive. If `onWedged` is `cycle` and the host has a userland
- * probe, kernel-only replies such as pings are ignored. Updates always behave as if `onWedged` were `cycle`, because a
- * host that hangs while rebooting often still replies to pings.
+ * Reports whether a probe result proves that the host is alive.
+ *
+ * A hung host may still reply to pings, because the kernel handles them. Such replies are ignored if `onWedged` is
+ * `cycle` and the host has a userland probe. Power operations for a host update always use the `cycle` behaviour,
+ * because a host that hangs during a reboot often still replies to pings.
  */
 function provesAlive({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
   const cyclesWhenWedged = host.onWedged === 'cycle' || purpose === 'update'

@@ -14,14 +14,14 @@ import { applyProbeResults } from './final-probe.ts'
  */
 const MAX_REPLY_AFTER_POWER_OFF_MS = 10_000
 /**
- * Another host may stop responding shortly after an outlet is turned off. If that happens within this time, the outlet
- * is assumed to power that host.
+ * The time window for detecting that the wrong host lost power. If another host stops responding within this time after
+ * an outlet is turned off, the outlet is assumed to power that host.
  */
 const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
 
 /**
- * Applies fresh probe results to the running power operations. The results serve as the final probe before power is
- * cut, and afterwards show whether the intended host went down.
+ * Applies fresh probe results to the running power operations. Before a power cut, the results are used to check
+ * whether the host is still down. After the power cut, they show whether the correct host lost power.
  */
 export function applyProbesToOperations(draft: Draft, evidenceByHost: EvidenceByHost): void {
   for (const { id } of listOperations(draft.state.operations)) {
@@ -71,8 +71,8 @@ function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: E
 }
 
 /**
- * Records the probe results of a host other than the one being power-cycled. A single missed probe may be a
- * coincidence, so the host is probed again immediately. Returns true on the second consecutive miss.
+ * Records probe results for a host that should be unaffected by the power cycle. If the host misses one probe, it is
+ * probed again immediately to rule out a coincidence. Returns true if it misses two in a row.
  */
 function recordOtherHostProbe(
   draft: Draft,
@@ -93,9 +93,10 @@ function recordOtherHostProbe(
 }
 
 /**
- * Reports whether the host `name` may have fenced itself. With HA, a node that loses quorum when the operation's target
- * goes down resets itself about a minute later. Recovery cuts the target's power at about the same time, so it can look
- * as if the wrong outlet was switched.
+ * Reports whether the host `name` may have been reset by its own HA watchdog (self-fencing).
+ *
+ * When one node fails, the remaining nodes may lose quorum and reset themselves about a minute later. Automatic
+ * recovery cuts the failed node's power at about the same time. It can then look as if the wrong outlet was switched.
  */
 function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperation, name: string): boolean {
   const view = getClusterFeeds(state).peers[findHostPolicy(state, target)?.cluster ?? '']
@@ -103,8 +104,9 @@ function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperati
 }
 
 /**
- * Aborts the operation and restores power immediately, in case the wrong outlet was turned off. If the target host then
- * boots, the outlet was correct. The outlet mapping is therefore marked as suspect only if the host stays down.
+ * Aborts the operation and restores power immediately, because the wrong outlet may have been turned off. The outlet
+ * mapping is not marked as suspect yet. That happens only if the target host stays down, because a successful boot
+ * shows that the outlet was correct.
  */
 function abortForUncertainMapping(draft: Draft, operation: PowerOperation, observation: string): void {
   draft.updateHostRecord(operation.target, { mappingDoubt: `${observation} ${operation.target} did not come back.` })

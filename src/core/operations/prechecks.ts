@@ -168,7 +168,7 @@ function countCycle(draft: Draft, operation: PowerOperation): string {
   return ` (cycle ${outage.cycles} of ${draft.state.policy.maxCyclesPerOutage})`
 }
 
-/** Returns up to 64 responding hosts that use the same power device as the target or belong to the same cluster. */
+/** Returns up to 64 responsive hosts that share a power device or a cluster with the operation's target. */
 function respondingNeighbourHosts(draft: Draft, operation: PowerOperation): string[] {
   const targetHost = findHostPolicy(draft.state, operation.target)
   const devices = new Set(operation.outlets.map(({ ref }) => ref.device))

@@ -17,7 +17,7 @@ export function recordTestPowerCutProgress(
   const { run, host, proof } = test
   const updatedHost = { ...host, since: draft.now, proof: { ...proof, cut: { ...test.proof.cut, ...patch } } }
   const hosts = run.hosts.map((entry) => (entry === host ? updatedHost : entry))
-  // Increment `turn` to invalidate the update run's pending observations. They may have been taken while the power was
-  // being switched.
+  // Increment `turn` so that the update run discards any observations in progress. They may have been collected while
+  // the power was being switched.
   draft.put('updateRuns', run.id, { ...run, hosts, turn: run.turn + 1 })
 }

@@ -56,16 +56,16 @@ function advanceOutletPowerOff(draft: Draft, operation: PowerOperation, index: n
     const sentence = `Outlet ${outletKey(outlet.ref)} could not be turned off: ${outlet.lastError?.sentence ?? 'it is still on.'}`
     return updateOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
-  // The device's identity is checked again after a restart, or after the operation was reassigned to a request with
-  // higher priority.
+  // The device's identity has to be verified again in two cases: the watchdog has restarted, or a request with higher
+  // priority has taken over the operation.
   if (outlet.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
   if (outlet.step === 'arming') {
     return issueCommand(draft, operation, index, 'arm', { armSeconds: autoOnTimerSeconds(operation) })
   }
   // The outcome of an earlier OFF command is unknown, so read the outlet's state before sending another command.
   if (outlet.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
-  // A single final probe of the host is used for all outlets, so wait until every device is ready to switch off before
-  // probing.
+  // The host is probed one last time before its power is cut. One probe covers all outlets, so wait until every device
+  // is ready before sending it.
   if (operation.outlets.some(isPreparingForPowerOff) || !ensureFreshFinalProbe(draft, operation)) return
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
@@ -145,8 +145,8 @@ export function recordPowerOffConfirmed(draft: Draft, operation: PowerOperation,
   updateOutletProgress(draft, operation.id, index, {
     step: 'off',
     offConfirmedAt: draft.now,
-    // A delayed OFF command may still take effect until this time. Until then, a reading of "on" does not prove that
-    // power is restored.
+    // A delayed OFF command may still take effect until this time. An outlet that reports "on" before then could still
+    // turn off again.
     offMayLandUntil: addMs(draft.now, getSlowestCommandMs(draft, operation.outlets[index] as OutletProgress)),
     nextAt: undefined,
     attempts: 0,

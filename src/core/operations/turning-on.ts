@@ -21,8 +21,8 @@ import { recordTestPowerCutProgress } from './recovery-test.ts'
 import { startWakeOnLan } from './wake-on-lan.ts'
 
 /**
- * The delay before an outlet is read back after an ON command. The read also waits until no earlier OFF command can
- * take effect.
+ * The delay between an ON command and the read that verifies it. The delay is extended if an earlier OFF command could
+ * still take effect.
  */
 const READ_BACK_DELAY_MS = 2_000
 const POWER_ON_MAX_BACKOFF_MS = 60_000
@@ -193,8 +193,9 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    // A recovery test sends Wake-on-LAN packets just as a real recovery would. The test is part of an update run, whose
-    // lease on the host would block the packets. The purpose `operator` overrides that lease.
+    // A recovery test should send Wake-on-LAN packets just like a real recovery. However, the test is part of an update
+    // run, which holds a lease on the host. The lease would block the packets, so send them as an `operator` request,
+    // which overrides the lease.
     startWakeOnLan(
       draft,
       host,
@@ -205,9 +206,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Returns the host's outage record, updated with the outlets that recovery has power-cycled. If the host comes back,
- * that proves that these outlets power it. No outlets are recorded if the operation was aborted or was not a recovery
- * power cycle.
+ * Returns the host's outage record, updated with the outlets that were power-cycled. If the host then boots, these
+ * outlets are known to power it. Outlets are recorded only for a recovery power cycle that was not aborted.
  */
 function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<HostRecord, 'outage'> {
   const { target, purpose, kind, aborted, outlets } = operation
@@ -226,7 +226,10 @@ function poweredOnAt({ outlets }: PowerOperation): Instant | undefined {
   return outlets[0]?.onSentAt
 }
 
-/** Returns the latest time at which a device's auto-on timer could fire. Use it if the exact time is unknown. */
+/**
+ * Returns the latest time at which a device's auto-on timer could fire. This is a fallback for when the timer's actual
+ * expiry time is unknown.
+ */
 function latestTimerExpiry(draft: Draft, operation: PowerOperation): Instant {
   return addMs(draft.now, operation.holdMs + 2 * AUTO_ON_TIMER_MARGIN_MS)
 }

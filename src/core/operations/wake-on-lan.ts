@@ -26,7 +26,8 @@ const WAKE_BLOCKING_GUARDS: readonly GuardCode[] = [
 ]
 
 /**
- * Returns the destination of a host's Wake-on-LAN packets. It falls back to the MAC address in the UPS configuration.
+ * Returns the destination of a host's Wake-on-LAN packets. If the host has no Wake-on-LAN settings, its MAC address is
+ * taken from the UPS configuration.
  */
 export function resolveWakeOnLan({ ups }: Policy, { name, wakeOnLan }: HostPolicy): WakeOnLan | undefined {
   if (wakeOnLan !== undefined) return wakeOnLan
@@ -35,9 +36,9 @@ export function resolveWakeOnLan({ ups }: Policy, { name, wakeOnLan }: HostPolic
 }
 
 /**
- * Starts sending Wake-on-LAN packets after recovery or an operator has turned a host on. A host is not woken in any
- * other case, because a user may have turned it off on purpose. Updates and the power failure plan have their own logic
- * for starting hosts.
+ * Starts sending Wake-on-LAN packets to a host. Does nothing unless `purpose` is `recovery` or `operator`, because a
+ * user may have turned the host off on purpose. Updates and the power failure plan have their own logic for starting
+ * hosts.
  */
 export function startWakeOnLan(draft: Draft, host: HostPolicy, purpose: RequestPurpose): void {
   if (purpose !== 'recovery' && purpose !== 'operator') return

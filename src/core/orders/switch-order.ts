@@ -23,14 +23,14 @@ import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './
 type SwitchOrder = Extract<OperatorRequest, { order: 'switch' }>
 
 /**
- * How long an outlet stays off when an operator verifies which host it powers. This is just long enough for the two
- * probes that detect which host went down.
+ * How long an outlet stays off when an operator tests which host is connected to it. This is just long enough to probe
+ * the hosts twice and see which one went down.
  */
 export const VERIFICATION_OFF_TIME_MS = 30_000
 
 /**
- * Handles an operator's request to turn on, turn off, power-cycle or verify a target. Operator requests skip the guards
- * that exist only for automatic actions, but not those that enforce a safety guarantee.
+ * Handles an operator's request to turn on, turn off, power-cycle or verify a host or outlet. Some guards restrict only
+ * automatic actions and are skipped here. Guards that enforce a safety guarantee still apply.
  */
 export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   if (getRoundState(draft.state).stopping) {
@@ -137,11 +137,11 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
 }
 
 /**
- * Reports whether a host is down although its outlets are on, so that an ON command would have no effect. Returns false
- * if in doubt.
+ * Reports whether a host is down although its outlets are on, in which case an ON command would have no effect. Returns
+ * false if this is uncertain.
  *
- * An outlet reading must be newer than the host's last reply, because the host may be down due to the outlet being
- * turned off. Older readings are accepted if the host is known to have shut down cleanly.
+ * The host may be down because an outlet was turned off after it was last read. The outlet state must therefore be
+ * newer than the host's last reply, unless the host is known to have shut down cleanly.
  */
 function isPoweredButDown(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
@@ -207,8 +207,8 @@ function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
 }
 
 /**
- * Ends earlier operator requests for the same outlets, whether they named the host or the outlet, so that only the
- * latest request applies.
+ * Ends earlier operator requests for the same outlets, so that only the latest request applies. This includes both
+ * requests for a host and requests for a single outlet.
  */
 function endEarlierRequests(draft: Draft, target: string): void {
   const keys = getTargetOutletKeys(draft, target)

@@ -15,7 +15,8 @@ export type LeadershipStatus = {
 }
 
 /**
- * Decides how a non-leader handles an outlet that it turned off earlier and recorded in a breadcrumb file:
+ * Decides what to do with an outlet that this instance turned off while it was still the leader. The power cut was
+ * recorded in a breadcrumb file. The possible results are:
  * - `wait`: do nothing yet.
  * - `pay`: turn the outlet on if it is off.
  * - `forget`: discard the breadcrumb without switching the outlet.
@@ -39,7 +40,8 @@ export function decideBreadcrumbAction(
     return outlet?.manuallyOffSince === undefined || mayBeOffByWatchdog ? 'pay' : 'forget'
   }
   if (operation.id !== breadcrumb.operation || operation.kind === 'off') return 'forget'
-  // The leader may be unable to reach the device. If the outlet is overdue to be turned on, this instance turns it on.
+  // The leader is responsible for restoring power, but it may be unable to reach the device. This instance therefore
+  // turns the outlet on if the leader misses the deadline.
   if (leadership.hasLeaderState)
     return operation.mustBeOnBy !== undefined && isReached(operation.mustBeOnBy, now) ? 'pay' : 'wait'
   const isInOffPhase = operation.phase === 'all-off' || operation.phase === 'holding'

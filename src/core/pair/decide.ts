@@ -48,8 +48,8 @@ function applyMultiInstanceInput(
   for (const { collection, key, value } of rows) draft.put(collection, key, value)
   if (wasStalled === true) clearEvidence(draft)
   if (takeover !== undefined) {
-    // A takeover is handled like a restart, but the restart logic assumes a new process that has no probe results. A
-    // new leader may still have results from before a process stall, so discard them here.
+    // A takeover is handled like a restart, and the restart logic assumes that no probe results exist yet. However,
+    // this process may have stalled earlier and still hold outdated results, so discard them here.
     discardEvidenceAfterStall(draft)
     recordTakeover(draft, takeover)
   }
@@ -61,8 +61,8 @@ function applyMultiInstanceInput(
 }
 
 /**
- * Clears the recorded reasons for refusing power cycles, and the mass outage state. Only the leader keeps them up to
- * date.
+ * Clears the mass outage state and the recorded reasons why power cycles were refused. Only the leader updates these
+ * values, so they become stale when this instance changes role.
  */
 function clearRefusals(draft: Draft): void {
   draft.updateProbeRound({ storms: {}, stormCanary: undefined })
