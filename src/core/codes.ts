@@ -53,12 +53,13 @@ export const GUARDS = {
 export type GuardCode = keyof typeof GUARDS
 
 /**
- * A reason why an action is blocked. `sentence` describes what was observed and, if known, how long the block lasts.
+ * A reason why an action is blocked. `sentence` is the message for the user. It describes the cause and, if known, how
+ * long the block will last.
  */
 export type Hold<Code extends string = string> = {
   readonly code: Code
   readonly sentence: string
-  /** Whether only an operator can lift the block, so that waiting is pointless. */
+  /** True if the block does not clear by itself and must be removed by an operator. */
   readonly lasting?: boolean
 }
 

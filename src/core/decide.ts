@@ -31,9 +31,11 @@ import { stepPowerFailurePlan } from './ups/step.ts'
 export type DecisionStep = (draft: Draft, input: Input) => void
 
 /**
- * Processes one input and returns the resulting state changes, events, and effects to run once the changes are
- * committed. The function is synchronous and deterministic. Its steps run in a fixed order, and each step sees the
- * changes made by the earlier ones.
+ * Processes one input and returns the resulting state changes, events and effects. The caller runs the effects after it
+ * has committed the changes.
+ *
+ * The function is synchronous and deterministic. Its steps run in a fixed order, and each step sees the changes made by
+ * the earlier ones.
  */
 export function decide(state: State, input: Input, now: Instant, stepUpdates?: DecisionStep): Decision {
   const draft = new Draft(state, now)
@@ -102,7 +104,7 @@ export function recordInput(draft: Draft, input: Input): void {
       return prepareToStop(draft)
     // This input only produces alerts.
     case 'observed':
-    // The update and power failure plans handle these inputs.
+    // These inputs are handled by the update plan and the power failure plan.
     case 'update-order':
     case 'update-observation':
     case 'action-result':
@@ -114,8 +116,8 @@ export function recordInput(draft: Draft, input: Input): void {
 }
 
 /**
- * Stores the latest status of each cluster and persists the cluster's size. After a watchdog restart, the stored size
- * identifies a standalone node even if that node is down.
+ * Stores the latest status of each cluster and persists its node count. After a restart, the watchdog uses the stored
+ * count to recognize a standalone node, even if that node is down.
  */
 function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
   const before = getClusterFeeds(draft.state).peers

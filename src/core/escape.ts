@@ -1,8 +1,9 @@
 /**
- * Matches characters that could manipulate a terminal or mislead the user: control characters (including 8-bit ones,
- * since U+009B acts like ESC [), bidirectional marks and invisible characters. It does not match newlines, tabs, or
- * characters that some languages and emoji need: joiners (Persian, Indic scripts), the soft hyphen, and the number
- * signs of Arabic and Syriac.
+ * Matches characters that could manipulate a terminal or mislead the user: control characters, bidirectional marks and
+ * invisible characters. The 8-bit control characters are included, because U+009B acts like `ESC [`.
+ *
+ * Newlines and tabs do not match. Neither do the characters that some languages and emoji need: joiners (Persian, Indic
+ * scripts), the soft hyphen, and the Arabic and Syriac number signs.
  */
 const INVISIBLE_CHARACTERS =
   /(?![\n\t\u00ad\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u{110bd}\u{110cd}]|\u200c|\u200d)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu

@@ -1,6 +1,6 @@
 /**
- * Returns the known name that equals `query`, or else the only one that matches it case-insensitively. Returns
- * undefined if none or several match.
+ * Looks up `query` in `knownNames`. An exact match is preferred over a case-insensitive one. Returns undefined if there
+ * is no match or the case-insensitive match is ambiguous.
  */
 export function findName(knownNames: Iterable<string>, query: string): string | undefined {
   const names = new Set(knownNames)

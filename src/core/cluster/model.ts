@@ -22,7 +22,8 @@ import {
 import type { ClusterViews, HaStatus, Section } from './types.ts'
 
 /**
- * Compares and merges the views of a cluster's nodes into the model that the UI, metrics, alerts and safety checks use.
+ * Builds the cluster model by comparing and merging what each node reports. The UI, metrics, alerts and safety checks
+ * all read this model.
  */
 export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DEFAULT_POLL_MS): ClusterModel {
   const viewComparison = compareViews(views, now, pollMs)

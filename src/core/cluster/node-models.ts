@@ -12,10 +12,7 @@ export type NodeModelInputs = {
   readonly trustedStatus: ClusterStatus | undefined
   readonly margin: QuorumMargin | undefined
   readonly ha: TrustedReading<HaStatus> | undefined
-  /**
-   * The last known HA status, which may come from a node without quorum. Such a node reports the status as it was when
-   * quorum was lost.
-   */
+  /** The last known HA status. If it comes from a node without quorum, it dates from when that node lost quorum. */
   readonly lastKnownHaStatus: HaStatus | undefined
   readonly resources: TrustedReading<Resources> | undefined
 }
@@ -80,14 +77,14 @@ function isNodePresent(name: string, { views, viewComparison }: TrustedViewConte
   if (ownView?.status === undefined) return undefined
   const standing = viewComparison.views[name]?.viewQuality
   if (ownView.errors.status === undefined && (standing === 'fresh' || standing === 'no-quorum')) return true
-  // The node does not respond. A standalone node is treated as absent. For a cluster member, the result is unknown,
-  // because it may still be connected to peers that the watchdog cannot reach.
+  // The node is not responding, and no other node can report on it. A standalone node is treated as absent. A cluster
+  // member may still be connected to nodes that the watchdog cannot reach, so its state is unknown.
   return ownView.status.value.members.length === 1 ? false : undefined
 }
 
 /**
- * Reports whether a node is in HA maintenance mode. If HA reports maintenance but the list of maintenance requests is
- * unavailable, the function assumes that an operator requested it.
+ * Reports whether a node is in HA maintenance mode. If the list of maintenance requests could not be read, the result
+ * is based on the node's HA state alone.
  */
 function isInHaMaintenance(name: string, ha: HaStatus | undefined, isPresent: boolean | undefined): boolean {
   if (ha === undefined) return false
@@ -101,15 +98,15 @@ function isInHaMaintenance(name: string, ha: HaStatus | undefined, isPresent: bo
 }
 
 /**
- * Infers whether a node is rebooting or shutting down from the mode of its local resource manager (LRM). The LRM
- * records its mode before it stops, and the mode persists until the LRM starts again (`shutdown_request` in
- * pve-ha-manager, PVE/HA/LRM.pm).
+ * Infers whether a node is rebooting or shutting down, based on the mode of its local resource manager (LRM). The LRM
+ * records its mode before it stops. The mode persists until the LRM starts again (`shutdown_request` in pve-ha-manager,
+ * PVE/HA/LRM.pm).
  *
- * The mode is less reliable than the node's journal: some HA shutdown policies record a reboot as a shutdown, and a
- * package update also sets restart mode.
+ * The mode is less reliable than the node's journal. Some HA shutdown policies record a reboot as a shutdown, and a
+ * package update also sets the mode to `restart`.
  *
  * If the LRM enters maintenance mode without an operator's request, the node may be either rebooting or shutting down.
- * This is treated as a reboot, because a reboot blocks recovery for a shorter time.
+ * A reboot is assumed, because it blocks recovery for a shorter time.
  */
 function inferShutdownKindFromLrmMode(
   name: string,

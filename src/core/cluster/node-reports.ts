@@ -6,7 +6,7 @@ const NODE_PACKAGE_NAME = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
 
 /**
- * Maps the prefixes of the journal messages logged by the scripts in deploy/node/lib/ to event codes. Do not remove
+ * Maps journal message prefixes to event codes. The scripts in deploy/node/lib/ log these messages. Do not remove
  * entries, because nodes may still run an older version of the proxmox-watchdog-node package.
  */
 const EVENT_CODES_BY_PREFIX: readonly (readonly [RegExp, EventCode])[] = [

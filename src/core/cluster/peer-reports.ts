@@ -6,7 +6,10 @@ import type { ClusterModel } from './model-types.ts'
 import { computeExpectedVotes } from './quorum-margin.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
-/** A node is assumed to still be offline if it went offline at least this long before the cluster lost quorum. */
+/**
+ * Without quorum, an unreachable node may be either off or on the other side of a network partition. The node is
+ * assumed to be off if it went offline at least this long before quorum was lost.
+ */
 const ASSUME_OFFLINE_AFTER_MS = 600_000
 
 /**
@@ -38,9 +41,9 @@ export function summarizePeerReports(
 }
 
 /**
- * Counts the votes of the unreachable nodes. This is used when none of the responding nodes has quorum. If the
- * unreachable nodes have enough votes, they may have quorum on the other side of a network partition. Otherwise, no
- * part of the cluster has quorum until a node returns.
+ * Counts the votes of the unreachable nodes when none of the responding nodes has quorum. With enough votes, the
+ * unreachable nodes may have quorum on the other side of a network partition. With too few, no part of the cluster has
+ * quorum.
  */
 function countUnreachableVotes(
   node: string,
@@ -82,8 +85,8 @@ function countUnreachableVotes(
     else if (!wasOff) others[name] = votesOf(name)
     if (host !== undefined && wasOff) awayBefore.push(host)
   }
-  // Count the QDevice's votes only if a running node could still be connected to it. For unreachable nodes, use their
-  // last reported QDevice state.
+  // Count the QDevice's votes only if a running node could still be connected to the QDevice. An unreachable node is
+  // assumed to have the QDevice state that it last reported.
   const possiblyRunningNodes = missingNodes.filter((name) => name === node || !isOff(name))
   const isQdeviceLost = [...respondingNodeViews, ...possiblyRunningNodes.map((name) => views[name])].every(hasNoQdevice)
   if (device !== undefined && !isQdeviceLost) others['the QDevice'] = qdeviceVotes
@@ -91,8 +94,8 @@ function countUnreachableVotes(
 }
 
 /**
- * Reports whether the given data has been read from a node. Also returns true if the node's Proxmox version does not
- * provide that data.
+ * Reports whether the vote configuration or QDevice status (selected by `section`) has been read from a node. Also
+ * returns true if the node's Proxmox version does not provide that data.
  */
 function isSectionRead(view: NodeView, section: 'votes' | 'qdevice'): boolean {
   return view[section] !== undefined || view.errors[section]?.code === 'not-supported'

@@ -12,8 +12,8 @@ import { findBlockingStorageProblem } from './storage-problems.ts'
 import type { ClusterViews } from './types.ts'
 
 /**
- * Optional inputs for `buildPeerView`. `cleanStops` holds the intentional shutdowns and reboots by node, as detected
- * from the node's journal or from the cluster state.
+ * Optional inputs for `buildPeerView`. `cleanStops` maps a node name to the node's intentional shutdown or reboot.
+ * These are detected from the node's journal or from the cluster state.
  */
 export type PeerViewOptions = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
 export type PeerViewInputs = PeerViewOptions & {
@@ -23,7 +23,8 @@ export type PeerViewInputs = PeerViewOptions & {
 }
 
 /**
- * Returns the cluster state that the power cycle safety checks use, or undefined until a node has reported its status.
+ * Builds the cluster state used by the safety checks that precede a power cycle. Returns undefined if no node has
+ * reported its status yet.
  */
 export function buildPeerView(
   views: ClusterViews,
@@ -78,7 +79,8 @@ export function buildPeerViewFromModel(
     viewsDisagree: uncertaintyReason,
     haBusy: busy,
     fencedNodes: toHosts(fencedNodes),
-    // The hosts that the cluster needs to keep quorum. Offline hosts are never listed, because they do not vote.
+    // The hosts whose loss would leave the cluster without quorum. Offline hosts are never listed, because they do not
+    // vote.
     costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),
     storageTrouble: findBlockingStorageProblem(model),
     tasks: byHost(describeCriticalTasksByNode(model)),
@@ -99,7 +101,10 @@ function computeBootTimes(nodes: readonly NodeModel[]): NonNullable<ClusterPeerS
   return Object.fromEntries(entries)
 }
 
-/** Returns `stops` without the online nodes. An online node has either not gone down yet or has already come back. */
+/**
+ * Filters `stops` (clean shutdowns and reboots) to the nodes that are not known to be online. An online node has either
+ * not gone down yet or has already come back.
+ */
 function excludePresentNodes(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
   const presentNodes = new Set(nodes.filter(({ isPresent }) => isPresent === true).map(({ name }) => name))
   return Object.fromEntries(Object.entries(stops).filter(([node]) => !presentNodes.has(node)))
@@ -111,8 +116,8 @@ function latestPollTime(views: readonly { readonly at?: Instant; readonly ageMs?
 }
 
 /**
- * Reports whether a guest runs this watchdog. Stopped guests are excluded, because a clone or an old copy may have the
- * same address.
+ * Reports whether this watchdog runs inside a guest, by comparing their addresses. Stopped guests never match, because
+ * a clone or an old copy may have the same address.
  */
 export function isWatchdogGuest(
   { addresses, running, template }: GuestModel,

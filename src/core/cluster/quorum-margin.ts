@@ -3,7 +3,7 @@ import type { ClusterStatus, NodeVotes } from './types.ts'
 
 /**
  * Returns the quorum margin (spare votes) to show in alerts, metrics and the user interface. If some nodes have lost
- * the QDevice but others have not, returns the margin as seen by the connected nodes.
+ * their QDevice connection, returns the margin of the nodes that are still connected.
  */
 export function clusterWideMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
   return margin?.withQdevice ?? margin

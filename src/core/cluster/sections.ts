@@ -11,8 +11,8 @@ export type RequiredPrivilege = {
    */
   readonly below: boolean
   /**
-   * `from` is the first major version of Proxmox VE that requires the privilege, and `until` is the first version that
-   * no longer requires it.
+   * The first major version of Proxmox VE that requires the privilege. `until` is the first major version that no
+   * longer does.
    */
   readonly from?: number
   readonly until?: number
@@ -37,8 +37,8 @@ type SectionDeclaration = {
   /** A description of the data, which completes the message "Cannot read ...". */
   readonly description: string
   /**
-   * `node` if each node reports this data only for itself, or `cluster` if any node with quorum reports it for the
-   * whole cluster.
+   * The scope of the data. With `node`, each node reports only its own data. With `cluster`, any node with quorum
+   * reports the data for the whole cluster.
    */
   readonly dataScope: 'node' | 'cluster'
   readonly lane: PollLane
@@ -169,10 +169,11 @@ const SECTION_DECLARATIONS = {
 export type Section = keyof typeof SECTION_DECLARATIONS
 
 /**
- * The definitions of all sections. A section is one kind of polled data in the cluster model, which the safety
- * decisions rely on. Each section has its own age and last error, so one failing section does not affect the others.
+ * The definitions of all sections. A section is one kind of polled data in the cluster model, such as the HA status.
+ * Safety decisions rely on this data. Each section has its own age and last error, so one failing section does not
+ * affect the others.
  *
- * If data is needed only by health checks, declare it as a `Reading` instead (see checks/frame/reading.ts).
+ * Data that only health checks need should be declared as a `Reading` instead (see checks/frame/reading.ts).
  */
 export const SECTION_TABLE: Readonly<Record<Section, SectionDeclaration>> = SECTION_DECLARATIONS
 

@@ -1,8 +1,8 @@
 import type { BackupServerStorage } from './types.ts'
 
 /**
- * The settings that identify the Proxmox storages on a Backup Server. If `storages` is set, storages are matched by
- * name. Otherwise they are matched by the server's host name or pinned fingerprint.
+ * The settings used to find which Proxmox VE storages belong to a Backup Server. If `storages` is set, storages are
+ * matched by name. Otherwise they are matched by the server's host name or pinned fingerprint.
  */
 export type BackupServerIdentity = {
   readonly host: string

@@ -9,8 +9,8 @@ export type StorageModelInputs = {
 }
 
 /**
- * Builds a model of each storage on each node. It uses the node's own storage status if that is fresh, and otherwise
- * the cluster resource list.
+ * Builds a model of each storage on each node. The data comes from the node's own storage status. If that status is not
+ * fresh, the cluster resource list is used instead.
  */
 export function buildStorageModels(sources: StorageModelInputs): readonly StorageModel[] {
   const modelsByKey = new Map<string, StorageModel>()
@@ -48,8 +48,8 @@ function storageModelFromResourceRow(row: StorageRow, { resources, isOnline }: S
 }
 
 /**
- * Builds a storage model from the status that a node reports. Proxmox reports the size of an inactive storage as 0, so
- * in that case the size is taken from `row`, the storage's entry in the cluster resource list.
+ * Builds a storage model from the status that a node reports. `row` is the storage's entry in the cluster resource
+ * list. It provides the size of an inactive storage, because the node reports that size as 0.
  */
 function storageModelFromNodeStatus(
   node: string,

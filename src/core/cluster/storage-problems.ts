@@ -4,15 +4,16 @@ import type { ClusterModel, StorageModel } from './model-types.ts'
 /**
  * Matches the Ceph health checks that make it unsafe to cut power: unavailable data, damaged data and full storage.
  *
- * OSD_DOWN, OSD_HOST_DOWN, MON_DOWN and PG_DEGRADED do not match. A dead host raises these checks itself, so they would
- * always block its recovery. Harmless checks (flags such as noout, clock skew, versions, crashes) do not match either.
+ * OSD_DOWN, OSD_HOST_DOWN, MON_DOWN and PG_DEGRADED are left out. Ceph raises them whenever a host dies, so they would
+ * always block the recovery of that host. Harmless checks are left out too: flags such as noout, clock skew, versions
+ * and crashes.
  */
 const BLOCKING_CEPH_CHECK_PATTERN =
   /^(?:PG_AVAILABILITY|PG_DAMAGED|PG_RECOVERY_FULL|PG_BACKFILL_FULL|OSD_FULL|OSD_BACKFILLFULL|POOL_FULL|OBJECT_UNFOUND|OSD_SCRUB_ERRORS|OSD_OUT_OF_ORDER_FULL|FS_DEGRADED|MDS_ALL_DOWN|MDS_DAMAGE)\b/
 
 /**
- * Describes the storage problem that makes it unsafe to cut power, if there is one. The problem is either a shared
- * guest storage that is inactive on every node, or an unhealthy Ceph cluster.
+ * Describes a storage problem that makes it unsafe to cut power, or returns undefined if there is none. Two problems
+ * qualify: a shared guest storage is inactive on every node, or Ceph is unhealthy.
  */
 export function findBlockingStorageProblem({
   storages,

@@ -29,8 +29,8 @@ export function parseTaskLogLines(data: unknown): readonly string[] | undefined 
 }
 
 /**
- * Matches the task log lines that describe a guest or the result of the task. It does not match the progress lines of a
- * backup, which are logged for every percent.
+ * Matches the task log lines that describe a guest or the result of the task. It does not match backup progress lines,
+ * which are logged once per percent.
  */
 const RELEVANT_LOG_LINE =
   /^(?:INFO: (?:(?:Starting|Finished) Backup of VM \d|starting new backup job|skip external VMs)|ERROR: |TASK |Starting (?:VM|CT) \d)/
@@ -44,10 +44,14 @@ type OutcomesByGuest = Record<string, TaskLog['guests'][string]>
 /**
  * Extracts the result for each guest from a task log.
  *
- * A backup job (PVE/VZDump.pm, pve-manager 7.4 to 9.2) logs its command, then for each guest `INFO: Starting Backup of
- * VM 100 (qemu)` and either `INFO: Finished Backup of VM 100 (00:00:20)` or `ERROR: Backup of VM 100 failed - ...`. The
- * error may appear without a start line. The startall task (PVE/API2/Nodes.pm) logs `Starting VM 100` or `Starting CT
- * 101`, and possibly `Starting VM 100 failed: ...` later.
+ * A backup job (PVE/VZDump.pm, pve-manager 7.4 to 9.2) first logs its command. It then logs these lines per guest:
+ * - `INFO: Starting Backup of VM 100 (qemu)`, which may be missing if the backup fails.
+ * - `INFO: Finished Backup of VM 100 (00:00:20)` on success.
+ * - `ERROR: Backup of VM 100 failed - ...` on failure.
+ *
+ * The startall task (PVE/API2/Nodes.pm) logs these lines per guest:
+ * - `Starting VM 100` or `Starting CT 101`.
+ * - `Starting VM 100 failed: ...` on failure.
  */
 export function parseTaskLog(lines: readonly string[], whole: boolean): TaskLog {
   const guests: OutcomesByGuest = {}
@@ -104,8 +108,8 @@ function parseBackupCommand(line: string): BackupCommand | undefined {
 }
 
 /**
- * Returns the task status from the last log line, in the format of the task list (upid_read_status in PVE/Tools.pm,
- * pve-common).
+ * Parses the task status from the last log line. The result has the same format as a status in `GET /cluster/tasks`
+ * (see `upid_read_status` in PVE/Tools.pm, pve-common).
  */
 function parseFinalTaskStatus(lines: readonly string[]): string | undefined {
   const [, outcome, rest = ''] = /^TASK (OK|ERROR|WARNINGS)(?:: (.*))?$/.exec(lines.at(-1) ?? '') ?? []
@@ -123,10 +127,11 @@ const MAX_QUOTED_LINES = 3
 const MAX_QUOTED_LENGTH = 240
 
 /**
- * Returns the lines of a failed task's log that explain the failure, or undefined if they only repeat `status`. The
- * root cause is in the first `ERROR:` line or just before it; later errors come from the task's cleanup
+ * Returns the log lines that explain why a task failed. Returns undefined if the log adds nothing to `status`.
+ *
+ * The root cause is in the first `ERROR:` line or just before it. Later errors come from the task's cleanup
  * (PVE/AbstractMigrate.pm). If there is no `ERROR:` line, the end of the log is used, because it holds the output of
- * the program that failed.
+ * the failed program.
  */
 export function extractFailureReason(log: readonly string[], status: string): string | undefined {
   const lines = log

@@ -2,8 +2,8 @@ import { getNodeReading, newestTrustedReading, type TrustedViewContext } from '.
 import type { Task } from './types.ts'
 
 /**
- * Returns all known tasks, newest first. Running tasks of an offline node are omitted, because other nodes may keep
- * listing them after the node has gone down. They are included if the node itself reported them recently.
+ * Returns all known tasks, newest first. After a node goes offline, other nodes may keep listing its tasks as running.
+ * Such tasks are omitted unless the offline node itself reported them recently.
  */
 export function mergeTaskLists(context: TrustedViewContext, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
@@ -15,7 +15,8 @@ export function mergeTaskLists(context: TrustedViewContext, isOnline: (node: str
     if (reading?.fresh !== true) continue
     for (const task of reading.value) {
       const existing = byId.get(task.upid)
-      // Prefer the report of the node that runs the task, but never change a finished task back to running.
+      // Several nodes may report the same task. Prefer the node that runs the task, but never change a finished task
+      // back to running.
       const isAuthoritativeUpdate = task.node === view.node && existing?.endS === undefined
       if (isAuthoritativeUpdate || (existing?.log === 'unread' && task.endS !== undefined && task.log !== 'unread'))
         byId.set(task.upid, task)

@@ -27,7 +27,7 @@ export type TrustedViewContext = {
 
 /**
  * Returns the newest reading of a cluster-wide field. Nodes without quorum are ignored, because their data about other
- * nodes may be outdated. If a node has stopped responding, its last reading is still used until it becomes stale.
+ * nodes may be outdated. The last reading from an unresponsive node is used until that reading becomes stale.
  */
 export function newestTrustedReading<F extends ViewField>(
   context: TrustedViewContext,

@@ -7,8 +7,8 @@ export type TimedReading<T> = {
   readonly at: Instant
   readonly value: T
   /**
-   * The time at which each tracked value, such as quorum, last changed (see change-times.ts). A value has no entry if
-   * no change was observed.
+   * The time of the last change for each tracked property, such as quorum (see change-times.ts). A property has no
+   * entry if no change was observed.
    */
   readonly since?: Readonly<Record<string, Instant>>
 }
@@ -65,7 +65,7 @@ export type NodeView = { readonly [S in Exclude<Section, 'node'>]?: TimedReading
   /** The name of the polled node within the cluster. */
   readonly node: string
   readonly endpoint: string
-  /** The status of the node itself, which no other node reports. */
+  /** The node's own status. Other nodes do not report this data. */
   readonly own?: TimedReading<NodeStatusReading>
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
 }
@@ -224,7 +224,7 @@ export type TaskLog = {
   readonly guests: Readonly<Record<string, { readonly ok: boolean; readonly why?: string }>>
   readonly command?: BackupCommand
   /**
-   * The guests on this node that the backup job includes but did not attempt to back up. Undefined if the job has no
+   * The guests that the backup job should have backed up on this node but never attempted. Undefined if the job has no
    * explicit guest list or the log is incomplete.
    */
   readonly unreached?: readonly string[]
@@ -239,7 +239,9 @@ export type BackupCommand = Pick<BackupJob, 'vmids' | 'exclude' | 'pool' | 'stor
   readonly isScheduled: boolean
 }
 
-/** A finished backup task. `log` holds the parsed task log, or is undefined if the log will not be read. */
+/**
+ * A finished backup task. `log` is the parsed task log. It is undefined if the watchdog will not fetch this task's log.
+ */
 export type BackupRun = Task & { readonly endS: number; readonly log?: TaskLog }
 
 export type BackupJob = {
@@ -305,8 +307,8 @@ export type NodeStatusReading = {
   readonly rootUsedBytes: number
   readonly rootTotalBytes: number
   /**
-   * `clockS` is the time on the node's clock, and `clockOursS` is the time on the watchdog's clock midway through the
-   * request, both in seconds. Their difference is the clock skew.
+   * The time on the node's clock, in seconds. `clockOursS` is the time on the watchdog's clock midway through the
+   * request. The difference between the two is the clock skew.
    */
   readonly clockS?: number
   readonly clockOursS?: number
@@ -373,7 +375,7 @@ export type GuestConfig = {
 
 export type MappingKind = 'pci' | 'usb' | 'dir'
 
-/** The resources that a guest needs from a node in order to start there. */
+/** The resources that a node must provide before the guest can start on it. */
 export type GuestRequirements = {
   readonly disks: readonly {
     readonly storage: string

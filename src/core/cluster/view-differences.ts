@@ -19,8 +19,8 @@ export type ComparableView = {
 }
 
 /**
- * Describes how the nodes' views of the cluster differ. `uncertaintyReason` describes the first disagreement that
- * suggests a node with quorum has the wrong member list.
+ * Describes how the nodes' views of the cluster differ. `uncertaintyReason` is set if a node with quorum may have the
+ * wrong member list. It describes the first such disagreement.
  */
 export function findViewDifferences(views: readonly ComparableView[]): {
   differences: readonly ViewDifference[]
@@ -42,8 +42,8 @@ function findMembershipDifferences(views: readonly ComparableView[], name: strin
     reportsNodeOnline(view, name),
   )
   if (viewsWithNode.length === 0 || viewsWithoutNode.length === 0) return []
-  // Ignore what a node without quorum reports about itself. Such a node always lists itself as a member, and often no
-  // other node. That is no reason to distrust the nodes that have quorum.
+  // A node without quorum always lists itself as a member, and often lists no other node. Ignore what it reports about
+  // itself, so that the nodes with quorum are still trusted.
   const credibleViews = viewsWithNode.filter((view) => view.quorate || view.node !== name)
   return [
     {
@@ -85,8 +85,8 @@ function findConfigDifferences(views: readonly ComparableView[]): ClassifiedDiff
 }
 
 /**
- * Finds the views that disagree with another view about `predicate`. Returns them in two lists: those that satisfy
- * `predicate` and those that do not. A disagreement is ignored if the value may have changed between the two polls.
+ * Evaluates `predicate` on each view and returns the views that conflict, as `[trueViews, falseViews]`. Two views
+ * conflict if their results differ, unless the cluster state may have changed between the two polls.
  */
 function partitionConflictingViews(
   views: readonly ComparableView[],

@@ -1,13 +1,13 @@
 import type { Event } from '../state/types.ts'
 
 /**
- * After a node comes back, Proxmox may still skip scheduled jobs for this long. It starts the job scheduler only after
- * it has started the guests.
+ * How long Proxmox may keep skipping scheduled jobs after a node comes back. Proxmox starts the guests first and the
+ * job scheduler afterwards.
  */
 const SCHEDULER_START_DELAY_MS = 600_000
 /**
- * The maximum time that a reboot is assumed to take. A reboot can start and finish between two probe rounds, in which
- * case no event marks its end.
+ * The assumed maximum duration of a reboot. It is needed because a reboot can start and finish between two probe
+ * rounds. In that case no event marks the end of the reboot.
  */
 const MAX_REBOOT_MS = 1_800_000
 const HOST_ONLINE_EVENT_CODES: ReadonlySet<string> = new Set(['host-up', 'host-recovered', 'power-node-back'])

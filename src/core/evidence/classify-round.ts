@@ -6,8 +6,8 @@ export type RoundResult = 'up' | 'kernel-only' | 'silent' | 'unknown'
 
 /**
  * Combines one round of probe results for a host. Returns `kernel-only` if the kernel replies but the services do not.
- * Returns `silent` only if all probes ran correctly and got no reply. Probes that cannot prove that the host is alive
- * are ignored.
+ * Returns `silent` only if all probes ran correctly and got no reply. A probe is ignored if its reply would not prove
+ * that the host is alive.
  */
 export function classifyRound(host: HostPolicy, results: readonly Evidence[]): RoundResult {
   let hasKernelReply = false

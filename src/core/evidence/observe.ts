@@ -12,7 +12,7 @@ import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { classifyRound, type RoundResult } from './classify-round.ts'
 
-/** Allows for the delay before a cluster reports that a node has joined or left. */
+/** The maximum time that a cluster is expected to take to report that a node has joined or left. */
 const MAX_MEMBERSHIP_LAG_MS = 30_000
 const PEER_CONFLICT_TIMEOUT_MS = 900_000
 
@@ -20,8 +20,9 @@ const PEER_CONFLICT_TIMEOUT_MS = 900_000
 export const REFERENCE_PREFIX = 'reference:'
 
 /**
- * Discards all probe results if the watchdog process has stalled since `lastTickAt`. An ordinary stall leaves a gap in
- * the monotonic clock. A system suspend makes the wall clock advance further than the monotonic clock.
+ * Discards all probe results if the watchdog process has stalled since the last tick. A stall is detected in two ways.
+ * Either the monotonic clock has jumped ahead, or the wall clock has advanced further than the monotonic clock. The
+ * second case indicates a system suspend.
  */
 export function discardEvidenceAfterStall(draft: Draft): void {
   const round = getRoundState(draft.state)
@@ -141,9 +142,8 @@ function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolic
 }
 
 /**
- * Reports whether the probes and the cluster have disagreed for `PEER_CONFLICT_TIMEOUT_MS`: the host fails its probes,
- * but is still a cluster member. Corosync would have removed a dead node by then, so the host's kernel must still be
- * running.
+ * Reports whether a host has failed its probes for `PEER_CONFLICT_TIMEOUT_MS` while remaining a cluster member.
+ * Corosync would have removed a dead node by then, so the host's kernel is evidently still running.
  */
 function hasPeerConflictTimedOut(draft: Draft, since: Instant | undefined): boolean {
   return since !== undefined && elapsedMs(since, draft.now) >= PEER_CONFLICT_TIMEOUT_MS
@@ -157,8 +157,8 @@ function computeVerdict(before: Verdict, roundResult: RoundResult, isDead: boole
 }
 
 /**
- * Returns the times of the host's last reply and of the last reply from its services. A reply is dated by when its
- * probe was sent, because the host may have died while the reply was in transit.
+ * Returns two times: when the host last proved to be alive, and when one of its services last replied. Both are the
+ * send times of the probes, because the host may have died while the reply was in transit.
  */
 function lastReplyTimes(
   results: readonly Evidence[],
@@ -221,7 +221,7 @@ function reportHostChanges(
   }
 }
 
-/** Returns the reason why a host is expected not to respond, if there is one. */
+/** Returns the reason why a host is expected to be down, or undefined if it should be responding. */
 function explainExpectedDowntime(draft: Draft, host: HostPolicy): string | undefined {
   if (isKeptOffOnRequest(draft.state, host)) return 'its outlet is off, as requested'
   if (findTargetOperation(draft.state, host.name) !== undefined) return 'a power operation is in progress'
@@ -243,8 +243,8 @@ export function describeEvidence(results: readonly Evidence[]): string {
  * unknown if there are no probe results.
  *
  * If no reference target is configured, a reply from any host shows that the network works. A reply from the default
- * gateway is accepted too, unless two or more hosts may be running. If several hosts are all unreachable, the network
- * between them and the gateway may have failed.
+ * gateway is also sufficient, provided that at most one host may be running. With several unreachable hosts, the fault
+ * may be in the network between the gateway and those hosts.
  */
 export function observeReferences(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
   const round = getRoundState(draft.state)
@@ -259,8 +259,8 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
     referenceResults.length === 0 || (!hasReferences && referenceResults.length === 1 && !hasReply)
       ? undefined
       : hasReply
-  // Broken probes are not a network failure, and `observeBrokenProbes` reports them separately. Both conditions block
-  // power cycles.
+  // If all of these probes are broken, do not report a network failure. `observeBrokenProbes` reports broken probes
+  // separately, and they block power cycles too.
   const isolationStart = couldProbe ? draft.now : undefined
   const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? isolationStart) : undefined
   if (isolatedSince !== undefined && round.isolatedSince === undefined) {
@@ -283,8 +283,8 @@ function listPossiblyRunningHosts(state: State): readonly HostPolicy[] {
 }
 
 /**
- * Emits one event for each broken probe type, regardless of how many hosts it affects. Probes that fail because a
- * monitored host's name does not resolve are ignored.
+ * Emits one event for each broken probe type, regardless of how many hosts it affects. A probe is not reported as
+ * broken just because a monitored host's name does not resolve.
  */
 function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
   const before = getRoundState(draft.state).brokenProbes

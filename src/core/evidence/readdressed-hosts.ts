@@ -1,7 +1,8 @@
 import type { HostPolicy, Policy } from '../state/policy.ts'
 
 /**
- * Returns the hosts whose address or probes changed between two configurations, which invalidates their probe results.
+ * Returns the hosts whose address or probes differ between two configurations. The existing probe results of these
+ * hosts are no longer valid.
  */
 export function findReaddressedHosts(before: Policy, after: Policy): string[] {
   const previousHosts = new Map(before.hosts.map((host) => [host.name, host]))

@@ -14,16 +14,16 @@ export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
 
 /**
  * The kinds of request that can disrupt a running cluster by cutting power. The power failure plan (`ups`) is excluded,
- * because it only switches hosts that are confirmed to be off. The plan must be able to start those hosts even in a
- * degraded cluster, which needs them to recover.
+ * because it only switches hosts that are confirmed to be off. The plan must be able to start those hosts even if the
+ * cluster is degraded. The cluster cannot recover without them.
  */
 const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
 
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: checkPeerReportsAvailable },
-  // The power failure plan may cut power without knowing the cluster's membership. However, the host must be matched to
-  // a Proxmox node. Otherwise the watchdog cannot check whether other nodes still see the host.
+  // The power failure plan may cut power even if the cluster membership is unknown. However, the watchdog must know
+  // which Proxmox node the host is. Otherwise it cannot check whether other nodes still see the host.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => getUnmatchedReason(state, host.name) },
   { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(checkPeersSeeHost) },
   { code: 'split-brain-risk', purposes: DISRUPTIVE_PURPOSES, check: withPeerView((view) => view.viewsDisagree) },
@@ -166,8 +166,8 @@ function checkPeersSeeHost({ words, members }: ClusterPeerStatus, { host }: Guar
 }
 
 /**
- * Blocks recovery while a storage is down, because the storage failure may be what made the host hang. A storage that
- * failed after the host stopped responding is ignored, because it is probably served by that host.
+ * Blocks recovery while a storage is down, because the storage failure may have caused the host to hang. The exception
+ * is a storage that failed after the host stopped responding. That storage is probably served by the host itself.
  */
 function checkStorageHealth(
   { storageTrouble, storageTroubleSince }: ClusterPeerStatus,

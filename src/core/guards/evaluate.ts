@@ -13,7 +13,7 @@ import { operatorRequestGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
 import { createUnresponsiveHostLookup, stormGuards } from './storm.ts'
 
-/** All guards that apply when the watchdog runs as a single instance, in the order in which they are reported. */
+/** All guards that apply when the watchdog runs as a single instance. Their results are reported in this order. */
 export const SINGLE_INSTANCE_GUARDS: readonly Guard[] = [
   ...livenessGuards,
   ...stormGuards,
@@ -29,7 +29,7 @@ export const SINGLE_INSTANCE_CODES = ALL_GUARD_CODES.filter(
   (code) => code !== 'not-leader' && !instanceGuards.some((guard) => guard.code === code),
 )
 
-/** Maps the purpose of a power cut to the rules in actions/holds.ts that can block it. */
+/** Maps the purpose of a power cut to a `SwitchPurpose`, which selects the blocking rules in actions/holds.ts. */
 const SWITCH_PURPOSE_BY_REQUEST_PURPOSE: Readonly<Record<RequestPurpose, SwitchPurpose>> = {
   operator: 'switch-operator',
   maintenance: 'switch-operator',

@@ -16,8 +16,8 @@ export type GuardContext = {
   /** Reports whether the given host is blocked by any guard other than the one for mass failures (`storm`). */
   readonly isBlockedByOtherGuard: (host: HostPolicy) => boolean
   /**
-   * The power operation being checked, if there is one. The guards ignore it when they look for conflicting operations,
-   * so that it does not block itself.
+   * The power operation being checked, if there is one. The guards exclude this operation when they search for
+   * conflicting operations. Otherwise it would block itself.
    */
   readonly ownOperation?: PowerOperation
 }
@@ -35,8 +35,7 @@ export const RECOVERY_ONLY: readonly RequestPurpose[] = ['recovery']
 export const ALL_PURPOSES: readonly RequestPurpose[] = ['operator', 'ups', 'maintenance', 'update', 'recovery']
 
 /**
- * Returns the unresponsive hosts of a cluster. The result is cached, because it is needed each time the guards are
- * evaluated for a dead host.
+ * Returns the unresponsive hosts of a cluster. The result is cached, because the guards need it for every dead host.
  */
 export type UnresponsiveHostLookup = (cluster: string) => UnresponsiveSummary
 

@@ -19,8 +19,8 @@ function checkFormerLeader({ state, host, ownOperation, now }: GuardContext): st
   for (const key of listHostOutlets(host).map(outletKey)) {
     const pendingPowerOn = inheritedPowerOns[key]
     if (pendingPowerOn === undefined) continue
-    // Do not cut power for a cycle inherited from the former leader, even if the outlet is on now. The former leader
-    // may already have turned the outlet off and on again.
+    // This power cycle was started by the former leader, which may already have turned the outlet off and on again. Do
+    // not cut power a second time, even if the outlet is on now.
     if (ownOperation?.id === pendingPowerOn.operation && ownOperation.kind === 'cycle') {
       return `The former leader may already have power-cycled outlet ${key}, so the outlet will not be turned off again.`
     }
@@ -33,10 +33,10 @@ function checkFormerLeader({ state, host, ownOperation, now }: GuardContext): st
 function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): string | undefined {
   const isResponding = (observation: SharedVerdict | undefined) => {
     // The power failure plan has just shut the host down. Other instances need several probe rounds to declare a host
-    // down, so use the result of their latest round instead.
+    // down. Instead of waiting, check whether the host replied in their latest round.
     if (purpose === 'ups') return observation?.answerMs !== undefined
-    // During an update, ignore replies that come only from the kernel, because a host that hangs while rebooting may
-    // still send them.
+    // A host that hangs during the reboot for an update may still send replies from its kernel. Treat the host as
+    // responding only if its services reply too.
     if (purpose === 'update') return observation?.verdict === 'up'
     return observation?.verdict === 'up' || (observation?.verdict === 'wedged' && host.onWedged !== 'cycle')
   }

@@ -36,8 +36,8 @@ function hasUserlandProbe(host: GuardContext['host']): boolean {
 }
 
 /**
- * Blocks a power cut until the host has reached the failure threshold. Every probe that could prove the host alive must
- * also have a fresh result.
+ * Blocks a power cut until the host has reached the failure threshold. Also blocks if a fresh result is missing for any
+ * probe that could show that the host is alive.
  */
 function checkFailureConfirmed({ state, now, host, liveHostState }: GuardContext): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
@@ -105,8 +105,10 @@ function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardCon
 }
 
 /**
- * Delays recovery so that the node's network rescue service has time to restore a lost IP address. A host whose kernel
- * replies still has its address, so its recovery is not delayed. Neither is a power cycle that has already started.
+ * Delays recovery so that the node's network rescue service has time to restore a lost IP address.
+ *
+ * There is no delay if the host's kernel replies, because the host then still has its address. There is also no delay
+ * if the power cycle has already started.
  */
 function checkNetworkRescueDelay({ now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
   if (host.rescueWaitMs === undefined || liveHostState?.verdict !== 'down' || ownOperation !== undefined)

@@ -27,8 +27,9 @@ function checkRequestAge({ state, ownOperation, now }: GuardContext): string | u
 }
 
 /**
- * Blocks the power cut of a recovery test if the test has ended or its preconditions may no longer be met. The host had
- * no running guests when the cut was requested, but that may have changed after a watchdog restart or a delay.
+ * Blocks the power cut of a recovery test if the test has ended or its preconditions may no longer be met. For example,
+ * the host must have no running guests. That was checked when the cut was requested, but may no longer be true after a
+ * delay or a watchdog restart.
  */
 function checkRecoveryTestPreconditions(context: GuardContext): string | undefined {
   const { state, host, ownOperation } = context

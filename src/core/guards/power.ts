@@ -16,8 +16,8 @@ import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 
 /**
- * A power operation is considered stuck if it cannot turn its outlets on for this long. A stuck operation does not
- * block operations on other power devices.
+ * A power operation is considered stuck once it has been failing to turn its outlets on for this long. A stuck
+ * operation does not block operations on other power devices.
  */
 export const OPERATION_STUCK_AFTER_MS = 900_000
 const DAY_MS = 86_400_000
@@ -81,8 +81,9 @@ function checkProtectedOutlet({ state, host, ownOperation }: GuardContext): stri
 }
 
 function checkHostRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
-  // The watchdog may be running on any host that is not matched to a Proxmox node. The `peers-unknown` guard blocks
-  // automatic power cycles of such hosts. Operator requests bypass that guard, so they are checked here.
+  // The watchdog runs in a guest, but the guest's node may not be matched to a configured host. In that case, any
+  // unmatched host could be that node. The `peers-unknown` guard already blocks automatic power cycles of unmatched
+  // hosts. Operator requests bypass that guard, so they are checked here.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
     ? Object.values(getClusterFeeds(state).peers)
     : []) {
@@ -114,8 +115,9 @@ function checkDeviceReachable({ state, host, ownOperation }: GuardContext): stri
 }
 
 /**
- * Allows only one power operation at a time, with a pause between power cycles. Starting a host after a power failure
- * is an exception, because it interrupts no workload. It skips the pause, and several hosts may start at once.
+ * Allows only one power operation at a time, with a pause between power cycles. Hosts that are being started after a
+ * power failure are exempt, because starting them interrupts no workload. They skip the pause, and several may start at
+ * once.
  */
 function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
@@ -135,9 +137,9 @@ function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardCo
 }
 
 /**
- * Reports whether another host may be started while this operation is turning its outlets on. `refs` are the other
- * host's outlets. If the two hosts share a power device, that device must already have accepted the operation's ON
- * commands.
+ * Reports whether a second host may be started while the given operation is still turning its outlets on. `refs` are
+ * the outlets of the second host. If the two hosts share a power device, that device must already have accepted the
+ * operation's ON commands.
  */
 export function allowsConcurrentStart(
   { phase, aborted, outlets }: PowerOperation,
@@ -165,8 +167,10 @@ function checkSuspectOutletMapping({ record }: GuardContext): string | undefined
 }
 
 /**
- * Returns the message for an outlet conflict of type `code`. Returns undefined if any usable power device of the host
- * (primary or fallback) is free of conflicts. For a running operation, only that operation's outlets are checked.
+ * Returns the message for an outlet conflict of type `code`, or undefined if there is none.
+ *
+ * A host can have a primary set of outlets and fallback sets. A conflict is reported only if every usable set has one.
+ * If an operation is already running, only the set that it uses is checked.
  */
 function outletConflictMessage(
   { state, host, purpose, ownOperation }: GuardContext,

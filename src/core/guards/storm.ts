@@ -14,8 +14,8 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: checkMassFailure }]
 
 /**
- * Returns the hosts of a cluster that are down, hung or in an unknown state. Hosts that missed just the last probe
- * round are included too, because hosts in a mass failure rarely reach the failure threshold together.
+ * Returns the hosts of a cluster that are down, hung or in an unknown state. A host is also included as soon as it
+ * misses one probe round. In a mass failure, the hosts rarely reach the failure threshold at the same time.
  *
  * Hosts are excluded if they are off, shut down, locked out, or controlled by another feature such as maintenance.
  */
@@ -31,8 +31,8 @@ export function unresponsiveHostNames(state: State, cluster: string): string[] {
     if (hasUnresolvableName(liveState)) unresolvableNames.push(host.name)
     names.push(host.name)
   }
-  // A single unresolvable host name is probably a typo, so that host is excluded. Several suggest a DNS outage, which
-  // is treated as a mass failure.
+  // If exactly one host name does not resolve, it is probably a typo, so exclude that host. If several do not resolve,
+  // DNS is probably down, so count those hosts toward a mass failure.
   return unresolvableNames.length === 1 ? names.filter((name) => name !== unresolvableNames[0]) : names
 }
 
@@ -58,8 +58,8 @@ export function createUnresponsiveHostLookup(state: State): UnresponsiveHostLook
 }
 
 /**
- * Returns the maximum number of hosts in a cluster that may be down at once. Any more are treated as a mass failure (a
- * storm).
+ * Returns the maximum number of hosts in a cluster that may be down at once. Exceeding this limit is treated as a mass
+ * failure (a storm).
  */
 export function stormLimit(state: State, cluster: string): number {
   const count = getPolicyIndex(state.policy).clusters.get(cluster)?.length ?? 0
@@ -84,8 +84,8 @@ function describeUnresponsive({ names, limit }: UnresponsiveSummary): string {
 }
 
 /**
- * Reports whether this host is the canary, the one host that is power-cycled as a test during a mass failure. A canary
- * is chosen if the failure persists even though the network and mains power are fine.
+ * Reports whether this host is the canary: the one host that is power-cycled as a test during a mass failure. A canary
+ * is chosen only if the mass failure persists while the network and mains power are fine.
  */
 function isCanary(context: GuardContext): boolean {
   const round = getRoundState(context.state)

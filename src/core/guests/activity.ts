@@ -15,8 +15,8 @@ const MINUTE_MS = 60_000
 const ROUTINE_AGENT_POLL_MS = 5 * MINUTE_MS
 const MIN_MISSED_PINGS = 3
 /**
- * If the guest agent of an active VM does not respond for this long, the agent is assumed to have stopped. The VM is
- * not considered hung.
+ * How long the guest agent of an active VM may be unresponsive before the agent is assumed to have stopped. The VM
+ * itself is not considered hung in that case.
  */
 const AGENT_STOPPED_AFTER_MS = 10 * MINUTE_MS
 
@@ -87,8 +87,8 @@ export function recordAgentPing(
 export type ProbeReplies = { readonly responded: readonly string[]; readonly unresponsive: readonly string[] }
 
 /**
- * Records the results of probing a VM's addresses. The VM fails the check only if every address that replied before is
- * now unresponsive. Addresses that did not reply before are ignored, because a firewall may be blocking the probes.
+ * Records the results of probing a VM's addresses. The VM is treated as unreachable only if all addresses that used to
+ * reply are now unresponsive. Other addresses are ignored, because a firewall may be blocking the probes.
  */
 export function recordProbeReplies(
   { record, observations }: GuestMonitorState,
@@ -125,9 +125,13 @@ export function isHung(monitor: GuestMonitorState, { afterMs }: GuestRecoveryPol
 type MonitoredGuest = { readonly monitorState: GuestMonitorState }
 
 /**
- * Selects the VMs whose guest agents are called in this poll. VMs are taken in turn from three queues, so that no queue
- * is starved: VMs that missed a ping or restarted, inactive VMs, and VMs due for a routine check. Within a queue, the
- * VM that has waited longest goes first.
+ * Selects the VMs whose guest agents are called in this poll. VMs are taken round-robin from three queues, so that no
+ * queue is starved:
+ * 1. VMs that missed a ping or restarted.
+ * 2. Inactive VMs.
+ * 3. VMs that are due for a routine check.
+ *
+ * Within a queue, the VM that has waited longest goes first.
  */
 export function selectGuestsToPoll<T extends MonitoredGuest>(
   guests: readonly T[],
