@@ -105,8 +105,8 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
 }
 
 /**
- * Reports whether a host has come up after the update gave up waiting for it. The update may stay stopped for days
- * while the host runs guests, so the host's alerts and automatic recovery must be enabled again.
+ * Reports whether a host came up after its reboot timed out and the update stopped. The update may stay stopped for
+ * days while the host runs guests. The host's alerts and automatic recovery must therefore be enabled again.
  */
 function hasHostBootedAfterTimeout(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)
@@ -194,8 +194,8 @@ export function advanceHostUpdate(editor: UpdateRunEditor, observation: UpdateOb
 }
 
 /**
- * Reports whether the run may act. If it may not, makes the run wait or stop. The cleanup after an abort runs even
- * while automatic actions are paused, because an operator requested the abort.
+ * Reports whether the update may act on the current host. If a hold (a reason not to act) applies, the update waits or
+ * stops. Pausing automatic actions does not block the cleanup after an abort, because an operator requested the abort.
  */
 function mayAct(editor: UpdateRunEditor): boolean {
   const { state, now } = editor.draft
@@ -244,7 +244,7 @@ function runRestoreStep(
 }
 
 /**
- * Acquires or renews the lease that keeps automatic recovery from acting on the host that is being updated. A paused
+ * Acquires or renews the update's lease on the current host. The lease blocks automatic recovery of that host. A paused
  * update releases the lease, unless dpkg or a reboot is in progress.
  */
 function renewUpdateLease(draft: Draft): void {

@@ -36,8 +36,8 @@ export function handleActionResult(editor: OutageEditor, action: string, result:
 }
 
 /**
- * Returns the delay before an action is retried. If the outcome is unknown, the minimum delay is doubled, because the
- * action may have succeeded. It is still safe to retry in that case.
+ * Returns the delay before an action is retried. An action with an unknown outcome may have succeeded, so its minimum
+ * delay is doubled. Repeating a successful action is harmless.
  */
 const backoff: Backoff = (outcome, attempts) => {
   if (outcome === 'done') return SHUTDOWN_RESEND_DELAY_MS

@@ -86,8 +86,8 @@ export function findPlacedGuest({ clusterState }: HostContext, { guest }: Placem
 }
 
 /**
- * Stores each guest's placement, and returns the guests that still have to leave the host. Returns undefined if the run
- * is waiting or has stopped.
+ * Decides what to do with each guest (for example, migrate it or shut it down) and stores the result. Returns the
+ * guests that still have to leave the host, or undefined if the update is waiting or has stopped.
  */
 function planGuestMoves(editor: UpdateRunEditor, context: HostContext): readonly GuestMove[] | undefined {
   if (!haveMigratedGuestsArrived(editor, context)) return undefined

@@ -122,8 +122,8 @@ export function awaitBoot(editor: UpdateRunEditor, observation: UpdateObservatio
 }
 
 /**
- * Reports whether a rebooted host has rejoined the cluster with its services and storages active. If it has not, the
- * run is made to wait.
+ * Reports whether a rebooted host has rejoined the cluster and its services and storages are active. If not, it puts
+ * the update into a waiting state.
  */
 export function hasRejoined(editor: UpdateRunEditor, observation: UpdateObservation): boolean {
   const blocker = findRejoinBlocker(editor, observation)
@@ -137,16 +137,16 @@ export function findRejoinBlocker(editor: UpdateRunEditor, observation: UpdateOb
   if (!result.ok) return result
   const { context } = result
   const { clusterState, node } = context
-  // A node on which corosync is not running reports itself as a single-node cluster with quorum, so also check that it
-  // lists its peer.
+  // If corosync is not running, the node reports itself as a single-node cluster with quorum. To detect this, check
+  // that the node list includes the peer node.
   const isPeerMissing =
     reboot?.survivor !== undefined && !clusterState.nodes.some((member) => member.node === reboot.survivor)
   if (!node.online || areOtherNodesOffline(clusterState, host) || isPeerMissing)
     return { code: 'not-member', sentence: `${host} has booted, but has not rejoined the cluster.` }
   const [serviceBlocker] = serviceBlockers(context)
   if (serviceBlocker !== undefined) return serviceBlocker
-  // The cluster status is read after the host has reported its new boot ID, so a storage marked `confirmed` was
-  // reported as active after the reboot.
+  // Accept only storages that the node itself has reported as active (`confirmed`). These reports cannot predate the
+  // reboot, because the cluster status is read after the new boot ID.
   const confirmedStorages = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
   const missingStorages = storages.filter((name) => !confirmedStorages.includes(name))
   if (missingStorages.length === 0) return undefined

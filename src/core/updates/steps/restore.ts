@@ -11,11 +11,13 @@ import { finishHost, needsCanaryObservation } from './finish.ts'
 import { rearmHa } from './two-nodes.ts'
 
 /**
- * How long to wait for HA to move its guests back after a node leaves maintenance, before the update requests the
- * migrations itself.
+ * How long to wait for HA to move its guests back after a node leaves maintenance. After this time, the update requests
+ * the migrations itself.
  */
 const HA_FAILBACK_WAIT_MS = 90_000
-/** How long to wait for Proxmox to start the `onboot` guests. It begins to do so shortly after its services are up. */
+/**
+ * How long to wait for Proxmox to start the `onboot` guests. Proxmox starts them shortly after its own services are up.
+ */
 const ONBOOT_WAIT_MS = 90_000
 
 /**
@@ -146,9 +148,9 @@ export function returnGuests(editor: UpdateRunEditor, context: HostContext): voi
 }
 
 /**
- * Reports whether the update changed a cluster setting and therefore has to revert it. A setting that was already in
- * effect before the update is kept. Such a setting must have come from an operator, because no other watchdog feature
- * uses these settings during an update.
+ * Reports whether the update changed a cluster setting and therefore has to revert it. If the setting was already in
+ * effect, the update assumes that an operator made it, and keeps it. No other watchdog feature uses these settings
+ * during an update.
  */
 function mustRevertSetting({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
   return listSettingOwners(draft.state, host.cluster, setting).some(({ id }) => id === 'update')

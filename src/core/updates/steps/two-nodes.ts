@@ -39,8 +39,8 @@ function chooseHaReleaseMethod(
   // only the first host has been upgraded.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
   if (previousRelease?.method !== 'ignore' && canDisarm && !isRefused) return { method: 'disarm' }
-  // An earlier attempt may have set HA resources to `ignored`, which removes them from `services`. Keep the original
-  // requested states that were saved by that attempt.
+  // An earlier attempt may have set HA resources to `ignored`, which removes them from `services`. That attempt saved
+  // their original states. Keep the saved states, so that they can be restored later.
   const ignoredServices = previousRelease?.method === 'ignore' ? previousRelease.services : []
   return {
     method: 'ignore',

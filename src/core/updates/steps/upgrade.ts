@@ -7,8 +7,8 @@ import type { UpdateRunEditor } from '../run-editor.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
 /**
- * The time after which an unreachable host is reported. An upgrade may restart the network and sshd, but that never
- * takes this long.
+ * How long a host may be unreachable during an upgrade before this is reported. An upgrade may restart the network and
+ * sshd, but those restarts take much less time.
  */
 const UNREACHABLE_TIMEOUT_MS = 5 * 60_000
 
@@ -27,7 +27,7 @@ export function upgrade(editor: UpdateRunEditor, context: InspectedHostContext):
   if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
     if (!releaseWatchdogs(editor, context)) return
   }
-  // Keep the attempt number, and thus the systemd unit name, unless the upgrade failed. A unit with a given name runs
+  // The systemd unit's name includes the attempt number, which increases only after a failed upgrade. Each unit runs
   // only once, so it is safe to resend a start command that may have been lost.
   const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
   const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy

@@ -10,12 +10,15 @@ const MIN_MAINS_VOLTS = 50
  */
 const DRAIN_THRESHOLD_PERCENT = 5
 const DRAIN_DETECTION_WINDOW_MS = 30 * 60_000
-/** A runtime this short is implausible for a battery that is at least half full, unless the UPS reports `LB`. */
+/**
+ * A runtime at or below this value is implausible if the battery is at least half full and the UPS does not report `LB`
+ * (low battery).
+ */
 const IMPLAUSIBLE_RUNTIME_MS = 60_000
 const HALF_CHARGE_PERCENT = 50
 /**
- * Some UPSes do not report `OL` (online) again after a power failure. A UPS on bypass is therefore assumed to be on
- * mains power once it has not reported `OB` (on battery) for this long.
+ * Some UPSes do not report `OL` (online) again after a power failure. If a UPS is on bypass and has not reported `OB`
+ * (on battery) for this long, mains power is assumed to be back.
  */
 const ASSUME_MAINS_AFTER_MS = 10 * 60_000
 
@@ -112,7 +115,7 @@ function findDischargeStart(
 }
 
 /**
- * Reports whether a falling charge shows that the battery is powering the load. Once that is detected, the battery is
+ * Reports whether the battery is powering the load, based on a drop in its charge. After such a drop, the battery is
  * treated as draining until the charge rises again.
  */
 function isBatteryDraining(

@@ -6,8 +6,8 @@ import { elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
- * The estimated fraction of a UPS's load that comes from other equipment, such as switches, and from its own losses.
- * The estimate is used if the actual fraction cannot be measured.
+ * The fraction of a UPS's load that is assumed not to come from hosts, if it cannot be measured. It covers other
+ * equipment, such as switches, and the UPS's own losses.
  */
 const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
@@ -126,8 +126,9 @@ function meterDischarge(
   const { now, state } = editor
   if (previous?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now
-    // The first period on battery starts when the UPS switched to battery. Use the current time instead for later
-    // periods, or if the watchdog's machine has rebooted since the switch.
+    // A UPS may switch to battery several times during one power failure. The first time, start counting at the stored
+    // time of the switch, unless the watchdog's machine has rebooted since then. In all other cases, start counting
+    // now.
     const from = previous === undefined && since.bootId === now.bootId ? since : now
     return { unit, onBatteryMs: 0, wattMs: 0, ...previous, since: from, meteredAt: now }
   }

@@ -109,9 +109,10 @@ function needsPersisting(row: StoredUpsState, previous: StoredUpsState): boolean
 }
 
 /**
- * Classifies the forced shutdown (FSD) flag. The flag stays set after power returns, so obeying it at start-up would
- * cause repeated shutdowns. The flag is obeyed only if it appeared while the watchdog was connected, or while the UPS
- * was continuously on battery.
+ * Decides whether to act on the UPS's forced shutdown (FSD) flag. The flag stays set after power returns, so acting on
+ * it at startup would cause repeated shutdowns. Returns `ordered` if the flag appeared while the watchdog was
+ * connected, or while the UPS was continuously on battery. Otherwise, a set flag is classified as `latched` and
+ * ignored.
  */
 function classifyForcedShutdownFlag(
   draft: Draft,

@@ -49,7 +49,7 @@ function stepGuest(editor: OutageEditor, key: string, mayStart: boolean): void {
   const clusterStatus = editor.getClusterState(guest.cluster)
   const guestStatus = clusterStatus && indexGuestsById(clusterStatus.guests).get(guest.guest)
   const upSince = nodeUpSince(editor, guest)
-  // Data from before the guest's node came up is stale.
+  // The cluster status is stale if it was read before the guest's node came up.
   const isFresh = clusterStatus?.trusted === true && upSince !== undefined && elapsedMs(upSince, clusterStatus.at) > 0
   if (isFresh && guestStatus?.running === true)
     return editor.setGuest(key, { ...guest, step: 'running', startedAt: editor.now })
@@ -81,8 +81,8 @@ const indexGuestsById = memoizeByIdentity(
 )
 
 /**
- * Returns the time at which the guest's node came back up, or when the restore began if the node was never shut down.
- * Returns undefined if the node is not up.
+ * Returns the time at which the guest's node came back up, or undefined if the node is not up. If the node was never
+ * shut down, returns the time at which the plan began restarting hosts and guests.
  */
 function nodeUpSince(editor: OutageEditor, { host }: GuestProgress): GuestProgress['startedAt'] {
   const hostProgress = host === undefined ? undefined : editor.outage.hosts[host]
@@ -97,8 +97,8 @@ function startsAutomatically(editor: OutageEditor, guest: GuestProgress): boolea
 
 function requestGuestStart(editor: OutageEditor, key: string, guest: GuestProgress, guestStatus: PowerPlanGuest): void {
   if (!mayRetry(editor.draft, guest.attempt)) return
-  // Count only earlier start attempts, not the shutdown attempts. The `mayRetry` check above keeps an accepted start
-  // from being repeated too soon, even if the guest is not seen running yet.
+  // Reset the attempt counter on the first start, because it still holds the shutdown attempts. A guest may not be
+  // listed as running right after a start command. The `mayRetry` check above prevents resending the command too soon.
   const previousAttempt = guest.step === 'starting' ? guest.attempt : INITIAL_ATTEMPT
   const action = { do: 'start-guest', cluster: guest.cluster, node: guestStatus.node, guest: guest.guest } as const
   editor.setGuest(key, {

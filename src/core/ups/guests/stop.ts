@@ -53,8 +53,8 @@ export function markGuestsForShutdown(editor: OutageEditor, host: HostProgress):
     const key = guestKey({ cluster, guest: guest.guest })
     const previous = editor.outage.guests[key]
     if (previous !== undefined && previous.step !== 'running' && previous.step !== 'given-up') continue
-    // If HA could not be disarmed, it would restart any HA guest that the plan stops. Such guests are skipped, because
-    // HA stops them itself when their node shuts down.
+    // Skip HA guests if HA could not be disarmed, because HA would restart them. HA stops these guests itself when
+    // their node shuts down.
     const step = guest.ha && isRefused ? 'left' : 'to-stop'
     editor.setGuest(key, { ...newGuestProgress(editor, cluster, guest, host.host), step })
   }

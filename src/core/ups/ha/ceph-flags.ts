@@ -44,7 +44,7 @@ export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' 
 
 /**
  * Returns the Ceph flags that the power failure plan has to clear. Earlier watchdog versions did not record which flags
- * they set, so all `LEGACY_CEPH_FLAGS` are assumed to be set in that case.
+ * they set. If such a version set the flags, all `LEGACY_CEPH_FLAGS` are returned.
  */
 export function cephFlagsToClear({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
   return cephFlags ?? (ceph === 'clear' ? [] : LEGACY_CEPH_FLAGS)

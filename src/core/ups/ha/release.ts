@@ -50,8 +50,8 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
       ? recordReleaseFailed(editor, name, 'the HA status could not be fetched')
       : waitForHaRelease(editor, cluster)
   }
-  // Skip disarming if HA is inactive and the plan has never changed it. If the plan has just rearmed HA, an inactive
-  // status may be outdated and is not trusted.
+  // There is no need to disarm HA if it is already inactive. This shortcut applies only if the plan has never disarmed
+  // HA. Otherwise, the plan may have just rearmed HA, and the status could still show it as inactive.
   if (cluster.ha === 'armed' && clusterStatus.ha.quiet && cluster.haMethod === undefined)
     return recordHaAlreadyIdle(editor, name)
   if (cluster.ha === 'quieting' && clusterStatus.ha.quiet && wasReadAfterRequest(cluster.haAttempt, clusterStatus))
@@ -64,8 +64,8 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
 }
 
 /**
- * Reports whether HA is active although the plan recorded it as disarmed. Either the plan recorded that too early, or
- * HA has been rearmed since.
+ * Reports whether HA is active although the plan has marked it as disarmed. This happens if HA was marked too early, or
+ * if it has been rearmed since.
  */
 function isHaActiveAgain({ ha, haSince }: ClusterProgress, clusterStatus: PowerPlanCluster | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false
@@ -241,8 +241,8 @@ export function armHa(editor: OutageEditor, name: string): boolean {
 }
 
 /**
- * Reports whether HA is in `freeze` mode while the plan still has guests to start. HA starts no guests in that mode, so
- * its services must stay `ignored` until the plan has started the guests directly.
+ * Reports whether the HA services must stay `ignored` for now. HA starts no guests while it is in `freeze` mode. In
+ * that mode, the services stay `ignored` until the plan has started the guests directly.
  */
 function mustKeepServicesIgnored(
   { outage }: OutageEditor,

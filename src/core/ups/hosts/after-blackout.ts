@@ -34,8 +34,8 @@ export function recheckShutdownDecision(
   // too.
   if (boot === undefined) return isAfter(getRoundState(state).startedAt, decidedAt) ? 'unsure' : 'applies'
   if (isAfter(boot.at, decidedAt)) return 'booted'
-  // The uptime rules out a reboot only if it was read after mains returned. The host may have lost power after an
-  // earlier reading, and cannot report a new uptime until mains is back.
+  // The last uptime reading shows no reboot, but the host may have lost power after that reading. Trust the reading
+  // only if it was taken after mains power returned.
   return upsStatesOfHost(editor, host).every(({ since }) => elapsedMs(since, boot.readAt) >= 0) ? 'applies' : 'unsure'
 }
 
@@ -75,8 +75,8 @@ export function isUpsReportingOutage(editor: OutageEditor, host: HostProgress): 
 }
 
 /**
- * Returns the time of the latest report from the host's UPSes that were last seen on battery or in forced shutdown.
- * Returns undefined if there is no such UPS, or if one of them is still responding.
+ * Returns when one of the host's UPSes last reported a power failure (on battery or forced shutdown) before it stopped
+ * responding. Returns undefined if no UPS was last seen in that state, or if a UPS is still reporting a power failure.
  */
 export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): Instant | undefined {
   if (isUpsReportingOutage(editor, host)) return undefined
@@ -100,8 +100,8 @@ export function isBatteryStatusOutdated(editor: OutageEditor, host: HostProgress
  * Reports whether `at` is later than `storedAt`. `at` must be a time in the current boot.
  *
  * The wall clock is unreliable across boots, because a machine without a clock battery boots with a date in the past.
- * If `storedAt` is from an earlier boot, the monotonic clock is therefore checked too. Any time from
- * `BOOT_TIME_TOLERANCE_MS` before the current boot onwards is then treated as later.
+ * If `storedAt` is from an earlier boot, the monotonic clock is therefore checked too. In that case, `at` is treated as
+ * later unless it precedes the current boot by at least `BOOT_TIME_TOLERANCE_MS`.
  */
 function isAfter(at: Instant, storedAt: Instant): boolean {
   return elapsedMs(storedAt, at) > 0 || (storedAt.bootId !== at.bootId && at.monoMs > -BOOT_TIME_TOLERANCE_MS)

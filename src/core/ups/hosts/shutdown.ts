@@ -64,9 +64,10 @@ function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
 
 function getShutdownDecisionStatus(editor: OutageEditor, host: HostProgress): ShutdownDecisionStatus {
   const { begunAt, lastOnBatteryAt } = editor.outage.stages[host.stage] ?? {}
-  // A reboot after `decidedAt` can invalidate the shutdown. Normally, use the time of the last on-battery report. The
-  // start of the stage could be too late, because an outdated UPS status can trigger a stage while the host is booting.
-  // If the host has accepted the shutdown command, it is shutting down anyway, so use the start of the stage.
+  // The shutdown may be obsolete if the host has booted since `decidedAt`. An outdated UPS status can trigger a
+  // shutdown stage while the host is already booting. To detect such a boot, use the time of the last on-battery report
+  // rather than the start of the stage. The exception is a host that has accepted the shutdown command, because it is
+  // shutting down anyway.
   const decidedAt = host.attempt.taken === true ? begunAt : (lastOnBatteryAt ?? begunAt)
   return recheckShutdownDecision(editor, host, decidedAt ?? host.since)
 }
@@ -127,8 +128,8 @@ function prepareHostShutdown(editor: OutageEditor, host: HostProgress): void {
  */
 function isWaitingForClusterStatus(editor: OutageEditor, host: HostProgress): boolean {
   const { cluster, since } = host
-  // The list of configured clusters is not available right after the watchdog starts. However, if the plan has already
-  // sent an HA action to a cluster, that cluster must be configured.
+  // The list of configured clusters is not available right after the watchdog starts. A cluster is therefore also
+  // treated as configured if the plan has already tried to disarm its HA.
   const isClusterConfigured =
     getClusterFeeds(editor.state).peersConfigured.includes(cluster) || editor.cluster(cluster).haMethod !== undefined
   if (editor.getClusterState(cluster) !== undefined || !isClusterConfigured) return false
@@ -171,8 +172,8 @@ function isDeferredForQuorum(
 }
 
 /**
- * Reports whether any online node of the cluster will keep running, because it has another power source or is not in
- * any shutdown stage. The plan must avoid causing such a node to fence itself.
+ * Reports whether any online node of the cluster will keep running. A node keeps running if it has another power source
+ * or is not in any shutdown stage. The plan must not cause such a node to fence itself.
  */
 function hasNodeStayingUp(editor: OutageEditor, cluster: string): boolean {
   const leavingHosts = new Set(editor.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
@@ -315,8 +316,8 @@ function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
   if (validity === 'booted') return recordHostRebooted(editor, host)
   const { nodeDeadlineMs } = editor.policy
   const remainingMs = nodeDeadlineMs - elapsedMs(from, editor.now)
-  // The deadline may have passed during a blackout in which the host lost power and rebooted. If that is possible, wait
-  // until this process has run for `nodeDeadlineMs` before reporting the shutdown as overdue.
+  // The host may have lost power and rebooted before the deadline passed. Unless a reboot has been ruled out, do not
+  // report the shutdown as overdue until this process has run for `nodeDeadlineMs`.
   if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
   else if (
     validity === 'applies' ||
@@ -386,7 +387,8 @@ function shutDownAgainIfRestarted(editor: OutageEditor, host: HostProgress): voi
   if (!isUpsReportingOutage(editor, host)) return
   const repliedAt = lastReplyAt(editor.state, host.host)
   if (repliedAt === undefined || elapsedMs(offAt, repliedAt) < LATE_REPLY_MARGIN_MS) return
-  // A host that was starting when mains failed again keeps running until its stage begins.
+  // Mains power may have failed again while the host was booting. In that case, leave the host running until its
+  // shutdown stage begins.
   const isDue = host.stage < 0 || outage.stages[host.stage]?.begunAt !== undefined
   const step = isDue ? 'preparing' : 'running'
   editor.setHost(host.host, { step, since: editor.now, offAt: undefined, shutdownAt: undefined })

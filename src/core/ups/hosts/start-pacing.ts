@@ -25,12 +25,13 @@ const MAX_UPS_LOAD_PERCENT = 85
 const LOAD_RECHECK_MS = 15_000
 const POWER_CYCLE_RECHECK_MS = 5_000
 /**
- * A host's start is delayed by this much for each earlier attempt. This lets hosts with fewer attempts go first,
- * because a host that was already tried may just be booting slowly.
+ * The extra start delay for each previous attempt to start a host. It lets hosts with fewer attempts go first. A host
+ * that has had a start attempt may just be booting slowly.
  */
 const DELAY_PER_ATTEMPT_MS = 5_000
 /**
- * When a node confirms a Wake-on-LAN request within this window, the request time is used as the packet's send time.
+ * A Proxmox node can send a Wake-on-LAN packet on the watchdog's behalf. If the node confirms the request within this
+ * time, the packet is assumed to have been sent at the time of the request.
  */
 const WAKE_CONFIRMATION_WINDOW_MS = 5_000
 /** A battery whose charge fell this low may have run out between two polls. */
@@ -55,7 +56,8 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
   const waitMs = gapMs + host.attempt.attempts * DELAY_PER_ATTEMPT_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
-  // The UPS powered all of these hosts before the failure, so a host may always start if no other host is booting.
+  // A host may always start if no other host is booting, because the UPS powered all of its hosts before the power
+  // failure.
   const isAnyBooting = others.some(hasStartAttempt)
   const expectedLoadPercent = host.takesPercent ?? MAX_UPS_LOAD_PERCENT / hostCount
   return isAnyBooting && load + BOOT_POWER_RATIO * expectedLoadPercent > MAX_UPS_LOAD_PERCENT ? LOAD_RECHECK_MS : 0
@@ -64,8 +66,8 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
 type UpsStartupProgress = { readonly hostCount: number; readonly startedHosts: readonly HostProgress[] }
 
 /**
- * Returns the number of hosts on each UPS and the hosts that were started recently. The next host's start is delayed
- * relative to these. The list includes at most one host that is already up: the one that was started last.
+ * Returns, for each UPS, the number of hosts it powers and a list of recently started hosts. The list is used to space
+ * out host starts. Of the hosts that are already up, only the most recently started one is listed.
  */
 const startupProgressByUps = memoizeByIdentity(
   (hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsStartupProgress> => {
@@ -158,11 +160,11 @@ export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Insta
 }
 
 /**
- * Returns how long until a host's outlet may be power-cycled, or 0 if it may be cycled now. Power cycles run one at a
+ * Returns the time until a host's outlet may be power-cycled, or 0 if it may be cycled now. Power cycles run one at a
  * time, so that a misconfigured outlet is noticed.
  *
- * A power cycle cannot harm a host that is already off. Such a host waits only until the previous power cycle has
- * restored power.
+ * A power cycle cannot harm a host that is already off. Such a host does not wait for the previous power cycle to
+ * finish, only for that cycle to begin restoring power.
  */
 export function msUntilPowerCycleAllowed(
   { state, now }: OutageEditor,

@@ -42,7 +42,7 @@ export function restartHosts(editor: OutageEditor): void {
   const stageIndexes = [...new Set(editor.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
   for (const stageIndex of stageIndexes) {
     const stageHosts = editor.hosts().filter(({ stage }) => stage === stageIndex)
-    // Hosts with fewer start attempts go first, because a host that was already tried may just be booting slowly.
+    // Hosts with fewer start attempts go first. A host that has had a start attempt may just be booting slowly.
     stageHosts.sort((a, b) => a.attempt.attempts - b.attempt.attempts)
     for (const { host } of stageHosts) stepHost(editor, host)
     const pendingHosts = editor
@@ -149,8 +149,8 @@ function startMethodTimeoutMs(
 
 /**
  * Returns how long to wait for the firmware to start a host, or 0 if the host never lost power. If the next start
- * method is a power cycle, the wait is extended so that a boot is not interrupted. That is unnecessary if a power meter
- * shows that the host is still off.
+ * method is a power cycle, the timeout is longer, to avoid interrupting a boot. The longer timeout is not needed if a
+ * power meter shows that the host is still off.
  */
 function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): number {
   if (hadUninterruptedPower(editor, host)) return 0
@@ -245,8 +245,8 @@ function wakeHost(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether a Wake-on-LAN packet may have started the host. This is normally assumed once a packet has been sent.
- * To allow a second packet, it returns false if all of these hold:
+ * Reports whether a Wake-on-LAN packet may have started the host. Normally, it returns true once a packet has been
+ * sent. It returns false, so that a second packet can be sent, if all of these hold:
  * - Only one packet has been sent.
  * - The host still draws only standby power.
  * - Wake-on-LAN is the host's last start method.
