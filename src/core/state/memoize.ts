@@ -2,8 +2,8 @@
 const derivedValueCache = new WeakMap<object, Map<unknown, unknown>>()
 
 /**
- * Caches the result of `compute` for a state collection until that collection changes. This avoids scanning all
- * requests, operations or outlets once per host.
+ * Returns a memoized version of `compute`, which takes a state collection such as the outlets. The result is cached
+ * until the collection changes. Without the cache, each per-host lookup would scan the whole collection.
  */
 export function memoizeByCollection<Rows extends object, Result>(
   compute: (rows: Rows) => Result,

@@ -29,8 +29,9 @@ export type Policy = {
    */
   readonly standbyWatts: number
   /**
-   * If a mass outage lasts this long, one host is power-cycled as a test. A mass outage means that too many hosts of a
-   * cluster are down at once. The test runs only if the reference targets, such as the gateway, respond.
+   * During a mass outage (too many hosts of a cluster down at once), the watchdog suspends power cycles. After this
+   * much time, it power-cycles one host as a test. It does so only if the reference targets, such as the gateway,
+   * respond.
    */
   readonly stormCanaryAfterMs: number
   /** The interval at which power devices are polled, so that a broken device is detected before it is needed. */
@@ -69,8 +70,8 @@ export type HostPolicy = {
    */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /**
-   * The host's outlets, grouped into levels. The outlets of one level are switched together, and each later level is a
-   * fallback. A host without outlets is only monitored.
+   * The host's outlets, in groups called levels. All outlets in a group are switched together. The first group is the
+   * primary one, and the others are fallbacks. A host without outlets is monitored but never power-cycled.
    */
   readonly levels: readonly (readonly DeviceRef[])[]
   readonly mappingHash: string
@@ -78,11 +79,11 @@ export type HostPolicy = {
   /** Whether the watchdog runs on this host or in one of its guests. */
   readonly runsHere: boolean
   /**
-   * How long the watchdog waits for the host to repair its own network before power-cycling it. The field is undefined
-   * unless network rescue is enabled for the host.
+   * How long to postpone a power cycle so that the host can repair its own network. The field is set only if network
+   * rescue is enabled for the host.
    */
   readonly rescueWaitMs?: number
-  /** `offHoldMs`, `bootGraceMs` and `onWedged` can be set per host. If they are not set, they hold the defaults. */
+  /** `offHoldMs`, `bootGraceMs` and `onWedged` default to the global settings and can be overridden per host. */
   readonly offHoldMs: number
   readonly bootGraceMs: number
   readonly onWedged: 'alert' | 'cycle'
@@ -110,8 +111,8 @@ export type DevicePolicy = {
   readonly name: string
   readonly driver: string
   /**
-   * The longest time that one switching command can take. After this time, a command whose outcome is unknown can no
-   * longer take effect.
+   * The maximum duration of an ON or OFF command. If the device does not confirm a command, the command may still take
+   * effect until this time has passed.
    */
   readonly slowestCommandMs: number
   readonly outlets: readonly OutletPolicy[]

@@ -42,7 +42,10 @@ export type OutletTestOptions = {
   readonly drain?: boolean
   /** Whether to run only the load test, which does not cut power. */
   readonly byLoad?: boolean
-  /** Whether to cut the outlet even without evidence that it powers this host. Another machine may then lose power. */
+  /**
+   * Whether to turn the outlet off without evidence that it powers this host. If the outlet is configured incorrectly,
+   * another machine may lose power.
+   */
   readonly acceptRisk?: boolean
 }
 
@@ -50,9 +53,11 @@ export type OutletTestOptions = {
 export type MeterSample = Readonly<Record<string, number>>
 
 /**
- * The progress of a recovery test or load test. A test runs as part of an update run. For compatibility, it uses only
- * the update steps that older watchdog versions support. If an older version takes over as leader, it ignores this
- * record, finds nothing to update, and puts the host back into service.
+ * The progress of a recovery test or load test.
+ *
+ * A test runs as part of a rolling update, which an older watchdog version may take over after a leader change. Tests
+ * therefore add no update steps of their own. The older version ignores this record, finds nothing to update, and puts
+ * the host back into service.
  */
 export type OutletTestProgress = {
   readonly kind: OutletTestKind
@@ -90,11 +95,11 @@ export type RecoveryTestPowerCut = {
   readonly node: string
   readonly askedAt: Instant
   /**
-   * The epoch (start count) of the watchdog process that requested the power cut. If the watchdog has restarted since
-   * then, it repeats its checks of the host.
+   * The watchdog's start count when the power cut was requested. If the watchdog has restarted since then, the test
+   * checks the host again.
    */
   readonly epoch: number
-  /** Whether the power operation has passed its checks. If so, an OFF command may have been sent. */
+  /** Whether the power cycle has passed its safety checks and started. If so, an OFF command may have been sent. */
   readonly hasBegun?: boolean
   /**
    * `offAt` is when the outlets were confirmed to be off, and `onAt` is when they were turned on. Both are undefined

@@ -18,8 +18,9 @@ export type HostFacts = {
   readonly servicesDown: readonly string[]
   readonly problems: readonly HostProblem[]
   /**
-   * The storage that this host serves to other machines. An entry is either the name of a cluster storage or an open
-   * client connection, formatted as `SERVICE to ADDRESS`.
+   * The storage that this host serves to other machines. Each entry is one of:
+   * - the name of a Proxmox storage that uses this host as its server;
+   * - an open connection from a storage client, such as `NFS to 192.0.2.7`.
    */
   readonly servedStorages?: readonly string[]
   /**
@@ -34,18 +35,21 @@ export type BootFacts = {
   readonly loader: 'grub' | 'systemd-boot' | 'unknown'
   readonly runningKernel: string
   /**
-   * The kernel that the host is configured to boot, which is the pinned kernel or else the newest one. The `try-kernel`
-   * action does not change this value.
+   * The kernel that the host is configured to boot. This is the pinned kernel, or the newest kernel if none is pinned.
+   * The `try-kernel` action does not change this value.
    */
   readonly nextKernel: string
   /** Whether the administrator has pinned `nextKernel`. */
   readonly pinned: boolean
   /**
-   * The reason why the boot loader does not support one-shot boot entries, or undefined if it does. An example is `GRUB
-   * cannot write to LVM`, which means that GRUB cannot clear the entry after using it.
+   * The reason why the boot loader cannot use a one-shot boot entry, or undefined if it can. For example, GRUB must
+   * clear the entry after using it, but cannot write to LVM.
    */
   readonly oneShotUnsupportedReason?: string
-  /** The previous kernel, which is the boot default while a new kernel is being tried. */
+  /**
+   * The kernel that the host falls back to if a new kernel fails to boot. It is the boot default while the new kernel
+   * is being tested.
+   */
   readonly fallbackKernel?: string
 }
 
@@ -72,8 +76,10 @@ export type HostProblem = {
 export type UpgradeUnitStatus = {
   readonly state: 'missing' | 'running' | 'done' | 'failed'
   /**
-   * Details of the upgrade. This is apt's progress while it is running, or the error if it failed. After a successful
-   * upgrade, it lists the configuration files that were kept.
+   * A message that depends on `state`:
+   * - `running`: apt's progress.
+   * - `failed`: the error.
+   * - `done`: the configuration files that the upgrade did not replace.
    */
   readonly sentence?: string
 }
@@ -83,8 +89,8 @@ export type PendingUpgrade = {
   /** The packages to upgrade or install. `from` is undefined for new ones. */
   readonly packages: readonly { readonly name: string; readonly from?: string; readonly to: string }[]
   /**
-   * The reasons why a reboot will be needed, such as `kernel 6.14.11-4-pve`. A new kernel is not listed if another is
-   * pinned.
+   * The reasons why a reboot will be needed, such as `kernel 6.14.11-4-pve`. A new kernel is not listed if the host is
+   * pinned to a different kernel.
    */
   readonly rebootReasons: readonly string[]
   readonly problems: readonly HostProblem[]
@@ -93,14 +99,16 @@ export type PendingUpgrade = {
 /** An action that an update runs on a host. Each action is idempotent and returns within seconds. */
 export type HostAction =
   /**
-   * Enables or disables HA maintenance for `target`, which may be another node. It completes once the command is
-   * queued.
+   * Enables or disables HA maintenance mode on the node `target`, which can differ from the host that runs the action.
+   * The action returns as soon as HA has queued the command.
    */
   | { readonly do: 'maintenance'; readonly target: string; readonly enable: boolean }
   /**
-   * Starts the upgrade in the systemd unit `unit` and returns without waiting. It does nothing if the unit was already
-   * started. `changedFiles` specifies how to resolve conflicts between locally modified configuration files and new
-   * package versions. Downloads are abandoned after `deadlineMs`, but dpkg is never killed.
+   * Starts the upgrade as a systemd unit and returns without waiting. The action does nothing if the unit was already
+   * started.
+   *
+   * A package may ship a new version of a locally modified configuration file. `changedFiles` specifies whether to keep
+   * or replace the local file. Downloads are aborted after `deadlineMs`, but dpkg is never killed.
    */
   | {
       readonly do: 'upgrade'
@@ -109,7 +117,10 @@ export type HostAction =
       readonly changedFiles: 'keep' | 'replace'
       readonly deadlineMs: number
     }
-  /** Configures the boot loader to boot `kernel` once and `fallback` by default, and reads both settings back. */
+  /**
+   * Selects `kernel` for the next boot only, and makes `fallback` the default kernel. The action then verifies both
+   * boot loader settings.
+   */
   | { readonly do: 'try-kernel'; readonly kernel: string; readonly fallback: string }
   /** Undoes `try-kernel` by removing the one-shot entry and making `nextKernel` the default again. */
   | { readonly do: 'end-trial' }
@@ -119,9 +130,9 @@ export type HostAction =
    */
   | { readonly do: 'reboot'; readonly bootId: string }
   /**
-   * Keeps every CPU busy for `seconds` at the lowest priority. The action completes as soon as the load has started.
-   * `pulse` is the sequence number of this burst of load within the load test, starting at 1.
+   * Keeps every CPU busy for `seconds` at the lowest priority. The action returns as soon as the load has started. A
+   * load test runs this action several times, and `pulse` numbers the runs, starting at 1.
    */
   | { readonly do: 'load'; readonly seconds: number; readonly pulse: number }
-  /** Writes the caches of the local file systems to disk before a power cut. It is refused while dpkg runs. */
+  /** Flushes the local file systems to disk before a power cut. The action is refused while dpkg is running. */
   | { readonly do: 'sync' }

@@ -15,10 +15,7 @@ export type ObservationRequest = readonly {
   readonly migrationConstraints: boolean
 }[]
 
-/**
- * The state of the hosts and clusters, as read for a rolling update. An update bases every decision on a fresh
- * observation.
- */
+/** A snapshot of the state of the hosts and clusters. A rolling update takes a new snapshot before each decision. */
 export type UpdateObservation = {
   /** The time at which the watchdog finished reading the hosts. It reads the clusters afterwards. */
   readonly at: Instant
@@ -60,7 +57,10 @@ export type Volume = {
   readonly storage: string
   /** The volume's content type. A storage must allow this type to hold the volume. */
   readonly content: 'images' | 'rootdir' | 'iso'
-  /** Whether a snapshot refers to the volume. This is false for a volume that only holds a snapshot's saved memory. */
+  /**
+   * Whether a snapshot includes this volume as a disk. Volumes that store a snapshot's RAM contents are not disks, so
+   * the value is false for them.
+   */
   readonly hasSnapshot: boolean
   /** Whether the volume is replicated. It is false if the volume has `replicate=0`. */
   readonly replicates: boolean
@@ -85,9 +85,9 @@ export type QuorumMargin = {
   /** Maps each online node to true if the cluster would lose quorum without that node. */
   readonly isQuorumCritical: Readonly<Record<string, boolean>>
   /**
-   * The quorum margin of the nodes that are still connected to the QDevice. It is set only if other nodes have lost
-   * their connection. In that case, the remaining fields describe the disconnected nodes. Decisions use those fields,
-   * because the disconnected nodes lose quorum first.
+   * Set if some nodes have lost their QDevice connection while others still have it. This field then holds the quorum
+   * margin of the connected nodes, and the other fields hold that of the disconnected nodes. Safety decisions use the
+   * margin of the disconnected nodes, because they would lose quorum first.
    */
   readonly withQdevice?: QuorumMargin
 }
@@ -125,7 +125,7 @@ export type ClusterStateForUpdate = {
 
 export type NodeForUpdate = {
   readonly node: string
-  /** The configured host for this node, if there is one. */
+  /** The node's host name in the watchdog's configuration, or undefined if the node is not listed there. */
   readonly host?: string
   readonly online: boolean
   /** The uptime in seconds, or 0 if it is unknown. */
@@ -163,8 +163,8 @@ export type GuestForUpdate = PowerPlanGuest & {
   /** All replication jobs of the guest, including inactive ones. */
   readonly replicationJobs?: readonly { readonly target: string; readonly isRemoved: boolean }[]
   /**
-   * The error from the guest's last start or migration. It is set only for HA guests. HA starts their tasks itself, so
-   * the watchdog does not receive the task results directly.
+   * The error from the last attempt to start or migrate the guest. This field is set only for HA guests. HA runs these
+   * tasks on the watchdog's behalf, so the watchdog does not receive their results directly.
    */
   readonly lastFailure?: string
   /** Whether the guest's requested HA state is `stopped`. HA shuts such a guest down if it is running. */

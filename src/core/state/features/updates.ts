@@ -55,14 +55,14 @@ export type UpdateOrder = { readonly by: string } & (
   | { readonly order: 'abort'; readonly force?: boolean }
 )
 
-/** One rolling update. At most one is active, and the most recent finished ones are kept. */
+/** The record of a rolling update. Only one update can be active at a time. Records of recent updates are kept. */
 export type UpdateRun = {
   readonly id: string
   readonly by: string
   readonly startedAt: Instant
   /**
-   * The start time in Unix seconds, which is part of the names of the systemd units on the hosts. The names cannot use
-   * `startedAt`, because that value changes when another watchdog instance takes over and converts it to its own clock.
+   * The start time in Unix seconds, used to name the systemd units that run the upgrades. Unlike `startedAt`, this
+   * value never changes. `startedAt` is converted to the new leader's clock when another watchdog instance takes over.
    */
   readonly startedS: number
   readonly securityOnly: boolean
@@ -74,14 +74,15 @@ export type UpdateRun = {
   /** The hosts, in the order in which they are updated. */
   readonly hosts: readonly HostUpdate[]
   /**
-   * Increases with each step, action, result and operator request. It is used to discard stale observations: an
-   * observation is ignored if this counter changed while it was being collected.
+   * A counter that detects stale data. It is incremented on each step, action, action result and operator request. If
+   * it changes while the hosts and clusters are being queried, the query results are discarded.
    */
   readonly turn: number
   readonly lastAction?: SentAction
   /**
-   * Set while a temporary condition blocks the run. The timeout of that condition, if any, is measured from `since`. If
-   * the host may be down, the run waits for at most `BRIEF_WAIT_MS`, measured from `briefSince`.
+   * Set while a temporary condition blocks the update run.
+   * - `since` is when the run began to wait. The regular timeout, if there is one, is measured from this time.
+   * - `briefSince` starts a shorter timeout, `BRIEF_WAIT_MS`, which applies if the host may be down.
    */
   readonly waiting?: {
     readonly code: string
@@ -89,7 +90,10 @@ export type UpdateRun = {
     readonly since?: Instant
     readonly briefSince?: Instant
   }
-  /** Set while the run waits for `updates resume`. `by` is undefined if the run paused itself. */
+  /**
+   * Set while the update run is paused. `updates resume` continues the run. `by` is the user who paused it, or
+   * undefined if it was paused automatically.
+   */
   readonly paused?: { readonly code: string; readonly sentence: string; readonly at: Instant; readonly by?: string }
   readonly abortedBy?: string
   readonly ended?: { readonly at: Instant; readonly sentence: string }
@@ -153,20 +157,21 @@ export type HostUpdate = {
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
   /**
-   * The method that was used to disarm the nodes' HA watchdogs. Disarming is needed in a two-node cluster without a
-   * QDevice. The field is set before the disarm action is sent, and removed once HA has been restored.
+   * How the nodes' HA watchdogs were disarmed. A two-node cluster without a QDevice loses quorum when one node reboots,
+   * so HA must be disarmed first. The field is set before the disarm action is sent, and removed once HA has been
+   * restored.
    */
   readonly haRelease?: HaReleaseMethod & { readonly isUndoing?: true }
   /**
-   * Whether an earlier run had already configured a fallback kernel on the host. The fallback kernel remains the boot
-   * default until a newer kernel has booted.
+   * Whether the host still had a fallback kernel from an earlier update when this update began. A fallback kernel
+   * remains the boot default until a newer kernel has booted successfully.
    */
   readonly hadFallback?: boolean
   /** True if the host came up late, after the update had timed out waiting for it to boot. */
   readonly upSinceStop?: true
   /**
-   * The state of the systemd unit that runs the upgrade. The state is set to `running` before the unit starts. It stays
-   * `running` until the host reports otherwise, because dpkg may be active.
+   * The state of the systemd unit that runs the upgrade. The watchdog sets the state to `running` before it starts the
+   * unit. From then on, it assumes that dpkg is active until the host reports a different state.
    */
   readonly upgrade?: {
     readonly attempt: number
@@ -182,17 +187,20 @@ export type HostUpdate = {
     readonly bootId: string
     readonly kernel: string
     readonly cycles: number
-    /** The other node of a two-node cluster, if it loses quorum while this host is down. */
+    /**
+     * In a two-node cluster, the name of the other node. It is set only if that node loses quorum while this host is
+     * down.
+     */
     readonly survivor?: string
   }
   /**
-   * The uptimes of the other nodes in seconds, as first observed. A lower uptime later on shows that a node has
-   * rebooted. The field is cleared if the update stops or mains power fails.
+   * The uptime of each other node in seconds, recorded once as a baseline. If a node later reports a lower uptime, it
+   * has rebooted. The field is cleared if the update stops or mains power fails.
    */
   readonly uptimes?: Readonly<Record<string, number>>
   /**
-   * The boot ID of the canary host when its observation period began. A different boot ID shows that the host has
-   * rebooted.
+   * The canary host is updated first and then monitored for a while. This field holds its boot ID at the start of that
+   * period, so that an unexpected reboot can be detected.
    */
   readonly observedBootId?: string
   /** The progress of the host's recovery test or load test, if this run includes one. */
@@ -241,8 +249,8 @@ export type UpdateActionPayload =
   | ClusterActionByKind<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha' | 'wake'>
 
 /**
- * An update action together with its stored ID. If no result arrives within `limitMs`, the outcome is treated as
- * unknown.
+ * An action that a rolling update sends to a host or cluster. If no result arrives within `limitMs`, the outcome is
+ * treated as unknown.
  */
 export type UpdateAction = {
   readonly id: string
@@ -258,16 +266,16 @@ export type SentAction = ActionAttempt & {
   /** A description of the action for use in messages, phrased as an imperative. */
   readonly what: string
   /**
-   * For a migration, the guest and its source node, such as `qemu/100 from pve1`. Attempts are counted per value of
-   * this field, so choosing another target node does not reset the count.
+   * Identifies a migration for counting retries, such as `qemu/100 from pve1`. The target node is left out, so that
+   * choosing another target does not reset the count.
    */
   readonly subject?: string
   /**
-   * The epoch (start count) of the watchdog process that sent the action. If the watchdog has restarted since then, the
+   * The watchdog's start count when the action was sent. If the watchdog restarts while the action is in flight, the
    * result will never arrive.
    */
   readonly epoch: number
-  /** The time at which the action finished or, if it is still in flight, the time at which it was sent. */
+  /** The time at which the action finished. While the action is in flight, this is the time at which it was sent. */
   readonly at: Instant
   readonly result?: ActionResult
 }

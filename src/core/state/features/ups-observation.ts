@@ -57,11 +57,11 @@ export type UpsReading = {
   /** The value of ups.test.result, if the last self-test failed. */
   readonly testFailed?: string
   /**
-   * The reason why upsd rejects the LOGIN command. Without a login, the NUT primary does not wait for the watchdog's
-   * hosts to shut down.
+   * The reason why upsd rejected the LOGIN command. The NUT primary waits only for logged-in clients before it turns
+   * the UPS off. Without a login, the hosts may lose power before they have shut down.
    */
   readonly loginRefused?: string
-  /** A message about a failed or unusual poll, which never contains a secret. */
+  /** A message that describes a failed or unusual poll. The message never contains secrets. */
   readonly sentence?: string
 }
 
@@ -101,7 +101,7 @@ export type PowerPlanCluster = {
 
 export type PowerPlanNode = {
   readonly node: string
-  /** The configured host for this node, if there is one. */
+  /** The node's host name in the watchdog's configuration, or undefined if the node is not listed there. */
   readonly host?: string
   readonly online: boolean
   readonly votes: number
@@ -126,8 +126,8 @@ export type PowerPlanGuest = {
   readonly upMs?: number
   readonly downMs?: number
   /**
-   * Whether HA manages the guest. If so, HA starts and stops the guest, unless HA is disarmed or is set to ignore the
-   * guest.
+   * Whether HA manages the guest. Starting or stopping such a guest goes through HA, except while HA is disarmed or
+   * ignores the guest.
    */
   readonly ha: boolean
   readonly locked: boolean

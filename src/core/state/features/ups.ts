@@ -24,8 +24,9 @@ export type StoredUpsState = {
   readonly low: boolean
   /**
    * The state of the UPS's forced shutdown (FSD) flag:
-   * - `latched`: the flag was already set at the first poll, so the watchdog only reports it.
-   * - `ordered`: the flag was set later, so the watchdog shuts the hosts down.
+   * - `none`: the flag is not set.
+   * - `latched`: the flag is set, but it may be left over from an earlier shutdown. The watchdog only reports it.
+   * - `ordered`: the flag is a current request to shut down, so the watchdog shuts the hosts down.
    */
   readonly fsd: 'none' | 'latched' | 'ordered'
   readonly chargePercent?: number
@@ -42,9 +43,9 @@ export type LiveUpsState = {
   readonly unit: string
   /** The most recent poll, whether or not it returned a usable status. */
   readonly reading: UpsReading
-  /** The most recent poll that showed the power source. */
+  /** The most recent poll in which the UPS reported whether it was on mains or on battery. */
   readonly heard?: UpsReading
-  /** The time at which polls stopped returning the power source. */
+  /** The time since which the UPS has been unreachable or has not reported a usable status. */
   readonly silentSince?: Instant
   /**
    * The time and battery charge when the UPS began to report `OL DISCHRG`. That status is ambiguous: the UPS may be on
@@ -105,8 +106,8 @@ export type PowerOutage = {
 export type OutageBatteryUsage = {
   readonly unit: string
   /**
-   * The total time on battery, excluding the current period, which began at `since`. The total is reset if mains power
-   * fails again while hosts and guests are being restarted.
+   * The time spent on battery in completed periods. The current period began at `since` and is not included. The value
+   * is reset if mains power fails again while hosts and guests are being restarted.
    */
   readonly onBatteryMs: number
   /** The time on battery that had accumulated before `onBatteryMs` was last reset. */
@@ -138,8 +139,8 @@ export type StageProgress = {
   readonly postponedToMs?: number
   readonly begunAt?: Instant
   /**
-   * The time at which the UPS last reported being on battery. It is set only if the UPS had stopped responding before
-   * the stage began.
+   * Set if the UPS stopped responding while on battery, and the shutdown stage began afterwards. It holds the time of
+   * the UPS's last report.
    */
   readonly lastOnBatteryAt?: Instant
   readonly why?: string
@@ -150,8 +151,8 @@ export type StageProgress = {
   readonly committedAt?: Instant
   readonly finishedAt?: Instant
   /**
-   * The reason why this stage is deferred. A stage is deferred if HA is armed and the cluster would lose quorum without
-   * the stage's hosts. It waits until the HA watchdogs are disarmed or the rest of the cluster shuts down.
+   * The reason why this shutdown stage is deferred. A stage is deferred if shutting down its hosts would break quorum
+   * while HA is armed. The stage continues once the HA watchdogs are disarmed or the rest of the cluster shuts down.
    */
   readonly deferred?: string
 }
@@ -189,7 +190,7 @@ export type HostProgress = {
   readonly takesPercent?: number
   readonly step: OutageHostStep
   readonly since: Instant
-  /** Whether the host is ready for its shutdown command. */
+  /** True if the host has finished stopping its guests and is waiting for its turn to shut down. */
   readonly ready?: boolean
   /** The attempts to shut the host down or start it. */
   readonly attempt: ActionAttempt
@@ -198,10 +199,16 @@ export type HostProgress = {
   /** The time at which the host was last probed outside the regular probe rounds. */
   readonly lookedAt?: Instant
   readonly startBegunAt?: Instant
-  /** The index of the start method that is being tried, and when it began. */
+  /**
+   * The watchdog tries the methods of starting a host, such as Wake-on-LAN, one after another. `startMethodIndex`
+   * identifies the current method, and `startMethodSince` is when the watchdog began to try it.
+   */
   readonly startMethodIndex?: number
   readonly startMethodSince?: Instant
-  /** The last time that the host may have been powered on, either by Wake-on-LAN or through its outlet. */
+  /**
+   * The time of the latest attempt to power the host on, by Wake-on-LAN or through its outlet. Attempts with an unknown
+   * outcome are included.
+   */
   readonly switchedOnAt?: Instant
   readonly rounds?: number
   readonly onAt?: Instant
@@ -212,8 +219,8 @@ export type ClusterProgress = {
   readonly cluster: string
   /**
    * The progress of disarming and rearming HA. `free` means that there was nothing to disarm, and `refused` means that
-   * disarming failed. After a failure, the nodes shut down together if shutting them down separately would break
-   * quorum.
+   * disarming failed. If HA stays armed, nodes fence themselves when they lose quorum. The nodes are then shut down
+   * together wherever a partial shutdown would break quorum.
    */
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
   readonly haMethod?: 'disarm' | 'ignore'
@@ -227,8 +234,8 @@ export type ClusterProgress = {
   readonly haAttempt: ActionAttempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
   /**
-   * The Ceph flags that the power failure plan may have set. Earlier versions always set `LEGACY_CEPH_FLAGS` and did
-   * not record this field.
+   * The Ceph flags that the power failure plan has set or tried to set. The field is missing in records from older
+   * watchdog versions, which always set `LEGACY_CEPH_FLAGS`.
    */
   readonly cephFlags?: readonly CephFlag[]
   readonly cephAttempt: ActionAttempt
