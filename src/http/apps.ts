@@ -102,8 +102,8 @@ async function readRecentEvents(daemon: Daemon) {
 }
 
 /**
- * Builds the app for the TCP port. The web UI and authentication modules are loaded on demand. Metrics scrapes and
- * health checks load the authentication module only if read access requires a login.
+ * Builds the app for the TCP port. The web UI and authentication modules are loaded on demand. Unless read access
+ * requires a login, metrics scrapes and health checks are served without loading the authentication module.
  */
 export function createTcpApp(deps: AppOptions & AuthenticatedAppOptions): Hono {
   const readOnlyApp = createReadOnlyApp(deps)
@@ -143,8 +143,8 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
 }
 
 /**
- * Adds middleware to the routes that write directly to replicated state. Only the leader accepts these requests, and it
- * waits for etcd to store the change before it reports success.
+ * Restricts the routes that write directly to replicated state, so that only the leader accepts them. The leader
+ * reports success only after etcd has stored the change.
  */
 function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {

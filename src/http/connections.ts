@@ -21,8 +21,10 @@ export type ConnectionLimiterOptions = {
   /** Called with a warning to log, at most once a minute. */
   readonly onNotice?: ((sentence: string) => void) | undefined
   /**
-   * Classifies a request for eviction when all connections are busy. Stalled ordinary requests (`reads`) are dropped
-   * before stalled webhook requests (`brings`). Long-running requests (`takes-its-time`) are never dropped.
+   * Classifies a request, to decide which connection to close when all connections are busy:
+   * - `reads`: an ordinary request. Stalled requests of this kind are dropped first.
+   * - `brings`: a webhook request. Stalled requests of this kind are dropped next.
+   * - `takes-its-time`: a long-running request, which is never dropped.
    */
   readonly classifyRequest: (incoming: IncomingMessage) => 'reads' | 'brings' | 'takes-its-time'
   readonly nowMs?: () => number
@@ -123,8 +125,8 @@ export class ConnectionLimiter {
   }
 
   /**
-   * Closes the oldest connection in `from` if it has been idle or busy since `sinceMs` or earlier. Returns true if a
-   * connection was closed.
+   * Closes the oldest connection in `from`, unless its timestamp is later than `sinceMs`. Returns true if a connection
+   * was closed.
    */
   #evictOldest(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
     const [oldest] = from

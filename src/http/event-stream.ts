@@ -77,11 +77,11 @@ const MAX_BUFFERED_EVENTS = 1000
 const MAX_SEEN_KEYS = 2000
 
 /**
- * Yields events in order and without duplicates. It starts after `afterId`, or with the next new event if no ID is
- * given.
+ * Yields events in order and without duplicates. Iteration starts after `afterId`, or with the next new event if no ID
+ * is given.
  *
- * Events have no ID until they are stored, so they are read back from the event history. An event that could not be
- * stored is yielded without an ID.
+ * An event gets its ID when it is stored. The iterator therefore reads each new event back from the event history. If
+ * an event could not be stored, it is yielded without an ID.
  */
 class EventTail implements AsyncIterable<StreamedEvent> {
   readonly #daemon: Daemon

@@ -75,8 +75,10 @@ function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Parti
 }
 
 /**
- * Reports whether a Wake-on-LAN packet may have been sent just before the watchdog restarted. This is also assumed if a
- * start was attempted but `switchedOnAt` is missing, because earlier versions did not record it.
+ * Reports whether a Wake-on-LAN packet may have been sent just before the watchdog restarted.
+ *
+ * Earlier versions did not record `switchedOnAt`. If a start attempt has no such timestamp, the function assumes that a
+ * packet was sent.
  */
 function mayHaveSwitchedOn({ step, attempt, switchedOnAt }: HostProgress): boolean {
   return step === 'starting' && attempt.attempts > 0 && (attempt.actionId !== undefined || switchedOnAt === undefined)
@@ -93,8 +95,8 @@ function resetForRetry(attempt: ActionAttempt): ActionAttempt {
 }
 
 /**
- * Returns `now` if `at` is from an earlier boot but lies in the future, which means that the clock was set back.
- * Otherwise returns `at`.
+ * Corrects a timestamp after the clock has been set back. If `at` was recorded before the last reboot and is later than
+ * `now`, the result is `now`. Any other timestamp is returned unchanged.
  */
 function clampToNow(at: Instant, now: Instant): Instant {
   return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at

@@ -18,8 +18,8 @@ import { endOutage } from './report.ts'
  */
 const MAX_RESTORE_MS = 24 * 3_600_000
 /**
- * The restore phase waits for missing nodes for at most this many boot timeouts. After that, it arms HA and starts the
- * guests anyway.
+ * Limits how long the restore phase waits for nodes to boot, as a multiple of the boot timeout. After that, the
+ * watchdog arms HA and starts the guests even if some nodes are still down.
  */
 const BOOT_TIMEOUT_MULTIPLIER = 3
 
@@ -166,7 +166,8 @@ export function stepRestore(edit: OutageEditor): void {
   if (isWithinBootTimeout)
     edit.draft.scheduleWakeIn(BOOT_TIMEOUT_MULTIPLIER * edit.policy.bootPatienceMs - restoreElapsedMs)
   const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
-  // Wait for missing hosts before restoring HA and starting guests, unless all attempts to start them have timed out.
+  // Wait for the hosts that are still down before restoring HA and starting guests. Stop waiting once every one of them
+  // has failed to start in time.
   if (isWithinBootTimeout && missing.some((host) => !hasStartTimedOut(edit, host))) return
   if (missing.length > 0) reportStalledRestore(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)

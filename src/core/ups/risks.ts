@@ -13,7 +13,7 @@ export type PlanRisk = {
   /** The affected cluster, host or UPS. */
   readonly subject: string
   readonly sentence: string
-  /** Whether a node would fail to shut down, fail to start, or be reset. Other risks are informational. */
+  /** True if a node would be reset, or would fail to shut down or start. False if the risk is only informational. */
   readonly grave: boolean
 }
 

@@ -118,9 +118,11 @@ function parseCephFlags({ checks }: CephStatus): readonly string[] {
 }
 
 /**
- * Summarizes the state of HA. The node watchdogs are inactive if HA is disarmed, or if it manages no services and its
- * local resource managers are idle. HA versions that report an armed state can be disarmed with one command. In older
- * versions, each service has to be set to `ignored` instead.
+ * Summarizes the HA state for the power failure plan, including whether the node watchdogs are inactive. They are
+ * inactive if HA is disarmed. They are also inactive if HA has no services and its local resource managers are idle.
+ *
+ * Newer Proxmox versions report whether HA is armed and can disarm it with one command. In older versions, each service
+ * has to be set to `ignored` instead.
  */
 function toPowerPlanHaState(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
   const ha = model.ha?.value

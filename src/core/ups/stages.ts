@@ -15,8 +15,8 @@ import { findStageStartReason, type StageStartReason } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
 /**
- * Advances the shutdown stages. It also runs after mains power returns, until the restore phase begins, so that
- * shutdowns in progress can finish.
+ * Advances the shutdown stages. The function keeps running between the return of mains power and the start of the
+ * restore phase. This lets shutdowns in progress finish.
  */
 export function runStages(edit: OutageEditor): void {
   reportUrgentShutdown(edit)
@@ -85,8 +85,8 @@ function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: Stag
 }
 
 function findHostStageTrigger(edit: OutageEditor, host: HostProgress, index: number): StageStartReason | undefined {
-  // Hosts in earlier stages cannot trigger this stage. Hosts without a stage can: they stay up themselves, but their
-  // tagged guests are shut down to save power.
+  // A host that belongs to an earlier stage cannot trigger this stage. A host that belongs to no stage can trigger it.
+  // Such a host stays up, but its tagged guests are shut down to save power.
   if (host.stage >= 0 && host.stage < index) return undefined
   if (isBatteryStatusOutdated(edit, host)) return undefined
   return findStageStartReason(
@@ -113,8 +113,8 @@ function mayStageBegin(edit: OutageEditor, index: number): boolean {
 }
 
 /**
- * Reports whether a host's shutdown must wait for later stages. This applies if the host runs the watchdog or its stage
- * was deferred.
+ * Reports whether a host's shutdown must wait for later stages. A host waits if it runs the watchdog, or if its stage
+ * was deferred to preserve the cluster's quorum.
  */
 function waitsForLaterStages({ state, outage }: OutageEditor, host: HostProgress): boolean {
   return host.step === 'preparing' && (runsWatchdog(state, host) || outage.stages[host.stage]?.deferred !== undefined)
@@ -155,7 +155,7 @@ function beginStage(
 
 function markHostPreparing(edit: OutageEditor, index: number, host: HostProgress): void {
   const { ha } = edit.cluster(host.cluster)
-  // Disarming HA is tried again, even if it failed in an earlier stage.
+  // If disarming HA failed in an earlier stage, try again in this stage.
   if (ha === 'refused') edit.setCluster(host.cluster, { ha: 'armed', haSince: edit.now })
   edit.setHost(host.host, { step: 'preparing', since: edit.now })
   edit.setStage(index, { finishedAt: undefined })
@@ -203,7 +203,10 @@ function finishStages(edit: OutageEditor): void {
   })
 }
 
-/** Marks a completed forced shutdown as handled, so that hosts that boot later are not shut down again. */
+/**
+ * Marks a UPS's forced shutdown (FSD) signal as handled once its hosts have shut down. Otherwise the same signal would
+ * shut down hosts that boot later.
+ */
 function markForcedShutdownsHandled(edit: OutageEditor): void {
   for (const row of Object.values(edit.state.upsUnits)) {
     if (row.fsd !== 'ordered') continue

@@ -19,8 +19,8 @@ import { stepRestore, trackMainsState } from './restore.ts'
 import { runStages } from './stages.ts'
 
 /**
- * Runs the power failure plan, which shuts hosts down in stages and restarts them later. It runs before power requests
- * are evaluated, so that other features cannot act on the hosts that the plan controls.
+ * Runs the power failure plan, which shuts hosts down in stages and restarts them later. This function is called before
+ * power requests are evaluated. That order prevents other features from acting on hosts that the plan controls.
  */
 export function stepPowerFailurePlan(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
@@ -59,8 +59,8 @@ function abandonOutage(draft: Draft): void {
 }
 
 /**
- * Starts the power failure plan once a host has been on battery for the debounce time, or at once on a forced shutdown
- * or a low battery.
+ * Starts the power failure plan once a host has been on battery for the debounce time. If a UPS signals a forced
+ * shutdown or a low battery, the plan starts immediately.
  */
 function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined {
   const rows = new Map<string, StoredUpsState>()

@@ -67,8 +67,8 @@ function describeWatchdogFailure(
 }
 
 /**
- * Describes the impact on storage that the failed host or its guests serve. Guests on other nodes that use this storage
- * would lose access to their disks.
+ * Describes the storage that would become unavailable because its server is the failed host or one of its guests.
+ * Guests on other nodes would lose access to their disks on that storage.
  */
 export function describeStorageLoss(facts: FailoverFacts, failedMachines: readonly FailedMachine[]): PredictionLine[] {
   const { guests, storages } = facts.model

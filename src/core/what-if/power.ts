@@ -73,8 +73,8 @@ export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): 
 function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFailure, noticeMs: number): State {
   const { host, isAddressUnreachable } = failure
   const draft = new Draft(state, now)
-  // Hosts that are guests of the failed host fail with it. Hosts that merely share its address, for example behind a
-  // proxy, are not assumed to fail.
+  // A monitored host may itself be a guest on the failed host, in which case it fails too. Sharing the failed host's
+  // address, for example behind a proxy, is not enough to be treated as failed.
   const failedHosts = state.policy.hosts.filter(
     (other) => other === host || (other.address !== host.address && isAddressUnreachable(other.address)),
   )
@@ -155,7 +155,8 @@ function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }
   const after = buildPeerView(rest, hosts, [], draft.now, { pollMs: model.pollMs })
   const view = {
     ...before,
-    // If no other node reports the cluster status, keep the old status. No peer then confirms that the host is down.
+    // `after` is undefined if no remaining node reports the cluster status. In that case, keep the old status but clear
+    // the peer reports, so that no node confirms the failure.
     ...(after ?? { words: { [host.name]: { quorate: false, seenBy: [] } }, tasks: {} }),
     ...{ unmatched: before.unmatched, cleanStops: before.cleanStops, inMaintenance: before.inMaintenance },
     watchdogHosts: relocatesWatchdog ? [] : before.watchdogHosts,
@@ -166,7 +167,8 @@ function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }
 function viewsAfterNodeFailure(views: ClusterViews, node: string, keepsQuorum: boolean): ClusterViews {
   const updateView = (view: NodeView): NodeView => {
     const { status, endpoint, errors, votes, qdevice } = view
-    // Drop the failed node's view of the cluster. Keep its quorum vote data, because it may be the only copy.
+    // Drop the cluster status that the failed node reported. Keep the vote counts, because the other nodes might not
+    // have reported them.
     if (view.node === node) return { node, endpoint, errors, votes, qdevice }
     if (status === undefined) return view
     const members = status.value.members.map((member) => (member.name === node ? { ...member, online: false } : member))

@@ -43,8 +43,10 @@ export type PredictedGuestOutcome = {
   readonly id: string
   readonly name: string
   /**
-   * `restarts`, `uncertain` and `not-restarted` apply to guests that HA manages. For other guests, `waits` means that
-   * the guest starts when its node is back, and `stays-off` means that it does not.
+   * What would happen to the guest:
+   * - `restarts`, `uncertain`, `not-restarted`: HA manages the guest, and will, might or will not restart it.
+   * - `waits`: HA does not manage the guest. It starts when its node boots again.
+   * - `stays-off`: HA does not manage the guest. It stays off after its node boots again.
    */
   readonly outcome: (typeof GUEST_OUTCOMES)[number]
   readonly target?: string

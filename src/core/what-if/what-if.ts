@@ -20,7 +20,7 @@ import {
 const getCachedFailoverContext = memoizeByIdentity((cluster: WhatIfCluster) => buildFailoverContext(cluster))
 const severityRank = ({ severity }: Pick<PredictionLine, 'severity'>) => WHAT_IF_SEVERITIES.indexOf(severity)
 
-/** Predicts the effects of each host failing on its own. The results are sorted with the most severe first. */
+/** Predicts the effects of a single-host failure for each host in turn. The most severe results come first. */
 export function predictEachHostFailure(input: WhatIfInput): readonly WhatIfResult[] {
   const lostCount = ({ guests }: WhatIfResult) => guests.filter(({ outcome }) => outcome !== 'restarts').length
   const results = input.state.policy.hosts.map((host) => predictHostFailure(input, host))
@@ -149,8 +149,9 @@ function predictCluster(cluster: WhatIfCluster, node: string, host: string): Clu
 }
 
 /**
- * Returns the effect on quorum if the QDevice server runs on `node` or in one of its guests, and undefined otherwise.
- * The quorum margin does not cover this case, because it treats the QDevice as independent of the nodes.
+ * Predicts the effect on quorum if the QDevice fails together with `node`. Returns undefined unless the QDevice server
+ * runs on that node or in one of its guests. The regular quorum calculation (`model.margin`) misses this case, because
+ * it assumes that the QDevice runs outside the cluster.
  */
 function predictQdeviceLoss(model: ClusterModel, node: string) {
   const { margin, votes, nodes, guests } = model
@@ -170,8 +171,9 @@ function predictQdeviceLoss(model: ClusterModel, node: string) {
 }
 
 /**
- * Lists the nodes that would reset themselves if they lost quorum. A node does so if its local resource manager (LRM)
- * has an active watchdog. The HA manager's watchdog is ignored, because the manager closes it on losing quorum.
+ * Lists the nodes that would reset themselves if they lost quorum. These are the nodes whose local resource manager
+ * (LRM) has an active watchdog. The HA manager also has a watchdog, but it cannot cause a reset here: the manager
+ * closes it when quorum is lost.
  */
 function selfFencingNodes({ nodes }: ClusterModel): readonly string[] {
   return nodes.filter(({ online, lrm }) => online === true && lrm?.watchdog === 'active').map(({ name }) => name)

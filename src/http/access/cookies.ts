@@ -27,8 +27,8 @@ export class Cookies {
   constructor(context: Context, access: Access, pageUrl = context.req.header('origin')) {
     const { url, port } = access.settings()
     this.#context = context
-    // Cookie names include a hash of the port and URL, because browsers share cookies between all ports of a host and a
-    // second watchdog may run on another port.
+    // Browsers share cookies between all ports of a host, and a second watchdog may run on another port. To keep their
+    // cookies apart, each cookie name includes a hash of the port and URL.
     this.#instanceHash = hash('sha256', `${port} ${url}`).slice(0, 8)
     this.#isSecure = (pageUrl ?? context.req.header('x-forwarded-proto') ?? context.req.url).startsWith('https')
   }

@@ -112,8 +112,8 @@ function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
 }
 
 /**
- * Returns `to` if it is a valid URL fragment of the form `#/...`, and `#/` otherwise, so that a login link cannot
- * redirect to another site.
+ * Returns `to` if it is a URL fragment of the form `#/...`. Otherwise returns `#/`. This prevents a login link from
+ * redirecting to another site.
  */
 function sanitizeFragment(to = ''): string {
   return /^#\/[!-~]{0,500}$/.test(to) ? to : '#/'

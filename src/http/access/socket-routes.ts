@@ -18,8 +18,8 @@ export function addSocketRoutes(app: Hono, socketApp: Hono, auth: AuthContext): 
       : loginRequiredResponse(context, visitor)
   }
   const forwardWrite = async (context: Context, route: Route, asks: string | undefined) => {
-    // Read the body before authenticating, so that the request is rejected if its session expires or is revoked during
-    // a slow upload. A request with a truncated body is rejected too.
+    // A session may expire or be revoked during a slow upload. Read the body first and authenticate afterwards, so that
+    // such a request is rejected. A request with a truncated body is rejected too.
     const text = await context.req.text().catch(() => undefined)
     const visitor = identifyVisitor(context, auth)
     const { identity, callerName } = visitor

@@ -75,11 +75,11 @@ const LOOPBACK_HOST = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d+)?$/i
 const PROXY_HEADER = /^(?:forwarded$|via$|x-forwarded-|x-original-|x-real-ip$|x-proxy-secret$|cf-|tailscale-)/
 
 /**
- * Reports whether a request comes directly from this machine. It checks the Host header as well as the client's
- * address, because any site can point its name at 127.0.0.1 (DNS rebinding).
+ * Reports whether a request comes directly from this machine. Both the client's address and the Host header must be
+ * local, because any site can point its name at 127.0.0.1 (DNS rebinding).
  *
- * HTTP/1.0 requests are treated as proxied. Browsers never use HTTP/1.0, but proxies without forwarding headers often
- * do.
+ * HTTP/1.0 requests are treated as proxied. Browsers never use HTTP/1.0, but it is common among proxies that add no
+ * forwarding headers.
  */
 export function isFromThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
   const isForwarded = httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
@@ -97,8 +97,8 @@ function isNonLocalUrl(url: string | undefined): boolean {
 }
 
 /**
- * Reports whether a page on another origin triggered the request. This includes pages on another port or subdomain
- * (`Sec-Fetch-Site: same-site`), because browsers send the watchdog's cookies with their requests.
+ * Reports whether a page on another origin triggered the request. A different port or subdomain (`Sec-Fetch-Site:
+ * same-site`) is treated as another origin too. Browsers attach the watchdog's cookies to requests from such pages.
  */
 export function isFromOtherSite(context: Context): boolean {
   return ['cross-site', 'same-site'].includes(context.req.header('sec-fetch-site') ?? '')

@@ -23,7 +23,7 @@ import {
 type AlertHookName = UnreadableRequest['hook']
 
 const MAX_REASONS = 6
-/** The maximum number of rejected alerts to keep from one payload. A notification cannot show even this many. */
+/** The maximum number of rejected alerts to keep from one payload. This is already more than fits in a notification. */
 const MAX_UNPARSED_ALERTS = 100
 
 /**
@@ -45,8 +45,8 @@ export function createAlertHook(
       // A truncated request is not reported if its sender will retry it.
       if (!isComplete && isRetriedBySender) return
       const { text } = parseBody(bytes, call.form)
-      // An empty `bytes` means that the request was rejected before its body was read. Such requests may repeat often,
-      // so set `isRetriedBySender` to limit the alerts about them to one per hour.
+      // If `bytes` is empty, the request was rejected before its body was read. Such requests may repeat often. Treat
+      // them as retries, so that they raise at most one alert per hour.
       const unreadableRequest = {
         hook: source,
         reason,

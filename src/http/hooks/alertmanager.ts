@@ -42,7 +42,7 @@ const MAX_REASONS = 5
  */
 const MAX_SHARED_FIELDS_LENGTH = 1024 * 1024
 
-/** The result of converting one alert. `notes` lists the defects that did not cause it to be rejected. */
+/** The result of converting one alert. `notes` lists minor problems that were found in an accepted alert. */
 type AlertConversion = Result<{ update: AlertUpdate; notes: readonly string[] }>
 
 /**

@@ -15,7 +15,7 @@ export type ConvertedPayload = {
   readonly rejectedAlerts?: readonly unknown[]
 }
 
-/** The position of a batch in a long list: the index of its first item, and the length of the list. */
+/** The position of a batch within a payload's alerts: the index of its first alert, and the total number of alerts. */
 export type BatchPosition = { readonly startIndex: number; readonly total: number }
 
 export function rejectPayload(...reasons: string[]): ConvertedPayload {
@@ -25,8 +25,8 @@ export function rejectPayload(...reasons: string[]): ConvertedPayload {
 export type Fields = Readonly<Record<string, unknown>>
 
 /**
- * Converts any JSON value to a string, since scripts may send `98` or `true` as text. A missing value becomes the empty
- * string.
+ * Converts any JSON value to a string, because scripts may put a number or a boolean in a text field. A missing value
+ * becomes the empty string.
  */
 export function coerceToString(value: unknown): string {
   if (typeof value === 'string') return value
@@ -165,7 +165,7 @@ export function truncateAlert(
   }
 }
 
-/** Returns the unknown fields of a payload, or a note in their place if they are too large to keep. */
+/** Returns a payload's unknown fields. If they exceed the size limit, returns a placeholder note instead. */
 export function limitExtraFields(
   extra: Readonly<Record<string, unknown>>,
   maxLength = MAX_EXTRA_FIELDS_LENGTH,

@@ -19,7 +19,9 @@ import {
 
 const MAX_TITLE_LENGTH = 255
 
-/** Converts one generic alert or a list of them. Each is validated separately. */
+/**
+ * Converts a payload sent to the generic webhook, which holds one alert or a list. Each alert is validated separately.
+ */
 export function fromGeneric(
   payload: unknown,
   nowMs: number,

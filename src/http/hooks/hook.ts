@@ -5,7 +5,7 @@ import type { BodyEncoding } from './parse-body.ts'
 
 /** The parts of a hook request that are known before its body is read. */
 export type HookCall = {
-  /** The name of a heartbeat, which is the decoded last segment of the path. */
+  /** The last path segment, URL-decoded. The heartbeat webhook uses it as the name of the heartbeat. */
   readonly name: string
   readonly authorization: string | undefined
   /** The value of `?token=`. */

@@ -27,8 +27,8 @@ export class JsonTruncator {
 
   #depth = 0
   /**
-   * The nesting depth of the JSON array whose elements may be dropped, or 0 outside such an array. Only a top-level
-   * array or a direct child of the top-level value qualifies.
+   * The nesting depth of the list of alerts, or 0 while the parser is outside that list. An array is treated as the
+   * list of alerts if it is the top-level value or a direct child of it.
    */
   #listDepth = 0
   #elementStartOffset = 0

@@ -135,7 +135,8 @@ function parseMultipart(text: string, type = ''): Readonly<Record<string, unknow
 const FORM_FIELD_PATTERN = /^([\w.-]{1,60})(?:\[([\w.-]{1,60})\])?=/
 
 /**
- * Parses a URL-encoded form, such as `title=Disk+full&labels[host]=nas`, or one whose only field is a JSON `payload`.
+ * Parses a URL-encoded form, such as `title=Disk+full&labels[host]=nas`. The form may also consist of a single
+ * `payload` field that contains JSON.
  */
 function parseUrlEncoded(text: string): Readonly<Record<string, unknown>> | undefined {
   const parts = text.trim().split('&')

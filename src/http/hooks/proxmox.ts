@@ -15,7 +15,7 @@ import {
 const KNOWN_FIELDS = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
 const MAX_TITLE_LENGTH = 200
 
-/** Maps each notification type to two alert names: the normal one, and the one for severity `error`. */
+/** Maps each Proxmox notification type to `[default alert name, alert name if the severity is error]`. */
 const ALERT_NAMES = new Map<string, readonly [string, string]>([
   ['vzdump', ['ProxmoxBackup', 'ProxmoxBackupFailed']],
   ['replication', ['ProxmoxReplication', 'ProxmoxReplicationFailed']],
@@ -25,10 +25,14 @@ const ALERT_NAMES = new Map<string, readonly [string, string]>([
 ])
 
 /**
- * Converts a notification from Proxmox VE (8.3 and later) or Proxmox Backup Server that uses the template in
- * docs/hooks.md. The payload has `title`, `message`, `severity` (info, notice, warning, error, unknown), `timestamp` in
- * seconds, and `fields` (usually `type`, `hostname` and `job-id`). The result is a one-time alert with the status
- * `notice`, because Proxmox never reports that a problem is resolved.
+ * Converts a notification from Proxmox VE (8.3 and later) or Proxmox Backup Server. The sender must use the template in
+ * docs/hooks.md, which produces these fields:
+ * - `title` and `message`
+ * - `severity`: info, notice, warning, error or unknown
+ * - `timestamp`: Unix time in seconds
+ * - `fields`: usually `type`, `hostname` and `job-id`
+ *
+ * The result is a one-time alert with the status `notice`, because Proxmox never reports that a problem is resolved.
  */
 export function fromProxmox(payload: unknown, nowMs: number): ConvertedPayload {
   if (!isRecord(payload))

@@ -63,10 +63,10 @@ function lrmWaitsByStage(site: PowerPlanCluster, { stages }: UpsPolicy): readonl
 }
 
 /**
- * Returns how long a stage must wait for the HA local resource managers (LRMs) to become idle. Returns 0 unless both of
- * these hold:
- * - HA can be disarmed only by setting its services to `ignored`.
- * - The stage would leave the remaining nodes without quorum, or their votes are unknown.
+ * Returns how long a stage must wait for the HA local resource managers (LRMs) to become idle. A wait is needed only if
+ * both conditions are met:
+ * - The only way to disarm HA is to set its services to `ignored`.
+ * - The nodes that stay up after the stage would lose quorum, or their vote counts are unknown.
  */
 export function lrmWaitMs(
   site: PowerPlanCluster | undefined,
@@ -114,10 +114,7 @@ const estimateCache = memoizeByCollection((_sites: State['powerSites']) =>
     memoizeByIdentity((_policy: UpsPolicy) => new Map<string, ShutdownEstimate>()),
   ),
 )
-/**
- * Returns a cache key that changes whenever the measured durations change, even while a single input is being
- * processed.
- */
+/** Returns a cache key that changes whenever the measured shutdown durations change. */
 const measuredTimesCacheKey = memoizeByCollection((_learned: State['learnedTimes']) => ({}))
 
 function computeEstimate(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {

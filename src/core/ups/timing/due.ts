@@ -7,8 +7,9 @@ import { type BatteryStatus, computeHostBattery, findUrgentShutdownReason } from
 import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
- * A stage begins early if the battery runtime is just enough to wait for HA to release the node watchdogs. This is the
- * minimum width of that runtime range. A narrower range could be missed, because the reported runtime fluctuates.
+ * A stage may have to begin early to give HA time to release the node watchdogs. It does so when the remaining battery
+ * runtime is within a window just above the total time needed. This constant is the minimum size of the window. The
+ * reported runtime fluctuates, so it could skip over a smaller window.
  */
 const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
@@ -57,7 +58,10 @@ function checkStageThresholds(stage: StageProgress, battery: BatteryStatus): Sta
   return undefined
 }
 
-/** Returns a reason to begin the stage if the battery would otherwise not last for the rest of the shutdown. */
+/**
+ * Checks whether the stage must begin now for the shutdown to finish before the battery runs out. If so, returns the
+ * reason to report.
+ */
 function checkRuntimeBudget(
   input: StageTimingInput,
   index: number,
@@ -143,8 +147,8 @@ export function spareRuntimeMs(input: StageTimingInput, index: number): number {
 }
 
 /**
- * A shutdown stage that has not begun yet. `queries` holds the timing inputs for the on-battery hosts that can trigger
- * the stage. Hosts with the same cluster and UPSes share one entry.
+ * A shutdown stage that has not begun yet. The stage can be triggered by hosts that are on battery. `queries` groups
+ * those hosts by cluster and UPS, and holds one timing input per group.
  */
 export type UpcomingStage = {
   readonly index: number
@@ -178,10 +182,7 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
   })
 }
 
-/**
- * Reports whether there is no time to spare: the shutdown is urgent, or finishing it needs all the remaining battery
- * runtime.
- */
+/** Reports whether the shutdown cannot wait, because it is urgent or needs all the remaining battery runtime. */
 export function hasNoSpareRuntime(input: StageTimingInput, index: number): boolean {
   const { state, policy, outage, host, now } = input
   if (findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) !== undefined) return true

@@ -28,8 +28,8 @@ export type Postponement = {
 }
 
 /**
- * Delays the next time-triggered stage by `requestedMs`, or by as much as the battery allows. Later stages that would
- * then come first are delayed too, so that the order of the stages is kept.
+ * Delays the next time-triggered stage by `requestedMs`, or by less if the battery would not last. If a later stage
+ * would now be due before the delayed stage, it is delayed too. This keeps the stages in order.
  */
 export function computePostponement(
   state: State,
@@ -132,8 +132,8 @@ function checkSafeToPostpone(upcoming: readonly UpcomingStage[], isNew: boolean)
 }
 
 /**
- * Returns the longest possible postponement. All remaining stages are checked, because low charge could otherwise
- * trigger a later stage before the postponed stage.
+ * Returns the longest possible postponement. Every remaining stage limits the result. Otherwise a later stage could
+ * reach its battery charge threshold and begin before the postponed stage.
  */
 function maxDelayMs(upcoming: readonly UpcomingStage[]): number {
   return Math.min(...upcoming.flatMap(({ index, queries }) => queries.map((input) => spareRuntimeMs(input, index))))
@@ -143,7 +143,7 @@ function timeOnBatteryMs({ state, policy, outage, host, now }: StageTimingInput)
   return computeHostBattery(state, policy, outage, host.hostPlan, now)?.onBatteryMs ?? 0
 }
 
-/** Describes a postponement. The text serves as both the preview of a request and its response. */
+/** Describes a postponement to the operator. The same text is used to preview the postponement and to confirm it. */
 export function describePostponement(
   { stage, beginsInMs, delayMs, maxExtraDelayMs }: Postponement,
   requestedMs: number,
