@@ -58,9 +58,9 @@ function recordMachineBoot(draft: Draft): void {
 }
 
 /**
- * Processes the breadcrumb files that were left unread at start-up because there were too many. Each file records
- * outlets that the watchdog turned off. While the files were unread, the watchdog may have assumed that a user turned
- * those outlets off. The function therefore first clears any `manuallyOffSince` that was set after start-up.
+ * Processes the remaining breadcrumb files when there were too many to read at start-up. Each file records an outlet
+ * that the watchdog turned off. In the meantime, the watchdog may have wrongly marked that outlet as turned off by a
+ * user. To undo this, `manuallyOffSince` is cleared if it was set after start-up.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly LoadedBreadcrumb[]): void {
   const { startedAt, hasUnreadBreadcrumbs } = getRoundState(draft.state)
@@ -100,7 +100,8 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
     return
   }
   const outlets = operation.outlets.map((progress): OutletProgress => {
-    // A command that was in flight may still take effect, so the outlet is read first.
+    // An OFF command sent before the restart may still take effect. In that case, set `offMayLandUntil`, so that the
+    // outlet is read before another OFF command is sent.
     const isInFlight = progress.step === 'turning-off' || progress.command !== undefined
     const offMayTakeEffect = isInFlight && progress.offCommittedAt !== undefined
     const until = addMs(draft.now, getSlowestCommandMs(draft, progress))
@@ -125,9 +126,9 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Advances the ID counter past the operation IDs in the breadcrumb files, which record turned-off outlets. This is
- * needed because the counter starts over if the state is lost. A new operation could otherwise reuse an old ID and
- * delete the old operation's breadcrumb file.
+ * Advances the ID counter past every operation ID found in the breadcrumb files, which record turned-off outlets. If
+ * the stored state is lost, the counter is reset but the files remain. A new operation could then reuse an old ID and
+ * delete the old operation's file.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly LoadedBreadcrumb[], lastId: number): void {
   const { nextId } = getMeta(draft.state)
@@ -275,8 +276,8 @@ function allTimersArmed(operation: PowerOperation): boolean {
 }
 
 /**
- * Reports whether any power cycle still has to turn its outlets back on. If so, the watchdog must delay its exit. Power
- * cycles are excluded if the devices' auto-on timers will turn all their outlets on.
+ * Reports whether the watchdog must delay its exit because a power cycle still has to turn outlets back on. A power
+ * cycle does not delay the exit if auto-on timers on the devices will turn all its outlets on.
  */
 export function hasOutletsToRestore(state: State): boolean {
   return Object.values(state.operations).some(

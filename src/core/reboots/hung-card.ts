@@ -5,8 +5,8 @@ import { findLastMatch, type LogMatch } from './log-matches.ts'
 import type { RebootDiagnosis } from './types.ts'
 
 /**
- * The maximum gap between two log messages about the same hang. It also limits the gap between the last message and the
- * end of the boot. Drivers repeat the message every few seconds, but stop when a shutdown takes the network down.
+ * A driver reports a hung network card every few seconds, until a shutdown takes the network down. Reports at most this
+ * far apart belong to the same hang. The same limit applies between the last report and the end of the log.
  */
 const HANG_EVIDENCE_WINDOW_MS = 120_000
 /**

@@ -41,10 +41,13 @@ const DMESG_TIMESTAMP = /^\[\S+ +(\S+) +(\d{1,2}) (\d\d):(\d\d):(\d\d) (\d{4})\]
 /** Matches the prefix that dmesg adds with `-r` or `-x`. */
 const LOG_LEVEL_PREFIX = /^(?:<\d{1,3}>|[a-z]+\d? *:[a-z]+ *: ?)(?=\[)/
 
-/** Matches the host and the program. Only `journalctl --no-hostname` omits the host. */
+/**
+ * Matches the host name and the program name. The host name is optional, because `journalctl --no-hostname` omits it.
+ */
 const HOST_AND_PROGRAM = /^(?:(\S*[^\s:\]]) )?([^\s:[]+)(?:\[(\d+)\])?: ?/
 /**
- * A stricter pattern for lines that start with an uptime, because a raw kernel message can resemble `host program:`.
+ * Matches the host and the program in lines that start with an uptime. Such a line may be a raw kernel message that
+ * only resembles `host program:`, so the program must be `kernel` or have a PID.
  */
 const STRICT_HOST_AND_PROGRAM = /^(?:(\S*[^\s:\]]) )?(kernel|[^\s:[]+(?=\[\d+\]: ))(?:\[(\d+)\])?: ?/
 /** Matches the kernel timestamp that syslog keeps in front of a kernel message. */
@@ -89,7 +92,9 @@ export function parseJournalLine(text: string): JournalLine | undefined {
   }
 }
 
-/** Maps a unit name to its program name, because `-o with-unit` prints the unit instead. */
+/**
+ * Converts a systemd unit name to a program name. `journalctl -o with-unit` prints unit names instead of program names.
+ */
 function toProgramName(identifier: string): string {
   if (identifier === 'init.scope') return 'systemd'
   if (identifier === 'pve-cluster.service') return 'pmxcfs'
@@ -105,7 +110,7 @@ function parseTimestamp(text: string): ParsedTimestamp | undefined {
       const minutes = Number(iso[10] ?? 0)
       const offsetMinutes = Number(iso[9] ?? 0) * 60 + (iso[9]?.startsWith('-') === true ? -minutes : minutes)
       const timeMs = dateToEpochMs(parseNumericCaptures(iso, 1), iso[8]) - offsetMinutes * 60_000
-      // Only dmesg uses a comma in ISO timestamps, and it prints no host.
+      // A comma before the fractional seconds identifies dmesg output, which has no host name.
       return { timeMs, length: iso[0].length, ...(iso[7] === ',' ? { isFromDmesg: true as const } : {}) }
     }
     const unix = UNIX_TIMESTAMP.exec(text)

@@ -10,8 +10,8 @@ import type { Confidence, EvidenceLine, RebootDiagnosis, RebootEvidence } from '
  */
 const FENCE_EVIDENCE_WINDOW_MS = 90_000
 /**
- * watchdog-mux logs a warning ten seconds before a client expires. If the log continues for more than this duration
- * after the warning, the client is assumed to have recovered.
+ * watchdog-mux logs a warning ten seconds before a client times out. If the last log line is more than this long after
+ * the warning, the client is assumed to have recovered.
  */
 const EXPIRY_WARNING_WINDOW_MS = 15_000
 /**
@@ -83,7 +83,7 @@ function detectPanicOrSysrq(tail: BootLogTail): RebootDiagnosis | undefined {
   return reset && { cause: 'hard-reset', confidence: 'certain', lines: toEvidenceLines(tail, reset) }
 }
 
-/** Detects a self-fence from the last messages of watchdog-mux. */
+/** Detects from the last watchdog-mux messages that the node fenced itself, meaning that its HA watchdog reset it. */
 function detectSelfFence(tail: BootLogTail): RebootDiagnosis | undefined {
   const { evidence } = tail
   // Ignore the messages from before the last restart of watchdog-mux.

@@ -77,8 +77,9 @@ function buildFenceWarning(node: string, resetWarning: LogMatch): FenceWarning {
 }
 
 /**
- * Describes the imminent reset. A watchdog-mux client expires after 60 s, with a warning at 50 s, and the device fires
- * 10 s after it was last fed.
+ * Returns a message that warns of an imminent reset. The times in the message follow from the watchdog-mux timeouts.
+ * watchdog-mux logs a warning after 50 s without an update from HA, and stops feeding the watchdog device after 60 s.
+ * The device resets the node 10 s later.
  */
 function describeImminentReset(node: string, { kind }: LogMatch): string {
   switch (kind) {
@@ -92,7 +93,8 @@ function describeImminentReset(node: string, { kind }: LogMatch): string {
 }
 
 function detectStopInProgress(matches: readonly LogMatch[]): LiveJournalWarnings['stop'] {
-  // Prefer systemd's message to the LRM's, because some shutdown policies log a reboot as a shutdown.
+  // Check systemd's message first. With some HA shutdown policies, the local resource manager (LRM) logs a reboot as a
+  // shutdown.
   const systemdStop = findLastMatch(matches, 'rebooting', 'powering-off')
   if (systemdStop !== undefined) {
     return { kind: systemdStop.kind === 'rebooting' ? 'rebooting' : 'shut-down', line: systemdStop.line.text }

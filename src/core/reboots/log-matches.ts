@@ -34,7 +34,9 @@ const PLAIN_NETCONSOLE_PREFIX = /^\[\s*\d+\.\d+\](?:\[[^\]]*\])? ?/
  * release. The first number is the syslog priority (facility × 8 + level).
  */
 const EXTENDED_NETCONSOLE_PREFIX = /^(?:[^,;\s]+,)?(\d+),\d+,\d+,[^;]*;/
-/** The lowest syslog priority of lines that user-space programs write to /dev/kmsg. Kernel lines have lower values. */
+/**
+ * A line with this syslog priority value or higher was written to /dev/kmsg by a user-space program, not by the kernel.
+ */
 const FIRST_USERSPACE_PRIORITY = 8
 
 /**

@@ -2,12 +2,12 @@ import { parseJournalLine } from './journal-line.ts'
 
 /** The membership changes in one node's corosync log, by node ID. */
 export type MembershipChanges = {
-  /** The nodes that left the cluster cleanly (with a leave message) and had not rejoined one poll later. */
+  /** The nodes that left the cluster cleanly in the previous poll and have not rejoined since. */
   readonly departedNodeIds: readonly number[]
   readonly joined: readonly number[]
   /**
-   * The nodes that left but are not yet known to have left cleanly. Pass them as `previousPending` to the next call of
-   * `parseMembershipChanges`.
+   * The nodes that have just left the cluster. Corosync may still report that they failed, so they are not treated as
+   * departed yet. Pass them as `previousPending` to the next call of `parseMembershipChanges`.
    */
   readonly pending: readonly number[]
 }

@@ -202,10 +202,9 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
     programPattern: /^systemd-fsck$/,
     messagePattern: /(?:: recovering journal$|not properly unmounted)/,
   },
-  // Matches uncorrected machine check errors, whose status starts with the hex digit `b` or `f`. Both digits include
-  // the bits for "uncorrected error" (2) and "reporting enabled" (1). Other machine checks are ignored, because
-  // firmware leaves some behind at every boot. See MCI_STATUS_UC and MCI_STATUS_EN in Linux 6.14,
-  // arch/x86/include/asm/mce.h.
+  // Matches uncorrected machine check errors. Their status starts with the hex digit `b` or `f`, so the "uncorrected
+  // error" and "reporting enabled" bits (0x2 and 0x1) are set. Other machine check errors are ignored, because firmware
+  // can leave stale ones at every boot. See MCI_STATUS_UC and MCI_STATUS_EN in Linux 6.14, arch/x86/include/asm/mce.h.
   {
     kind: 'hardware-failed',
     programPattern: /^kernel$/,

@@ -3,14 +3,14 @@ import type { RebootCause, RebootVerdict } from './types.ts'
 
 const EXPECTED_CAUSES: ReadonlySet<RebootCause> = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
 /**
- * The reboot causes that are reported with warning severity. A power cut, a reset or missing logs do not indicate a
- * fault in the machine itself.
+ * The reboot causes that are reported as `warning` rather than `critical`, because they do not indicate a fault in the
+ * machine itself.
  */
 const WARNING_CAUSES: ReadonlySet<RebootCause> = new Set(['power-loss', 'hard-reset', 'cannot-tell'])
 
 /**
- * Reports whether a reboot was expected: either it was intentional, or the watchdog caused it and has already reported
- * it.
+ * Reports whether a reboot was expected. This covers intentional reboots and the watchdog's own power cycles, which are
+ * reported separately.
  */
 export function isExpectedReboot({ cause }: Pick<RebootVerdict, 'cause'>): boolean {
   return EXPECTED_CAUSES.has(cause)

@@ -50,11 +50,13 @@ export type RebootVerdict = {
   /** A short explanation for users. */
   readonly sentence: string
   readonly lines: readonly EvidenceLine[]
-  /** The evidence that was unavailable. It could have confirmed the diagnosed cause or ruled out other causes. */
+  /** The unavailable evidence that could have confirmed the diagnosis or ruled out other causes. */
   readonly missing: readonly string[]
   /** For `abrupt-undetermined`, all causes that fit the logs. */
   readonly couldBe: readonly RebootCause[]
-  /** The reason why the node was already down or cut off before it was reset, if the logs show it. */
+  /**
+   * The cause of an earlier failure, if the logs show that the node was already down or unreachable before the reset.
+   */
   readonly before?: RebootCause
 }
 

@@ -27,8 +27,8 @@ export type Explanation = {
 }
 
 /**
- * Caches the list of unresponsive hosts for each `State` object, so that the list is not recomputed for every host.
- * This is safe because a `State` is no longer modified after its draft has been completed.
+ * Caches the unresponsive hosts per `State`, so that they are not recomputed for each host that is explained. Entries
+ * stay valid, because a `State` is immutable once the decision that produced it has finished.
  */
 const unresponsiveCache = new WeakMap<State, UnresponsiveHostLookup>()
 

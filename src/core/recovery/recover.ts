@@ -20,8 +20,8 @@ import { trackStorms } from './storms.ts'
 import { advanceMappingVerification, recordRecoveryProof } from './verification.ts'
 
 /**
- * The extra lifetime of a recovery request, added to the host's off time and boot grace period. Requests expire so that
- * a host is never power-cycled based on outdated probe results.
+ * A recovery request expires after the host's off time plus its boot grace period plus this margin. The expiry prevents
+ * a power cycle based on outdated probe results.
  */
 const REQUEST_TTL_MS = 120_000
 const MAX_BACKOFF_ROUNDS = 16
@@ -50,8 +50,8 @@ export function recoverHosts(draft: Draft): void {
 }
 
 /**
- * Reports whether `recoverHosts` can skip a host. It can if the host is healthy, has no stored record, and has no
- * blocked recovery.
+ * Reports whether a host is healthy, has no stored record, and has no blocked recovery. `recoverHosts` skips such
+ * hosts.
  */
 function isHealthyWithoutRecord(state: State, host: string): boolean {
   const liveState = state.liveHosts[host]
@@ -103,8 +103,8 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHos
 }
 
 /**
- * Returns a message suffix such as ` (2 power cycles)`, or an empty string if the count is zero. "0 power cycles" could
- * be wrong, because the count excludes power cycles started by an update or an operator.
+ * Returns a message suffix such as ` (2 power cycles)`, or an empty string if the count is zero. The count excludes
+ * power cycles started by an update or an operator, so "0 power cycles" could mislead.
  */
 export function formatCycleCountSuffix(state: State, host: string): string {
   const cycles = state.hosts[host]?.outage?.cycles ?? 0
@@ -206,8 +206,10 @@ function computeDetectionMs({
 
 /**
  * Locks out a host that has reached the power cycle limit and is still down after its boot grace period. The lockout
- * disables further power cycles and raises an alert. Returns `refusals`; after a new lockout, the `cycle-limit` entry
- * contains the lockout message.
+ * disables further power cycles and raises an alert.
+ *
+ * Returns `refusals`. If this call locks the host out, the message of the `cycle-limit` entry is replaced with the
+ * lockout message.
  */
 function lockOutIfCycleLimitReached(
   draft: Draft,
@@ -239,7 +241,8 @@ function recordRefusals(
   const changed =
     codes.length !== liveState.refusals.length || liveState.refusals.some(({ code }, index) => code !== codes[index])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
-  // A cancelled power cycle also marks recovery as blocked, until a later cycle cuts the power or the host replies.
+  // Recovery is also treated as blocked after a power cycle was cancelled. It stays blocked until the host replies or a
+  // later cycle cuts the power.
   const isBlocked = codes.length > 0 || liveState.abandoned !== undefined
   const refusedSince = isExpectedHold ? undefined : (liveState.refusedSince ?? (isBlocked ? draft.now : undefined))
   const blockedMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
@@ -280,8 +283,8 @@ export function describeRecoveryBlockers(refusals: readonly Hold<GuardCode>[], {
 }
 
 /**
- * Requests a power cycle. After a cancelled cycle, the next request is delayed with an exponential backoff that starts
- * at one probe round.
+ * Requests a power cycle. If the previous cycle was cancelled, the request is delayed. The delay starts at one probe
+ * interval and doubles with each cancellation, up to `MAX_BACKOFF_ROUNDS` intervals.
  */
 function requestCycleWithBackoff(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
   if (liveState.abandoned !== undefined) {
@@ -317,8 +320,8 @@ function requestCycle(draft: Draft, host: HostPolicy, liveState: LiveHostState):
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
   })
-  // Start the power operation immediately. The safety guards can then prevent a second host from being power-cycled at
-  // the same time.
+  // Start the power operation immediately, so that the safety guards see it when they check the next dead host. This
+  // lets them prevent two hosts from being power-cycled at the same time.
   arbitrateTarget(draft, host.name)
 }
 

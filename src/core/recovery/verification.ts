@@ -37,8 +37,8 @@ export function advanceMappingVerification(draft: Draft, host: HostPolicy, liveS
 }
 
 /**
- * Records that `outlets` are proven to power `host`. From then on, their names on the power device no longer have to
- * match the host's name.
+ * Records that `outlets` are known to power `host`. Such outlets are trusted even if their names on the power device do
+ * not match the host's name.
  */
 function markOutletsProven(draft: Draft, host: string, outlets: readonly string[]): void {
   const { provenOutlets = [] } = getHostRecord(draft.state, host)
@@ -47,11 +47,11 @@ function markOutletsProven(draft: Draft, host: string, outlets: readonly string[
 }
 
 /**
- * Removes outlets from a host's `provenOutlets` if they are no longer configured for that host. Otherwise, restoring an
- * old configuration would make the watchdog trust those outlets again without a test.
+ * Removes outlets from a host's `provenOutlets` if they are no longer configured for that host. Otherwise, the watchdog
+ * would trust them without a new test if an old configuration were restored.
  *
- * `outlets` have just been proven to power `provenHost`. The function checks that host, and any other host that lists
- * one of `outlets` as proven.
+ * Call this after a power cycle has shown that `outlets` power `provenHost`. It cleans up the record of `provenHost`
+ * and every other record whose `provenOutlets` contains one of `outlets`.
  */
 function removeStaleProvenOutlets(draft: Draft, provenHost: string, outlets: readonly string[]): void {
   for (const { host, provenOutlets = [] } of Object.values(draft.state.hosts)) {
@@ -94,9 +94,9 @@ export function measureElapsedMs({ state, now }: Draft, at: Instant | undefined)
 }
 
 /**
- * Fills in `provenOutlets` in a state written by an older version. A host's current outlets are treated as proven if
- * its mapping was verified or a power cycle has recovered it. The migration runs only once, so outlets that are
- * configured later must still be verified.
+ * Migrates state from an older version that had no `provenOutlets`. If a host's outlet mapping was verified, or a power
+ * cycle has recovered the host, its configured outlets are added to `provenOutlets`. The migration runs only once, so
+ * outlets that are configured later must still be verified.
  */
 export function migrateProvenOutlets(draft: Draft): void {
   if (getMeta(draft.state).recordsProvenOutlets === true) return

@@ -92,8 +92,8 @@ export class Draft {
   }
 
   /**
-   * Schedules a wake-up. The delay is rounded up to whole milliseconds, because a tiny remainder could be lost to
-   * floating-point rounding and cause an endless loop of wake-ups.
+   * Schedules a wake-up after `ms`, rounded up to whole milliseconds. Adding a tiny fraction to a floating-point
+   * timestamp may not change it, which would cause an endless loop of wake-ups.
    */
   scheduleWakeIn(ms: number): void {
     this.#wakeInMs = Math.min(this.#wakeInMs ?? MAX_SLEEP_MS, Math.max(0, Math.ceil(ms)))

@@ -3,9 +3,9 @@ import { getRoundState } from './initial.ts'
 import type { State } from './types.ts'
 
 /**
- * Returns the milliseconds since `at`, measured on the monotonic clock if `at` is from the current boot. For an earlier
- * boot, it uses the wall clock, but never returns less than the uptime of this process. Timeouts therefore expire even
- * if the wall clock was set back.
+ * Returns the milliseconds elapsed since `at`. It uses the monotonic clock if `at` is from the current boot, and the
+ * wall clock otherwise. In the second case, the result is at least the uptime of this process. This ensures that
+ * timeouts expire even if the wall clock was set back.
  */
 export function elapsedSinceMs(state: State, at: Instant, now: Instant): number {
   if (at.bootId === now.bootId) return elapsedMs(at, now)

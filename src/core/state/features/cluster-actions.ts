@@ -7,8 +7,8 @@ import type { Instant } from '../../time.ts'
  */
 export type ClusterAction =
   /**
-   * Makes HA close the watchdog on each node, so that no node fences itself. The action completes once this is
-   * verified.
+   * Makes HA close the watchdog on each node, so that no node fences itself. With `disarm`, the action completes once
+   * the watchdogs are closed. With `ignore`, it completes once HA reports the resources as ignored.
    */
   | ({ readonly do: 'quiet-ha' } & HaReleaseMethod)
   /**
@@ -75,7 +75,9 @@ export type CephFlag = 'pause' | 'nodown' | 'nobackfill' | 'norebalance' | 'nore
 
 export type ClusterActionByKind<Kind extends ClusterAction['do']> = Extract<ClusterAction, { readonly do: Kind }>
 
-/** An action of the power failure plan, which never migrates guests. */
+/**
+ * A cluster action that the power failure plan can use. The plan never migrates guests, so `migrate-guest` is excluded.
+ */
 export type PowerPlanClusterAction = Exclude<ClusterAction, ClusterActionByKind<'migrate-guest'>> & {
   readonly cluster: string
 }
@@ -125,8 +127,8 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
 }
 
 /**
- * The stored record of an action and its retries. Each feature that sends actions keeps this record in its own state.
- * The record is therefore committed before the action is sent.
+ * Tracks a cluster action and its retries. Each feature stores this record as part of its own state, so the record is
+ * persisted before the action is sent.
  */
 export type ActionAttempt = {
   readonly attempts: number

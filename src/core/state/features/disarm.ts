@@ -17,14 +17,16 @@ export type DisarmRow = {
   /** The duration of a temporary disarm. The watchdog is armed again at `rearmAt`. */
   readonly forMs?: number
   readonly rearmAt?: Instant
-  /** Whether the operator accepts that the cluster could lose quorum if the node were reset by accident. */
+  /**
+   * Whether the operator has accepted the risk that an accidental reset of the node causes the cluster to lose quorum.
+   */
   readonly acceptsQuorumLoss: boolean
   /**
    * Whether HA must be armed again when this request is undone. True if the request has disarmed HA or is about to. It
    * can be true for several requests in the same cluster.
    */
   readonly mustRearmHa: boolean
-  /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
+  /** Whether this request masks or stops watchdog-mux. It is set before the change is made. */
   readonly muxModified: boolean
   /** The time at which the current goal (armed or disarmed) was set. */
   readonly since: Instant

@@ -38,7 +38,7 @@ export type Evidence = {
   readonly noSuchName?: boolean
 }
 
-/** The state of a host, as concluded from its fresh probe results. */
+/** A host's health, based on its recent probe results. */
 export type Verdict = 'up' | 'wedged' | 'down' | 'unknown'
 
 /** Probe results, grouped by the name of the host or reference target. */

@@ -108,16 +108,16 @@ export type GuestRecord = {
 }
 
 /**
- * The observations of a VM from consecutive polls. They are not stored, and are collected again if polling was
- * interrupted.
+ * Data about a VM that is accumulated over consecutive polls. It is kept only in memory, and collection restarts if
+ * polling is interrupted.
  */
 export type GuestObservations = {
   readonly sample?: VmSample
   readonly sampledAt?: Instant
   readonly faults?: { readonly count: number; readonly changedAt: Instant }
   /**
-   * A guest restart whose cause is not known yet. It was detected because the guest's page fault counter started over
-   * between `from` and `at`.
+   * A guest restart whose cause is not known yet. The restart is inferred from a reset of the guest's page fault
+   * counter between `from` and `at`.
    */
   readonly restart?: { readonly from: Instant; readonly at: Instant }
   /** The time at which qmeventd last logged a reset of any kind. */
@@ -126,7 +126,7 @@ export type GuestObservations = {
   readonly lastCheckedAt?: Instant
   /** The time of the last disk or network activity, agent reply or probe reply. */
   readonly lastAliveAt?: Instant
-  /** The time since which the VM has been `running` without any sign of life. */
+  /** The start of the period in which the VM has been `running` without showing any sign of life. */
   readonly inactiveSince?: Instant
   /** The number of unanswered guest agent pings since the VM last showed a sign of life. */
   readonly misses?: number

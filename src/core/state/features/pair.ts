@@ -40,14 +40,14 @@ export type MultiInstanceStatus = {
   /** The recent probe results of the other instances, by instance name. */
   readonly vantages: Readonly<Record<string, SharedVerdicts>>
   /**
-   * The hosts that appear dead but have not been probed by enough other instances (see `witnesses`). Each host name
-   * maps to the time at which this condition began.
+   * Tracks hosts that appear dead but have been probed by fewer than `witnesses` other instances. Maps each host name
+   * to the time at which the host entered this state.
    */
   readonly aloneSince?: Readonly<Record<string, Instant>>
 }
 
 /**
- * Records that a former leader may still turn an outlet back on, because it was replaced during a power operation. The
+ * Records that the previous leader was replaced during a power operation and may still turn an outlet back on. The
  * record expires at `until`.
  */
 export type InheritedPowerOn = { readonly operation: string; readonly until: Instant }

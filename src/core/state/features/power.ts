@@ -22,7 +22,10 @@ export type PowerRequest = {
   /** Increases each time the request changes. An operation records the revision that it is carrying out. */
   readonly revision: number
   /**
-   * The target, which is a host's name, `outlet:DEVICE/OUTLET` for an outlet without a host, or `*` to pause all hosts.
+   * The target of the request, in one of these forms:
+   * - A host name.
+   * - `outlet:DEVICE/OUTLET`, for an outlet without a host.
+   * - `*`, to pause all hosts.
    */
   readonly target: string
   readonly purpose: RequestPurpose
@@ -95,7 +98,7 @@ export type OutletProgress = {
   /** The time at which the device's timer will turn the outlet on, if it is armed. */
   readonly deviceTimerAt?: Instant
   readonly timerArmed?: 'yes' | 'refused' | 'disarmed'
-  /** An OFF command that was already sent may still take effect until this time. */
+  /** The latest time at which a previously sent OFF command could still take effect. */
   readonly offMayLandUntil?: Instant
   /**
    * The time at which the first OFF command was committed to the journal. From then on, the watchdog must assume that
@@ -107,7 +110,10 @@ export type OutletProgress = {
   /** The command in flight, if any. */
   readonly command?: string
   readonly lastError?: { readonly code: string; readonly sentence: string }
-  /** The number of attempts to turn the outlet off. Attempts whose OFF command was never sent are included. */
+  /**
+   * The number of attempts to turn the outlet off, including attempts that failed before the OFF command reached the
+   * device.
+   */
   readonly offTries?: number
 }
 
@@ -156,8 +162,8 @@ export type PowerOperation = {
     readonly alive?: boolean
     readonly sentence?: string
     /**
-     * Whether the OFF command that followed this probe had no effect. If so, the host must be probed again before the
-     * command is retried.
+     * Whether this probe result has been used for an OFF command that had no effect. If so, the host must be probed
+     * again before the command is retried.
      */
     readonly spent?: boolean
   }
@@ -194,8 +200,8 @@ export function isRecoveryTestPowerCut({
 }
 
 /**
- * The time limit for sending an OFF command. A command that is not sent in time is dropped. The limit is measured from
- * the final probe of the host or, without such a probe, from the creation of the command.
+ * An OFF command is dropped if it cannot be sent within this time. The time starts when the final probe of the host
+ * completes. If the operation has no final probe, it starts when the command is created.
  */
 export const OFF_COMMAND_SEND_DEADLINE_MS = 5_000
 
