@@ -1,6 +1,6 @@
 /**
- * A point in time. `monoMs` is monotonic within one boot, which `bootId` identifies. `wallMs` is the wall clock, which
- * survives a reboot but may jump.
+ * A point in time, recorded on two clocks. `monoMs` is the monotonic clock, which is valid only within the boot
+ * identified by `bootId`. `wallMs` is the wall clock, which survives a reboot but may jump.
  */
 export type Instant = { readonly wallMs: number; readonly bootId: string; readonly monoMs: number }
 

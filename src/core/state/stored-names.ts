@@ -138,8 +138,10 @@ export function toStoredCollection(collection: string): string {
 }
 
 /**
- * Converts a stored collection name to the name used in the code. The mapping works in both directions, so that an
- * unknown stored collection cannot collide with a renamed collection.
+ * Converts a stored collection name to the name used in the code.
+ *
+ * The two names of a renamed collection are swapped. If the stored data has an unknown collection that uses the new
+ * name, it is loaded under the old name. This avoids a name collision.
  */
 export function fromStoredCollection(storedName: string): string {
   return COLLECTION_RENAMES.get(storedName) ?? storedName

@@ -23,7 +23,7 @@ import type { LiveUpsState, MeasuredDurations, PowerOutage, StoredUpsState } fro
 import type { PowerPlanCluster, UpsReading } from './features/ups-observation.ts'
 import type { Policy, WakeOnLan } from './policy.ts'
 
-/** The state of a host that must survive a restart. */
+/** The part of a host's state that is persisted across watchdog restarts. */
 export type HostRecord = {
   readonly host: string
   readonly outage?: Outage
@@ -39,7 +39,7 @@ export type HostRecord = {
   readonly bootGraceUntil?: Instant
   /** The time of the host's first reply after its outlet was last turned on. */
   readonly backAt?: Instant
-  /** Set while Wake-on-LAN packets are sent to a host that was turned on and has not replied yet. */
+  /** Set while the watchdog is sending Wake-on-LAN packets because the host has not replied since it was turned on. */
   readonly waking?: { readonly since: Instant; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: Instant }
   /**
    * The reason why the host's configured outlets are suspected to be wrong. The field is cleared by an operator, or by
@@ -47,8 +47,8 @@ export type HostRecord = {
    */
   readonly mappingSuspect?: { readonly at: Instant; readonly sentence: string }
   /**
-   * Set if the last power cycle may have switched the wrong outlet. If the host does not come back, this message is
-   * moved to `mappingSuspect`.
+   * A warning that the last power cycle may have switched the wrong outlet. If the host does not boot in time, the
+   * warning is moved to `mappingSuspect`.
    */
   readonly mappingDoubt?: string
   readonly mappingVerifiedAt?: Instant
@@ -59,14 +59,16 @@ export type HostRecord = {
   readonly provenOutlets?: readonly string[]
   /** The most recent tests and recoveries that brought the host back, newest last. */
   readonly proofs?: readonly RecoveryProof[]
-  /** Set while the watchdog waits for the host to come back from a power cycle that verifies its outlets. */
+  /** Set after the host was power-cycled to verify its outlets, while the watchdog waits for it to come back. */
   readonly verifying?: {
     readonly operation: string
     readonly outlets?: readonly string[]
     readonly stoppedResponding: boolean
     /**
-     * `offAt` is when the outlets were confirmed to be off, `onAt` is when they were turned on, and `since` is when
-     * they were confirmed to be on.
+     * The timestamps of the power cycle:
+     * - `offAt`: the outlets were confirmed to be off.
+     * - `onAt`: the outlets were turned on.
+     * - `since`: the outlets were confirmed to be on.
      */
     readonly offAt?: Instant
     readonly onAt?: Instant
@@ -88,7 +90,7 @@ export type Outage = {
   readonly wouldCycles: number
   readonly wouldCycleAt?: Instant
   readonly recoveredAt?: Instant
-  /** The last time during this outage that the host went down again after recovering. */
+  /** The time of the most recent relapse, in which the host recovered but failed again before the outage ended. */
   readonly relapsedAt?: Instant
   readonly limitReported?: boolean
   /** The outlets that were switched in the last completed power cycle. */
@@ -149,8 +151,8 @@ export type Meta = {
   /** Whether `migrateProvenOutlets` has run on this state. It is undefined in a state written by an older version. */
   readonly recordsProvenOutlets?: boolean
   /**
-   * The outlets that a former leader may still turn on. `takeovers` holds the times of recent leader changes. Both
-   * fields are used only in a setup with several watchdog instances.
+   * The outlets that a previous leader may still turn on. This field and `takeovers` (the times of recent leader
+   * changes) are used only with multiple watchdog instances.
    */
   readonly inheritedPowerOns?: Readonly<Record<string, InheritedPowerOn>>
   readonly takeovers?: readonly Instant[]
@@ -175,7 +177,7 @@ const DURABLE_COLLECTIONS = {
   powerOutages: emptyCollection<PowerOutage>(),
   learnedTimes: emptyCollection<MeasuredDurations>(),
   updateRuns: emptyCollection<UpdateRun>(),
-  /** Node watchdogs that are disarmed or have to be armed again, by `CLUSTER/NODE`. */
+  /** Tracks the nodes whose fencing watchdog is disarmed or needs to be re-armed, keyed by `CLUSTER/NODE`. */
   disarms: emptyCollection<DisarmRow>(),
   /** The reset history of each VM, keyed by `CLUSTER/qemu/VMID`. It is used to enforce the reset limits. */
   guestRecords: emptyCollection<GuestRecord>(),
@@ -209,8 +211,7 @@ export type LiveHostState = {
   /** The number of consecutive probe rounds in which the host's kernel replied but its userland did not. */
   readonly wedgedRounds: number
   /**
-   * Set if the host fails its probes while the other nodes still report it as a cluster member. It is the time at which
-   * this contradiction began.
+   * The time since which the host has been failing its probes even though other nodes report it as a cluster member.
    */
   readonly contradictedSince?: Instant
   /**
@@ -247,8 +248,8 @@ export type ProbeRoundState = {
   readonly round: number
   readonly at: Instant
   /**
-   * The start time of this process. Timestamps from an earlier boot are treated as no later than this, even if the wall
-   * clock has been set back.
+   * The start time of this process. It also gives a minimum age for timestamps from an earlier boot, which could
+   * otherwise appear too recent if the wall clock was set back.
    */
   readonly startedAt: Instant
   readonly graceFrom: Instant
@@ -291,7 +292,10 @@ export type ClusterFeeds = {
  * belong to the cluster are omitted.
  */
 export type ClusterPeerStatus = {
-  /** The time at which this status was read from a reliable node. */
+  /**
+   * The time at which this status was read from a node with quorum. If no such node can be trusted, the time of the
+   * most recent poll is used.
+   */
   readonly at: Instant
   readonly quorate: boolean
   /** The hosts that are nodes of the cluster, whether online or offline. */
@@ -306,8 +310,8 @@ export type ClusterPeerStatus = {
    */
   readonly unmatched?: Readonly<Record<string, string>>
   /**
-   * The node on which the watchdog's own guest runs. It is set only if that node matches no configured host and
-   * `unmatched` is not empty. In that case, the watchdog could be running on any of the unmatched hosts.
+   * The name of the node that runs the watchdog's guest, if that node could not be matched to a configured host. Any
+   * host in `unmatched` could then be running the watchdog. Undefined if `unmatched` is empty.
    */
   readonly ownNodeWithoutHost?: string
   /** The hosts that are cluster members, according to the nodes that have quorum. */
@@ -331,7 +335,8 @@ export type ClusterPeerStatus = {
   readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: Instant }>>
   readonly inMaintenance: readonly string[]
   /**
-   * The hosts that run the watchdog in a guest. The guest is identified by comparing its addresses with the watchdog's.
+   * The hosts on which the watchdog runs inside a guest. A guest is assumed to run the watchdog if it has one of the
+   * watchdog's IP addresses.
    */
   readonly watchdogHosts: readonly string[]
   /**
@@ -340,10 +345,7 @@ export type ClusterPeerStatus = {
   readonly boots?: Readonly<Record<string, { readonly at: Instant; readonly readAt: Instant }>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
-  /**
-   * The other nodes' reports about each host in the cluster, keyed by host name. A host's report about itself is
-   * excluded.
-   */
+  /** What the other nodes report about each host, keyed by host name. A host's report about itself is excluded. */
   readonly words?: Readonly<Record<string, PeerReports>>
 }
 
@@ -435,8 +437,9 @@ export type DevicePoll =
 /** An input to the core. */
 export type Input =
   /**
-   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumb files to read at start-up.
-   * These files record the outlets that were turned off. `lastId` is the highest operation ID in the unread files.
+   * Signals that the process has started. Breadcrumb files record the outlets that an earlier process turned off. If
+   * there are too many files to read at start-up, `unreadBreadcrumbs` is set. Its `lastId` is the highest operation ID
+   * in the unread files.
    */
   | {
       readonly kind: 'started'
@@ -445,17 +448,16 @@ export type Input =
       readonly unreadBreadcrumbs?: { readonly lastId: number }
     }
   /**
-   * A batch of breadcrumb files (records of outlets that were turned off). This input is used if there were too many
-   * files to read at start-up. The files are then scanned in the background, and batches start to arrive once the scan
-   * is complete.
+   * A batch of breadcrumb files, which record the outlets that an earlier process turned off. If there are too many
+   * files to read at start-up, they are scanned in the background. After the scan, they are delivered in these batches.
    */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly LoadedBreadcrumb[] }
   /** A new configuration. `readdressedHosts` lists the hosts whose address or probes have changed. */
   | { readonly kind: 'configured'; readonly policy: Policy; readonly readdressedHosts?: readonly string[] }
   | { readonly kind: 'round'; readonly round: number; readonly evidence: readonly Evidence[] }
   /**
-   * The results of a probe outside the regular probe rounds, such as the final probe before an OFF command or a check
-   * of the outlet mapping.
+   * The results of extra probes that ran outside the regular probe rounds. For example, a host is probed just before an
+   * OFF command, or to check its outlet mapping.
    */
   | { readonly kind: 'probed'; readonly evidence: readonly Evidence[] }
   | DevicePoll
@@ -470,8 +472,8 @@ export type Input =
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
   /**
-   * Host and cluster data that was collected for a rolling update. `run` and `turn` are the update's ID and change
-   * counter from when the collection began. They are used to discard stale data.
+   * Host and cluster data for a rolling update. `run` is the update's ID, and `turn` is the value of its change counter
+   * when data collection began. The core discards the data if either value is out of date.
    */
   | {
       readonly kind: 'update-observation'

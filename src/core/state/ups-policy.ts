@@ -1,4 +1,4 @@
-/** The configuration of the UPSes and the power failure plan, as the core needs it. Times are in milliseconds. */
+/** The core's settings for the UPSes and the power failure plan. Times are in milliseconds. */
 export type UpsPolicy = {
   readonly units: readonly UpsUnitPolicy[]
   readonly hosts: readonly UpsHostPolicy[]
@@ -10,11 +10,16 @@ export type UpsPolicy = {
   readonly marginMs: number
   /** How long a guest may take to shut down before it is force-stopped. A guest's `down=` setting overrides this. */
   readonly guestDownMs: number
-  /** After this time, a node is shut down even if its guests are still running. */
+  /**
+   * How long to wait for a node's guests to stop. After that, the node is shut down even if guests are still running.
+   */
   readonly guestDeadlineMs: number
   /** The estimated time that a node takes to shut down. It is used until the actual time has been measured. */
   readonly nodeDownMs: number
-  /** The timeout for a node's shutdown. When it expires, the watchdog reports the node and continues with the plan. */
+  /**
+   * The timeout for a node's shutdown. When it expires, the watchdog reports the shutdown as overdue and continues with
+   * the plan.
+   */
   readonly nodeDeadlineMs: number
   /** The maximum time to wait for Proxmox HA to release the nodes' fencing watchdogs. */
   readonly haDeadlineMs: number
@@ -46,8 +51,9 @@ export type UpsHostPolicy = {
   readonly host: string
   readonly units: readonly string[]
   /**
-   * Applies to a host with several UPSes. With `any`, the host is treated as on battery as soon as one UPS is on
-   * battery. With `all`, every UPS must be on battery.
+   * Determines when a host with several UPSes is considered to be on battery:
+   * - `any`: at least one of its UPSes is on battery.
+   * - `all`: all of its UPSes are on battery.
    */
   readonly onBatteryWhen: 'any' | 'all'
   /** The shutdown methods, in order. If the list is empty, the watchdog reports that it cannot shut the host down. */
@@ -68,6 +74,6 @@ export type StagePolicy = {
   readonly runtimeBelowMs?: number
   /** Guests with one of these tags are shut down, wherever they run. */
   readonly shedTags: readonly string[]
-  /** The hosts that are shut down after the tagged guests. */
+  /** The hosts to shut down in this stage, after the guests that match `shedTags`. */
   readonly hosts: readonly string[]
 }

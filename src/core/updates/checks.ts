@@ -75,8 +75,8 @@ function isDisarmedByUpdate(state: State): boolean {
 }
 
 /**
- * Returns blocking conditions if the cluster would lose quorum, or have no responding API endpoint, while this node is
- * down. Single-node clusters are exempt.
+ * Checks that the cluster would still have quorum and a responding API endpoint while this node is down. Returns a
+ * blocking condition if it would not. Single-node clusters are exempt.
  */
 function quorumBlockers(state: State, { clusterState, node: { node } }: HostContext): Hold[] {
   const { margin, nodes, ha } = clusterState
@@ -124,8 +124,8 @@ export function cephBlockers({ ceph }: ClusterStateForUpdate): Hold[] {
  */
 export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: Instant): Hold[] {
   const { clusterState, node, alerts, isPatching } = context
-  // Wait if a watchdog instance is unhealthy. This host may run another instance, and losing both could leave etcd
-  // without a majority.
+  // Wait if one of the watchdog instances is unhealthy. The host to be updated may run a second instance, and etcd
+  // could lose its majority if both are down.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = clusterState
   const staleJobs = replication.filter(({ isStale }) => isStale).map(({ job }) => job)

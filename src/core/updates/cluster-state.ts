@@ -16,7 +16,7 @@ export type ClusterStateSources = {
   readonly findHostName: (node: string) => string | undefined
   readonly ownAddresses: readonly string[]
   readonly permissions?: Permissions
-  /** The status that each node has reported for its own storages since `freshnessCutoff`. */
+  /** The status of each node's storages, as reported by the node itself after `freshnessCutoff`. */
   readonly storagesByNode?: Readonly<Record<string, readonly StorageStatus[] | undefined>>
   /** The status text of each failed task, including the failure reason from the task's log, keyed by task ID. */
   readonly taskFailureReasons?: ReadonlyMap<string, string>
@@ -26,7 +26,7 @@ export type ClusterStateSources = {
 
 const ESSENTIAL_SECTIONS: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
 const QUORUM_SECTIONS: readonly Section[] = ['votes', 'qdevice']
-/** The parts of the cluster's status that are fetched again for each observation. */
+/** The sections of the cluster status that are refreshed each time an update reads the state of the cluster. */
 export const UPDATE_STATUS_SECTIONS: readonly Section[] = [
   ...ESSENTIAL_SECTIONS,
   ...QUORUM_SECTIONS,

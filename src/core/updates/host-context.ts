@@ -17,7 +17,7 @@ import type { State } from '../state/types.ts'
  */
 export const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 
-/** The part of an observation that concerns one host. */
+/** The data that an update needs to make decisions about one host, including the state of its cluster. */
 export type HostContext = HostObservation & {
   readonly host: string
   readonly clusterState: ClusterStateForUpdate
@@ -27,7 +27,7 @@ export type HostContext = HostObservation & {
   readonly runsWatchdog: boolean
 }
 
-/** A host's observation together with the facts read over SSH, which are required to begin any work. */
+/** A `HostContext` for a host that was successfully inspected over SSH. Work on a host cannot begin without `facts`. */
 export type InspectedHostContext = HostContext & { readonly facts: HostFacts }
 
 type HostContextResult<Found> = Result<{ context: Found }, Hold & { readonly ok: false }>
@@ -71,8 +71,8 @@ export function buildInspectedHostContext(
   if (!result.ok) return result
   const { inspection } = result.context
   if (inspection.ok) return { ok: true, context: { ...result.context, facts: inspection.facts } }
-  // Once work on the host has begun, an SSH failure is treated as temporary, so that a lost connection does not stop
-  // the update and leave the host out of service.
+  // Once work on the host has begun, treat an SSH failure as temporary. Otherwise a lost connection would stop the
+  // update and leave the host out of service.
   return { ok: false, code: 'ssh', sentence: inspection.sentence, lasting: host.startedAt === undefined }
 }
 

@@ -181,8 +181,8 @@ function abortUpdate(
 }
 
 /**
- * Resumes the run and returns the updated copy. If the run was stopped by a problem, its deadlines and attempt counters
- * are reset. In that case, the package check is also repeated for hosts that are still waiting to be updated.
+ * Returns a resumed copy of the run. If a problem had stopped the run, its deadlines and attempt counters are reset.
+ * Hosts whose update has not started are then checked for pending packages again.
  */
 function toResumedRun(run: UpdateRun, now: Instant): UpdateRun {
   const resumed = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }

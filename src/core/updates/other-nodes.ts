@@ -11,11 +11,12 @@ import type { UpdateRunEditor } from './run-editor.ts'
 const UPTIME_TOLERANCE_S = 30
 
 /**
- * Stops the update when another node leaves the cluster. The update may have caused the failure, so it does not resume
- * when the node returns. If the current host has reached the `booting` step, it is put back into service first.
+ * Stops the update if a node other than the current host leaves the cluster. The update may have caused that failure,
+ * so it stays stopped even if the node returns. If the current host has reached the `booting` step, it is put back into
+ * service before the update stops.
  *
- * A node may also have fenced itself and rebooted while the cluster had no quorum. This is detected by a drop in its
- * uptime.
+ * The update also stops if another node's uptime drops. That node may have fenced itself and rebooted while the cluster
+ * had no quorum.
  */
 export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObservation): void {
   const { host, cluster, startedAt, step, uptimes } = editor.host

@@ -183,8 +183,8 @@ function placeUnmovableGuest(
     const advice = `To shut it down during the update, ${tag}set updates.unmovableGuests: shut-down`
     return createPlacement(guest, 'blocked', `cannot be moved off ${context.host}: ${reason}. ${advice}`)
   }
-  // Any guest on the watchdog's own host may be running the watchdog. If the watchdog shut that guest down, it could
-  // not start the guest again. So guests that start at boot are left to stop and start with the host.
+  // The watchdog may be running in any guest on its own host. If it shut down its own guest, it could not start that
+  // guest again. So if a guest starts at boot, let the host's reboot stop and restart it.
   if ((guest.runsWatchdog || context.runsWatchdog) && startsOnBoot) {
     return createPlacement(guest, 'with-host', `stops and starts with the reboot: ${reason}`)
   }

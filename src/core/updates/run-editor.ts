@@ -28,7 +28,8 @@ export const ACTION_SETTLE_MS = 30_000
 const BRIEF_WAIT_MS = 5 * 60_000
 const ACTION_TIMEOUT_MS = 10 * 60_000
 /**
- * Deadlines are not enforced for this long after the watchdog starts, so that it has time to read the cluster's state.
+ * A grace period after the watchdog starts, during which deadlines are not enforced. It gives the watchdog time to read
+ * the state of the cluster.
  */
 const STARTUP_GRACE_MS = 2 * 60_000
 
@@ -83,7 +84,7 @@ export class UpdateRunEditor {
     if (!this.host.notes.includes(sentence)) this.setHost({ notes: [...this.host.notes, sentence] })
   }
 
-  /** Records a problem that stops the run after the host has been put back into service. */
+  /** Records a problem without stopping the run yet. The run stops once the host is back in service. */
   recordDeferredProblem(code: string, sentence: string): void {
     if (this.host.notes.includes(sentence)) return
     this.note(sentence)
@@ -128,8 +129,10 @@ export class UpdateRunEditor {
   }
 
   /**
-   * Stops the run until it is resumed. If an outlet test is in progress, the test fails and the run normally continues.
-   * However, the run also stops if the host has not come back from the test's power cut.
+   * Handles a failure. The effect depends on what the run is doing:
+   * - Outside an outlet test, the run stops until it is resumed.
+   * - During an outlet test, the test fails and the run continues.
+   * - While an outlet test waits for the host to boot, the test fails and the run also stops.
    */
   stop(code: string, sentence: string): void {
     const onlyFailsTest = this.isTestInProgress && this.host.step !== 'booting'
@@ -201,7 +204,7 @@ export class UpdateRunEditor {
     return lastAction?.what === describeUpdateAction(work, this.host) && lastAction.taken === true
   }
 
-  /** Reports whether the effect of the last action may not be visible yet. */
+  /** Reports whether the run should keep waiting for its last action to take effect. */
   isAwaitingActionEffect(): boolean {
     const { lastAction } = this.run
     return lastAction !== undefined && !mayRetry(this.draft, lastAction)

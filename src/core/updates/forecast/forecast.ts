@@ -96,7 +96,7 @@ function forecastHost(input: UpdateForecastInput, update: HostUpdate, startMs: n
   }
   const { pending } = context.upgradeCheck
   const { boot, objections, ...simulation } = simulateHostUpdate(input, update, context, pending, startMs)
-  // The simulation ignores temporary blocking conditions, so those are checked against the real cluster.
+  // The simulation assumes that nothing temporarily blocks the update, so check the real cluster for such conditions.
   const transientBlockers = [
     ...clusterBlockers(state, context, now),
     ...updateStartBlockers(state, policy, context, now),
@@ -209,8 +209,8 @@ function simulateHostUpdate(
 }
 
 /**
- * Removes the guests that block the update from the simulation, so that the remaining steps can still be forecast.
- * Returns the placements of the removed guests.
+ * Some guests may block the update. This function removes them from the simulation so that it can forecast the
+ * remaining steps, and returns their placements.
  */
 function removeBlockingGuests(
   policy: UpdatesPolicy,

@@ -132,9 +132,11 @@ export class HostSimulator {
         }
         const isHaReleased = findTwoNodePeer(this.clusterState, this.#node) !== undefined
         for (const { guest, onboot, ha, isStoppedInHa } of guestsOnNode(this.clusterState, this.#node)) {
-          // Proxmox starts `onboot` guests at boot. In a two-node cluster this includes HA guests, because HA is
-          // disarmed during the reboot. The simulation leaves an HA guest stopped if the update shut it down, because
-          // the update still has to start it through HA.
+          // Proxmox starts `onboot` guests at boot. In a two-node cluster, it also starts HA guests, because HA is
+          // disarmed during the reboot.
+          //
+          // If the update shut down an HA guest, it must still ask HA to start that guest. The simulation leaves such a
+          // guest stopped so that this step appears in the forecast.
           if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
         }
         return ESTIMATED_REBOOT_MS

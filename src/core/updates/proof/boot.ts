@@ -23,7 +23,7 @@ const MAX_STANDBY_WATTS = 20
 const FIRMWARE_ADVICE =
   'Its firmware is probably set to stay off when power returns: set "Restore on AC Power Loss" (or "AC Recovery") to "Power On".'
 
-/** Handles a recovery test from the time that the power cut is requested until the host has rejoined the cluster. */
+/** Advances a recovery test after the power cut has been requested, until the host has rejoined the cluster. */
 export function awaitRecoveryTestBoot(editor: UpdateRunEditor, observation: UpdateObservation): void {
   const { draft } = editor
   const { host, reboot } = editor.host
@@ -54,8 +54,8 @@ export function awaitRecoveryTestBoot(editor: UpdateRunEditor, observation: Upda
 }
 
 /**
- * Aborts a pending power cut if it is no longer safe. A slow device can delay the OFF command, so the host and its
- * cluster are checked again on every observation until the command is sent.
+ * Aborts a pending power cut if it is no longer safe. A slow power device can delay the OFF command. Until the command
+ * is sent, the host and its cluster are rechecked whenever new cluster data arrives.
  */
 function abortPowerCutIfUnsafe(
   editor: UpdateRunEditor,
@@ -76,8 +76,8 @@ function abortPowerCutIfUnsafe(
 }
 
 /**
- * Records how long the host took to boot and to rejoin the cluster. The host may do both before the power operation has
- * confirmed that the outlet is back on.
+ * Records how long the host took to boot and to rejoin the cluster. This also runs during the power operation, because
+ * the host may be back before its outlet is confirmed to be on.
  */
 function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cut: RecoveryTestPowerCut): void {
   const { draft } = editor
@@ -206,10 +206,11 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
 }
 
 /**
- * Reports whether the host booted within `bootGrace` of its outlet being turned off or on. The boot time is derived
- * from the host's uptime. This detects a host that was started manually much later, while the watchdog was not running.
+ * Reports whether the power cycle explains the host's last boot. While the watchdog was not running, a user may have
+ * started the host manually much later.
  *
- * The OFF time is checked too, because the device's auto-on timer may have restored power soon after the cut.
+ * The boot time is calculated from the host's uptime, and must be within `bootGrace` of the outlet's ON or OFF time.
+ * The OFF time is accepted because the device's auto-on timer may have restored power soon after the cut.
  */
 function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
   const { host, cluster } = editor.host

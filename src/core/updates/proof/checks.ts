@@ -24,9 +24,9 @@ const PERSISTENT_GUARDS: readonly GuardCode[] = [
 ]
 
 /**
- * Returns the conditions that block cutting the power of a running host. The conditions that block a reboot apply too,
- * but are checked separately. This check runs before any guest is moved, and again immediately before the cut. `moves`
- * describes what happens to each of the host's guests.
+ * Returns the conditions that prevent a test from cutting power to a running host. Conditions that prevent a reboot are
+ * checked separately. This function is called before any guest is moved, and again immediately before the power cut.
+ * `moves` describes what happens to each of the host's guests.
  */
 export function powerCutBlockers(
   state: State,

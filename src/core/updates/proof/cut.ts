@@ -15,7 +15,10 @@ import { guestsToKeepStopped, setNoout } from '../steps/reboot.ts'
 import { powerCutBlockers } from './checks.ts'
 import { type LoadTestVerdict, stepLoadTest } from './load.ts'
 
-/** The maximum time between syncing the file systems and requesting the power cut. An older sync is repeated. */
+/**
+ * The host's file systems are synced before the power cut is requested. If the last sync is older than this, they are
+ * synced again.
+ */
 const MAX_SYNC_AGE_MS = 60_000
 const REQUEST_TTL_MS = 2 * 60_000
 

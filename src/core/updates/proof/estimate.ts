@@ -9,7 +9,7 @@ import { ESTIMATED_REBOOT_MS, estimateMigrationMs } from '../forecast/model.ts'
 /** The estimated time that HA needs to take a node out of service, or to put it back into service. */
 const HA_TRANSITION_MS = 60_000
 
-/** Estimates the time from the last check before a test's power cut until the host is back in the cluster. */
+/** Estimates how long a test's power cut takes, from the final safety check until the host has rejoined the cluster. */
 export function estimatePowerCutMs(state: State, host: string): number {
   return HA_TRANSITION_MS + VERIFICATION_OFF_TIME_MS + (lastMeasuredMs(state, host, 'readyMs') ?? ESTIMATED_REBOOT_MS)
 }

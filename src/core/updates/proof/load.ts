@@ -24,8 +24,9 @@ const MIN_POWER_INCREASE_WATTS = 3
 
 type LoadTestProgress = NonNullable<OutletTestProgress['load']>
 /**
- * The result of a load test. `contradicts` means that another outlet's readings rose and fell with the load. `unclear`
- * means that the readings neither confirmed nor contradicted the mapping.
+ * The result of a load test, which checks a host's outlet mapping by applying CPU load and watching the power meters.
+ * The outcome is `contradicts` if the power draw of an unrelated outlet rose and fell with the load. It is `unclear` if
+ * the readings were inconclusive.
  */
 export type LoadTestVerdict = { readonly outcome: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
 
@@ -63,8 +64,8 @@ export function stepLoadTest(editor: UpdateRunEditor, load: LoadTestProgress): L
 }
 
 /**
- * Takes a meter sample if one is due. This runs on every decision, not just on new cluster observations. Observations
- * can be so far apart that the CPU load starts and ends between two of them.
+ * Samples the power meters if a sample is due. This is called every time the core runs, not just when new cluster data
+ * arrives. Cluster data can arrive so rarely that a whole period of CPU load would be missed.
  */
 export function collectMeterSample(editor: UpdateRunEditor, load: LoadTestProgress): void {
   const window = hasAllSamples(load) ? undefined : getSamplingWindow(editor, load)
@@ -91,7 +92,7 @@ function getSamplingWindow(
 ): { from: Instant; until?: Instant } | undefined {
   const { since } = editor.host
   if (load.pulses === 0) return { from: addMs(since, METER_SETTLE_MS) }
-  // The load started at some point between sending the request and receiving its result.
+  // The exact start time of the CPU load is unknown. It is between `askedAt` (request sent) and `at` (result received).
   const { askedAt = since, at = since } = editor.run.lastAction ?? {}
   if (!needsSampleUnderLoad(load)) return { from: addMs(at, LOAD_PULSE_MS + METER_SETTLE_MS) }
   if (!editor.wasActionAccepted(buildLoadAction(load))) return undefined
@@ -127,9 +128,9 @@ function sampleMeters(
 }
 
 /**
- * Evaluates power samples taken alternately at idle and under load. The readings of `testedOutlets` must rise and fall
- * with the load, and those of unrelated outlets must not. The other outlets in `hostOutlets` may follow the load,
- * because the host's fallback devices measure the same power.
+ * Evaluates power samples that were taken alternately at idle and under CPU load. The power draw of `testedOutlets`
+ * must rise and fall with the load, and that of unrelated outlets must not. Other outlets in `hostOutlets` are ignored,
+ * because they are fallback outlets that power the same host.
  */
 export function evaluateLoadSamples(
   host: string,
@@ -161,9 +162,11 @@ export function evaluateLoadSamples(
 }
 
 /**
- * Returns an outlet's lowest reading under load minus its highest idle reading. Returns undefined if that difference is
- * below `MIN_POWER_INCREASE_WATTS` or below the spread of the idle readings. This keeps activity on another machine
- * from being mistaken for the test load.
+ * Returns how much an outlet's power draw rose under load: the lowest reading under load minus the highest idle
+ * reading.
+ *
+ * Returns undefined if the increase is less than `MIN_POWER_INCREASE_WATTS`, or less than the range of the idle
+ * readings. Such a small increase could be caused by activity on another machine.
  */
 function computePowerIncreaseWatts(samples: readonly MeterSample[], key: string): number | undefined {
   const selectWatts = (parity: number) =>

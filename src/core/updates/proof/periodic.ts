@@ -27,7 +27,10 @@ export function isRecoveryTestDue(state: State, policy: UpdatesPolicy, host: Hos
   return lastProof === undefined || elapsedMs(lastProof.at, now) >= policy.proveRecoveryAfterMs
 }
 
-/** Returns why an update must skip a recovery test that is due, or undefined if the test can run. */
+/**
+ * Checks whether an update can run a periodic recovery test on the host. Returns the reason to skip the test, or
+ * undefined if it can run.
+ */
 export function findTestSkipReason(
   state: State,
   host: HostPolicy,

@@ -100,11 +100,11 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
 }
 
 /**
- * Returns the initial progress record of the host under test. If a load test does not drain the host, the record starts
- * at the `observing` step.
+ * Returns the initial progress record of the host under test. A load test that does not drain the host starts at the
+ * `observing` step.
  *
- * An older watchdog version that takes over the run would mistake the test for an update. To prevent it from installing
- * anything, `work` records a completed package check that found no packages.
+ * If an older watchdog version takes over the run, it will mistake the test for an update. The `work` field therefore
+ * says that no packages are pending, so that the older version installs nothing.
  */
 function createInitialHostUpdate(
   { run, options, now }: OutletTestInput,
@@ -138,8 +138,8 @@ function missingEvidenceBlockers(host: HostPolicy, { byLoad, acceptRisk }: Outle
 }
 
 /**
- * Flattens groups of blocking conditions, and drops any whose code appears in an earlier group. The safety guards and
- * the update checks often report the same problem.
+ * Merges several groups of blocking conditions into one list. A condition is dropped if an earlier group has one with
+ * the same code. This is needed because the safety guards and the update checks often report the same problem.
  */
 function dedupeBlockers(groups: readonly (readonly Hold[])[]): Hold[] {
   return groups.flatMap((group, index) =>
