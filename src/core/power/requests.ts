@@ -46,8 +46,8 @@ export function findBlockingRequest(state: State, target: string, purpose: Reque
 }
 
 /**
- * Returns the highest-priority request for a target that is not blocked. The newest request wins a tie. A `hands-off`
- * request is never returned, because its only purpose is to block other requests.
+ * Returns the target's highest-priority request, ignoring blocked requests. If priorities are equal, the newest request
+ * wins. A `hands-off` request is never returned, because it only blocks other requests.
  */
 export function findWinningRequest(state: State, target: string): PowerRequest | undefined {
   let winner: PowerRequest | undefined
@@ -88,9 +88,8 @@ export function expireRequests(draft: Draft): void {
 }
 
 /**
- * Reports whether a request has expired, if it was made before the watchdog's machine last rebooted. It has expired if
- * this process has been running for longer than the request's duration. This check works even if the wall clock was set
- * back.
+ * Checks the expiry of a request that was made before the watchdog's machine last rebooted. Returns true if this
+ * process has been running for longer than the request's duration. The check works even if the wall clock was set back.
  */
 function hasUptimeExceededRequestDuration(draft: Draft, request: PowerRequest, end: Instant): boolean {
   if (end.bootId === draft.now.bootId) return false

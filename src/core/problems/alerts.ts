@@ -14,7 +14,10 @@ import { stripClusterName, withShortGuestNames } from './format.ts'
 import { listAlertHosts } from './subjects.ts'
 import type { ProblemAlert, ProblemContext } from './types.ts'
 
-/** A pending alert is listed as a problem before it fires, unless its delay (`forMs`) is longer than this limit. */
+/**
+ * Pending alerts are listed as problems before they fire. Alerts whose delay (`forMs`) exceeds this limit are listed
+ * only after they fire.
+ */
 const MAX_PENDING_MS = 5 * 60_000
 
 /** The approximate time that a recovered host needs to rejoin its cluster and start its guests. */
@@ -43,8 +46,8 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
 /**
  * Returns the alerts whose condition is currently true, oldest first.
  *
- * Alerts are read from the state as well as from `firing`, because some alerts have no incident. This applies to
- * pending alerts and, on a follower instance, to alerts that the leader raised.
+ * The incidents in `firing` do not cover all alerts, so the state is read as well. A pending alert has no incident yet,
+ * and a follower instance has no incidents for the leader's alerts.
  */
 export function listCurrentAlerts(site: ProblemContext, firing: readonly Incident[]): readonly ProblemAlert[] {
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)

@@ -18,8 +18,8 @@ import type { AlertRole, Cause, ProblemAlert, ProblemContext } from './types.ts'
 import { findUpdateCause } from './update.ts'
 
 /**
- * An alert can be attributed to a cause even if the alert started up to this much earlier. The margin is needed because
- * detecting the cause takes time.
+ * Detecting a cause takes time, so its alerts may start before it is detected. This is the maximum time by which an
+ * alert may precede its cause.
  */
 const MAX_ALERT_LEAD_TIME_MS = 10 * 60_000
 
@@ -29,8 +29,8 @@ const ALL_NODES_MILESTONES = ['everywhere']
 export type CauseAssignment = { readonly cause: Cause; readonly role: AlertRole }
 
 /**
- * Returns the root causes of the current problems. Causes derived from the state come first, followed by causes that
- * are known only from an alert.
+ * Returns the root causes of the current problems. Causes found in the watchdog's state are listed first, followed by
+ * causes derived from alerts.
  */
 export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]): readonly Cause[] {
   const siteWideCauses = [findPowerFailureCause(site), findUpdateCause(site)].filter((cause) => cause !== undefined)
@@ -138,16 +138,16 @@ function findCause(
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
       return isExact || (selector === 'host' && showsHostAlive) ? 0 : MAX_ALERT_LEAD_TIME_MS
     }
-    // A reboot alert (role `why`) can be grouped only with a host failure. If no host failed, the reboot is reported
-    // separately.
+    // An alert that explains a reboot (`role === 'why'`) is attributed only to a host failure. If no host failed, the
+    // reboot is reported separately.
     const found = causes.filter(
       (cause) =>
         explains(cause) &&
         startsMs >= (cause.firstMs ?? cause.sinceMs) - allowedLeadMs(cause) &&
         (role !== 'why' || isFailedHost(cause)),
     )
-    // If several causes match a cluster-wide alert, choose the most recent node loss. Otherwise, choose the first
-    // match.
+    // A cluster-wide alert may match several causes, because several nodes can be down. In that case, choose the most
+    // recent cause. For other alerts, choose the first match.
     if (found.length > 0) return found.reduce((a, b) => (selector === 'cluster' && b.sinceMs > a.sinceMs ? b : a))
   }
   return undefined
@@ -212,7 +212,10 @@ function findLocalStorageNode({ clusters }: ProblemContext, { cluster, storage, 
   return storages.some((candidate) => candidate.storage === storage && candidate.shared) ? undefined : node
 }
 
-/** Returns the root cause that the alert itself represents, or undefined if the alert cannot be a root cause. */
+/**
+ * Returns the root cause that an alert reports, such as a failed storage. Returns undefined if the alert cannot be a
+ * root cause.
+ */
 function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | undefined {
   const { labels } = alert
   const { cluster = '', storage } = labels
@@ -267,7 +270,7 @@ function describeUnconfirmedFailure(site: ProblemContext, host: string): Partial
     : {}
 }
 
-/** Returns a line for the problem's list of consequences, naming the running guests that depend on a storage. */
+/** Lists the running guests that depend on a storage, as a line for the problem's list of consequences. */
 function describeDependentGuests(site: ProblemContext, { cluster, storage = '', node }: Labels): Cause['effects'] {
   const guests = (findClusterModel(site, cluster)?.guests ?? []).filter(
     (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,

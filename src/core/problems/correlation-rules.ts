@@ -24,8 +24,8 @@ export type CorrelationRule = {
   /** The kind of problem to open for this alert if no existing cause explains it. */
   readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'>
   /**
-   * Set if the alert is normal during planned work even though it is critical. Any other critical alert caused by
-   * planned work means that the work has failed.
+   * Marks a critical alert as normal during planned work. Without this flag, a critical alert caused by planned work
+   * means that the work has failed.
    */
   readonly expected?: true
   /**
@@ -35,14 +35,14 @@ export type CorrelationRule = {
   readonly showsHostAlive?: true
   /**
    * A key for deduplicating notifications, such as `urgent`. If several alerts in a problem have the same key, only the
-   * first triggers a notification. Keys in `Cause.milestones` are deduplicated together with these keys.
+   * first triggers a notification. The keys share a namespace with `Cause.milestones`.
    */
   readonly milestone?: string
   /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */
   readonly repeats?: string
   /**
-   * If set, alerts with this name are combined into one problem per cluster, unless they have a known cause. `title` is
-   * the title of the open problem, and `over` is the title after it is resolved.
+   * Combines all alerts with this name into one problem per cluster. Alerts that have a known cause are not included.
+   * `title` returns the title while the problem is open, and `over` is the title after it is resolved.
    */
   readonly together?: { readonly title: (amount: number) => string; readonly over: string }
 }

@@ -60,8 +60,8 @@ function describeHostState(
   const requestedState = describeMaintenance(host, requests) ?? describePowerOffRequest(host.name, requests)
   if (requestedState !== undefined) return requestedState
   const hasFailed = liveHost?.verdict === 'down' || liveHost?.verdict === 'wedged'
-  // While an alert reports that the host is down or hung, keep treating the problem as a failure. Do not reclassify it
-  // as planned work if an operator power-cycles or reboots the host.
+  // An operator may power-cycle or reboot a host that has already failed. The problem remains a failure, rather than
+  // planned work, as long as an alert reports the host as down or hung.
   const isReported = ['ProxmoxHostDown', 'ProxmoxHostWedged'].some((name) => {
     const record = state.alerts[`${name}/${host.name}`]
     return record?.state === 'firing' && record.overSince === undefined
@@ -346,7 +346,10 @@ export function listExpectedGuests(site: ProblemContext, host: string, cluster: 
   )
 }
 
-/** Returns the consequences of a host failure for its guests: moved by HA, waiting to be moved by HA, or down. */
+/**
+ * Describes how a host failure affects the host's guests. A guest has been moved by HA, is waiting to be moved, or is
+ * down.
+ */
 export function describeGuestEffects(site: ProblemContext, host: string, cluster: string): readonly Consequence[] {
   const node = hostToNodeName(site, cluster, host)
   const formerGuests = (site.previousGuestsByCause?.[`host/${host}`] ?? []).flatMap(

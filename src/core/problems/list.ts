@@ -40,8 +40,8 @@ export function isUrgentRole({ role }: Pick<ProblemMember, 'role'>): boolean {
 }
 
 /**
- * How long an urgent one-time alert (status `notice`), such as a failed shutdown step, is treated as current. Such an
- * alert never resolves, so it needs a time limit.
+ * One-time alerts (status `notice`), such as a failed shutdown step, never resolve. They stop being treated as urgent
+ * after this time.
  */
 const NOTICE_TTL_MS = 10 * 60_000
 
@@ -77,8 +77,8 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     ...filterAlertsByRole(firing, 'cause'),
     ...filterAlertsByRole(firing, 'step'),
   ]
-  // The problem takes its acknowledgement from `leadAlert`. Prefer an unacknowledged urgent alert, so that the operator
-  // has to acknowledge the problem again if it gets worse.
+  // The problem is acknowledged if `leadAlert` is acknowledged. Prefer an unacknowledged urgent alert, so that the
+  // operator has to acknowledge the problem again if it gets worse.
   const leadAlert =
     urgentAlerts.findLast(
       ({ acknowledgedBy, id, status }) => !acknowledgedBy && id !== undefined && status === 'firing',
@@ -87,16 +87,16 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     leadCandidates.find(({ id }) => id !== undefined) ??
     leadCandidates[0]
   const orderedAlerts = new Set([...(leadAlert === undefined ? [] : [leadAlert]), ...members.map(({ alert }) => alert)])
-  // The state does not keep the description of every alert, so a cause that comes from an alert may lack `detail`. Fall
-  // back to the description of a firing alert that reports the cause.
+  // A cause derived from an alert may have no `detail`, because the state does not store every alert's description. In
+  // that case, use the description of a firing alert with the role `cause`.
   const isAlertOnly = cause.labels !== undefined && doing === undefined
   const describedAlert = isAlertOnly
     ? filterAlertsByRole(firing, 'cause').find(({ description }) => description !== title)
     : undefined
   const detail = cause.detail ?? (describedAlert?.description || undefined)
   const action = operatorAlert?.description || cause.action
-  // A problem that is known only from an alert needs an operator, because the watchdog cannot repair it. Pending alerts
-  // are ignored here, because they may still clear by themselves.
+  // The watchdog cannot repair a problem that was derived from an alert, so an operator is needed. Pending alerts are
+  // ignored, because they may still clear by themselves.
   const hasFired = firing.some(({ alert }) => alert.isPending !== true)
   const isUnattended = isAlertOnly && severity !== 'info' && hasFired
   return {

@@ -48,8 +48,8 @@ export type ProblemText = {
 }
 
 /**
- * Describes how to send a message and how to update the `ChannelRecord` afterwards. It must be serializable, because a
- * partly sent message is stored.
+ * Describes how to send a message and how to update the `ChannelRecord` afterwards. The options must be serializable,
+ * because they are stored if the message is only partly sent.
  */
 export type ProblemSendOptions = {
   /**
@@ -83,8 +83,8 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
   const text = buildProblemText(context)
   const news = listSignificantChangeKeys(context)
   const ref = channelRecord?.refs.at(-1)
-  // Record that this message already shows the acknowledgement. Otherwise a later update would treat the
-  // acknowledgement as new, and withdraw the message on channels that cannot edit.
+  // If this message shows an acknowledgement, record it as sent. Otherwise the next update would treat the
+  // acknowledgement as new. On channels that do not support editing, that update would withdraw the message.
   const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.primaryIncidentId}`]
   const sending = {
     news: [...news, ...acknowledgement],
@@ -98,7 +98,7 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
   const isDeescalated =
     acknowledgement.some((key) => !channelRecord.news.includes(key)) ||
     severityRank(text.severity) < severityRank(channelRecord.severity)
-  // A recent urgent alert will trigger a new post as soon as its group wait has elapsed.
+  // An urgent alert that has just started may still be held back for grouping. It will trigger a new post shortly.
   const isPostPending = context.members.some(
     (member) => isUrgentRole(member) && context.nowMs - member.alert.startsMs < PENDING_POST_WINDOW_MS,
   )
@@ -120,8 +120,8 @@ function shouldPostNewMessage(
   developmentKeys: readonly string[],
 ): boolean {
   const { record, events, channelRecord, messageEditSupport } = context
-  // The channel has had no message about this problem yet. Post one, unless the cause has cleared and all events are
-  // `resolved`. In that case, the channel receives only the final summary.
+  // Post the first message about this problem to the channel. Skip it if the cause has already cleared and all events
+  // are `resolved`. The channel then receives only the final summary.
   if (channelRecord === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
   if (text.isReminder) return true
   if (!events.some(({ kind }) => START_EVENT_KINDS.includes(kind))) return false
@@ -131,16 +131,16 @@ function shouldPostNewMessage(
 }
 
 /**
- * Reports whether the alert for the root cause is hidden from this channel, because it is silenced or routed elsewhere.
- * Each consequence then triggers its own notification.
+ * Reports whether the root cause's alert is silenced or is not routed to this channel. If so, each consequence triggers
+ * its own notification.
  */
 function isCauseHidden({ record, members }: NotificationContext): boolean {
   return !members.some(isPrimaryAlert) && (record.cause.planned || record.members.some(isPrimaryAlert))
 }
 
 /**
- * Returns a key for each significant change in the problem, such as a new urgent alert. Any key that is new to the
- * channel triggers a new message.
+ * Returns a key for each significant change in the problem, such as a new urgent alert. A new message is posted if the
+ * channel has not yet been notified of one of these changes.
  */
 function listSignificantChangeKeys(context: NotificationContext): readonly string[] {
   const { record, members } = context
@@ -157,8 +157,8 @@ function listSignificantChangeKeys(context: NotificationContext): readonly strin
 }
 
 /**
- * Reports whether to send a reminder. Each alert in a problem has its own reminder schedule, so reminders that closely
- * follow another message are dropped.
+ * Reports whether to send a reminder. Each alert has its own reminder schedule, so one problem could cause many
+ * reminders. To avoid that, a reminder is dropped if another message was posted recently.
  */
 function isReminderDue(context: NotificationContext, { acknowledgedBy }: Problem): boolean {
   const { events, members, channelRecord, remindEveryMs, nowMs } = context
@@ -286,8 +286,8 @@ function describeOutcomes(members: readonly ProblemMember[]): readonly string[] 
 }
 
 /**
- * Lists all consequences for the final summary. A channel that cannot edit messages would otherwise miss those that
- * appeared after the first message.
+ * Lists all consequences for the final summary. Some channels cannot edit messages, so they may not have shown the
+ * consequences that appeared after the first message.
  */
 function summarizeConsequences(members: readonly ProblemMember[]): readonly string[] {
   const consequences = members.filter(isListedConsequence)
@@ -302,7 +302,10 @@ function summarizeConsequences(members: readonly ProblemMember[]): readonly stri
   ]
 }
 
-/** The record for a channel that has not received a message yet, but must still receive the final summary. */
+/**
+ * The initial record for a channel that has not received any messages. Storing it ensures that the channel receives the
+ * problem's final summary.
+ */
 export const EMPTY_CHANNEL_RECORD: ChannelRecord = {
   refs: [],
   news: [],

@@ -38,12 +38,12 @@ export type ChannelRecord = {
   readonly refs: readonly string[]
   /** The entries of `refs` that have been edited to point to a newer message. */
   readonly superseded?: readonly string[]
-  /** Keys that identify the milestones, alerts and acknowledgements that have already been posted. */
+  /** Deduplication keys for the escalations, alerts and acknowledgements that have already been posted. */
   readonly news: readonly string[]
-  /** The severity and the time of the last post. */
+  /** The severity of the last post. `postedMs` is the time at which it was sent. */
   readonly severity: AlertSeverity
   readonly postedMs: number
-  /** A digest of the newest message's content, and the time at which that message last changed. */
+  /** A digest of the newest message's content. `shownMs` is the time at which that message last changed. */
   readonly shown: string
   readonly shownMs: number
   /** The digest of the most recently queued message update. It is cleared when a message has been sent. */

@@ -83,8 +83,8 @@ function hasEndedCleanly(
   if (isCauseFiring(members)) return false
   if (kind === 'update')
     return !members.some(({ alert }) => RUN_REPORT_ALERTS.includes(alert.name) && alert.severity !== 'info')
-  // During a power failure, a failed host's problem can be closed because the power failure plan takes over the host.
-  // The host has not necessarily recovered in that case.
+  // When the power failure plan takes over a failed host, the host's own problem is closed. This does not mean that the
+  // host has recovered.
   if (kind === 'host') return planned || activePowerOutage(state) === undefined
   if (kind !== 'power') return true
   return Object.values(state.powerOutages).every(

@@ -5,8 +5,10 @@ import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 
 /**
- * The kinds of problem. `storm` is a mass outage, `host` also covers planned work on a single host, and `alert` is used
- * for an alert that no other cause explains.
+ * The kinds of problem. The less obvious ones are:
+ * - `storm`: a mass outage.
+ * - `host`: a failure of a single host, or planned work on it.
+ * - `alert`: an alert that has no known cause.
  */
 export const PROBLEM_KINDS = ['power', 'storm', 'host', 'update', 'storage', 'unknown', 'pause', 'alert'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
@@ -92,11 +94,14 @@ type ProblemBase = {
 
 /** A failure or planned work that can explain alerts. */
 export type Cause = ProblemBase & {
-  /** The hosts whose alerts this cause explains. An outlet without a host is written as `outlet:DEVICE/OUTLET`. */
+  /**
+   * The hosts that this cause affects. Their alerts can be attributed to it. An outlet without a host is listed as
+   * `outlet:DEVICE/OUTLET`.
+   */
   readonly hosts?: readonly string[]
   /**
-   * If a host has failed several times in a row, the time of the first failure. Alerts from the earlier failures are
-   * attributed to this cause too.
+   * The time of the first failure, for a host that has failed several times in a row. Alerts from the earlier failures
+   * are attributed to this cause too.
    */
   readonly firstMs?: number
   /** The names of alerts that are expected at this stage of planned work. They do not escalate the problem. */
@@ -105,7 +110,10 @@ export type Cause = ProblemBase & {
   readonly clusters?: readonly string[]
   /** The labels of the alert from which this cause was derived. Undefined if the cause was derived from the state. */
   readonly labels?: Labels
-  /** True if this cause is only a group of alerts of the same kind. Each alert in the group triggers a notification. */
+  /**
+   * True if this is a group of similar alerts rather than an actual root cause. Each alert in the group triggers a
+   * notification.
+   */
   readonly isGroup?: boolean
   /** Consequences that are computed from the watchdog's state. They can be shown before any alert has fired. */
   readonly effects?: readonly Consequence[]

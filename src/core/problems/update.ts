@@ -37,7 +37,8 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
     title: run.isProof
       ? `Planned ${getRunDisplayName(run)} of ${current?.host}`
       : `Rolling update: ${finishedCount} of ${formatCount(run.hosts.length, 'host')} done`,
-    // In a two-node cluster, the remaining node loses quorum during the reboot. HA has been disarmed for this reason.
+    // In a two-node cluster, the remaining node is expected to lose quorum during the reboot. The update has disarmed
+    // HA in advance.
     expects: isRebooting && current.reboot?.survivor !== undefined ? ['PveQuorumLost'] : [],
     sinceMs: run.startedAt.wallMs,
   }

@@ -13,7 +13,10 @@ const findActiveRun = memoizeByCollection((runs: State['updateRuns']) =>
   Object.values(runs).find(({ ended }) => ended === undefined),
 )
 
-/** Returns the first host that has not finished updating. The update must not change any other host. */
+/**
+ * Returns the host that is currently being updated, which is the first unfinished host. Other hosts must not be changed
+ * until it has finished.
+ */
 export function currentHost(run: UpdateRun): HostUpdate | undefined {
   return run.hosts.find(({ step }) => step !== 'finished')
 }
@@ -31,9 +34,7 @@ export function hasUpdateStopped({ paused }: UpdateRun): boolean {
   return paused !== undefined && paused.by === undefined
 }
 
-/**
- * Describes the temporary changes that the update still has to undo for its current host, such as HA maintenance mode.
- */
+/** Lists the temporary changes, such as HA maintenance mode, that must still be undone on the host being updated. */
 export function changesToUndo(run: UpdateRun): readonly string[] {
   const current = currentHost(run)
   if (current === undefined) return []

@@ -2,8 +2,9 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * Returns a host's power draw for display. The value comes from the first set of outlets (primary or fallback) that is
- * reachable and metered. The sets are not added up, because they all measure the same load.
+ * Returns a host's power draw for display. It is read from the primary outlets, or from fallback outlets if the primary
+ * ones are unreachable or unmetered. Primary and fallback readings are not added up, because they measure the same
+ * load.
  */
 export function hostWatts({ liveDevices }: State, { levels }: HostPolicy): number | undefined {
   for (const level of levels) {

@@ -6,14 +6,14 @@ import { elapsedMs, type Instant } from '../time.ts'
 import { findUpsHostPolicy } from './supply.ts'
 
 /**
- * An event that suggests that power was restored. `description` is a phrase for use in messages, such as
- * `UPS rack came back`.
+ * A sign that power was restored, such as a neighbouring node booting. `description` is a phrase for use in messages,
+ * such as `UPS rack came back`.
  */
 export type PowerRestoration = { readonly at: Instant; readonly description: string }
 
 /**
- * Returns the events that suggest that power was restored to a host. The watchdog may not have observed the blackout
- * itself.
+ * Returns any signs that power was restored to a host. Indirect signs are needed because the watchdog may not have
+ * observed the power failure.
  */
 export function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
   const { rebootedAt } = getMeta(state)
@@ -22,8 +22,8 @@ export function listPossiblePowerRestorations(state: State, host: HostPolicy): r
   for (const unit of findUpsHostPolicy(state.policy.ups, host.name)?.units ?? []) {
     const restoredAt = state.upsUnits[unit]?.restoredAt
     if (restoredAt !== undefined) restorations.push({ at: restoredAt, description: `UPS ${unit} came back` })
-    // upsd may start long after mains power returns. Until then, the only sign that power is back is that other nodes
-    // and power devices respond again.
+    // upsd may start long after mains power returns. While the UPS is unreachable, use other signs instead: a node has
+    // booted, or a power device is responding again.
     const silentSince = state.liveUps[unit]?.silentSince
     if (silentSince === undefined) continue
     restorations.push(...listNeighbourRestorations(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))

@@ -6,8 +6,8 @@ import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../state/ups-polic
 import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * How long host recovery is blocked after a UPS on mains power stops responding. A real power failure would be evident
- * by then. The block must expire, because upsd may be running on the host that needs to be recovered.
+ * If a UPS stops responding while on mains power, host recovery is blocked for this long. A real power failure would be
+ * evident by then. Recovery cannot be blocked forever, because upsd may run on the failed host.
  */
 export const UNRESPONSIVE_UPS_RECOVERY_DELAY_MS = 10 * 60_000
 
@@ -20,8 +20,8 @@ const MIN_ASSUMED_BATTERY_RUNTIME_MS = 30 * 60_000
 const DEFAULT_ASSUMED_BATTERY_RUNTIME_MS = 2 * 3_600_000
 const BATTERY_RUNTIME_MARGIN_MS = 10 * 60_000
 /**
- * How long host recovery stays blocked after the battery of an unresponsive UPS is presumed empty. This wait is skipped
- * if another UPS reports mains power.
+ * If a UPS stays unresponsive, its battery is eventually presumed empty. Host recovery is then blocked for this much
+ * longer, unless another UPS reports mains power.
  */
 const UNCONFIRMED_MAINS_WAIT_MS = 30 * 60_000
 
@@ -80,13 +80,13 @@ export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant):
 
 /**
  * Returns the reason why an unresponsive UPS no longer blocks host recovery. Returns undefined if the UPS still blocks
- * recovery or its power source is known.
+ * recovery, or if its power source is known.
  *
- * The block must expire, because upsd may run on the dead host. Once the battery is presumed empty, any machine that is
- * still running has to be on mains power. From then on, the block is lifted as soon as another UPS reports mains power,
+ * Recovery cannot be blocked forever, because upsd may run on the failed host. Once the battery is presumed empty, any
+ * machine that is still running has to be on mains power. Recovery then resumes when another UPS reports mains power,
  * or after `UNCONFIRMED_MAINS_WAIT_MS` at the latest.
  *
- * To guard against clock jumps, this process must also have seen the UPS unresponsive for
+ * A clock jump must not unblock recovery early. Therefore, this process must also have seen the UPS unresponsive for
  * `UNRESPONSIVE_UPS_RECOVERY_DELAY_MS`.
  */
 export function getReasonToIgnoreUps(state: State, unit: UpsUnitPolicy, now: Instant): string | undefined {
@@ -156,8 +156,9 @@ export function isAnyUpsOnBattery(state: State, now: Instant): boolean {
 }
 
 /**
- * Returns the UPSes that block host recovery because their power source is unknown. A UPS is excluded if it reports
- * `OFF` without having been on battery. A separate alert covers that case, and some models report `OFF` permanently.
+ * Returns the UPSes that block host recovery because their power source is unknown. A UPS that reports `OFF` without
+ * having been on battery does not block recovery. Some models always report `OFF`, and a separate alert covers this
+ * status.
  */
 export function upsesInUnknownState(state: State, now: Instant): readonly string[] {
   const units = state.policy.ups?.units ?? []
@@ -169,10 +170,10 @@ export function upsesInUnknownState(state: State, now: Instant): readonly string
 
 /**
  * Returns whether a UPS has confirmed that mains power is back:
- * - `said`: a UPS that was on battery now reports `OL`.
- * - `awaited`: no UPS has confirmed it yet, but one still may.
- * - `nobody`: no confirmation is expected, because the UPSes stay on bypass or have been unreachable for longer than
- *   their batteries last. upsd may be installed on a host that has not been started yet.
+ * - `said`: a UPS that was on battery now reports `OL` (online).
+ * - `awaited`: no UPS has confirmed it yet, but a confirmation is still possible.
+ * - `nobody`: no confirmation is expected. The UPSes stay on bypass, or have been unreachable for longer than their
+ *   battery runtime. For example, upsd may run on a host that is still powered off.
  */
 export function getMainsConfirmation(
   state: State,

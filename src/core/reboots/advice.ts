@@ -32,8 +32,9 @@ const ADVICE: Readonly<Record<RebootCause, string>> = {
 }
 
 /**
- * Returns the advice for a reboot, and the cause that it addresses. If the network card hung before the reboot, the
- * advice is about the card. However, a panic or a hardware error takes precedence over a hung card.
+ * Returns the advice for a reboot (`text`) and the cause that the advice applies to (`about`). If the network card hung
+ * before the reboot, the advice is about the card. However, a panic or a hardware error takes precedence over a hung
+ * card.
  */
 export function getRebootAdvice({ cause, before }: { readonly cause: RebootCause; readonly before?: RebootCause }) {
   const addressedCause =

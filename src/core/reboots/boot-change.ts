@@ -7,16 +7,16 @@ export type BootObservation = {
 /** The tolerance for comparing uptimes, because uptime is reported in whole seconds and API requests take time. */
 const UPTIME_TOLERANCE_S = 10
 /**
- * How far the uptime may fall behind the elapsed time before a reboot is assumed. For example, the uptime of a
- * virtualized node falls behind while its VM is paused.
+ * A node's uptime can grow more slowly than real time, for example if the node is a VM that was paused. A lag of up to
+ * this many seconds is not treated as a reboot.
  */
 const MAX_UPTIME_LAG_S = 60
 
 /**
  * Reports whether a node has rebooted since the previous poll, `elapsedMs` ago. Boot IDs are compared if both are
- * known. Otherwise a reboot is assumed if:
- * - the uptime has decreased, or
- * - the uptime puts the boot between the two polls, and has grown much less than the elapsed time.
+ * known. Otherwise a reboot is assumed in either of these cases:
+ * - The uptime has decreased.
+ * - The uptime is at most the time between the polls, and is much lower than it would be without a reboot.
  */
 export function hasRebootedSince(previous: BootObservation, current: BootObservation, elapsedMs: number): boolean {
   if (previous.bootId !== undefined && current.bootId !== undefined) return previous.bootId !== current.bootId

@@ -47,8 +47,8 @@ function findLinesMissingFromDisk(disk: readonly string[], copy: readonly string
   return copy.filter((text) => {
     const line = parseJournalLine(text)
     const ms = line === undefined ? -1 : msBetweenLines(diskEnd, line)
-    // The timestamps have no year, so a line from December appears to be eleven months later than one from the
-    // following January.
+    // Timestamps have no year, so December appears to come after the following January. A line that seems more than six
+    // months newer is therefore from the previous year.
     if (ms > HALF_YEAR_MS) return false
     // Timestamps may be in whole seconds, so a new line can have the same timestamp as the last line on disk.
     return ms > 0 || (ms === 0 && !disk.includes(text))

@@ -15,7 +15,9 @@ const POSSIBLE_BOOT_START = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[
  * order.
  */
 const REORDER_TOLERANCE_S = 10
-/** At boot, rsyslog may log messages from programs up to this long before the first kernel message. */
+/**
+ * At boot, rsyslog may log user-space messages before the first kernel message. This is the maximum time between them.
+ */
 const MAX_KERNEL_BANNER_DELAY_MS = 2_000
 /** The minimum time between the last log line of one boot and the first log line of the next. */
 const BOOT_GAP_MS = 3_000
@@ -38,7 +40,10 @@ export function splitBoots(lines: readonly string[]): readonly (readonly string[
 class BootBoundaryDetector {
   #uptimeS = 0
 
-  /** Returns `it` if the line is a separator, and `before-it` if it is the first line of a new boot. */
+  /**
+   * Classifies a log line. Returns `'it'` for a boot separator, `'before-it'` for the first line of a new boot, and
+   * `'none'` otherwise.
+   */
   inspect(text: string): 'none' | 'it' | 'before-it' {
     if (text.startsWith('-- ') && BOOT_SEPARATOR.test(text)) {
       this.#uptimeS = 0
@@ -63,8 +68,8 @@ const isKernelBanner = ({ identifier, message }: JournalLine) => identifier === 
  */
 function extractNextBootLines(boot: string[], firstKernelLine: string): string[] {
   const bootStart = parseJournalLine(firstKernelLine)
-  // Only syslog can log program messages before the first kernel message of a boot. A syslog line is recognized by
-  // having both a host name and a kernel timestamp.
+  // User-space messages can precede a boot's first kernel message only in syslog files. Kernel lines in those files
+  // have both a host name and an uptime.
   if (bootStart?.uptimeS === undefined || bootStart.host === undefined) return []
   let earlyLineCount = 0
   for (let index = boot.length - 1; index > 0; index -= 1) {
@@ -91,8 +96,8 @@ const HA_PROGRAM_PATTERN = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
 const MAX_LINE_LENGTH = 4_096
 
 /**
- * Keeps the first lines, last lines and relevant HA lines of the newest boots, because the whole log may not fit in
- * memory.
+ * Collects the logs of the most recent boots. A full log may not fit in memory, so only the start, the end and the
+ * HA-related lines of each boot are kept.
  */
 export class RecentBootsCollector {
   readonly #boundaryDetector = new BootBoundaryDetector()

@@ -21,8 +21,8 @@ import {
 } from './types.ts'
 
 /**
- * Determines why a node rebooted, without claiming more than the evidence shows. If several causes would leave the same
- * journal, the result is `abrupt-undetermined` and lists the evidence that would distinguish them.
+ * Determines why a node rebooted. If the evidence fits several causes, the result is `abrupt-undetermined` rather than
+ * a guess. The result then lists the additional evidence that would identify the cause.
  */
 export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
   const tail = mergeBootLogTail(rawEvidence)
@@ -62,9 +62,10 @@ export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
 }
 
 /**
- * Appends the diagnosis of a hung network card as the last candidate cause. Also removes the `host-stall` candidate,
- * unless the hang's confidence is only `possible`. Tasks that wait for a hung card are logged as blocked, which looks
- * like a stalled host.
+ * Appends the diagnosis of a hung network card as the last candidate cause.
+ *
+ * A hung card can look like a stalled host, because tasks that wait for the card are logged as blocked. The
+ * `host-stall` candidate is therefore removed if the hang is `probable` or `certain`.
  */
 function addNicHangDiagnosis(findings: readonly RebootDiagnosis[], hang: RebootDiagnosis | undefined) {
   if (hang === undefined) return findings
@@ -89,9 +90,8 @@ function listCandidateDiagnoses(evidence: RebootEvidence, tail: BootLogTail | un
 }
 
 /**
- * Raises the confidence of a watchdog reset to `certain` if the journal and the kernel's last messages agree. The
- * journal must show why the node's watchdog timer was not fed. The kernel's messages must confirm that the timer
- * expired.
+ * Raises the confidence of a watchdog reset to `certain` if two sources agree. The journal shows why the node stopped
+ * feeding its watchdog timer, and the kernel's last messages confirm that the timer expired.
  */
 function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: RebootDiagnosis): RebootDiagnosis {
   const isWatchdogExpiry = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
@@ -99,10 +99,7 @@ function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: Re
   return { ...finding, confidence: 'certain', lines: [...finding.lines, ...kernelDiagnosis.lines] }
 }
 
-/**
- * Infers `haActive` if it is unknown. It is set to true if this node's or another node's journal shows that HA was
- * active.
- */
+/** Sets an unknown `haActive` to true if the journal of this node or another node shows that HA was active. */
 function withInferredHaState(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootEvidence {
   if (evidence.external.haActive !== undefined) return evidence
   const wasOpen = tail !== undefined && !tail.endMissing && wasWatchdogOpen(tail)
@@ -110,7 +107,7 @@ function withInferredHaState(evidence: RebootEvidence, tail: BootLogTail | undef
   return { ...evidence, external: { ...evidence.external, haActive: true } }
 }
 
-/** The causes that can leave identical journals, because the last 30 seconds of the log never reach the disk. */
+/** The reboot causes that may leave no trace in the journal, because its last 30 seconds do not reach the disk. */
 const UNLOGGED_CAUSES: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
 
 function buildUndeterminedVerdict(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootVerdict {

@@ -51,8 +51,8 @@ export function diagnoseFromExternalEvidence({
 }
 
 /**
- * How long after a boot the log is searched for evidence about the previous boot. Later lines refer to the current boot
- * or to a mounted snapshot.
+ * Evidence about the previous boot is logged early in the current boot, so only this initial period is searched. Later
+ * messages refer to the current boot or to a mounted snapshot.
  */
 const EARLY_BOOT_WINDOW_MS = 120_000
 
