@@ -85,8 +85,7 @@ export function closeServer(server: Server): Promise<void> {
       server.closeAllConnections()
       LIMITER_BY_SERVER.get(server)?.closeAll()
     }, CLOSE_GRACE_MS)
-    // Idle connections are closed repeatedly, because a keep-alive connection only becomes idle when its current
-    // response has ended.
+    // A busy keep-alive connection becomes idle when its response ends. Check periodically to close such connections.
     const sweepTimer = setInterval(() => server.closeIdleConnections(), IDLE_SWEEP_INTERVAL_MS)
     server.close(() => {
       clearTimeout(forceCloseTimer)
@@ -186,7 +185,7 @@ export async function listenSocket(
  */
 function bind(server: Server, path: string): void {
   if (!isMainThread) {
-    // The umask belongs to the process and cannot be set from a worker thread.
+    // A worker thread cannot change the umask, so bind without changing it.
     server.listen(path)
     return
   }
@@ -226,8 +225,8 @@ async function removeStaleSocket(path: string): Promise<ServerListenResult | und
 }
 
 /**
- * Tries to connect to a Unix socket and returns the error code. Returns undefined if the connection succeeds or times
- * out, both of which mean that the socket is in use.
+ * Tries to connect to a Unix socket and returns the error code. Returns undefined if the socket is in use, which means
+ * that the connection succeeded or timed out.
  */
 function probeSocket(path: string): Promise<string | undefined> {
   return new Promise((resolve) => {

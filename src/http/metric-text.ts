@@ -5,9 +5,10 @@
 const CHUNK_LENGTH = 16_384
 
 /**
- * Writes the Prometheus text format without a client library. A cluster of 500 guests has about 17,000 samples, and a
- * library's metric registry would create and look up a label object for each of them at every scrape. See
- * https://prometheus.io/docs/instrumenting/exposition_formats/
+ * Writes the Prometheus text format. A client library is not used, because it would create and look up a label object
+ * for every sample on every scrape. A cluster of 500 guests has about 17,000 samples.
+ *
+ * See https://prometheus.io/docs/instrumenting/exposition_formats/
  */
 export class MetricText {
   readonly #chunks: Buffer[] = []

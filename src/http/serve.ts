@@ -37,8 +37,8 @@ export type ListenResult<Value> = Result<Value, CodedFailure<ListenFailureCode>>
 
 export type HttpServers = {
   /**
-   * The result of listening on the Unix socket. It is separate from the TCP result, because a port conflict must not
-   * stop the watchdog from monitoring or accepting commands.
+   * The result of listening on the Unix socket. The socket and the TCP port are opened independently. If the port is in
+   * use, the watchdog must still monitor hosts and accept commands.
    */
   readonly socket: ListenResult<{ readonly path: string }>
   tcp(): ListenResult<{ readonly port: number }>

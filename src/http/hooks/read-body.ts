@@ -3,8 +3,10 @@ import { createUnzip } from 'node:zlib'
 import { JsonTruncator } from './json-truncator.ts'
 
 /**
- * A request body. If `kind` is `too-large`, `bytes` holds the truncated body. If it is `gone`, the client disconnected
- * or timed out, and `bytes` holds what had arrived.
+ * A request body. `kind` describes how much of it `bytes` holds:
+ * - `whole`: the complete body.
+ * - `too-large`: the body exceeded the size limit and was truncated.
+ * - `gone`: the client disconnected or timed out, and only the start of the body is kept.
  */
 export type Body = {
   readonly kind: 'whole' | 'too-large' | 'gone'
@@ -20,7 +22,7 @@ export type Body = {
  * client does not see the error response until it has finished sending.
  */
 export const MAX_READ_BYTES = 128 * 1024 * 1024
-/** How many bytes of an interrupted request's body to keep. They are shown in the alert that reports the failure. */
+/** If a request is interrupted, this many bytes of its body are kept for the alert that reports the failure. */
 const PREFIX_BYTES = 16 * 1024
 const COMPRESSED_ENCODING = /gzip|deflate/i
 

@@ -7,8 +7,8 @@ import { parseBody } from './parse-body.ts'
 const MAX_BODY_BYTES = 1024 * 1024
 
 /**
- * The webhook through which the peer alert relay queries the delivery status of notifications. The peer then skips the
- * notifications that this relay has already sent.
+ * Reports the delivery status of notifications to the peer alert relay. The peer calls this webhook to avoid sending a
+ * notification that this relay has already sent.
  */
 export const relayHook: Hook = {
   label: 'relay',

@@ -160,12 +160,12 @@ function decodeSegment(segment: string): string | undefined {
 }
 
 const HOUR_MS = 3_600_000
-/** Anyone who can reach the port can cause a rejection, so the number of log messages is limited. */
+/** The hourly limit on log messages about rejected requests. Without it, any client could flood the log. */
 const MAX_LOGS_PER_HOUR = 50
 
 /**
- * Logs rejected webhook requests, at most once per hour for each client, hook and reason. Without the log, the lost
- * payload could go unnoticed, because most senders never show the error response to the user.
+ * Logs rejected webhook requests, at most once per hour for each client, hook and reason. Most senders never show error
+ * responses to the user, so a rejected alert could otherwise go unnoticed.
  */
 class RejectedClientLog {
   readonly #onNotice: ((sentence: string) => void) | undefined

@@ -24,8 +24,8 @@ const PEM_KEY_PATTERN = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
 const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
 
 /**
- * A request, or part of one, that could not be parsed. `isRetriedBySender` is true if the sender will retry the
- * request, in which case the failure is reported only once per hour.
+ * A webhook request that could not be fully parsed. `isRetriedBySender` is true if the sender will retry the request.
+ * In that case, the failure is reported only once per hour.
  */
 export type UnreadableRequest = {
   readonly hook: 'alertmanager' | 'proxmox' | 'generic'

@@ -45,8 +45,8 @@ function collectReplication(model: ClusterModel, nodesExpectedDown: readonly str
     const isOnHold = explainIdleReplication(job, model, nodesExpectedDown) !== undefined
     put('proxmox_watchdog_cluster_replication_on_hold', labels, asNumber(isOnHold))
     if (fresh) put('proxmox_watchdog_cluster_replication_failures', labels, failures)
-    // Export the time since the last sync even if the data is stale. The value then keeps growing while the replication
-    // job's status is unavailable.
+    // Export the time since the last sync even if the job's status is stale. This way, the metric keeps growing while
+    // the status cannot be read.
     if (lastSyncS > 0) {
       put('proxmox_watchdog_cluster_replication_age_seconds', labels, Math.max(0, at.wallMs / 1000 - lastSyncS))
     }

@@ -78,8 +78,8 @@ export class EventCounters {
   }
 
   /**
-   * The counter for every host and event code starts at 0, so that the PromQL function `increase()` detects the first
-   * event.
+   * Exports the counters. Event and power cycle counters are exported even when they are 0, so that the PromQL function
+   * `increase()` detects the first increment.
    */
   collect(state: State, put: SampleRecorder): void {
     for (const [code, [severity]] of Object.entries(EVENT_CODES)) {

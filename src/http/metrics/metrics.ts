@@ -33,7 +33,7 @@ export function createMetrics(daemon: Daemon): Metrics {
   }
 }
 
-/** Renders all metrics from one snapshot of the state, so a removed host leaves no series behind. */
+/** Renders all metrics from the current state. If a host is removed, its series disappear from the next scrape. */
 function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
   const families = new MetricFamilies()
   const { put } = families

@@ -163,9 +163,9 @@ const CHANNEL_LABELS = ['channel', 'type'] as const
 const NO_LABELS = [] as const
 
 /**
- * All metrics except those that the checks declare. Counters start at 0 when the process starts. All other values are
- * read from the state at each scrape. Names and labels must not change, because dashboards and alert rules depend on
- * them.
+ * All built-in metrics, except those that health checks define. Counters start at 0 when the process starts. All other
+ * values are read from the state at each scrape. Names and labels must not change, because dashboards and alert rules
+ * depend on them.
  */
 const FIXED_METRICS = {
   proxmox_watchdog_host_up: {

@@ -2,8 +2,11 @@ import type { Context, Hono } from 'hono'
 import type { PageFiles } from './files.ts'
 
 /**
- * The Content-Security-Policy of the web page. It forbids inline code, resources from other origins, assigning plain
- * strings to DOM sinks such as `innerHTML`, and embedding the page in a frame.
+ * The Content-Security-Policy of the web page. It forbids:
+ * - inline code
+ * - resources from other origins
+ * - assigning plain strings to DOM sinks such as `innerHTML`
+ * - embedding the page in a frame
  */
 const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",

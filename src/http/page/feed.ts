@@ -4,7 +4,7 @@ import { formatEventFrame } from '../server-sent-events.ts'
 import { OverviewTracker } from './overview-tracker.ts'
 
 export const MAX_PAGE_STREAMS = 100
-/** A client that reads nothing for this long is disconnected. Nothing more is written to it while it is stalled. */
+/** How long a client may stop reading before it is disconnected. No updates are sent to a stalled client. */
 export const MAX_STALL_MS = 30_000
 export const REFRESH_INTERVAL_MS = 500
 /**
@@ -26,7 +26,9 @@ type FeedSubscriber = {
   lastSentAtMs: number
 }
 
-/** Keeps every open page up to date from one shared overview. It is idle while no page is open. */
+/**
+ * Sends overview updates to all connected browsers, which share one overview. The feed is idle if none is connected.
+ */
 export class OverviewFeed {
   readonly #deps: OverviewFeedDeps
   readonly #tracker = new OverviewTracker()

@@ -10,7 +10,7 @@ import { listPlanRisks } from '../../core/ups/risks.ts'
 import { serveParentRequest } from '../../io/process/run-in-child.ts'
 import type { ForecastInput } from './plan.ts'
 
-// Computes one forecast. This runs in a child process that plan.ts starts, so its memory is freed when it exits.
+// Computes a power failure forecast. plan.ts runs this in a child process, so that the memory is freed afterwards.
 
 function buildPowerPlan({ state, at }: ForecastInput): PowerPlan {
   const { ups } = state.policy

@@ -30,8 +30,8 @@ export function buildGuestList(daemon: Daemon): GuestList {
 }
 
 /**
- * The guests that the checks found to be down or frozen, and the time of each guest's last successful backup. Keys have
- * the form `CLUSTER/qemu/100`.
+ * Health data for guests: which ones are down or frozen, and when each was last backed up successfully. Keys have the
+ * form `CLUSTER/qemu/100`.
  */
 type GuestFindings = {
   readonly failingGuestKeys: ReadonlySet<string>

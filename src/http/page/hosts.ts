@@ -108,8 +108,8 @@ function getHostDisplayState(
 type BootTime = { readonly wallMs: ServerTimeMs; readonly readAt: Instant }
 
 /**
- * Returns the time at which a host entered the state shown on the page. For a responding host, this is its boot time,
- * if known.
+ * Returns the time at which a host entered the state shown on the page. If the host is up and its boot time is known,
+ * the boot time is returned.
  */
 function computeStateStartTime(
   daemon: Daemon,
@@ -198,8 +198,9 @@ function toDaySymbol({ upMs, downMs, plannedMs }: HostDay): string {
 }
 
 /**
- * Returns a host's response times and power readings for the last `spanMs`. Spans of up to an hour have one sample per
- * probe round. Longer spans, and the time before the watchdog started, use half-hourly averages.
+ * Returns a host's response times and power readings for the last `spanMs`. If the span is an hour or less, there is
+ * one sample per probe round. Otherwise the samples are 30-minute averages. Averages are also used for the time before
+ * the watchdog started.
  */
 export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): HostHistory {
   const now = daemon.now()
@@ -208,8 +209,8 @@ export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): 
     ...values,
     wallMs: Math.round(now.wallMs - elapsedMs(at, now)),
   }))
-  // The last half-hourly average may overlap the per-round samples. If so, clear its values, so that the chart shows a
-  // gap where the watchdog was restarted.
+  // After a watchdog restart, the last 30-minute average may overlap the first samples of the new process. Clear the
+  // values of that average, so that the chart shows the restart as a gap.
   const firstMs = rounds[0]?.wallMs ?? Number.POSITIVE_INFINITY
   const archivedSamples = (daemon.archive?.samples(host) ?? [])
     .filter(({ wallMs }) => wallMs < Math.min(firstMs, now.wallMs))

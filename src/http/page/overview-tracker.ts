@@ -18,8 +18,8 @@ const TABLES: Record<keyof OverviewTables, true> = {
 }
 
 /**
- * Holds the latest overview for the web page, and records the version in which each part last changed. The changes
- * since any older version can then be computed without keeping a history.
+ * Tracks changes to the web page's overview. Each section and table row stores the version in which it last changed.
+ * This is enough to compute the changes since any older version, so no history is kept.
  */
 export class OverviewTracker {
   readonly #epoch = randomUUID().slice(0, 8)

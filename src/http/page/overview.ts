@@ -38,8 +38,8 @@ const OVERVIEW_CACHE_TTL_MS = 5_000
 const STALE_AFTER_INTERVALS = 3
 
 /**
- * Returns a function that builds the overview for the web page. The sections that grow with the number of hosts are
- * cached until their inputs change.
+ * Returns a function that builds the overview for the web page. Some sections are expensive to build for many hosts, so
+ * they are cached.
  */
 export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   let cached:
@@ -125,7 +125,7 @@ function buildPairSection({ pair }: Status): OverviewSections['pair'] {
       tone: isHealthy ? 'ok' : 'warning',
       sentence,
     })),
-    // The URL comes from etcd and becomes a link, so its scheme is checked.
+    // Allow only HTTP and HTTPS, because the URL is read from etcd and the page renders it as a link.
     leaderUrl: url !== undefined && /^https?:\/\//.test(url) ? url : undefined,
   }
 }

@@ -28,8 +28,8 @@ export function buildPowerFailureSection(state: State, now: Instant): OverviewSe
 }
 
 /**
- * Describes the shutdown stage that is due next, which is not necessarily the next one listed in the power failure
- * plan.
+ * Describes the shutdown stage with the earliest due time. Stages may become due in a different order than they are
+ * listed in the power failure plan.
  */
 function describeNextStage(state: State, outage: PowerOutage, now: Instant): CountdownMessage | undefined {
   const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)

@@ -110,8 +110,8 @@ function listSafeguardsToClear(order: OperatorRequest, state: State): string[] {
 }
 
 /**
- * Returns the failed hosts whose recovery an operator request would unblock. These hosts would be power-cycled
- * immediately. `before` and `after` are the states before and after the request is applied.
+ * Returns the failed hosts that would be power-cycled immediately, because an operator request unblocks their recovery.
+ * `before` is the current state, and `after` is the state with the request applied.
  */
 function findUnblockedHosts(before: State, after: State, now: Instant): string[] {
   const isBlocked = (state: State, host: HostPolicy) =>
@@ -123,8 +123,7 @@ function findUnblockedHosts(before: State, after: State, now: Instant): string[]
 }
 
 /**
- * The safety guards that restrict only automatic actions. The preview of a manual request omits them, because listing
- * them would wrongly suggest that they apply to that request.
+ * The safety guards that do not apply to manual requests. They are omitted from previews to avoid confusing the user.
  */
 const AUTOMATIC_ONLY_GUARDS: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
@@ -166,7 +165,8 @@ function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refu
   const guards: Hold<GuardCode>[] = poweredHosts
     .flatMap((host) => listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)))
     .filter(({ code, sentence }) => !AUTOMATIC_ONLY_GUARDS.has(code) && !refusal.includes(sentence))
-  // If `host-alive` is listed, `evidence-missing` (too few failed probe rounds) is redundant, so omit it.
+  // The `evidence-missing` guard means that too few probe rounds have failed. That is obvious for a host that is alive,
+  // so omit the guard in that case.
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const relevantGuards = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [

@@ -35,8 +35,8 @@ const nodeNameSchema = singleLineString(255)
 const callerSchema = z.string()
 
 /**
- * Validates an action with the schema of the route that executes it. An action that passes the preview therefore cannot
- * be rejected as malformed later.
+ * Validates an action for a preview. It reuses the schemas of the routes that execute actions, so previews and real
+ * requests accept the same input.
  */
 const actionSchema = z.discriminatedUnion('order', [
   ...orderRequestSchema.options,

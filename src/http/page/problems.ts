@@ -67,8 +67,8 @@ function findRemedy(problem: Problem, status: Status, models: readonly ClusterMo
 }
 
 /**
- * Returns the power request behind a problem: a pause, maintenance or a power-off. If a host has several requests,
- * maintenance takes precedence, as it does in the problem list.
+ * Returns the power request that caused a problem list entry: a pause, maintenance or a power-off. If a host has
+ * several requests, maintenance takes precedence, as it does in the problem list.
  */
 export function findProblemRequest(
   { id }: Pick<Problem, 'id'>,
@@ -93,8 +93,12 @@ export function getReleaseAction({ purpose, goal, target }: PowerRequest): Actio
 }
 
 /**
- * Chooses the headline of the page: the first serious problem if there is one, otherwise planned work in progress, and
- * otherwise a summary of the hosts.
+ * Chooses the headline of the page. In order of preference, it shows:
+ * 1. A warning that the watchdog is unhealthy or isolated.
+ * 2. The first serious problem.
+ * 3. Planned work in progress.
+ * 4. The number of firing alerts that are not listed.
+ * 5. A summary of the hosts.
  */
 export function buildHeadline(
   status: Status,
@@ -102,8 +106,7 @@ export function buildHeadline(
   unlistedAlerts: number,
 ): OverviewSections['headline'] {
   const { health, hosts } = status
-  // A warning that the watchdog is unhealthy or isolated takes precedence, because everything else on the page is then
-  // unreliable.
+  // If the watchdog is unhealthy or isolated, the rest of the page is unreliable, so report that first.
   const [watchdogWarning] = health.live
     ? formatIsolationNotice(status)
     : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]

@@ -51,7 +51,7 @@ export function compareByTone(a: { readonly tone: Tone }, b: { readonly tone: To
   return compareTones(a.tone, b.tone)
 }
 
-/** Returns `part / total` rounded to two decimal places, so that a row on the page does not change with every poll. */
+/** Returns `part / total` rounded to two decimal places. Rounding keeps tiny changes from triggering a page update. */
 export function roundedRatio(part: number, total: number): number | undefined {
   return total > 0 ? Math.round((100 * part) / total) / 100 : undefined
 }
@@ -80,8 +80,8 @@ export function buildDeviceRows({ devices }: Status, outlets: readonly Outlet[])
 function toOutletRow(source: Outlet): OutletRow {
   const { device, outlet, host, state, watts, overLimit } = source
   const names = { outlet, target: `${device}/${outlet}`, label: source.label ?? source.alias, host }
-  // Hide the power device's own timer. It is only a fallback, and the page would otherwise show two countdowns for the
-  // same power cycle.
+  // During a power cycle, the power device may run its own timer as a fallback for turning the outlet back on. Hide
+  // that timer, so that the page shows only one countdown.
   const remarks = formatOutletNotes({ ...source, deviceTimer: undefined })
   return { ...names, state, watts, overLimit, protected: source.protected, remarks }
 }

@@ -136,7 +136,7 @@ function writeInfoMetrics({ guests, storages }: ResourceRows, text: MetricText):
   }
   text.startFamily('pve_storage_info', 'gauge', 'Information about the storage, as labels.')
   for (const { id, node, storage, pluginType, content } of storages) {
-    // Proxmox lists the content types in a different order each time, which would create a new series each time.
+    // Sort the content types, because Proxmox returns them in varying order. Each order would create a separate series.
     const sortedContent = content.split(',').sort().join(',')
     text.sample(
       'pve_storage_info',

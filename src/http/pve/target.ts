@@ -22,8 +22,8 @@ export type ScrapeDataResult = Result<{ scope: ScrapeData }, Failure<{ status: 4
  * Resolves a scrape target to a cluster or a node. A cluster matches by its configured name or its name in Proxmox. A
  * node matches by name, address or API endpoint.
  *
- * An empty target or `localhost` (the default of prometheus-pve-exporter) selects the only cluster. This fails if
- * several clusters are configured.
+ * If exactly one cluster is configured, the target may also be empty or `localhost` (the default of
+ * prometheus-pve-exporter). With several clusters, such a target is an error.
  */
 export function resolveScrapeTarget(
   clusters: readonly WatchedClusterModel[],
@@ -174,8 +174,9 @@ function findNewestSection<F extends ViewSectionName>(snapshot: ClusterSnapshot,
 }
 
 /**
- * Returns the QDevice status that the given nodes report. A node whose QDevice service has stopped reports that there
- * is no QDevice. To detect this case, a result of `none` is merged with the status from the whole cluster.
+ * Returns the QDevice status that the given nodes report. If a node's QDevice service has stopped, the node wrongly
+ * reports `none` (no QDevice). So `none` is checked against the cluster-wide status, and becomes `failed` if other
+ * nodes see a QDevice.
  */
 function resolveQdevice(snapshot: ClusterSnapshot, views: readonly NodeView[]): QDevice | undefined {
   const readings = views.flatMap((view) => getFreshSection(snapshot, view, 'qdevice') ?? [])

@@ -133,8 +133,8 @@ function alertMutationResponse(context: Context, result: AlertingResponse): Resp
 }
 
 /**
- * Returns an error message if there is no matching channel to test. Testing zero channels would otherwise report
- * success.
+ * Returns an error message if there is no matching channel to test. Without this check, the test would send nothing and
+ * still report success.
  */
 function missingChannelError(alerting: Alerting, channel: string | undefined): string | undefined {
   const channels = configuredChannels(alerting.status())

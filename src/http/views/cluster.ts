@@ -230,12 +230,12 @@ export function summarizeGuestCounts(model: ClusterModel): GuestCountSummary {
 /** The maximum number of names listed in a message. The remaining names are summarized as a count. */
 const MAX_LISTED_NAMES = 4
 /**
- * If an alert's `forMs` delay exceeds this threshold, its findings are listed as problems only after the alert fires.
- * Such findings are often harmless. Findings of other alerts are listed immediately.
+ * Controls when a check's findings appear as cluster problems. Normally they appear immediately. If the alert's `forMs`
+ * delay exceeds this threshold, they appear only once the alert fires, because they are often harmless.
  */
 const SHORT_ALERT_DELAY_THRESHOLD_MS = 300_000
 
-/** Runs the check behind `alert` and returns the subjects (such as nodes or guests) of its unsuppressed findings. */
+/** Returns the subjects (such as nodes or guests) that fail the check for `alert`. Suppressed findings are ignored. */
 function findFailingSubjects(model: ClusterModel, alert: string): ReadonlySet<string> {
   const { alerts, context } = runClusterChecks(model)
   const findings = alerts.flatMap((evaluation) =>

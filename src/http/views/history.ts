@@ -208,7 +208,7 @@ export class HistoryQueryCache {
   query(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<HistoryPointsResult> {
     const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
     const cachedEntry = this.#cache.get(key)
-    // A configuration reload replaces the cluster poller with a new object, which invalidates the cache entry.
+    // Ignore entries from before a configuration reload. A reload replaces the cluster poller (`watch`).
     if (cachedEntry?.watch === watch && monoMs - cachedEntry.atMs < CACHE_TTL_MS) return cachedEntry.points
     if (this.#inFlight >= MAX_CONCURRENT_QUERIES) {
       const sentence = `Too many history queries are running (the limit is ${MAX_CONCURRENT_QUERIES}). Try again in a moment.`

@@ -118,8 +118,8 @@ function toProbeView(host: string, probe: HostPolicy['channels'][number], contex
   const stat = context.stats.get(probeStatKey('host', host, probe.name))
   return {
     name: probe.name,
-    // `proves` names the part of the host that is known to be alive. The value from the last reply overrides the
-    // configured value, because some replies prove only that the kernel is running.
+    // `proves` is the part of the host that a reply shows to be running. Prefer the value from the last reply to the
+    // configured one, because some replies confirm only the kernel.
     proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,

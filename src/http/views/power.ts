@@ -45,7 +45,7 @@ function hostsByOutlet(state: State): Map<string, PoweredHost> {
   return poweredHosts
 }
 
-/** Indexes the per-outlet steps of the running power operations by `DEVICE/OUTLET`. */
+/** Maps each `DEVICE/OUTLET` key to that outlet's progress in the running power operations. */
 const progressByOutlet = memoizeByCollection((operations: State['operations']) => {
   const progressEntries = Object.values(operations).flatMap((operation: PowerOperation) =>
     operation.outlets.map((progress: OutletProgress) => ({
@@ -175,9 +175,9 @@ function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
 }
 
 /**
- * Returns the time at which the outlets are due to be turned on again, which is `holdMs` after they were all turned
- * off. State saved by older versions may have a second start time, `holdSeenAt`. In that case the earlier deadline is
- * used.
+ * Returns the time at which the outlets should be turned back on: `holdMs` after the last one was turned off. Older
+ * versions also saved `holdSeenAt`, the time at which they found the outlets off after a restart. If it is set,
+ * `holdMs` is measured from the earlier of the two times.
  */
 function computePowerOnDueTime(operation: PowerOperation, now: Instant): Instant | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]

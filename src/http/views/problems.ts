@@ -24,7 +24,7 @@ export function listProblemViews(daemon: Daemon): Problem[] {
   }))
 }
 
-/** Returns the firing alerts, or an empty list on error, so that problems from the daemon state are still listed. */
+/** Returns the firing alerts. On error it returns an empty list, so that the caller can still list other problems. */
 function readAlerts({ alerting }: Daemon) {
   try {
     const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []

@@ -59,8 +59,8 @@ export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Inst
     ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
     leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
-    // A test run (`isProof`) installs nothing and stores `work` only for compatibility with older instances. Omit the
-    // field, so that the test is not shown as an update.
+    // A test run (`isProof`) installs nothing. Its `work` field exists only for compatibility with older watchdog
+    // versions. Omit the field, so that the test is not shown as an update.
     hosts: run.hosts.map((host) => toHostUpdateResponse(run.isProof ? { ...host, work: undefined } : host, now)),
   }
 }
