@@ -95,7 +95,7 @@ test('enable names what is wrong with the guest or the token', async () => {
 test.for<[string, SiteSpec, string?]>([
   ['does not match the name', GUARDED, 'yes'],
   ['no watchdog device', {}],
-  ['action is pause', { web: { watchdog: 'action=pause' } }],
+  ['action is set to pause', { web: { watchdog: 'action=pause' } }],
   ['no guest agent', { web: { watchdog: WATCHDOG, agent: false } }],
   ['locked (backup)', { web: { watchdog: WATCHDOG, lock: 'backup' } }],
   ['VM.GuestAgent.Unrestricted', { ...GUARDED, privileges: ['Sys.Audit', 'VM.Audit', 'VM.GuestAgent.FileRead'] }],
