@@ -9,7 +9,7 @@ test('every update and a missing image reach a channel with their links, and sho
   const site = await openAlertSite(context, { images: { paths } })
   const daemon = await site.start()
   for (const image of [...old, 'app0:gone']) {
-    const { text } = await site.arrives(({ text }) => text.includes(`/${image} `), image)
+    const { text } = await site.arrives(({ text }) => new RegExp(`/${image}[ .]`).test(text), image)
     expect(text).toContain(`http://${registry.address}/v2/${image.split(':')[0]}/tags/list`)
   }
   const metrics = async () => (await daemon.get('/metrics')).text
