@@ -345,7 +345,7 @@ export type ClusterPeerStatus = {
   readonly boots?: Readonly<Record<string, { readonly at: Instant; readonly readAt: Instant }>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
-  /** What the other nodes report about each host, keyed by host name. A host's report about itself is excluded. */
+  /** The other nodes' reports about each host, keyed by host name. A host's report about itself is excluded. */
   readonly words?: Readonly<Record<string, PeerReports>>
 }
 

@@ -19,7 +19,7 @@ import { ACCEPT_RISK_ADVICE } from './cut.ts'
 import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
 import { hasMeters, LOAD_PULSE_MS, LOAD_TEST_MS, LOAD_TEST_ROUNDS } from './load.ts'
 
-/** What an outlet test would do if it started now. The test can start only if `objections` is empty. */
+/** The forecast of an outlet test that starts now. The test can start only if `objections` is empty. */
 export type OutletTestPlan = {
   readonly kind: OutletTestKind
   readonly host: string
