@@ -44,11 +44,12 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
     if (context === undefined) return []
     const { model, evidence } = context
     const runs = evidence.guestRuns
-    // A node that is only offline may be cut off from the others and still run its guests.
+    // A node that is only offline may be cut off from the others, and one that only fails its probes may be cut off
+    // from the watchdog. Both still run their guests.
     const isDead = (node: string) => {
-      const { verdict, failures = 0 } = site.state.liveHosts[hostsByNode.get(node) ?? ''] ?? {}
+      const { verdict, failures = 0, contradictedSince } = site.state.liveHosts[hostsByNode.get(node) ?? ''] ?? {}
       return (
-        verdict === 'down' ||
+        (verdict === 'down' && contradictedSince === undefined) ||
         (failures > 0 && model.nodes.some(({ name, online }) => name === node && online === false))
       )
     }

@@ -28,6 +28,7 @@ const MAX_LISTED_GUESTS = 20
  * and whether they have been started. `before` is the state before the current input.
  */
 export function recordAbsences(draft: Draft, before: State): void {
+  detectRestartsByHand(draft, before)
   for (const host of draft.state.policy.hosts) {
     const { name } = host
     const liveHost = draft.state.liveHosts[name]
@@ -89,6 +90,26 @@ function detectBlackoutEnd(draft: Draft, host: HostPolicy, before: State): void 
     const isStarting = hosts[host.name]?.startingSince !== undefined
     if (isStarting || getPolicyIndex(policy).hostsOnDevice(device).some(failedTogether))
       return extendBootGrace(draft, host, `${device} is responding again after what may have been a blackout`)
+  }
+}
+
+/**
+ * An owner who was asked to restart a dead host by hand usually restarts every dead node at once. Without a meter, the
+ * only sign of that is the return of a node that the watchdog has not switched.
+ */
+function detectRestartsByHand(draft: Draft, before: State): void {
+  const { policy, liveHosts, hosts } = draft.state
+  const hasReturned = ({ name }: HostPolicy) =>
+    (before.liveHosts[name]?.failures ?? 0) >= policy.failureThreshold &&
+    liveHosts[name]?.lastLifeAt !== before.liveHosts[name]?.lastLifeAt &&
+    hosts[name]?.bootGraceUntil === undefined
+  const returned = new Map(policy.hosts.filter(hasReturned).map(({ cluster, name }) => [cluster, name]))
+  if (returned.size === 0) return
+  for (const host of policy.hosts) {
+    const [other, { holdReported, failures = 0 } = {}] = [returned.get(host.cluster), liveHosts[host.name]]
+    const isUnseen = failures > 0 && getPoweredWatts(draft.state, host) === undefined
+    if (other !== undefined && holdReported && isUnseen && findTargetOperation(draft.state, host.name) === undefined)
+      extendBootGrace(draft, host, `${other} is responding again, so somebody may have restarted both`)
   }
 }
 

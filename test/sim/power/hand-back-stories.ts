@@ -142,9 +142,17 @@ about('the plan', () => {
     expect(findSentence(site, 'power-outage-over')).toContain('Not restored: vm100')
   })
 
-  story('cuts a host at a prompt no more than twice', () => {
+  story('cuts a host at a prompt only once if no meter would show its owner at work', () => {
     const site = night({ standbyWatts: 0, ups: { bootPatienceMs: 2 * 60_000 }, fed: { pve3: { startBy: ['outlet'] } } })
     changePve3(site, { bootS: 24 * HOUR })
+    failMains(site)
+    site.run(HOUR)
+    expect(countCycles(site)).toBe(1)
+  })
+
+  story('cycles a host that its meter shows to be off no more than twice', () => {
+    const site = night({ ups: { bootPatienceMs: 2 * 60_000 }, fed: { pve3: { startBy: ['outlet'] } } })
+    changePve3(site, { firmware: 'stay-off' })
     failMains(site)
     site.run(HOUR)
     expect(countCycles(site)).toBe(2)

@@ -274,7 +274,7 @@ function backOffAfterFailedStart(editor: OutageEditor, host: HostProgress): void
     const reason =
       host.hostPlan.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
     const hold = host.hostPlan.startBy.includes('outlet') ? findPowerCycleHold(editor, host) : undefined
-    const holdText = hold === undefined ? '' : ` Its outlet cannot be used. ${hold}`
+    const holdText = hold === undefined ? '' : ` ${hold}`
     editor.report(
       'power-node-not-back',
       `${host.host} has not come back${durationSuffix}: ${reason}.${holdText} Press its power button, or check its console if it is on.`,
@@ -384,12 +384,14 @@ function wasCycled({ state, now }: OutageEditor, { host, startMethodSince = now 
 }
 
 /**
- * Returns why a host's outlet must not be cycled until a person has acted. Without a meter, a host that waits at a
- * prompt looks like one that is off, so the number of cycles is limited.
+ * Returns why a host's outlet must not be cycled until a person has acted. After the first cycle the owner is asked to
+ * press the power button, and only a meter can show that they have not done so.
  */
 function findPowerCycleHold({ state, now }: OutageEditor, { host, cycles = 0 }: HostProgress): string | undefined {
-  if (cycles >= Math.min(MAX_POWER_CYCLES, state.policy.maxCyclesPerOutage)) return 'Power-cycling it has not helped.'
-  return listActiveHolds(state, 'switch-ups', { host }, now, ['store', 'pause', 'dry-run'])[0]?.sentence
+  const limit = drawsOnlyStandbyPower(state, host, now) ? MAX_POWER_CYCLES : 1
+  if (cycles >= Math.min(limit, state.policy.maxCyclesPerOutage)) return 'Power-cycling it has not helped.'
+  const [hold] = listActiveHolds(state, 'switch-ups', { host }, now, ['store', 'pause', 'dry-run'])
+  return hold && `Its outlet cannot be used. ${hold.sentence}`
 }
 
 /**

@@ -65,6 +65,11 @@ export const EXCEPTIONS: readonly Exception[] = [
       is(finding, 'not reported', 'storage down') && new RegExp(`needs? it: .*${finding.subject} `).test(warnings),
   },
   {
+    source: 'The message "… has not come back", which stays open and asks the owner to check its console if it is on.',
+    applies: (finding, warnings) =>
+      is(finding, 'not reported', 'started by hand') && warnings.includes(`${finding.subject} has not come back`),
+  },
+  {
     source: 'The alert UpsBudgetTooSmall: "The battery of UPS … would not last through a shutdown".',
     applies: (finding, warnings) => is(finding, 'lost power on battery') && /would not last/.test(warnings),
   },

@@ -171,4 +171,53 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [29, 'shutdown', 'pve3'],
     ],
   },
+  'a hung node without a meter is not cut when its owner, who was asked to, resets it along with another node': {
+    site: { nodes: '2', qdevice: 'outside', outlets: 'unmetered', firmware: 'stays off', bootSeconds: '120' },
+    episodes: [
+      [0, 'firmware', 'pve1', 60],
+      [5, 'hang', 'pve2'],
+      [18, 'hang', 'pve1'],
+    ],
+  },
+  'the plan does not cut a node without a meter again after it has asked the owner to press its button': {
+    site: {
+      nodes: '1',
+      version: '8.4',
+      nameServer: 'guest',
+      upses: 'one',
+      battery: 'small',
+      outlets: 'unmetered',
+      firmware: 'stays off',
+      bootSeconds: '360',
+      timer: 'proved',
+    },
+    episodes: [
+      [0, 'board fails', 'pve1'],
+      [1, 'blackout', '', 45],
+      [11, 'board fails', 'pve1'],
+      [11.25, 'hang', 'pve1'],
+    ],
+  },
+  'the guests of a node behind a failed router are not called down while the other nodes still see it': {
+    site: {
+      nodes: '2',
+      version: '8.4',
+      qdevice: 'node',
+      watchdog: 'guest',
+      router: 'guest',
+      nameServer: 'guest',
+      subnets: 'one node apart',
+      upses: 'one',
+      upsSetUp: 'later',
+      firmware: 'stays off',
+      bootSeconds: '240',
+      on: { watchdog: 'pve2', router: 'pve2' },
+    },
+    episodes: [
+      [0, 'update'],
+      [5, 'blackout', '', 2],
+      [8, 'guest panics', 'opnsense', 30],
+      [18, 'blackout', '', 10],
+    ],
+  },
 }
