@@ -4,11 +4,12 @@ import { type ReadingRecord, readingKey } from '../../core/checks/frame/reading.
 import { isManagedByHa } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { asRow } from '../../core/lenient-parse.ts'
-import { predictAllFailovers } from '../../core/placement/failover.ts'
-import type { FailoverFacts } from '../../core/placement/failover-context.ts'
+import { predictFailover } from '../../core/placement/failover.ts'
+import { buildFailoverContext, type FailoverFacts } from '../../core/placement/failover-context.ts'
 import { parseGuestRequirements } from '../../core/placement/guest-needs.ts'
 import { fetchReading } from '../../engine/cluster/fetch-reading.ts'
 import type { CheckSource } from '../../ports/check-source.ts'
+import { mapInSteps } from '../map-in-steps.ts'
 
 type Readings = ReadonlyMap<string, ReadingRecord>
 
@@ -60,7 +61,10 @@ async function refreshHaGuestConfigs(
   signal: AbortSignal,
 ) {
   const { model } = facts
-  const guestsAtRisk = predictAllFailovers(facts).flatMap(({ guest, outcome }) => (outcome === 'restarts' ? [] : guest))
+  const site = buildFailoverContext(facts)
+  const nodes = model.nodes.filter(({ name, online }) => online === true && name === (nodeFilter ?? name))
+  const failovers = await mapInSteps(nodes, ({ name }) => predictFailover(site, name))
+  const guestsAtRisk = failovers.flat().flatMap(({ guest, outcome }) => (outcome === 'restarts' ? [] : guest))
   const candidates = new Set([
     ...guestsAtRisk,
     ...model.guests.filter((guest) => guest.running && isManagedByHa(guest)),

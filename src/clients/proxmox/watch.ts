@@ -103,6 +103,9 @@ class PollingClusterWatch implements WritableCluster {
         getPollScope: (poller) => this.#getPollingScope(poller),
         findSharedResources: (poller) => findSharedResources(this.#currentRoles(), poller, clock.now(), this.pollMs),
         onChange: () => this.#notifyChanged(),
+        onStatus: () => {
+          this.#roles = undefined
+        },
         configuredNode: endpoint.node,
       })
     })
@@ -218,7 +221,6 @@ class PollingClusterWatch implements WritableCluster {
 
   #notifyChanged(): void {
     this.#views = undefined
-    this.#roles = undefined
     for (const listener of this.#listeners) listener()
   }
 
@@ -228,15 +230,9 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   #getPollingScope(poller: EndpointPoller): { readonly includesNodeData: boolean; readonly pollsClusterData: boolean } {
-    // Recompute the endpoint roles, because the response that the poller has just received may affect them.
-    this.#roles = assignRoles(this.#pollers)
-    this.#clusterWidePoller = chooseClusterWidePoller(
-      this.#roles,
-      this.#clusterWidePoller,
-      this.#clock.now(),
-      this.pollMs,
-    )
-    const isActive = poller.node !== undefined && this.#roles.activePollersByNode.get(poller.node) === poller
+    const roles = this.#currentRoles()
+    this.#clusterWidePoller = chooseClusterWidePoller(roles, this.#clusterWidePoller, this.#clock.now(), this.pollMs)
+    const isActive = poller.node !== undefined && roles.activePollersByNode.get(poller.node) === poller
     return { includesNodeData: isActive, pollsClusterData: this.#clusterWidePoller === poller }
   }
 

@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../state/memoize.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import { areReadingsConcurrent, memberFactKey } from './change-times.ts'
 import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
@@ -125,3 +126,7 @@ export function viewsAgree(agreement: ViewComparison): boolean | undefined {
     ? undefined
     : agreement.differences.length === 0 && agreement.splitBrainMessage === undefined
 }
+
+export const listViewsNewestFirst = memoizeByIdentity(({ views }: ViewComparison): readonly RatedView[] =>
+  Object.values(views).sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0)),
+)

@@ -30,14 +30,16 @@ export function matchNodesToHosts(nodes: readonly Node[], hosts: readonly Cluste
       .flatMap((node) =>
         availableHosts.filter((host) => matches(host, node)).map((host) => ({ node: node.name, host: host.name })),
       )
+    const [byNode, byHost] = [Map.groupBy(pairs, ({ node }) => node), Map.groupBy(pairs, ({ host }) => host)]
     for (const { node, host } of pairs) {
-      if (pairs.filter((other) => other.node === node || other.host === host).length > 1) continue
+      if (byNode.get(node)?.length !== 1 || byHost.get(host)?.length !== 1) continue
       found.set(node, host)
       matchedHostNames.add(host)
     }
   }
   const autoMatchHosts = hosts.filter(({ node }) => node === undefined)
-  applyRule(hosts, ({ node }, { name }) => node !== NOT_A_NODE && equalsIgnoringCase(node, name))
+  const namedHosts = hosts.filter(({ node }) => node !== undefined && node !== NOT_A_NODE)
+  applyRule(namedHosts, ({ node }, { name }) => equalsIgnoringCase(node, name))
   applyRule(autoMatchHosts, (host, { name }) => host.name === name)
   applyRule(autoMatchHosts, (host, { name }) => equalsIgnoringCase(host.name, name))
   applyRule(autoMatchHosts, ({ address }, { ip }) => equalsIgnoringCase(address, ip))

@@ -1,6 +1,6 @@
 import type { QuorumMargin } from '../state/features/update-observation.ts'
 import { elapsedMs } from '../time.ts'
-import type { ViewQuality } from './agreement.ts'
+import { listViewsNewestFirst, type ViewQuality } from './agreement.ts'
 import { maintenanceFactKey } from './change-times.ts'
 import type { NodeModel } from './model-types.ts'
 import { SECTIONS } from './sections.ts'
@@ -68,9 +68,7 @@ function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
 
 function isNodePresent(name: string, { views, viewComparison }: TrustedViewContext): boolean | undefined {
   const findNewestView = (standing: ViewQuality) =>
-    Object.values(viewComparison.views)
-      .filter((view) => view.node !== name && view.viewQuality === standing)
-      .sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
+    listViewsNewestFirst(viewComparison).find((view) => view.node !== name && view.viewQuality === standing)
   const peerView = findNewestView('fresh') ?? findNewestView('no-quorum')
   if (peerView !== undefined) return peerView.visibleNodes.includes(name)
   const ownView = views.views[name]
@@ -133,8 +131,9 @@ function inferShutdownKindFromLrmMode(
 const MAINTENANCE_EXIT_DELAY_MS = 60_000
 
 function isLeavingMaintenance(name: string, { views, now }: TrustedViewContext): boolean {
+  const key = maintenanceFactKey(name)
   return Object.values(views.views).some(({ ha }) => {
-    const changedAt = ha?.since?.[maintenanceFactKey(name)]
+    const changedAt = ha?.since?.[key]
     return changedAt !== undefined && elapsedMs(changedAt, now) < MAINTENANCE_EXIT_DELAY_MS
   })
 }

@@ -1,6 +1,6 @@
 import type { PeerReports, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
-import type { RatedView } from './agreement.ts'
+import { listViewsNewestFirst, type RatedView } from './agreement.ts'
 import { FIRST_READ_KEY, memberFactKey } from './change-times.ts'
 import type { ClusterModel } from './model-types.ts'
 import { computeExpectedVotes } from './quorum-margin.ts'
@@ -27,7 +27,7 @@ export function summarizePeerReports(
   const quorateViews = peerViews.filter(({ viewQuality }) => viewQuality === 'fresh')
   const respondingViews =
     quorateViews.length > 0 ? quorateViews : peerViews.filter(({ viewQuality }) => viewQuality === 'no-quorum')
-  const newest = respondingViews.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
+  const newest = listViewsNewestFirst(model.viewComparison).find((view) => respondingViews.includes(view))
   const isQuorumLost = quorateViews.length === 0 && respondingViews.length > 0
   const unreachableVotes = isQuorumLost
     ? countUnreachableVotes(node, respondingViews, model, views, getHost, isCleanlyStopped)

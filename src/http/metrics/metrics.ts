@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import type { Daemon } from '../../ports/daemon.ts'
 import { formatLabels, MetricText } from '../metric-text.ts'
 import { listCheckResultsBySource } from '../views/checks.ts'
@@ -22,19 +23,21 @@ export type Metrics = {
 
 export function createMetrics(daemon: Daemon): Metrics {
   const counters = new EventCounters(daemon)
-  const renderCached = cacheSlowRender(
-    () => renderAllMetrics(daemon, counters),
-    () => daemon.now().monoMs,
-  )
   return {
     contentType: 'text/plain; version=0.0.4; charset=utf-8',
-    scrape: async () => renderCached(),
+    scrape: cacheSlowRender(
+      () => renderAllMetrics(daemon, counters),
+      () => daemon.now().monoMs,
+    ),
     close: () => counters.close(),
   }
 }
 
-/** Renders all metrics from the current state. If a host is removed, its series disappear from the next scrape. */
-function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
+/**
+ * Renders all metrics from the current state. If a host is removed, its series disappear from the next scrape. The long
+ * steps run in separate turns of the event loop, so that a scrape does not delay a round.
+ */
+async function renderAllMetrics(daemon: Daemon, counters: EventCounters): Promise<string> {
   const families = new MetricFamilies()
   const { put } = families
   const state = daemon.state()
@@ -52,7 +55,9 @@ function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
   for (const cluster of currentClusters(daemon)) collectCluster(cluster, state, put)
+  await setImmediate()
   for (const source of listCheckResultsBySource(daemon)) collectChecks(source, put)
+  await setImmediate()
   return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }
 

@@ -12,24 +12,28 @@ const MAX_CACHE_MS = 5_000
  * Caches the result of a slow render function, so that frequent scrapes cannot starve the probe loop on the same
  * thread. At most a fifth of the time is spent rendering.
  */
-export function cacheSlowRender(render: () => string, nowMs: () => number): () => string {
-  let cachedText: string | undefined
+export function cacheSlowRender(render: () => Promise<string>, nowMs: () => number): () => Promise<string> {
+  let cached: Promise<string> | undefined
   let expiresMs = 0
-  return () => {
+  const renderAndKeep = async () => {
     const startedMs = nowMs()
-    if (cachedText !== undefined && startedMs < expiresMs) return cachedText
-    const text = render()
-    const endedMs = nowMs()
-    const renderMs = endedMs - startedMs
-    cachedText = undefined
-    if (renderMs < SLOW_RENDER_THRESHOLD_MS) return text
-    const ttlMs = Math.min(MAX_CACHE_MS, CACHE_TTL_MULTIPLIER * renderMs)
-    cachedText = text
-    expiresMs = endedMs + ttlMs
-    // Release the text when it expires, because it may be many megabytes.
-    setTimeout(() => {
-      if (cachedText === text) cachedText = undefined
-    }, ttlMs).unref()
-    return text
+    // Requests that arrive during the render share its result.
+    expiresMs = Number.POSITIVE_INFINITY
+    try {
+      return await render()
+    } finally {
+      const renderMs = nowMs() - startedMs
+      const ttlMs = renderMs < SLOW_RENDER_THRESHOLD_MS ? 0 : Math.min(MAX_CACHE_MS, CACHE_TTL_MULTIPLIER * renderMs)
+      expiresMs = nowMs() + ttlMs
+      // Release the text when it expires, because it may be many megabytes.
+      const kept = cached
+      setTimeout(() => {
+        if (cached === kept) cached = undefined
+      }, ttlMs).unref()
+    }
+  }
+  return () => {
+    if (cached === undefined || nowMs() >= expiresMs) cached = renderAndKeep()
+    return cached
   }
 }

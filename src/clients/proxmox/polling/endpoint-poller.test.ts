@@ -25,6 +25,7 @@ function polling(script: ResponseScript, options: { readonly once?: boolean; rea
     random: () => 0.5,
     pollMs: POLL_MS,
     getPollScope: () => wanted,
+    onStatus: () => {},
     onChange: () => {
       changes += 1
     },

@@ -64,6 +64,8 @@ export type PollerDeps = {
   /** Returns a recent list of guests from another node, which then replaces a scheduled request. */
   readonly findSharedResources?: (poller: EndpointPoller) => SectionReadings['resources']
   readonly onChange: () => void
+  /** Called after each status request. Nothing else changes the endpoint's node, cluster or reachability. */
+  readonly onStatus: () => void
 }
 
 type PollTask = { readonly reader: SectionReader; dueMs: number; startedSequence: number; appliedSequence: number }
@@ -224,6 +226,7 @@ export class EndpointPoller {
     task.appliedSequence = sequence
     if (section === 'status') this.#updateReachability(outcome as SectionOutcome<ClusterStatus>)
     this.#applyOutcome(section, outcome)
+    if (section === 'status') this.#deps.onStatus()
     return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)
   }
 
