@@ -36,6 +36,8 @@ export class Judge {
   readonly held = new Map<string, string>()
   /** Hosts that were reported as `mapping-suspect`, which only a person can clear. */
   readonly lockedOut = new Set<string>()
+  /** Hosts that the plan has left to a person to start, because they were in maintenance. */
+  readonly leftOff = new Set<string>()
   /** Hosts whose recovery test a person has ordered, and which may therefore be cut once while they run. */
   readonly tested = new Set<string>()
   /** Hosts that a person has reset. They draw power throughout, so nothing shows that they are booting. */
@@ -44,6 +46,7 @@ export class Judge {
   readonly #ranAtDusk: ReadonlySet<number>
   /** Guests that need not run in the morning, mostly because their node hung or a person rebooted it. */
   readonly #lostGuests = new Set<number>()
+  readonly #maintained = new Set<string>()
   readonly #owed = new Set<string>()
   readonly #fences = new Map<string, number>()
   readonly #quorumLostMs = new Map<string, number>()
@@ -67,6 +70,14 @@ export class Judge {
     if (code === 'watchdog-started') this.#startedMs = this.#site.time.nowMs
     if (code === 'power-ha-refused') this.#excuseFrozenGuests()
     if (code === 'mapping-suspect') this.lockedOut.add(host)
+    if (code === 'power-node-left-off' && this.#maintained.has(host)) {
+      this.leftOff.add(host)
+      // The other node of two has no quorum to start its guests either.
+      const { guests, nodes } = this.#site.cluster
+      for (const { node, onboot, vmid } of guests)
+        if ((node === host || nodes.length === 2) && !onboot) this.#lostGuests.add(vmid)
+    }
+    if (code === 'claim-made') this.#maintained.add(host)
     if (code === 'power-outage-over') this.#hasStageBegun = this.#hasShutDownNode = false
     if (code !== 'power-stage-begun') return
     this.#hasStageBegun = true
@@ -85,6 +96,8 @@ export class Judge {
     this.#excuseRace(change)
     const cut = world.hosts.find(({ name }) => change === `outlet ${name} off`)
     if (cut?.state === 'up') this.#checkCutOfRunningHost(cut.name)
+    if (cut?.state === 'standby' && this.leftOff.has(cut.name))
+      this.#site.fault(`power-cycled ${cut.name}, which was left for a person to start`)
     if (cut?.state === 'booting' && !this.resetByHand.has(cut.name))
       this.#site.fault(`cut the power of ${cut.name}, which was booting`)
     const node =

@@ -123,6 +123,7 @@ async function tidyUp(site: Site): Promise<void> {
   } of site.cluster.nodes) {
     // Recovery leaves a node alone while it is in HA maintenance.
     if (state === 'hung' && maintenance) episodes.pressReset(site, host)
+    if (state === 'standby' && site.judge.leftOff.delete(host)) site.act({ kind: 'press-power-button', host })
     if (site.judge.lockedOut.delete(host)) {
       await site.ask(`clear-lockout ${host}`, (daemon) =>
         daemon.order({ order: 'clear-lockout', host, by: episodes.BY }),

@@ -27,6 +27,13 @@ export const STORIES = {
     [0, (site) => disarm(site, 'pve1', 'ignore', 2.3 * MINUTE_MS)],
     [0, (site) => powerFailure(site, 4.5 * MINUTE_MS)],
   ),
+  'an update does not start a host that the plan has left to a person': story(
+    TWO_NODES,
+    [0, (site) => update(site)],
+    [3.25, (site) => powerFailure(site, 7.5 * MINUTE_MS)],
+    [8.25, (site) => hold(site, 'pve1', 7.5 * MINUTE_MS)],
+    [60, () => {}],
+  ),
   'a missed guest is started only after dry-run has ended': story(
     THREE_NODES,
     [0, (site) => switchMode(site, 'dry-run', 'reload')],

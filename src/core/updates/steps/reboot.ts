@@ -6,7 +6,7 @@ import { createRequest } from '../../power/requests.ts'
 import type { BootFacts } from '../../state/features/update-host.ts'
 import type { GuestForUpdate, UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdatesPolicy } from '../../state/features/updates.ts'
-import { addMs } from '../../time.ts'
+import { addMs, isReached } from '../../time.ts'
 import { hostProblemBlockers, listRebootReasons, packageManagerBlockers, serviceBlockers } from '../checks.ts'
 import { findTwoNodePeer, guestsOnNode } from '../cluster-state.ts'
 import { downtimeBlockers, listLostServices } from '../downtime.ts'
@@ -189,6 +189,13 @@ function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootPr
   // The host is not power-cycled after an abort, because the operator may be working at its console.
   if (run.abortedBy !== undefined)
     return editor.stop('reboot-hung', `${overdueMessage}. To stop waiting for the host, abort with --force.`)
+  // The power failure plan has told the owner that the watchdog will not start the host.
+  const wasLeftOff = Object.values(draft.state.powerOutages).some(({ hosts }) => {
+    const { leftAlone, unseen, offAt } = hosts[host] ?? {}
+    return leftAlone && !unseen && offAt !== undefined && isReached(editor.host.since, offAt)
+  })
+  if (wasLeftOff)
+    return editor.stop('reboot-hung', `${host} was left off after the power failure. Press its power button.`)
   // If the host hung while shutting down, the first power cycle boots the trial kernel. If that kernel hangs too, a
   // second power cycle is needed to boot the fallback kernel.
   const maxCycles = trial === 'set' ? 2 : 1
