@@ -4,8 +4,10 @@ import { computeFingerprint } from '../alerts/fingerprint.ts'
 import { findAlertDefinition } from '../alerts/own/catalog.ts'
 import { isCheckAlert } from '../checks/catalog.ts'
 import { formatCount, limitLines } from '../format.ts'
+import { isFailedHost } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import {
+  formatNameList,
   formatNamesWithState,
   formatPastSummary,
   formatProgressText,
@@ -202,6 +204,7 @@ function buildProblemText(context: NotificationContext): ProblemText {
     due: undefined,
     action: undefined,
     effects: [],
+    ...(isFailedHost(record.cause) && { title: `${formatNameList(record.cause.hosts ?? [])} had failed`, detail: '' }),
   }
   const problem = toProblem({ ...record.cause, ...(record.goneMs === undefined ? {} : settlingFields) }, members, nowMs)
   const { detail, doing, due, action, planned, acknowledgedBy } = problem
