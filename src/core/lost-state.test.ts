@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { POLICY } from '../../test/faces/situation.ts'
+import { applyChanges } from '../../test/support/core/apply-changes.ts'
 import { decide } from './decide.ts'
-import { applyChanges } from './state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
 import type { Policy } from './state/policy.ts'
 import type { Input, LoadedBreadcrumb, State } from './state/types.ts'

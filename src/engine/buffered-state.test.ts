@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { applyChanges } from '../../test/support/core/apply-changes.ts'
 import { FakeJournal, POLICY } from '../../test/support/engine/fakes.ts'
 import type { AlertNote, AlertUpdate } from '../core/alert-catalog/types.ts'
-import { applyChanges } from '../core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
 import type { Change, Decision, Event } from '../core/state/types.ts'
 import { BufferedStateStore } from './buffered-state.ts'

@@ -1,7 +1,7 @@
 import type { AlertNote, AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { updateBuiltInAlerts } from '../../src/core/alerts/own/update-alerts.ts'
 import type { EventCode } from '../../src/core/codes.ts'
-import { applyChanges, toDurableSnapshot } from '../../src/core/state/apply.ts'
+import { toDurableSnapshot } from '../../src/core/state/apply.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import type { OutletProgress, PowerOperation, PowerRequest } from '../../src/core/state/features/power.ts'
 import { initialState } from '../../src/core/state/initial.ts'
@@ -18,6 +18,7 @@ import type {
 import type { Instant } from '../../src/core/time.ts'
 import { BOOT, NOON } from '../faces/clock.ts'
 import { healthySiteState } from '../faces/situation.ts'
+import { applyChanges } from '../support/core/apply-changes.ts'
 
 const WAKE: Input = { kind: 'wake' }
 

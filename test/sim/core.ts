@@ -3,9 +3,10 @@ import { buildClusterModel } from '../../src/core/cluster/model.ts'
 import { buildPeerViewFromModel } from '../../src/core/cluster/peer-view.ts'
 import { decide } from '../../src/core/decide.ts'
 import { hasOutletsToRestore } from '../../src/core/restart.ts'
-import { applyChanges, toDurableSnapshot } from '../../src/core/state/apply.ts'
+import { toDurableSnapshot } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { stepUpdates } from '../../src/core/updates/step.ts'
+import { applyChanges } from '../support/core/apply-changes.ts'
 
 /** The functions that the simulation drives. They are passed in, so that a mutant can replace the real core. */
 export type Core = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { findNewerTag, formatImageReference, isVersion, parseReference } from './reference.ts'
+import { findTagUpdates, formatImageReference, isVersion, parseReference } from './reference.ts'
 
 const DIGEST = `sha256:${'ab'.repeat(32)}`
 
@@ -41,7 +41,7 @@ test.each([
   ['v2.1.0', 'v2.0.9 v2.1.0', undefined],
 ])('for the tag %s, the newest update among %s is %s', (tag, tags, newest) => {
   expect(isVersion(tag)).toBe(true)
-  expect(findNewerTag(tag, tags.split(' '))).toBe(newest)
+  expect(findTagUpdates(tag, tags.split(' ')).newerTag).toBe(newest)
 })
 
 test.each(['latest', 'sha-1234567', '123a456', '1.2-g12ab345'])('the tag %s is not treated as a version', (tag) => {

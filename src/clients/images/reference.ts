@@ -166,7 +166,3 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
   ]
   return { newerTag, closerTags: closerTags.length > 0 ? closerTags : undefined }
 }
-
-export function findNewerTag(tag: string, tags: readonly string[]): string | undefined {
-  return findTagUpdates(tag, tags).newerTag
-}

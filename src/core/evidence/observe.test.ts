@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { POLICY } from '../../../test/faces/situation.ts'
+import { applyChanges } from '../../../test/support/core/apply-changes.ts'
 import { decide } from '../decide.ts'
-import { applyChanges } from '../state/apply.ts'
 import type { Evidence } from '../state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../state/initial.ts'
 

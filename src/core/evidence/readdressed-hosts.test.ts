@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { ago, NOON } from '../../../test/faces/clock.ts'
 import { healthySiteState, hostNow, POLICY } from '../../../test/faces/situation.ts'
+import { applyChanges } from '../../../test/support/core/apply-changes.ts'
 import { decide } from '../decide.ts'
-import { applyChanges } from '../state/apply.ts'
 import { findReaddressedHosts } from './readdressed-hosts.ts'
 
 const moved = {

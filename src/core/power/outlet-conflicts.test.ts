@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { healthySiteState, POLICY, powerCyclingState } from '../../../test/faces/situation.ts'
+import { applyChanges } from '../../../test/support/core/apply-changes.ts'
 import { decide } from '../decide.ts'
-import { applyChanges } from '../state/apply.ts'
 import { initialState } from '../state/initial.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
 import type { HostRecord, Input, PinnedDeviceIdentity, State } from '../state/types.ts'

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_POLICY } from '../../../test/support/config/defaults.ts'
-import { applyChanges, isDurable, toDurableSnapshot } from './apply.ts'
+import { applyChanges } from '../../../test/support/core/apply-changes.ts'
+import { isDurable, toDurableSnapshot } from './apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from './initial.ts'
 import type { Change, OutletRecord } from './types.ts'
 

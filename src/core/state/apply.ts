@@ -8,13 +8,6 @@ import {
   type State,
 } from './types.ts'
 
-/** Returns a new state with `changes` applied. The given state is not modified. */
-export function applyChanges(state: State, changes: readonly Change[]): State {
-  const applier = new ChangeApplier(state)
-  for (const change of changes) applier.put(change)
-  return applier.state
-}
-
 /**
  * Applies changes one by one without modifying the original state. Each collection is copied on its first change, and
  * later changes modify the copy in place. This avoids repeated copying when one decision changes thousands of rows.

@@ -1,6 +1,6 @@
 import type { World } from '../types.ts'
 import { isAddressUp } from './serving.ts'
-import type { Cluster, Node, Storage } from './types.ts'
+import type { Node, Storage } from './types.ts'
 
 /**
  * Reports whether a node can currently use the storage. A storage with a `serverHost` is active only while that
@@ -37,11 +37,4 @@ export function hasStaleAvailableStatus(world: World, storage: Storage, node: No
 
 export function storageUsedBytes(storage: Storage): number {
   return storage.full ? Math.floor(storage.totalBytes * 0.97) : storage.usedBytes
-}
-
-/** Returns the state of every storage on one node, in configuration order. */
-export function listNodeStorages(world: World, cluster: Cluster, node: Node) {
-  return cluster.storages.map((storage) => {
-    return { storage, active: isStorageActive(world, storage, node), usedBytes: storageUsedBytes(storage) }
-  })
 }
