@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { DAY_MS } from '../core/time.ts'
 import { callerNameSchema, durationMsSchema, futureTimeSchema, pastTimeSchema, singleLineString } from './values.ts'
 
 export const codedErrorSchema = z.object({ code: z.string(), sentence: z.string() })
@@ -113,7 +114,7 @@ const powerSwitchRequestSchema = z
     holdMs: z
       .int()
       .min(0)
-      .max(86_400_000)
+      .max(DAY_MS)
       .optional()
       .describe('how long the outlet stays off during a power cycle; overrides the configured value'),
     untilMs: z

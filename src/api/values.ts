@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { DAY_MS } from '../core/time.ts'
 
 export const isoTimestampSchema = z.iso.datetime().describe('a timestamp in UTC')
 
@@ -40,7 +41,7 @@ export const commentSchema = z.string().max(500).regex(SINGLE_LINE_PATTERN, SING
 export const durationMsSchema = z
   .int()
   .min(1000)
-  .max(366 * 86_400_000)
+  .max(366 * DAY_MS)
 
 export const siteProblemSchema = z.object({
   severity: z.enum(['critical', 'warning']),

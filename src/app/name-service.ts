@@ -4,6 +4,7 @@ import { describeProvider, getDependencies, listServices } from '../core/depende
 import { formatList } from '../core/format.ts'
 import type { Provider } from '../core/state/features/dependencies.ts'
 import type { Input, State } from '../core/state/types.ts'
+import { DAY_MS } from '../core/time.ts'
 import { AddressBook, installAddressBook } from '../io/dns/address-book.ts'
 import { isSilent, systemDns } from '../io/dns/system.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -23,7 +24,7 @@ const REFRESH_INTERVAL_MS = 60_000
 const CHECK_AFTER_MS = 10_000
 /** A name server that responds but cannot resolve names usually follows a brief loss of the internet connection. */
 const REPORT_UPSTREAM_AFTER_MS = 300_000
-const FORGET_UNUSED_AFTER_MS = 30 * 24 * 3_600_000
+const FORGET_UNUSED_AFTER_MS = 30 * DAY_MS
 
 /** Keeps the addresses of all configured names fresh and stored, and reports when names cannot be resolved. */
 export class NameService {

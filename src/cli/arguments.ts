@@ -2,9 +2,10 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { closestMatch } from '../config/problems/closest-match.ts'
 import type { TimeZoneCalendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
+import { DAY_MS } from '../core/time.ts'
 import type { ExitStatus } from './exit-codes.ts'
 
-const MAX_DURATION_MS = 366 * 86_400_000
+const MAX_DURATION_MS = 366 * DAY_MS
 
 type ParsedDuration = Result<{ ms: number }, Failure<{ exit: ExitStatus }>>
 

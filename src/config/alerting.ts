@@ -1,5 +1,6 @@
 import type { AlertPolicy, ChannelPolicy } from '../core/alerts/policy.ts'
 import { DEAD_HOST_INHIBITIONS } from '../core/alerts/routing/muting.ts'
+import { HOUR_MS } from '../core/time.ts'
 import { exactTypeChecker } from './exactly.ts'
 import { receiverSchema, routeSchema } from './schema/alerts.ts'
 import type { ParsedChannel } from './schema/channels.ts'
@@ -56,7 +57,7 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
     inhibitions: [...DEAD_HOST_INHIBITIONS, ...inhibit],
     relayWaitMs: configuration.relay?.waitMs,
     disabled: disable,
-    remindEveryMs: alerts.remindEveryMs ?? 4 * 3_600_000,
+    remindEveryMs: alerts.remindEveryMs ?? 4 * HOUR_MS,
     remindsOfNotices: alerts.remindEveryMs !== undefined,
   })
 }

@@ -1,8 +1,9 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../core/time.ts'
 import { Secret, type SecretKind } from './secret.ts'
 
-const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+const UNIT_MS: Record<string, number> = { ms: 1, s: SECOND_MS, m: MINUTE_MS, h: HOUR_MS, d: DAY_MS }
 const DURATION_PATTERN = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+$/
 
 /** Parses a duration such as `90s`, `10m` or `1h30m` into milliseconds. Returns undefined if it is invalid. */
@@ -32,7 +33,7 @@ export function formatDuration(ms: number): string {
 /** The error message for an invalid duration. */
 export const INVALID_DURATION_MESSAGE = 'expected a duration such as 30s, 10m or 1h30m'
 
-const TEN_YEARS_MS = 3650 * 86_400_000
+const TEN_YEARS_MS = 3650 * DAY_MS
 
 /** The schema of a duration such as `30s`, `10m` or `1h30m`. The parsed value is in milliseconds. */
 export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>

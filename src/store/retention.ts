@@ -1,5 +1,5 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
-import type { Instant } from '../core/time.ts'
+import { DAY_MS, type Instant } from '../core/time.ts'
 import { ClockStabilityTracker } from './clock-stability.ts'
 
 export type RetentionLimits = {
@@ -9,7 +9,7 @@ export type RetentionLimits = {
   readonly maxEvents: number
 }
 
-export const DEFAULT_RETENTION: RetentionLimits = { retentionMs: 90 * 86_400_000, maxEvents: 200_000 }
+export const DEFAULT_RETENTION: RetentionLimits = { retentionMs: 90 * DAY_MS, maxEvents: 200_000 }
 
 /** One transaction removes at most this many rows, which takes about a millisecond. */
 const BATCH_SIZE = 500

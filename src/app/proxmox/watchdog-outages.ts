@@ -1,11 +1,12 @@
 import { explainDowntimeCausedByWatchdog } from '../../core/cluster/watchdog-outages.ts'
 import type { Event } from '../../core/state/types.ts'
+import { DAY_MS } from '../../core/time.ts'
 
 /**
  * How far back to search the event history. Older shutdowns are ignored: if a host stays off this long, an operator has
  * probably left it off on purpose.
  */
-const LOOKBACK_MS = 14 * 86_400_000
+const LOOKBACK_MS = 14 * DAY_MS
 const MAX_CACHE_ENTRIES = 1_000
 
 /**

@@ -5,6 +5,7 @@ import type { ReportContent } from '../../core/alerts/delivery/compose.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
 import { getMeta } from '../../core/state/initial.ts'
 import type { ServiceChange, State } from '../../core/state/types.ts'
+import { DAY_MS, HOUR_MS } from '../../core/time.ts'
 import { toMessageLines, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
 import type { ChannelTestResult } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -22,10 +23,10 @@ export type ReportScheduleDeps = {
 
 /** The schedule is polled, because the wall clock can jump. The first interval lets the checks read their data. */
 const POLL_INTERVAL_MS = 10 * 60_000
-const RETRY_INTERVAL_MS = 3_600_000
+const RETRY_INTERVAL_MS = HOUR_MS
 const MAX_ATTEMPTS = 6
 /** Due times that are closer than this belong to the same report, for example after a change of the time zone. */
-const SAME_REPORT_MS = 3 * 86_400_000
+const SAME_REPORT_MS = 3 * DAY_MS
 
 /** Returns the most recent time at which the report was due, in Unix milliseconds. */
 function findLastDueMs({ day, at }: NonNullable<Configuration['report']>, nowMs: number): number {

@@ -9,6 +9,7 @@ import {
 } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, RebootVerdict } from '../../core/reboots/types.ts'
 import type { Result } from '../../core/result.ts'
+import { HOUR_MS } from '../../core/time.ts'
 import { JournalEntryDecoder } from './entries.ts'
 import { BinaryFileError, decodeLine, readRawLines } from './raw-lines.ts'
 
@@ -202,7 +203,7 @@ const OUT_OF_ORDER_MESSAGE = 'logs that are out of order: put the oldest file fi
  * A journal is considered out of order if its timestamps go back further than this. Smaller jumps can be caused by a
  * clock correction after a boot.
  */
-const MAX_CLOCK_CORRECTION_MS = 12 * 3_600_000
+const MAX_CLOCK_CORRECTION_MS = 12 * HOUR_MS
 
 function isChronological(boots: readonly (readonly JournalLine[])[]): boolean {
   const boundaryLines = boots.flatMap((lines) => [lines[0], lines.at(-1)]).filter((line) => line !== undefined)

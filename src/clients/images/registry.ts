@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { formatDurationText } from '../../core/format.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import type { Failure, Result } from '../../core/result.ts'
+import { HOUR_MS } from '../../core/time.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 import { DIGEST_PATTERN, DOCKER_HUB } from './reference.ts'
@@ -38,7 +39,7 @@ export const MAX_TAG_PAGES = 200
  * quickly. For example, public.ecr.aws allows one anonymous pull per second.
  */
 const DEFAULT_RETRY_DELAY_MS = 2_000
-const DEFAULT_RATE_LIMIT_PAUSE_MS = 3_600_000
+const DEFAULT_RATE_LIMIT_PAUSE_MS = HOUR_MS
 
 type RegistryResponse = HttpResponse | Failure
 type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { HOUR_MS } from '../../core/time.ts'
 import { tlsSchema } from '../../io/tls/pinning.ts'
 import { duration, secret } from '../values.ts'
 import { section } from './section.ts'
@@ -33,7 +34,7 @@ export const relaySchema = section({
     .url({ protocol: /^https?$/ })
     .describe('The URL of the other watchdog instance that relays alerts, such as `http://10.0.0.8:8000`.'),
   tls: tlsSchema().optional(),
-  waitMs: duration(0, 3_600_000)
+  waitMs: duration(0, HOUR_MS)
     .prefault('0s')
     .describe(
       'How long to delay an incoming alert before checking whether the other watchdog instance has delivered it. Use `0s` on the first instance and about `30s` on the second.',

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { HOUR_MS } from '../../core/time.ts'
 import { tlsSchema } from '../../io/tls/pinning.ts'
 import { duration, secret } from '../values.ts'
 import { section } from './section.ts'
@@ -42,7 +43,7 @@ export const imagesSchema = section({
     .array(repositorySchema)
     .prefault([])
     .describe('Git repositories to search for image references. They are cloned for each check, which requires `git`.'),
-  everyMs: duration(3_600_000).prefault('1d').describe('Interval between checks. Must be at least one hour.'),
+  everyMs: duration(HOUR_MS).prefault('1d').describe('Interval between checks. Must be at least one hour.'),
   ignore: z.array(z.string().min(1)).prefault([]).describe('Images and files to exclude; `*` matches any text.'),
   registries: z
     .array(registrySchema)

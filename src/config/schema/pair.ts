@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { DAY_MS } from '../../core/time.ts'
 import { duration, entryName, secret } from '../values.ts'
 import { section } from './section.ts'
 
@@ -55,7 +56,7 @@ export const leaderElectionSchema = section({
     .describe(
       'Number of other watchdog instances that must also probe a host before it is power-cycled. Without enough probe results, the power cycle is delayed (see `aloneFor`).',
     ),
-  aloneForMs: duration(0, 86_400_000)
+  aloneForMs: duration(0, DAY_MS)
     .prefault('15m')
     .describe(
       'How long to wait for probe results from other instances (see `witnesses`) before power-cycling a dead host.',

@@ -1,8 +1,7 @@
 import { formatDurationText } from '../format.ts'
+import { DAY_MS } from '../time.ts'
 import { createFinding } from './finding.ts'
 import type { AlertingPath, AuditFinding } from './types.ts'
-
-const WEEK_MS = 7 * 86_400_000
 
 /** Checks that alerts would reach a user, and that a failure of the watchdog itself would be noticed. */
 export function notificationFindings(path: AlertingPath): readonly AuditFinding[] {
@@ -47,7 +46,7 @@ function drillFindings({ drill, nowMs, channels: names }: AlertingPath): AuditFi
   if (drill === undefined || names.length === 0) return []
   const remedy = 'Run proxmox-watchdog alerts drill to test every channel.'
   if (drill.lastOk === false) return [createFinding('drill-failed', 'The last alert delivery drill failed.', remedy)]
-  if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= WEEK_MS) return []
+  if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= 7 * DAY_MS) return []
   const sentence =
     drill.lastOkMs === undefined
       ? 'The notification channels have not been tested with a drill yet.'

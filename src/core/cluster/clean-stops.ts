@@ -1,6 +1,6 @@
 import { formatGuestName } from '../format.ts'
 import type { CleanStop } from '../state/features/evidence.ts'
-import { elapsedMs } from '../time.ts'
+import { DAY_MS, elapsedMs, HOUR_MS } from '../time.ts'
 import { type GuestRuns, wasRunningOn } from './guest-runs.ts'
 import type { ClusterModel, NodeModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
@@ -19,7 +19,7 @@ export type CleanStopIndicators = Readonly<
  * How long a node may stay off after a clean shutdown before an alert fires. It does not apply to a configured host
  * that its owner has shut down (power/absence.ts).
  */
-export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
+export const CLEAN_SHUTDOWN_GRACE_MS = HOUR_MS
 
 /**
  * How long a node may stay up after it appears to begin shutting down. After that, the shutdown is treated as a false
@@ -27,7 +27,7 @@ export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
  */
 const UNCONFIRMED_STOP_TIMEOUT_MS = 300_000
 /** How long to remember that a node went down on purpose. After that, it is treated like any other offline node. */
-const CLEAN_STOP_RETENTION_MS = 24 * 3_600_000
+const CLEAN_STOP_RETENTION_MS = DAY_MS
 
 /**
  * Updates the record of which nodes are shutting down or rebooting on purpose. Call it on every evaluation, passing the

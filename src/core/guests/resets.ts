@@ -11,7 +11,7 @@ import type {
   WatchdogAction,
   WatchdogDevice,
 } from '../state/features/guests.ts'
-import { elapsedMs, type Instant } from '../time.ts'
+import { elapsedMs, HOUR_MS, type Instant } from '../time.ts'
 
 /**
  * The updated monitoring state of a VM. `resetSource` is set if the VM's watchdog has just been found to have expired.
@@ -28,7 +28,7 @@ export const RESET_EVIDENCE_WAIT_MS = 180_000
  * The maximum expected delay of the journal. A watchdog expiry may appear in the journal this long after another
  * source, such as the guest agent, reported it.
  */
-const JOURNAL_LAG_MS = 3_600_000
+const JOURNAL_LAG_MS = HOUR_MS
 const MAX_STORED_JOURNAL_LINES = 20
 
 export type QemuEvent = { readonly vmid: number; readonly event: string; readonly line: string }

@@ -1,3 +1,4 @@
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../time.ts'
 import { type CivilTime, type TimeZoneCalendar, UTC } from './calendar.ts'
 
 /**
@@ -13,11 +14,11 @@ export const INVALID_TIME_HINT =
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const FILLER_WORDS = new Set(['at', 'on', 'last', 'the'])
 const DURATION_UNITS: readonly (readonly [RegExp, number])[] = [
-  [/^s(?:ec(?:ond)?s?)?$/, 1_000],
-  [/^m(?:in(?:ute)?s?)?$/, 60_000],
-  [/^h(?:(?:ou)?rs?)?$/, 3_600_000],
-  [/^d(?:ays?)?$/, 86_400_000],
-  [/^w(?:eeks?)?$/, 604_800_000],
+  [/^s(?:ec(?:ond)?s?)?$/, SECOND_MS],
+  [/^m(?:in(?:ute)?s?)?$/, MINUTE_MS],
+  [/^h(?:(?:ou)?rs?)?$/, HOUR_MS],
+  [/^d(?:ays?)?$/, DAY_MS],
+  [/^w(?:eeks?)?$/, 7 * DAY_MS],
 ]
 const MAX_INPUT_LENGTH = 40
 
@@ -76,7 +77,7 @@ function parseRelative(input: string, nowMs: number, calendar: TimeZoneCalendar)
     if (unitMs === undefined) return undefined
     // Fractional days are treated as a fixed duration.
     const isInteger = !count?.includes('.')
-    if (unitMs >= 86_400_000 && isInteger) days += (Number(count) * unitMs) / 86_400_000
+    if (unitMs >= DAY_MS && isInteger) days += (Number(count) * unitMs) / DAY_MS
     else ms += Number(count) * unitMs
   }
   const now = calendar.toLocalTime(nowMs)

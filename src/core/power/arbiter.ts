@@ -14,7 +14,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import { getPolicyIndex, indexByName } from '../state/policy-index.ts'
 import { listOperations, listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
-import { addMs, elapsedMs } from '../time.ts'
+import { addMs, elapsedMs, HOUR_MS } from '../time.ts'
 import { firstUsableDeviceLevel } from './level.ts'
 import { findDevicePolicy, listIntentionallyOffOutlets } from './outlets.ts'
 import { describeRequest, endRequest, findWinningRequest } from './requests.ts'
@@ -313,4 +313,4 @@ function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
  * The lifetime of a power-on request. Expiry is harmless: once the power operation has started, it keeps retrying even
  * without the request.
  */
-export const POWER_ON_REQUEST_TTL_MS = 3_600_000
+export const POWER_ON_REQUEST_TTL_MS = HOUR_MS

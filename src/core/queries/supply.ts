@@ -3,7 +3,7 @@ import type { UpsReading } from '../state/features/ups-observation.ts'
 import { memoizeByCollection } from '../state/memoize.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../state/ups-policy.ts'
-import { elapsedMs, type Instant } from '../time.ts'
+import { elapsedMs, HOUR_MS, type Instant } from '../time.ts'
 
 /**
  * If a UPS stops responding while on mains power, host recovery is blocked for this long. A real power failure would be
@@ -17,7 +17,7 @@ export const UNRESPONSIVE_UPS_RECOVERY_DELAY_MS = 10 * 60_000
  * reported no runtime, the estimate is `DEFAULT_ASSUMED_BATTERY_RUNTIME_MS`.
  */
 const MIN_ASSUMED_BATTERY_RUNTIME_MS = 30 * 60_000
-const DEFAULT_ASSUMED_BATTERY_RUNTIME_MS = 2 * 3_600_000
+const DEFAULT_ASSUMED_BATTERY_RUNTIME_MS = 2 * HOUR_MS
 const BATTERY_RUNTIME_MARGIN_MS = 10 * 60_000
 /**
  * If a UPS stays unresponsive, its battery is eventually presumed empty. Host recovery is then blocked for this much

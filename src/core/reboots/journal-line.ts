@@ -1,3 +1,4 @@
+import { DAY_MS } from '../time.ts'
 import { parseMonthName } from './months.ts'
 
 /**
@@ -180,7 +181,7 @@ export function lastJournalLine(lines: readonly string[]): JournalLine | undefin
 }
 
 /** The length of `PLACEHOLDER_YEAR`, which is a leap year. */
-const YEAR_MS = 366 * 86_400_000
+const YEAR_MS = 366 * DAY_MS
 export const HALF_YEAR_MS = YEAR_MS / 2
 
 /** Returns the milliseconds between two lines of a log. The result is negative if the clock went backwards. */

@@ -11,7 +11,7 @@ import { getHostRecord } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
-import { addMs, elapsedMs, isReached } from '../time.ts'
+import { addMs, elapsedMs, HOUR_MS, isReached } from '../time.ts'
 
 /** A host that stays in standby for this long is off. One in a boot loop passes through standby within seconds. */
 const LASTING_STANDBY_MS = 5 * 60_000
@@ -20,7 +20,7 @@ const MAX_BOOT_GRACES = 2
 /** The time that a failing poll of a power device may take. */
 const DEVICE_TIMEOUT_MS = 30_000
 /** The time of day identifies a shutdown only if it is more recent than this. */
-const RECENT_STOP_MS = 12 * 3_600_000
+const RECENT_STOP_MS = 12 * HOUR_MS
 const MAX_LISTED_GUESTS = 20
 
 /**

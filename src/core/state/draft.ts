@@ -1,6 +1,6 @@
 import type { InboxItem } from '../alert-catalog/types.ts'
 import { EVENT_CODES, type EventCode, type Severity } from '../codes.ts'
-import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { elapsedMs, HOUR_MS, type Instant, isReached } from '../time.ts'
 import { ChangeApplier } from './apply.ts'
 import { getHostRecord, getMeta, getRoundState } from './initial.ts'
 import type {
@@ -20,7 +20,7 @@ import type {
  * The maximum time to sleep between decisions. If the clock is set to 1970 at boot, stored deadlines appear to be
  * decades away. Without this limit, the watchdog would sleep until then.
  */
-const MAX_SLEEP_MS = 3_600_000
+const MAX_SLEEP_MS = HOUR_MS
 
 /**
  * Collects the state changes, events and effects of one decision. Each change is applied to `state` immediately, so

@@ -3,7 +3,7 @@ import { isIdle } from '../queries/plan-progress.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import { getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import { elapsedMs } from '../time.ts'
+import { elapsedMs, HOUR_MS } from '../time.ts'
 import { guestKey } from './guests/progress.ts'
 import { cephFlagsToClear } from './ha/ceph-flags.ts'
 import { mustRearmHa } from './ha/release.ts'
@@ -11,7 +11,7 @@ import { endLeases } from './hosts/leases.ts'
 import type { OutageEditor } from './outage-editor.ts'
 
 const MAX_KEPT_OUTAGES = 50
-const WATT_MS_PER_WH = 3_600_000
+const WATT_MS_PER_WH = HOUR_MS
 
 /** Marks the power failure as over and reports a summary. Its record is kept, and the oldest records are pruned. */
 export function endOutage(edit: OutageEditor): void {

@@ -3,7 +3,7 @@ import { formatDurationText, formatGuestName, formatList, stripFinalPeriod } fro
 import { isHeldByPlan, isShutdownOver } from '../queries/plan-progress.ts'
 import { estimateMaxBatteryRuntimeMs, getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
 import type { HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
-import { elapsedMs } from '../time.ts'
+import { DAY_MS, elapsedMs } from '../time.ts'
 import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
 import { startGuests } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
@@ -17,7 +17,7 @@ import { endOutage } from './report.ts'
  * The maximum duration of the restore phase. After that, the power failure plan ends even if hosts or guests are still
  * down. Automatic recovery or an operator must then bring them back. Operators are notified long before this limit.
  */
-const MAX_RESTORE_MS = 24 * 3_600_000
+const MAX_RESTORE_MS = DAY_MS
 /**
  * Limits how long the restore phase waits for nodes to boot, as a multiple of the boot timeout. After that, the
  * watchdog arms HA and starts the guests even if some nodes are still down.

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
+import { HOUR_MS } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { FirstChannelBackfill, RemovedChannelTracker } from './delivery/dead-letters.ts'
 import { expireDeliveries } from './delivery/dead-letters.ts'
@@ -34,7 +35,7 @@ const MAX_STARTUP_BATCHES = 50
 const MIN_SLEEP_MS = 250
 
 /** The maximum time that the dispatcher sleeps. This limits how long a change of the system clock can go unnoticed. */
-const MAX_SLEEP_MS = 3_600_000
+const MAX_SLEEP_MS = HOUR_MS
 
 type IterationResult = 'more' | 'done' | 'unwritable'
 /** One step of the dispatch loop. It returns true if it has more work. */

@@ -7,6 +7,7 @@ import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { failure } from '../../core/result.ts'
+import { DAY_MS } from '../../core/time.ts'
 import type { AlertStore, TransactionResult } from '../../ports/alert-store.ts'
 import type { AlertingResponse, SilenceRequest } from '../../ports/alerting.ts'
 import type { AlertingObservation, AlertingSetup } from './deps.ts'
@@ -36,7 +37,7 @@ export function executeAcknowledge(tx: AlertTransaction, id: number, by: string,
   return successResponse('acknowledged', `Acknowledged: ${summary}.`)
 }
 
-const MAX_SILENCE_MS = 366 * 86_400_000
+const MAX_SILENCE_MS = 366 * DAY_MS
 const MAX_MATCHERS = 50
 const MAX_EXAMINED_ALERTS = 1_000
 

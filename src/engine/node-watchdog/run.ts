@@ -4,7 +4,7 @@ import { buildDisarmObservation } from '../../core/node-watchdog/observation.ts'
 import type { DisarmObservation, DisarmStep, NodeInspection } from '../../core/node-watchdog/types.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
-import { elapsedMs, type Instant } from '../../core/time.ts'
+import { elapsedMs, HOUR_MS, type Instant } from '../../core/time.ts'
 import type { Action, Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -31,7 +31,7 @@ export type DisarmRunDeps = {
 const POLL_MS = 2_000
 const REARM_OVERDUE_MS = 300_000
 const MAX_PROGRESS_STEPS = 100
-const MAX_SLEEP_MS = 3_600_000
+const MAX_SLEEP_MS = HOUR_MS
 const REFRESHED_SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
 /** The failure codes that a retry cannot fix. */
 const PERMANENT_FAILURES: ReadonlySet<string> = new Set([

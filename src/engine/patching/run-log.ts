@@ -2,7 +2,7 @@ import { formatDurationText } from '../../core/format.ts'
 import { applyPatchReport, type PatchReport, type PatchRun, summarizePatchRun } from '../../core/patching/run.ts'
 import type { Result } from '../../core/result.ts'
 import type { Input } from '../../core/state/types.ts'
-import { elapsedMs } from '../../core/time.ts'
+import { elapsedMs, HOUR_MS } from '../../core/time.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
@@ -13,7 +13,7 @@ export const MAX_PATCHED_GUESTS = 1_000
  * A patch run times out if Ansible sends no report for this long. The value exceeds the time that any single playbook
  * task may take.
  */
-export const REPORT_TIMEOUT_MS = 3 * 3_600_000
+export const REPORT_TIMEOUT_MS = 3 * HOUR_MS
 
 export type PatchRunLogDeps = {
   readonly clock: Clock

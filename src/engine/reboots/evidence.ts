@@ -1,6 +1,7 @@
 import { extractEventEvidence, getRebootHistoryWindow, type RebootWindow } from '../../core/reboots/event-evidence.ts'
 import { firstJournalLine, lastJournalLine, msBetweenLines, parseJournalLine } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, ExternalEvidence, RebootEvidence } from '../../core/reboots/types.ts'
+import { HOUR_MS } from '../../core/time.ts'
 import type { JournalTailStore, NodeKey, NodeObservation } from '../../ports/journal-tails.ts'
 import type { RebootWatchDeps } from './deps.ts'
 import type { BootLogs } from './read-boots.ts'
@@ -27,7 +28,7 @@ export type RebootEvidenceBundle = {
 }
 
 /** The longest expected gap between the last journal line of an idle node and its reboot. */
-const MAX_JOURNAL_IDLE_MS = 2 * 3_600_000
+const MAX_JOURNAL_IDLE_MS = 2 * HOUR_MS
 const LAST_SEEN_TOLERANCE_MS = 30_000
 const DEFAULT_DOWNTIME_MS = 900_000
 const NETCONSOLE_LOOKBACK_MS = 60_000

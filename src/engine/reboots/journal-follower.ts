@@ -2,7 +2,7 @@ import type { ApiFailure } from '../../core/cluster/types.ts'
 import { splitBoots } from '../../core/reboots/boots.ts'
 import { msBetweenLines, parseJournalLine, stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { CodedFailure } from '../../core/result.ts'
-import type { Instant } from '../../core/time.ts'
+import { HOUR_MS, type Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 import type { JournalTailStore, NodeKey } from '../../ports/journal-tails.ts'
@@ -37,7 +37,7 @@ export type JournalFollowerDeps = {
 
 /** The number of most recent lines to read when there is no cursor. */
 const INITIAL_LINE_COUNT = 300
-const RECENT_LINES_WINDOW_MS = 3_600_000
+const RECENT_LINES_WINDOW_MS = HOUR_MS
 const MAX_BYTES = 512 * 1024
 /**
  * The retry delay if reading the journal is forbidden or not supported. Polling continues, because a missing privilege

@@ -1,6 +1,7 @@
 import { activePowerOutage } from '../../core/queries/supply.ts'
 import { getClusterFeeds } from '../../core/state/initial.ts'
 import type { Input, State } from '../../core/state/types.ts'
+import { DAY_MS } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { HostShell } from '../../ports/node-shell.ts'
 
@@ -13,7 +14,7 @@ export type LoginTesterDeps = {
 }
 
 /** A login wakes the disks of some NAS models, so it is tested only once a day. */
-const TEST_INTERVAL_MS = 24 * 3_600_000
+const TEST_INTERVAL_MS = DAY_MS
 /** This is slow enough not to trigger a NAS's protection against repeated failed logins. */
 const RETRY_INTERVAL_MS = 10 * 60_000
 

@@ -1,5 +1,6 @@
 import { isIP, type LookupFunction } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { DAY_MS, HOUR_MS } from '../../core/time.ts'
 import { getErrorCode, isReallyUnknown, systemDns } from './system.ts'
 
 /** The last good addresses of a name, and the wall clock time at which the system resolver returned them. */
@@ -41,9 +42,9 @@ const FALLBACK_AFTER_MS = 1_000
 /** libuv runs two lookups at a time on its four worker threads, and its own queue has no priorities. */
 const MAX_LOOKUPS = 2
 /** The age limit for a remembered address if nothing verifies which machine replies at that address. */
-const MAX_UNVERIFIED_AGE_MS = 24 * 3_600_000
+const MAX_UNVERIFIED_AGE_MS = DAY_MS
 /** Unchanged addresses are stored again after this long, to keep their age accurate. */
-const STORE_INTERVAL_MS = 3_600_000
+const STORE_INTERVAL_MS = HOUR_MS
 
 /** Resolves names with the system resolver, and falls back to their last good addresses if it fails or hangs. */
 export class AddressBook {

@@ -4,6 +4,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { formatDurationText } from '../../core/format.ts'
 import type { Failure } from '../../core/result.ts'
+import { DAY_MS } from '../../core/time.ts'
 import { lookup } from '../dns/address-book.ts'
 import { loadPin, type Pin, type TlsSettings } from '../tls/pinning.ts'
 import { type ExchangeError, exchange } from './exchange.ts'
@@ -152,7 +153,7 @@ function httpFailure(code: HttpFailure['code'], sentence: string, mayHaveArrived
 }
 
 /** Longer `Retry-After` delays are assumed to be mistakes and are capped at this value. */
-const MAX_RETRY_AFTER_MS = 24 * 3_600_000
+const MAX_RETRY_AFTER_MS = DAY_MS
 
 /**
  * Parses a `Retry-After` header (seconds or a date, RFC 9110) into milliseconds. Returns undefined if it is invalid.

@@ -1,3 +1,4 @@
+import { HOUR_MS } from '../../../core/time.ts'
 import { formatPrometheusDuration } from '../duration.ts'
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import { allMatch } from '../matcher.ts'
@@ -13,7 +14,7 @@ import {
 import { type AlertmanagerRoute, effectiveRepeatIntervalMs, matchRoutes } from '../routes.ts'
 
 const SLOW_HEARTBEAT_WARNING_MS = 300_000
-const SLOW_HEARTBEAT_ERROR_MS = 3_600_000
+const SLOW_HEARTBEAT_ERROR_MS = HOUR_MS
 
 /** Checks that the always-firing alert is routed to a dead man's switch, which notices when the alert stops. */
 export const checkDeadMansSwitch: AlertmanagerCheck = (model) => {

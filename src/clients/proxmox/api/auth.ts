@@ -1,6 +1,7 @@
 import { MissingSecretError, type Revealable } from '../../../config/secret.ts'
 import type { ApiFailure } from '../../../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../../../core/result.ts'
+import { HOUR_MS } from '../../../core/time.ts'
 import { redactSecretEncodings } from '../../../io/process/last-output-line.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { ProxmoxAuth } from '../settings.ts'
@@ -78,7 +79,7 @@ export class TokenAuthenticator implements Authenticator {
 }
 
 /** The age at which a login ticket is renewed. Proxmox accepts a ticket for two hours. */
-const TICKET_RENEWAL_MS = 3_600_000
+const TICKET_RENEWAL_MS = HOUR_MS
 
 type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: string; readonly sinceMs: number }
 

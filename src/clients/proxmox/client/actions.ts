@@ -1,7 +1,7 @@
 import { formatDurationText } from '../../../core/format.ts'
 import { failure } from '../../../core/result.ts'
 import type { ClusterAction, ClusterActionByKind } from '../../../core/state/features/cluster-actions.ts'
-import { elapsedMs } from '../../../core/time.ts'
+import { DAY_MS, elapsedMs } from '../../../core/time.ts'
 import type { ApiOutcome, TaskOutcome } from '../../../ports/cluster.ts'
 import type { ClusterActionOutcome } from '../../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
@@ -17,7 +17,7 @@ const GUEST_STOP_MARGIN_MS = 60_000
  * How long to wait for a migration task. It equals the longest migration timeout that can be configured. Callers apply
  * a shorter timeout through their abort signal.
  */
-const MIGRATION_TIMEOUT_MS = 86_400_000
+const MIGRATION_TIMEOUT_MS = DAY_MS
 
 /**
  * Performs an action through the API. If the action starts, stops or migrates a guest, waits for the Proxmox task to

@@ -9,6 +9,7 @@ import type {
   SectionValues,
   TimedReading,
 } from '../../../core/cluster/types.ts'
+import { HOUR_MS } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
 import { getSectionLane, initialDelayMs, isClusterWide, sectionIntervalMs } from './schedule.ts'
@@ -39,7 +40,7 @@ const FAILURES_BEFORE_BACKOFF = 4
  */
 const BATCH_WINDOW_RATIO = 0.1
 /** How long an idle polling loop sleeps. The loop can be woken earlier. */
-const IDLE_SLEEP_MS = 3_600_000
+const IDLE_SLEEP_MS = HOUR_MS
 
 export type SectionReadings = { readonly [S in Section]?: TimedReading<SectionValues[S]> }
 

@@ -1,5 +1,6 @@
 import type { Delivery } from '../../alert-catalog/types.ts'
 import type { Failure, Result } from '../../result.ts'
+import { HOUR_MS } from '../../time.ts'
 
 /** The result of a delivery attempt. A notifier's `SendOutcome` is compatible with this type. */
 export type AttemptResult = Result<
@@ -126,7 +127,7 @@ export function toDeadLetter(delivery: Delivery, code: string, sentence: string)
 const FIRST_RETRY_MS = 5_000
 const MAX_RETRY_MS = 600_000
 /** The upper limit for a retry delay that a notification service requests, for example in a Retry-After header. */
-const MAX_RETRY_AFTER_MS = 3_600_000
+const MAX_RETRY_AFTER_MS = HOUR_MS
 const MIN_RETRY_AFTER_MS = 250
 const JITTER = 0.25
 

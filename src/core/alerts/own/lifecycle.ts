@@ -5,7 +5,7 @@ import { isHostTargeted } from '../../power/managed-elsewhere.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listRequests } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
-import { addMs, type Instant } from '../../time.ts'
+import { addMs, HOUR_MS, type Instant } from '../../time.ts'
 import { computeFingerprint } from '../fingerprint.ts'
 import { buildAlertLabels, buildFiringUpdate, buildResolvedUpdate, isAlertDisabled } from './build-update.ts'
 import { type ConditionAlertName, findAlertCondition, type RegisteredCondition } from './catalog.ts'
@@ -14,7 +14,7 @@ import { targetDisplayName } from './condition.ts'
 
 /** An alert that resolves this many times within an hour is flapping, and keeps firing until it has stabilized. */
 const FLAP_THRESHOLD = 3
-const FLAP_WINDOW_MS = 3_600_000
+const FLAP_WINDOW_MS = HOUR_MS
 const FLAP_COOLDOWN_MS = 600_000
 
 /** The alerts that fired or resolved while the core processed one input. Each list is in reporting order. */

@@ -4,11 +4,11 @@ import type { ClusterModel } from '../../cluster/model-types.ts'
 import { formatDurationText, formatGuestName, formatList } from '../../format.ts'
 import { isExpectedReboot } from '../../reboots/severity.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
-import { elapsedMs } from '../../time.ts'
+import { elapsedMs, HOUR_MS } from '../../time.ts'
 import type { Check, CheckAlert } from '../frame/check.ts'
 
 /** How long the alert about a reboot keeps firing. */
-const REBOOT_ALERT_DURATION_MS = 3_600_000
+const REBOOT_ALERT_DURATION_MS = HOUR_MS
 
 const nodeRebooted: CheckAlert = {
   severity: 'critical',

@@ -1,14 +1,14 @@
 import type { UpsReading } from '../../state/features/ups-observation.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import type { Instant } from '../../time.ts'
+import { HOUR_MS, type Instant } from '../../time.ts'
 import { computeUpsLoadShares, type UpsLoadShares } from '../../ups/battery/load.ts'
 
 /** The default low-battery thresholds, used if the UPS does not report its own. */
 const DEFAULT_LOW_CHARGE_PERCENT = 20
 const DEFAULT_LOW_RUNTIME_MS = 2 * 60_000
 /** The assumed time to recharge an empty battery. Manufacturers state three to eight hours. */
-export const ASSUMED_CHARGING_MS = 5 * 3_600_000
+export const ASSUMED_CHARGING_MS = 5 * HOUR_MS
 
 /**
  * Simulates one UPS battery. The stored energy is expressed as runtime: the number of milliseconds that the battery

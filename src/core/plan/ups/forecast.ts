@@ -6,7 +6,7 @@ import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import { getEffectiveMode, getMeta } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import type { Instant } from '../../time.ts'
+import { DAY_MS, type Instant } from '../../time.ts'
 import { runningGuestsOfHost } from '../../ups/guests/progress.ts'
 import { countRemainingVotes } from '../../ups/ha/quorum.ts'
 import { explainOrder, withOrderedStages } from '../../ups/order.ts'
@@ -24,7 +24,7 @@ import type {
   UpsForecast,
 } from './types.ts'
 
-const HORIZON_MS = 24 * 3_600_000
+const HORIZON_MS = DAY_MS
 /** By default, mains power is assumed to return this long after the simulated shutdown has finished. */
 const MAINS_RETURN_DELAY_MS = 5 * 60_000
 const TIMELINE_EVENT_PATTERN = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/

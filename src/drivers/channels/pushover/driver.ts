@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
+import { HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
 import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
@@ -74,8 +75,8 @@ function fromUrl(url: URL): ShortUrlParseResult<PushoverSettings> {
       user: new InMemorySecret(url.host),
       ...(device === '' ? {} : { device }),
       untilAcknowledged: 'emergency',
-      repeatEvery: 60_000,
-      repeatFor: 3_600_000,
+      repeatEvery: MINUTE_MS,
+      repeatFor: HOUR_MS,
       apiUrl: 'https://api.pushover.net',
       timeout: 10_000,
     },

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { parseJsonObject } from '../../../core/json.ts'
+import { HOUR_MS } from '../../../core/time.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { safeWebUrl } from '../links.ts'
@@ -19,7 +20,7 @@ import type { PushoverSettings } from './driver.ts'
 /** The delay after a server error, as Pushover's documentation requires. */
 const SERVER_ERROR_DELAY_MS = 5_000
 /** How often to retry while the monthly quota is exhausted. The user may buy more messages before the month ends. */
-const QUOTA_WAIT_MS = 3_600_000
+const QUOTA_WAIT_MS = HOUR_MS
 
 /** Distinguishes receipts from request IDs. A receipt is the ID that Pushover returns for an emergency message. */
 const RECEIPT_PATTERN = /^[A-Za-z0-9]{30}$/

@@ -9,6 +9,7 @@ import {
 } from '../../../core/alerts/delivery/rate-limit.ts'
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
 import { formatDurationText } from '../../../core/format.ts'
+import { HOUR_MS } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import type { AlertingObservation } from '../deps.ts'
@@ -30,7 +31,7 @@ export type ChannelWorkerDeps = AlertResenderDeps & {
  * The maximum time that an idle worker sleeps. Workers are normally woken when a message is queued, so this limit is
  * only a fallback.
  */
-const MAX_IDLE_SLEEP_MS = 3_600_000
+const MAX_IDLE_SLEEP_MS = HOUR_MS
 const ERROR_PAUSE_MS = 60_000
 /** An urgent message ends a channel's retry backoff early, but only if the last attempt was at least this long ago. */
 const MIN_URGENT_RETRY_INTERVAL_MS = 30_000

@@ -5,6 +5,7 @@ import { isUrgentRole } from '../../../core/problems/list.ts'
 import type { ProblemRecord } from '../../../core/problems/record.ts'
 import { buildResolutionSummary, isAwaitingGuests } from '../../../core/problems/resolution.ts'
 import type { Cause } from '../../../core/problems/types.ts'
+import { HOUR_MS } from '../../../core/time.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
 import { queueUpdate } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
@@ -36,7 +37,7 @@ const MIN_EDIT_INTERVAL_MS = 60_000
  */
 export const DEPENDENT_ALERT_GRACE_MS = 120_000
 /** How long an ended problem is retained. This is long enough for events deferred by quiet hours to be sent. */
-const ENDED_PROBLEM_RETENTION_MS = 26 * 3_600_000
+const ENDED_PROBLEM_RETENTION_MS = 26 * HOUR_MS
 
 /** Keeps the notifications about each problem up to date, and closes a problem once its root cause has cleared. */
 export class ProblemTracker {

@@ -1,5 +1,6 @@
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
 import { formatList } from '../../../core/format.ts'
+import { HOUR_MS } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
 import type { AlertingObservation } from '../deps.ts'
@@ -134,7 +135,7 @@ export class UplinkMonitor {
   }
 }
 
-const DEAD_LETTER_REPORT_INTERVAL_MS = 3_600_000
+const DEAD_LETTER_REPORT_INTERVAL_MS = HOUR_MS
 
 /**
  * Reports failures and recoveries of the alert pipeline itself. Undeliverable messages are reported at most once an

@@ -3,7 +3,7 @@ import { composeTestMessage } from '../../../core/alerts/delivery/compose.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import { nextTimeOfDayMs } from '../../../core/alerts/routing/routing.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
-import { DAY_MS } from '../../../core/time.ts'
+import { DAY_MS, HOUR_MS } from '../../../core/time.ts'
 import type { ChannelTestResult, DrillReport } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBackResult, SendOutcome } from '../../../ports/notifier.ts'
@@ -31,7 +31,7 @@ type StoredDrillState = {
 
 /** The minimum delay between startup and the first scheduled drill (a test of alert delivery). */
 const STARTUP_DELAY_MS = 30_000
-const MAX_SLEEP_MS = 3_600_000
+const MAX_SLEEP_MS = HOUR_MS
 const STORE_KEY = 'state'
 
 /**
