@@ -12,15 +12,8 @@ import { formatDurationText, formatLocalTime, formatTimeUntil } from '../../api/
 import { severityRank } from '../../core/alert-catalog/severity.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Style, sanitizeLine } from '../text/paint.ts'
+import { SEVERITY_STYLE, type Style, sanitizeLine } from '../text/paint.ts'
 import { type Cell, renderTable } from '../text/table.ts'
-
-const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
-  info: undefined,
-  warning: 'yellow',
-  critical: 'red',
-  emergency: 'red',
-}
 
 /** Alert summaries are truncated to this length, because they come from other systems and can be very long. */
 const MAX_SUMMARY_LENGTH = 100
@@ -45,7 +38,7 @@ export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] 
   const ordered = alerts.toSorted((a, b) => rank(a) - rank(b))
   const rows = ordered.map((alert): Cell[] => [
     String(alert.id),
-    { text: alert.severity, style: alert.status === 'resolved' ? undefined : ALERT_STYLE[alert.severity] },
+    { text: alert.severity, style: alert.status === 'resolved' ? undefined : SEVERITY_STYLE[alert.severity] },
     { text: alertStateLabel(alert), style: alert.status === 'resolved' ? 'green' : undefined },
     formatDurationText(alert.started.agoMs),
     truncateLine(alert.name, 40),
@@ -86,7 +79,7 @@ function headerLines(report: AlertReport, { paint, columns }: Canvas): string[] 
   return [
     paint('bold', wrap(`${id}  ${sanitizeLine(title)}`, columns, '  ')),
     wrap(
-      `  ${paint(alert.status === 'resolved' ? 'green' : ALERT_STYLE[alert.severity], describeAlertStatus(alert))}`,
+      `  ${paint(alert.status === 'resolved' ? 'green' : SEVERITY_STYLE[alert.severity], describeAlertStatus(alert))}`,
       columns,
       '  ',
     ),
@@ -159,7 +152,7 @@ export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas
     String(delivery.id),
     delivery.channel,
     delivery.receiver,
-    { text: delivery.severity, style: ALERT_STYLE[delivery.severity] },
+    { text: delivery.severity, style: SEVERITY_STYLE[delivery.severity] },
     formatDurationText(delivery.created.agoMs),
     String(delivery.attempts),
     describeDeliveryError(delivery) || 'it expired',

@@ -66,13 +66,13 @@ function siteProblemLines(status: Status, canvas: Canvas): string[] {
   const hasNoUnplannedProblems = isolationLines.length === 0 && visibleProblems.every(({ planned }) => planned)
   const isHealthy =
     hasNoUnplannedProblems && (visibleProblems.length === 0 || hosts.every(({ verdict }) => verdict === 'up'))
+  const problemTexts = visibleProblems.map((problem) => problemLines(problem, canvas).join('\n'))
   return [
     ...isolationLines,
     ...(isHealthy
       ? [paint('green', wrap(formatHealthySummary(hosts, round.started !== undefined), columns, '  '))]
       : []),
-    ...visibleProblems.slice(0, MAX_SHOWN_PROBLEMS).flatMap((problem) => problemLines(problem, canvas)),
-    ...(visibleProblems.length > MAX_SHOWN_PROBLEMS ? [`and ${visibleProblems.length - MAX_SHOWN_PROBLEMS} more`] : []),
+    ...limitLines(problemTexts, MAX_SHOWN_PROBLEMS),
   ]
 }
 
