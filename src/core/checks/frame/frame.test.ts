@@ -1,4 +1,5 @@
-import { globSync, readFileSync } from 'node:fs'
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { fanCheck, fansReading } from '../../../../test/support/core/checks/example.ts'
 import {
@@ -215,16 +216,12 @@ describe('thresholds', () => {
 })
 
 describe('the declarations', () => {
-  it('every check that a file exports is listed in all.ts', () => {
-    const folder = new URL('..', import.meta.url).pathname
-    const listed = readFileSync(`${folder}all.ts`, 'utf8')
-    const exported = globSync('*/*.ts', { cwd: folder })
-      .filter((file) => !/^testing|\.test\.ts$/.test(file))
-      .flatMap((file) => [
-        ...readFileSync(folder + file, 'utf8').matchAll(/^export const (\w+): (?:BackupServer)?Check =/gm),
-      ])
-    expect(exported.length).toBeGreaterThan(15)
-    expect(exported.map(([, name]) => name).filter((name) => !new RegExp(`[{,] ${name}[, ]`).test(listed))).toEqual([])
+  it('every check that a file exports is listed in all.ts', async () => {
+    const files = globSync('../*/*.ts', { cwd: import.meta.dirname }).filter((file) => !file.endsWith('.test.ts'))
+    const modules = await Promise.all(files.map((file) => import(join(import.meta.dirname, file))))
+    const checks = modules.flatMap(Object.values).filter((value) => value?.area && value.alerts)
+    expect(checks.length).toBeGreaterThan(15)
+    expect(checks.filter((check) => !ALL_CHECKS.includes(check)).map(({ name }) => name)).toEqual([])
   })
 
   it.each([
