@@ -1,5 +1,6 @@
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
+import { HOUR_MS } from '../../src/core/time.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { button, card, dialog, link, shows, textOf, topBar, useSite } from './visits.ts'
@@ -106,6 +107,17 @@ test('the table of guests is sorted by a column, in both directions', async () =
   await shows(names, /^app3.*web1 \(100\)$/)
   await button(page, 'Guest').click()
   await shows(names, /^web1.*app3 \(102\)$/)
+})
+
+test('a successful backup of the last 24 hours is counted even if a later one has failed', async () => {
+  const guests = [2, 30].map((hours, index) => {
+    const lastGood = { agoMs: hours * HOUR_MS }
+    return { cluster: 'home', id: `qemu/${index}`, vmid: index, name: 'web', state: 'failed', lastGood, runs: [] }
+  })
+  const page = await visit()
+  await page.route('**/api/v1/backups', (route) => route.fulfill({ json: { guests, jobs: [] } }))
+  await link(page.getByRole('navigation'), 'Backups').click()
+  await shows(card(page, 'Last 24 hours'), '1 of 2 guests has a successful backup 2 failed')
 })
 
 test('a runbook link opens at its alert on a phone', async () => {
