@@ -51,7 +51,7 @@ export const EXCEPTIONS: readonly Exception[] = [
       is(finding, 'not recovered') && new RegExp(`update has stopped.*\\n.*: ${finding.subject} `).test(warnings),
   },
   {
-    source: 'backup.md: after a damaged database, "no other power operation starts until you have checked the hosts".',
+    source: 'state.md: after a damaged database, "no other power operation starts until you have checked the hosts".',
     applies: (finding) =>
       is(finding, 'not recovered', 'damaged database') || is(finding, 'not restored', 'damaged database'),
   },
