@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { LAB_API_TOKEN, type Lab, startLab } from '../src/lab/servers/index.ts'
 import type { WorldSpec } from '../src/lab/world/index.ts'
 import { EPHEMERAL_PORTS, reserveSubnet } from '../test/support/lab/network.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
 import { type BenchModule, rowWithAbsoluteLimit, rowWithMaxRatio } from './row.ts'
 
 /** The flags and the environment with which bin/proxmox-watchdog starts Node. */
@@ -19,17 +20,22 @@ const MINUTES = 2
 /** Each node is polled about four times a minute. A lower rate means that the machine could not keep up. */
 const MIN_POLLS_PER_MINUTE = 3.6
 
-type ClusterSize = { readonly nodes: number; readonly guests: number }
+const LARGE = { nodes: 50, guests: 1_000 }
+const EXPENSIVE_PATHS = [
+  ...['what-if', 'what-if?fresh=true', 'report', 'page/overview', 'page/guests'].map((path) => `/api/v1/${path}`),
+  '/metrics',
+  '/pve',
+]
+
+type ClusterSize = { readonly nodes: number; readonly guests: number; readonly hasHa?: true }
 type LabHosts = ReturnType<Lab['state']>['hosts']
-type CostPerMinute = { readonly calls: number; readonly polls: number; readonly cpuMs: number; readonly peakMb: number }
+type Cost = Readonly<Record<'calls' | 'polls' | 'cpuMs' | 'peakMb', number> & { stallsMs: readonly number[] }>
 
 /** Measures what the daemon costs while a small and a ten times larger cluster are healthy. */
 export const benchIdle: BenchModule = async () => {
-  const [small, large] = await Promise.all([
-    measureSite({ nodes: 5, guests: 100 }),
-    measureSite({ nodes: 50, guests: 1_000 }),
-  ])
+  const [small, large] = await Promise.all([measureSite({ nodes: 5, guests: 100 }), measureSite(LARGE)])
   return [
+    rowWithCalibratedLimit('CPU per minute with 5 nodes and 100 guests', small.cpuMs, 42, 'CPU ms'),
     rowWithMaxRatio(12, {
       name: 'CPU per minute with 50 nodes and 1,000 guests (peer: a tenth of that)',
       measured: large.cpuMs,
@@ -41,12 +47,24 @@ export const benchIdle: BenchModule = async () => {
   ]
 }
 
-async function measureSite(size: ClusterSize): Promise<CostPerMinute> {
+/** Measures how long each expensive request keeps the daemon from its rounds, with half of the guests under HA. */
+export const benchRequestStalls: BenchModule = async () => {
+  const { stallsMs } = await measureSite({ ...LARGE, hasHa: true }, 0.5, EXPENSIVE_PATHS)
+  return EXPENSIVE_PATHS.map((path, index) =>
+    rowWithAbsoluteLimit(100, {
+      name: `longest stall for ${path}, 50 nodes and 1,000 guests, median of 5`,
+      measured: stallsMs[index] ?? Number.NaN,
+      unit: 'CPU ms',
+    }),
+  )
+}
+
+async function measureSite(size: ClusterSize, minutes = MINUTES, paths: readonly string[] = []): Promise<Cost> {
   const network = await reserveSubnet()
   const lab = await startLab({ spec: buildWorldSpec(size), timeScale: PACE, ports: EPHEMERAL_PORTS, network })
   const stateDirectory = mkdtempSync(join(tmpdir(), 'bench-idle-'))
   try {
-    const cost = await measureDaemonCost(lab.state().hosts, stateDirectory)
+    const cost = await measureDaemonCost(lab.state().hosts, stateDirectory, minutes, paths)
     const polls = cost.polls / size.nodes
     if (polls < MIN_POLLS_PER_MINUTE) throw new Error(`Each node was polled only ${polls} times a minute.`)
     return cost
@@ -56,7 +74,12 @@ async function measureSite(size: ClusterSize): Promise<CostPerMinute> {
   }
 }
 
-async function measureDaemonCost(labHosts: LabHosts, stateDirectory: string): Promise<CostPerMinute> {
+async function measureDaemonCost(
+  labHosts: LabHosts,
+  stateDirectory: string,
+  minutes: number,
+  paths: readonly string[],
+): Promise<Cost> {
   const file = join(stateDirectory, 'config.yaml')
   const token = { id: LAB_API_TOKEN.id, secret: { env: 'TOKEN' } }
   const endpoints = labHosts.map(({ address, httpsPort }) => ({ url: `https://${address}:${httpsPort}` }))
@@ -67,19 +90,18 @@ async function measureDaemonCost(labHosts: LabHosts, stateDirectory: string): Pr
     probes: [{ tcp: { port: bannerPort } }],
   }))
   const proxmox = [{ cluster: 'main', endpoints, token, tls: { verify: false } }]
-  writeFileSync(
-    file,
-    JSON.stringify({ stateDirectory, http: { listen: `${await reserveSubnet()}.2` }, proxmox, hosts }),
-  )
+  const listen = `${await reserveSubnet()}.2`
+  writeFileSync(file, JSON.stringify({ stateDirectory, http: { listen }, proxmox, hosts }))
+  const urls = paths.map((path) => `http://${listen}:8000${path}`)
   const program = fileURLToPath(new URL('./paced-daemon.ts', import.meta.url))
-  const args = [...NODE_FLAGS, program, file, ...[PACE, WARM_UP_MINUTES, MINUTES].map(String)]
+  const args = [...NODE_FLAGS, program, file, ...[PACE, WARM_UP_MINUTES, minutes].map(String), ...urls]
   const { stdout } = await promisify(execFile)(process.execPath, args, {
     env: { ...MALLOC, TOKEN: LAB_API_TOKEN.secret },
   })
   return JSON.parse(stdout)
 }
 
-function buildWorldSpec({ nodes, guests }: ClusterSize): WorldSpec {
+function buildWorldSpec({ nodes, guests, hasHa }: ClusterSize): WorldSpec {
   const names = Array.from({ length: nodes }, (_, index) => `pve${index + 1}`)
   return {
     strips: [{ name: 'strip', deviceId: 'ID', outletCount: nodes }],
@@ -92,6 +114,7 @@ function buildWorldSpec({ nodes, guests }: ClusterSize): WorldSpec {
         guests: Array.from({ length: guests }, (_, index) => ({
           ...{ vmid: 100 + index, name: `guest${index}`, node: names[index % nodes] ?? '', onboot: true },
           type: index % 3 === 0 ? 'lxc' : 'qemu',
+          ...(hasHa && index >= guests / 2 && { ha: 'started', storage: 'nas' }),
         })),
       },
     ],
