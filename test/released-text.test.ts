@@ -2,8 +2,10 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { diskHealth } from '../src/core/checks/storage/disk-health.ts'
 import { disksReading } from '../src/core/checks/storage/disk-list.ts'
+import { listInstanceProblems } from '../src/core/pair/members.ts'
 import type { GuestMove, HostUpdate, SentAction, UpdateActionPayload } from '../src/core/state/features/updates.ts'
 import { getAlertFacts, isLeftToHa, isSameAction, wasTestSkipped } from '../src/core/state/released-text.ts'
+import type { State } from '../src/core/state/types.ts'
 import { describeUpdateAction } from '../src/core/updates/run-editor.ts'
 import { evaluateCheck, runReadingWithResponses } from './support/core/checks/scenario.ts'
 
@@ -42,6 +44,20 @@ test.each([
   ['proof/periodic.ts', /note\(`The recovery of \S+ was not tested\. /],
 ])('%s writes the text that an older instance looks for', (file, note) => {
   expect(readFileSync(new URL(`../src/core/updates/${file}`, import.meta.url), 'utf8')).toMatch(note)
+})
+
+test('an older instance compares the problems of the instances by these phrases', () => {
+  const state = {
+    policy: { devices: [{ name: 'strip' }] },
+    liveDevices: { strip: { reachable: false } },
+    liveRound: { now: { storeOk: false, isolatedSince: {}, brokenProbes: ['icmp'] } },
+  } as unknown as State
+  expect(listInstanceProblems(state)).toEqual([
+    'cannot write its state',
+    'cannot reach any reference target',
+    'cannot use the icmp probe',
+    'cannot reach strip',
+  ])
 })
 
 test('an older instance finds the serial number and the messages of smartd in the sentence of a disk', () => {

@@ -8,7 +8,10 @@ import type { Member } from './records.ts'
 const MAX_LISTED_NAMES = 8
 const MAX_LISTED_UNREACHABLE_DEVICES = 100
 
-/** Returns the problems that would make this instance a poor leader, such as "cannot write its state". */
+/**
+ * Returns the problems that would make this instance a poor leader. Instances of different versions compare these
+ * phrases as codes, so they must keep their wording.
+ */
 export function listInstanceProblems(state: State): string[] {
   const { storeOk, isolatedSince, brokenProbes } = getRoundState(state)
   const unreachable = state.policy.devices
