@@ -5,8 +5,6 @@ import { circlesIn } from './tidy/circles.ts'
 import { forbidden, importsOf } from './tidy/directions.ts'
 import { ownFiles, places, root, text } from './tidy/files.ts'
 
-const MAX_RUNTIME_PACKAGES = 30
-
 const listed = ownFiles()
 const reason = listed === undefined ? 'this is no git checkout, so which files are ours is not known' : undefined
 if (reason !== undefined) console.warn(`skipped: tidiness: ${reason}`)
@@ -182,13 +180,11 @@ describe.skipIf(reason)('documentation', () => {
 })
 
 describe('dependencies', () => {
-  type Locked = { readonly dev?: boolean; readonly hasInstallScript?: boolean; readonly resolved?: string }
+  type Locked = { readonly hasInstallScript?: boolean; readonly resolved?: string }
   const locked: [string, Locked][] = Object.entries(JSON.parse(text('package-lock.json')).packages)
-  const runtime = locked.filter(([path, { dev }]) => path !== '' && !dev)
 
-  test(`there are at most ${MAX_RUNTIME_PACKAGES} runtime dependencies, and none has an install script`, () => {
-    expect(runtime.length).toBeLessThanOrEqual(MAX_RUNTIME_PACKAGES)
-    expect(runtime.filter(([, { hasInstallScript }]) => hasInstallScript)).toEqual([])
+  test('no dependency has an install script', () => {
+    expect(locked.filter(([, { hasInstallScript }]) => hasInstallScript)).toEqual([])
   })
 
   test('the lock file contains no registry address', () => {

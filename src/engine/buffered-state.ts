@@ -20,7 +20,7 @@ export type CommitResult = {
 
 /**
  * Holds the state in memory and writes it to disk. While the disk is not writable, the in-memory state keeps advancing
- * and the latest change of each row is buffered. The caller must not start new work during that time.
+ * and the latest change of each row is buffered.
  */
 export class BufferedStateStore {
   readonly #journal: Journal

@@ -160,7 +160,7 @@ export function isLeftOff(state: State, host: HostPolicy, now: Instant): boolean
 
 /**
  * Reports whether the host is expected to be away, because its owner has left it off or planned work has taken it out
- * of service. The checks of a cluster excuse the absence of exactly these hosts.
+ * of service. The checks of a cluster excuse the absence of these hosts.
  */
 export function isExpectedAway(state: State, host: HostPolicy, now: Instant): boolean {
   if (isManagedElsewhere(state, host) || isLeftOff(state, host, now)) return true
@@ -184,7 +184,7 @@ export function showsFailure(state: State, host: HostPolicy, now: Instant): bool
   return drawsRunningPower(state, host) && (verdict === 'wedged' || elapsedMs(verdictSince, now) >= METER_SETTLE_MS)
 }
 
-function drawsRunningPower(state: State, host: HostPolicy): boolean {
+export function drawsRunningPower(state: State, host: HostPolicy): boolean {
   const isCurrent = (host.levels[0] ?? []).every(({ device }) => state.liveDevices[device]?.reachable === true)
   return isCurrent && (getPoweredWatts(state, host) ?? 0) > getStandbyLimitWatts(state, host)
 }

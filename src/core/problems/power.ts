@@ -1,5 +1,6 @@
 import { runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount, formatGuestName, formatList } from '../format.ts'
+import { isAlive } from '../guards/storm.ts'
 import { isMerelyLeased } from '../queries/plan-impact.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
 import { activePowerOutage, getMainsConfirmation, getPowerSource } from '../queries/supply.ts'
@@ -141,16 +142,23 @@ function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOu
 }
 
 function describeOutageEffects(
-  { state }: ProblemContext,
+  { state, clusters }: ProblemContext,
   outage: PowerOutage,
   leasedHosts: readonly string[],
 ): readonly Consequence[] {
-  const offHosts = listHostsInSteps(outage, 'off').filter((host) => runsWatchdog(state, host) !== 'yes')
+  // The firmware or the owner may start hosts and guests before the plan looks at them again.
+  const offHosts = listHostsInSteps(outage, 'off').filter(
+    (host) => runsWatchdog(state, host) !== 'yes' && !isAlive(state.liveHosts[host]),
+  )
+  const runningGuests = new Set(
+    clusters.flatMap(({ cluster, guests }) => guests.flatMap(({ id, running }) => (running ? `${cluster}/${id}` : []))),
+  )
   const downHosts = listHostsInSteps(outage, 'running').filter(
     (host) => leasedHosts.includes(host) && state.liveHosts[host]?.verdict === 'down',
   )
   const stoppedCount = Object.values(outage.guests).filter(
-    ({ step }) => step === 'stopped' || step === 'to-start',
+    ({ step, cluster, guest }) =>
+      (step === 'stopped' || step === 'to-start') && !runningGuests.has(`${cluster}/${guest}`),
   ).length
   const blockedGuests = Object.values(outage.guests).filter(
     ({ heldUp, step }) => heldUp === 'start' && step !== 'running',

@@ -1,4 +1,6 @@
 import { formatDurationText, formatGuestName, formatList } from '../format.ts'
+import { findResponsible } from '../power/absence.ts'
+import { findHostPolicy } from '../power/arbiter.ts'
 import { isIdle } from '../queries/plan-progress.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import { getRoundState } from '../state/initial.ts'
@@ -16,7 +18,13 @@ const WATT_MS_PER_WH = HOUR_MS
 /** Marks the power failure as over and reports a summary. Its record is kept, and the oldest records are pruned. */
 export function endOutage(edit: OutageEditor): void {
   edit.set({ phase: 'over', endedAt: edit.now })
-  // A guest may have stopped for another reason, and the summary must not call it running.
+  // A host or guest may have stopped for another reason, and the summary must not call it running.
+  for (const { host } of edit.hosts().filter(isIdle)) {
+    const [config, { verdict, contradictedSince } = {}] = [findHostPolicy(edit.state, host), edit.state.liveHosts[host]]
+    const responsible = config && verdict === 'down' && !contradictedSince && findResponsible(edit.state, config)
+    if (responsible === 'unknown' || responsible === 'recovery')
+      edit.setHost(host, { step: 'starting', onAt: undefined })
+  }
   for (const { cluster, trusted, guests } of Object.values(edit.state.powerSites)) {
     for (const { guest } of trusted ? guests.filter(({ running }) => running === false) : []) {
       const key = guestKey({ cluster, guest })

@@ -1,6 +1,7 @@
 import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
 import { formatDurationText } from '../../format.ts'
+import { drawsRunningPower } from '../../power/absence.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { createRequest, endRequest } from '../../power/requests.ts'
 import { isHeldByPlan, isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
@@ -8,7 +9,7 @@ import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries
 import type { PowerRequest } from '../../state/features/power.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { UpsHostPolicy } from '../../state/ups-policy.ts'
-import { addMs, elapsedMs } from '../../time.ts'
+import { addMs, elapsedMs, isReached } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { bootDurationKey, longestRecentDurationMs, recordDuration } from '../timing/measured-durations.ts'
 import { leaveAlone, mustLeaveAlone } from './presence.ts'
@@ -71,6 +72,8 @@ export function releaseHosts(editor: OutageEditor): void {
   for (const host of editor.hosts()) {
     if (isIdle(host)) continue
     if (isHostBackOnline(editor, host)) recordHostBackOnline(editor, host)
+    else if (hasHungSinceItsReturn(editor, host))
+      recordHostBackOnline(editor, host, 'came back, but has stopped responding since')
     else if (host.leftAlone !== true && mustLeaveAlone(editor, host)) {
       endUpsCycleRequests(editor, host.host)
       leaveAlone(editor, host)
@@ -237,7 +240,17 @@ function isNode(editor: OutageEditor, { host, cluster }: HostProgress): boolean 
   return editor.getClusterState(cluster)?.nodes.some((node) => node.host === host) === true
 }
 
-function recordHostBackOnline(editor: OutageEditor, host: HostProgress): void {
+/**
+ * Reports whether a host was started while the plan waited for stable mains power, and has hung since. The plan cuts
+ * no host that draws power, so it must hand this one back to recovery.
+ */
+function hasHungSinceItsReturn({ state }: OutageEditor, { host, step, offAt }: HostProgress): boolean {
+  const [config, { verdict, returnedAt } = {}] = [findHostPolicy(state, host), state.liveHosts[host]]
+  const hasReturned = step === 'off' && offAt !== undefined && returnedAt !== undefined && isReached(offAt, returnedAt)
+  return hasReturned && verdict !== 'up' && config !== undefined && drawsRunningPower(state, config)
+}
+
+function recordHostBackOnline(editor: OutageEditor, host: HostProgress, news = 'is back online'): void {
   endUpsCycleRequests(editor, host.host)
   const method = host.hostPlan.startBy[host.startMethodIndex ?? 0]
   if (host.startMethodSince !== undefined && (method === 'wake' || method === 'outlet')) {
@@ -250,7 +263,7 @@ function recordHostBackOnline(editor: OutageEditor, host: HostProgress): void {
     leftAlone: undefined,
     attempt: INITIAL_ATTEMPT,
   })
-  editor.report('power-node-back', `${host.host} is back online.`, { host: host.host })
+  editor.report('power-node-back', `${host.host} ${news}.`, { host: host.host })
 }
 
 function tryNextStartMethod(editor: OutageEditor, host: HostProgress): void {

@@ -220,4 +220,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [18, 'blackout', '', 10],
     ],
   },
+  'a node that hangs after its owner has started it, while the plan waits for stable mains, is recovered': {
+    site: { nodes: '4', upses: 'one', battery: 'too small', upsd: 'guest', bootSeconds: '30' },
+    episodes: [
+      [0, 'blackout', '', 17],
+      [25, 'button'],
+      [27, 'hang', 'pve3'],
+    ],
+  },
 }

@@ -11,7 +11,7 @@ export const LAG_MS = 3 * MINUTE_MS
 
 /** What a message can say about guests and nodes. The first group has their names. */
 const STATEMENTS = {
-  down: /^(?:.*, but )?(.+?) (?:is|are) (?:still )?down\b/,
+  down: /^(?:.*, but )?(.+?) (?:is|are) (?:still |shut )?down\b/,
   running: /^(.+?) (?:is|are) (?:back\b|up\b|running again)/,
   moved: /^HA moved (.+)/,
   movable: /^(.+?) (?:is|are) down until HA moves/,
@@ -73,7 +73,17 @@ export class StatementRules {
             this.#report('untrue', name, `"${sentence}", but ${name} was not ${statement}`)
       }
     }
+    if (present.includes('Everything that was running before is running again')) this.#checkAllClear(asOfMs)
     if (alert.status === 'resolved' && endsMs !== undefined) this.#checkEndTime(alert, asOfMs)
+  }
+
+  /** The summary of a power failure must not overlook a node that has failed during it. */
+  #checkAllClear(asOfMs: number): void {
+    for (const { name } of this.#site.cluster.nodes) {
+      const { fromMs = 0, untilMs = 0 } = this.#outages.get(name) ?? {}
+      if (fromMs > this.#chronicle.mainsChangedAtMs && fromMs < asOfMs - LAG_MS && untilMs >= asOfMs)
+        this.#report('untrue', name, `everything is said to be running again, but ${name} was down`)
+    }
   }
 
   /** A problem has not ended before its nodes, their guests and the guests that it lists ran again. */
