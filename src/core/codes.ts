@@ -123,7 +123,7 @@ export const EVENT_CODES = {
   'self-isolated': ['critical', 'No reference target is responding: the watchdog may be cut off from the network.'],
   'self-isolated-over': ['info', 'The reference targets are responding again.'],
   storm: ['critical', 'Too many hosts are not responding.'],
-  'storm-over': ['info', 'Enough hosts are responding again for recovery to resume.'],
+  'storm-over': ['info', 'Enough hosts are responding again, or in maintenance, for recovery to resume.'],
   'storm-canary': [
     'warning',
     'Too many hosts are still down although the reference targets are healthy, so one host is being power-cycled as a test.',

@@ -102,6 +102,11 @@ export function initialLiveHostState(host: string, now: Instant): LiveHostState 
   }
 }
 
+/** Reports whether a silent host may still be running, because its peers see it or the watchdog is isolated. */
+export function mayBeOutOfReach(state: State, host: string): boolean {
+  return (state.liveHosts[host]?.contradictedSince ?? getRoundState(state).isolatedSince) !== undefined
+}
+
 function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[]): void {
   const before = getLiveHostState(draft, host.name)
   const roundResult = classifyRound(host, results)

@@ -4,6 +4,7 @@ import type { ClusterContext } from '../checks/frame/check.ts'
 import { isSurelyRunning, recallGuest, wasRunningOn } from '../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
+import { mayBeOutOfReach } from '../evidence/observe.ts'
 import { formatGuestName, formatShortList } from '../format.ts'
 import { type Failover, isUnrecoverable, predictFailover } from '../placement/failover.ts'
 import { buildFailoverContext } from '../placement/failover-context.ts'
@@ -47,9 +48,10 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
     // A node that is only offline may be cut off from the others, and one that only fails its probes may be cut off
     // from the watchdog. Both still run their guests.
     const isDead = (node: string) => {
-      const { verdict, failures = 0, contradictedSince } = site.state.liveHosts[hostsByNode.get(node) ?? ''] ?? {}
+      const host = hostsByNode.get(node) ?? ''
+      const { verdict, failures = 0 } = site.state.liveHosts[host] ?? {}
       return (
-        (verdict === 'down' && contradictedSince === undefined) ||
+        (verdict === 'down' && !mayBeOutOfReach(site.state, host)) ||
         (failures > 0 && model.nodes.some(({ name, online }) => name === node && online === false))
       )
     }

@@ -1,6 +1,6 @@
 import { targetDisplayName } from '../alerts/own/condition.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../cluster/clean-stops.ts'
-import { describeEvidence, initialLiveHostState } from '../evidence/observe.ts'
+import { describeEvidence, initialLiveHostState, mayBeOutOfReach } from '../evidence/observe.ts'
 import { stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost, formatReasons, isLastingGuard } from '../guards/remedies.ts'
 import { findStop, isExpectedAway, isLeftOff } from '../power/absence.ts'
@@ -99,10 +99,14 @@ function describeFailure(site: ProblemContext, host: HostPolicy, liveHost: LiveH
     liveHost.contradictedSince === undefined
       ? 'Its kernel responds, but its services do not'
       : 'It is not responding to probes, but the other nodes still see it'
+  const isUnprobed =
+    Object.keys(liveHost.latest).length === 0 && findTargetOperation(site.state, host.name) === undefined
+  const condition =
+    liveHost.verdict === 'down' && mayBeOutOfReach(site.state, host.name) ? 'not responding' : liveHost.verdict
   return {
     planned: false,
     severity: 'critical',
-    title: `${host.name} ${Object.keys(liveHost.latest).length === 0 && findTargetOperation(site.state, host.name) === undefined ? 'was' : 'is'} ${liveHost.verdict}`,
+    title: `${host.name} ${isUnprobed ? 'was' : 'is'} ${condition}`,
     detail: liveHost.verdict === 'down' ? downDetail : `${wedgedDetail} (${evidence}).`,
     sinceMs: (outage?.relapsedAt ?? outage?.startedAt ?? liveHost.verdictSince).wallMs,
     firstMs: outage?.startedAt.wallMs,
@@ -317,7 +321,10 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
     const storm: Cause = {
       ...{ id: `storm/${cluster}`, kind: 'storm', planned: false, severity: 'critical', sinceMs: since.wallMs },
       ...{ cluster, clusters: [cluster], hosts },
-      title: formatNamesWithState(hosts, 'down'),
+      title: formatNamesWithState(
+        hosts,
+        hosts.some((host) => mayBeOutOfReach(state, host)) ? 'not responding' : 'down',
+      ),
       detail: 'They stopped responding at the same time, so there is probably a common cause.',
       doing: 'Power cycles are suspended',
       action: 'Check their shared network and power supply.',

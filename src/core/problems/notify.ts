@@ -204,7 +204,10 @@ function buildProblemText(context: NotificationContext): ProblemText {
     due: undefined,
     action: undefined,
     effects: [],
-    ...(isFailedHost(record.cause) && { title: `${formatNameList(record.cause.hosts ?? [])} had failed`, detail: '' }),
+    ...(isFailedHost(record.cause) && {
+      title: `${formatNameList(record.cause.hosts ?? [])} had stopped responding`,
+      detail: '',
+    }),
   }
   const problem = toProblem({ ...record.cause, ...(record.goneMs === undefined ? {} : settlingFields) }, members, nowMs)
   const { detail, doing, due, action, planned, acknowledgedBy } = problem
@@ -344,10 +347,13 @@ function describeOutcomes(members: readonly ProblemMember[]): readonly string[] 
 function summarizeConsequences(members: readonly ProblemMember[], stillOpen: readonly string[]): readonly string[] {
   const consequences = members.filter(isListedConsequence)
   const isOpen = ({ alert, role }: ProblemMember) => alert.status === 'firing' && role !== 'why'
+  // A host may only be out of the watchdog's reach, and this line has no room to say why.
+  const describeOpen = ({ alert }: ProblemMember) =>
+    alert.name === 'ProxmoxHostDown' ? `${alert.labels.host} is not responding` : alert.summary
   const resolvedLines = formatBullets(
     consequences.filter((member) => !isOpen(member)).map(({ alert }) => formatPastSummary(alert)),
   )
-  const openLines = formatBullets([...stillOpen, ...consequences.filter(isOpen).map(({ alert }) => alert.summary)])
+  const openLines = formatBullets([...stillOpen, ...consequences.filter(isOpen).map(describeOpen)])
   return [
     ...(openLines.length === 0 ? [] : ['Still open:', ...openLines]),
     ...(resolvedLines.length === 0 ? [] : ['Meanwhile:', ...resolvedLines]),

@@ -33,7 +33,7 @@ export function trackStorms(
       changed = true
       draft.report(
         'storm-over',
-        `Enough hosts are responding again after ${formatDurationText(elapsedMs(since, draft.now))}, so recovery has resumed.`,
+        `The number of failed hosts is within the limit again after ${formatDurationText(elapsedMs(since, draft.now))}, so recovery has resumed.`,
       )
     }
   }

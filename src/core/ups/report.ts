@@ -1,3 +1,4 @@
+import { mayBeOutOfReach } from '../evidence/observe.ts'
 import { formatDurationText, formatGuestName, formatList } from '../format.ts'
 import { findResponsible } from '../power/absence.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
@@ -20,8 +21,9 @@ export function endOutage(edit: OutageEditor): void {
   edit.set({ phase: 'over', endedAt: edit.now })
   // A host or guest may have stopped for another reason, and the summary must not call it running.
   for (const { host } of edit.hosts().filter(isIdle)) {
-    const [config, { verdict, contradictedSince } = {}] = [findHostPolicy(edit.state, host), edit.state.liveHosts[host]]
-    const responsible = config && verdict === 'down' && !contradictedSince && findResponsible(edit.state, config)
+    const config = findHostPolicy(edit.state, host)
+    const isDown = edit.state.liveHosts[host]?.verdict === 'down' && !mayBeOutOfReach(edit.state, host)
+    const responsible = config && isDown && findResponsible(edit.state, config)
     if (responsible === 'unknown' || responsible === 'recovery')
       edit.setHost(host, { step: 'starting', onAt: undefined })
   }

@@ -154,7 +154,7 @@ const EXAMPLES: readonly Example[] = [
     },
     why: '2 hosts are not responding (pve2 and pve3), and the limit is 1. This suggests a common cause such as a network failure',
     end: (rig) => round(rig, { storms: {} }),
-    over: 'Enough hosts in home are responding again, so power cycles can resume.',
+    over: 'Power cycles in home are no longer blocked by the number of failed hosts.',
   },
   {
     name: 'OutletMappingSuspect',

@@ -225,7 +225,7 @@ export const RECOVERY_ALERTS = {
       return `${names.length} hosts are not responding (${formatList(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. This suggests a common cause such as a network failure, so power cycles are suspended. If the reference targets stay reachable, one host will be power-cycled as a test after ${formatDurationText(state.policy.stormCanaryAfterMs)}.`
     },
     describeResolution: (_context, cluster) =>
-      `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
+      `Power cycles in ${cluster} are no longer blocked by the number of failed hosts.`,
   },
 } satisfies Record<string, OwnAlert>
 

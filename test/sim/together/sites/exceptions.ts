@@ -51,6 +51,11 @@ export const EXCEPTIONS: readonly Exception[] = [
       is(finding, 'not recovered') && new RegExp(`update has stopped.*\\n.*: ${finding.subject} `).test(warnings),
   },
   {
+    source: 'The message "The watchdog will leave … off", after a clean stop that may have been a reboot.',
+    applies: (finding, warnings) =>
+      is(finding, 'not recovered') && warnings.includes(`The watchdog will leave ${finding.subject} off`),
+  },
+  {
     source: 'state.md: after a damaged database, "no other power operation starts until you have checked the hosts".',
     applies: (finding) =>
       is(finding, 'not recovered', 'damaged database') || is(finding, 'not restored', 'damaged database'),

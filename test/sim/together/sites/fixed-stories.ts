@@ -228,4 +228,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [27, 'hang', 'pve3'],
     ],
   },
+  'neither a node nor its guests are called down while the watchdog is cut off from all nodes': {
+    site: { nodes: '2', qdevice: 'outside', router: 'guest', subnets: 'all nodes apart', upses: 'one' },
+    episodes: [
+      [0, 'hang', 'pve1'],
+      [10, 'maintenance', 'pve1', 45],
+      [15, 'blackout', '', 2],
+    ],
+  },
 }
