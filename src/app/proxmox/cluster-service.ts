@@ -278,7 +278,7 @@ export class ClusterService {
   #rebootCallbacks(): RebootCallbacks {
     return {
       onReboot: ({ cluster, node, host, verdict, severity, atMs, lastLifeMs }) => {
-        this.#journalFindings.recordReboot({ cluster, node }, verdict, atMs, lastLifeMs)
+        this.#journalFindings.recordReboot({ cluster, node }, verdict, atMs, lastLifeMs, this.#deps.clock.now())
         const sentence = `${verdict.sentence} (${verdict.confidence})`
         this.#deps.dispatch({
           kind: 'noted',
@@ -334,12 +334,18 @@ class NodeJournalEvents {
     this.#fences.set(cluster, isFenced ? { ...others, [node]: { at: this.#clock.now(), sentence } } : others)
   }
 
-  recordReboot({ cluster, node }: NodeKey, verdict: RebootVerdict, atMs: number, lastLifeMs?: number): void {
+  recordReboot(
+    { cluster, node }: NodeKey,
+    verdict: RebootVerdict,
+    atMs: number,
+    lastLifeMs?: number,
+    noticedAt?: Instant,
+  ): void {
     const now = this.#clock.now()
     const agoMs = Math.max(0, now.wallMs - atMs)
     const at: Instant = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
     const awayMs = lastLifeMs === undefined ? undefined : atMs - lastLifeMs
-    this.#reboots.set(cluster, { ...this.#reboots.get(cluster), [node]: { at, verdict, awayMs } })
+    this.#reboots.set(cluster, { ...this.#reboots.get(cluster), [node]: { at, verdict, awayMs, noticedAt } })
     // The node has booted again, so stop treating it as shutting down.
     this.onShutdownEnded({ cluster, node })
   }

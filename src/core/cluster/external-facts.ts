@@ -10,8 +10,13 @@ import type { ApiFailure } from './types.ts'
 export type ExternalFacts = {
   /** The nodes that are about to be fenced (reset), according to their live journals. */
   readonly imminentFences?: Readonly<Record<string, { readonly at: Instant; readonly sentence: string }>>
-  /** The last classified reboot of each node. `awayMs` runs from its last sign of life to the start of its kernel. */
-  readonly reboots?: Readonly<Record<string, Readonly<{ at: Instant; verdict: RebootVerdict; awayMs?: number }>>>
+  /**
+   * The last classified reboot of each node. `awayMs` runs from its last sign of life to the start of its kernel.
+   * `noticedAt` is set if this process detected the reboot.
+   */
+  readonly reboots?: Readonly<
+    Record<string, Readonly<{ at: Instant; verdict: RebootVerdict; awayMs?: number; noticedAt?: Instant }>>
+  >
   /** Whether the watchdog itself has set Ceph's `noout` flag, for an update or a power failure. */
   readonly ownsNoout?: boolean
   /** If a node was off at `wallMs` because of an action by the watchdog, returns a description of that action. */

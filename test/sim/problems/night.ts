@@ -54,6 +54,15 @@ function names({ text }: Arrival, { summary, description, labels }: MessageAlert
   const [, guest, reason] = /^The last backup of (\S+ \(\d+\)).*( failed: .*)/.exec(plain(description)) ?? []
   if (guest !== undefined && text.split('\n').some((line) => line.includes(guest) && line.endsWith(reason ?? '')))
     return true
+  // These pairs of alerts say the same about a node or a guest, and a channel that cannot edit gets only the first.
+  const { alertname, host, node = host } = labels
+  if (
+    /^(?:ProxmoxHostDown|PveNodeOffline)$/.test(alertname ?? '') &&
+    new RegExp(`${node} is (?:down|offline)`).test(text)
+  )
+    return true
+  if (alertname === 'PveGuestDown' && text.includes(`did not start ${/\S+ \(\d+\)/.exec(plain(summary))?.[0]}`))
+    return true
   const past = formatPastSummary({
     ...{ name: labels.alertname, labels, summary, description, guestTitle: /\S+ \(\d+\)/.exec(summary)?.[0] },
     ...{ fingerprint: '', severity: 'info', status: 'resolved', startsMs: 0 },

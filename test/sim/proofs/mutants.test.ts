@@ -30,8 +30,8 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'guests are not counted again before the cut',
     'updates/proof/cut.ts',
-    '!isDrained(editor, context)',
-    'false',
+    'if (!isDrained(editor, context))',
+    'if (false)',
     'a guest that arrives',
   ],
   [

@@ -7,7 +7,7 @@ import type { RebootVerdict } from '../../reboots/types.ts'
 import { elapsedMs, HOUR_MS } from '../../time.ts'
 import type { Check, CheckAlert } from '../frame/check.ts'
 
-/** How long the alert about a reboot keeps firing. */
+/** How long the alert keeps firing after the reboot was noticed. A watchdog on that node may notice it hours later. */
 const REBOOT_ALERT_DURATION_MS = HOUR_MS
 
 const nodeRebooted: CheckAlert = {
@@ -22,7 +22,8 @@ const nodeRebooted: CheckAlert = {
   findProblems: ({ model, evidence }) =>
     Object.entries(evidence.reboots ?? {})
       .filter(
-        ([, { at, verdict }]) => elapsedMs(at, model.at) <= REBOOT_ALERT_DURATION_MS && !isExpectedReboot(verdict),
+        ([, { at, noticedAt = at, verdict }]) =>
+          elapsedMs(noticedAt, model.at) <= REBOOT_ALERT_DURATION_MS && !isExpectedReboot(verdict),
       )
       .map(([node, { at, verdict, awayMs }]) => ({
         subject: node,

@@ -236,4 +236,11 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [15, 'blackout', '', 2],
     ],
   },
+  'a reboot is reported although the watchdog, which went down with the node, is back only an hour later': {
+    site: { nodes: '2', ha: 'yes', qdevice: 'guest', watchdog: 'guest', on: { watchdog: 'pve2' } },
+    episodes: [
+      [0, 'shutdown', 'pve1'],
+      [70, 'restart'],
+    ],
+  },
 }
