@@ -17,6 +17,8 @@ export type Script = {
   readonly seed?: number
   /** How long the watchdog has to restore everything after the last episode; 45 by default. */
   readonly morningMinutes?: number
+  /** How long everything must stay restored before the night ends; 2 by default. */
+  readonly calmMinutes?: number
   readonly episodes: readonly (readonly [minute: number, play: (site: Site) => unknown])[]
 }
 
@@ -85,7 +87,7 @@ export async function play(script: Script, mutate?: (site: Site) => void): Promi
       })
     }
     await site.pass(120 * MINUTE_MS, () => open === 0)
-    if (site.faults.length === 0) await morning(site, script.morningMinutes ?? 45)
+    if (site.faults.length === 0) await morning(site, script)
     assert(site.faults.length === 0, `${site.faults.join('; ')}\n${site.diary.join('\n')}`)
     return site
   } finally {
@@ -94,11 +96,11 @@ export async function play(script: Script, mutate?: (site: Site) => void): Promi
 }
 
 /** Waits until the watchdog has nothing left to do and everything is restored, and checks that it stays so. */
-async function morning(site: Site, minutes: number): Promise<void> {
+async function morning(site: Site, script: Script): Promise<void> {
   site.note('MORNING')
-  const endMs = site.time.nowMs + minutes * MINUTE_MS
+  const endMs = site.time.nowMs + (script.morningMinutes ?? 45) * MINUTE_MS
   let calmMinutes = 0
-  while (calmMinutes < 2 && site.time.nowMs < endMs && site.faults.length === 0) {
+  while (calmMinutes < (script.calmMinutes ?? 2) && site.time.nowMs < endMs && site.faults.length === 0) {
     void tidyUp(site)
     await site.pass(MINUTE_MS)
     calmMinutes = site.judge.leftOver().length === 0 && isIdle(site) ? calmMinutes + 1 : 0
