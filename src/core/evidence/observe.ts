@@ -102,9 +102,12 @@ export function initialLiveHostState(host: string, now: Instant): LiveHostState 
   }
 }
 
-/** Reports whether a silent host may still be running, because its peers see it or the watchdog is isolated. */
+/** Reports whether a silent host may still be running, because its peers see it or the path to it is in doubt. */
 export function mayBeOutOfReach(state: State, host: string): boolean {
-  return (state.liveHosts[host]?.contradictedSince ?? getRoundState(state).isolatedSince) !== undefined
+  const { contradictedSince, refusals = [] } = state.liveHosts[host] ?? {}
+  const { isolatedSince, referencesAnswer } = getRoundState(state)
+  const isPathInDoubt = referencesAnswer !== undefined && refusals.some(({ code }) => code === 'self-isolated')
+  return isPathInDoubt || (contradictedSince ?? isolatedSince) !== undefined
 }
 
 function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[]): void {

@@ -70,9 +70,13 @@ export const EXCEPTIONS: readonly Exception[] = [
       is(finding, 'not reported', 'storage down') && new RegExp(`needs? it: .*${finding.subject} `).test(warnings),
   },
   {
-    source: 'The message "… has not come back", which stays open and asks the owner to check its console if it is on.',
+    source:
+      'The message "… is down" or "… has not come back", which is still open when the node hangs in its next boot.',
     applies: (finding, warnings) =>
-      is(finding, 'not reported', 'started by hand') && warnings.includes(`${finding.subject} has not come back`),
+      is(finding, 'not reported', 'started by hand') &&
+      new RegExp(`${finding.subject} (?:is down|has not come back)(?!.*${finding.subject} is back)`, 's').test(
+        warnings,
+      ),
   },
   {
     source: 'The alert UpsBudgetTooSmall: "The battery of UPS … would not last through a shutdown".',
