@@ -230,6 +230,17 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     expect(summary, output).toContain('Updated: apps.')
   })
 
+  test('guests that cannot be patched are skipped, based on their OS or after inspection, and the run continues', async () => {
+    await apps.must('mv /usr/bin/apt-get /usr/bin/apt-get.away')
+    const known = { all: { hosts: { dns: { proxmox_unpatchable: 'its operating system is alpine' } } } }
+    writeFileSync(file('alpine.yml'), stringify(known))
+    const inventories = ['inventory/watchdog.sh', file('patching.yml'), file('alpine.yml')]
+    const { code, output, summary } = await patch({}, ...inventories.flatMap((each) => ['-i', each]))
+    expect(summary, output).toContain('Skipped: dns (its operating system is alpine), apps (it has no apt).')
+    expect(code).toBe(0)
+    await apps.must('mv /usr/bin/apt-get.away /usr/bin/apt-get')
+  })
+
   deep('a tagged guest that an update takes off the network is rolled back', async () => {
     repository.publish(app('9', 'sleep infinity', 'systemctl poweroff; sleep 60'))
     const { output, summary } = await patch({ reconnect_attempts: 1 }, '--limit', 'apps')
@@ -247,15 +258,5 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     )
     expect(output).toMatch(/@docker_vms:\n.*apps1/)
     expect(output).not.toContain('WARNING')
-  })
-
-  test('guests that cannot be patched are skipped, based on their OS or after inspection, and the run continues', async () => {
-    await apps.must('mv /usr/bin/apt-get /usr/bin/apt-get.away')
-    const known = { all: { hosts: { dns: { proxmox_unpatchable: 'its operating system is alpine' } } } }
-    writeFileSync(file('alpine.yml'), stringify(known))
-    const inventories = ['inventory/watchdog.sh', file('patching.yml'), file('alpine.yml')]
-    const { code, output, summary } = await patch({}, ...inventories.flatMap((each) => ['-i', each]))
-    expect(summary, output).toContain('Skipped: dns (its operating system is alpine), apps (it has no apt).')
-    expect(code).toBe(0)
   })
 })

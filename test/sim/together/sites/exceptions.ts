@@ -79,6 +79,13 @@ export const EXCEPTIONS: readonly Exception[] = [
       ),
   },
   {
+    source:
+      'The message "… was shut down and will be left off": without a meter, a boot that hangs early gives no sign.',
+    applies: (finding, warnings) =>
+      is(finding, 'not reported', 'started by hand', 'no meter') &&
+      warnings.includes(`${finding.subject} was shut down`),
+  },
+  {
     source: 'The alert UpsBudgetTooSmall: "The battery of UPS … would not last through a shutdown".',
     applies: (finding, warnings) => is(finding, 'lost power on battery') && /would not last/.test(warnings),
   },
