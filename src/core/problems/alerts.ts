@@ -5,6 +5,7 @@ import { getAlertDescription, getAlertSummary } from '../alerts/incidents/incide
 import { buildAlertLabels } from '../alerts/own/build-update.ts'
 import { findAlertCondition, findAlertDefinition } from '../alerts/own/catalog.ts'
 import { AlertContext } from '../alerts/own/condition.ts'
+import { mayBeOutOfReach } from '../evidence/observe.ts'
 import { formatGuestName, stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost } from '../guards/remedies.ts'
 import { Draft } from '../state/draft.ts'
@@ -34,13 +35,23 @@ function shortenAlertText(text: string, site: ProblemContext | undefined): strin
   )
 }
 
+/** Returns a more careful summary for a host that its alert calls down or dead, if it may only be out of reach. */
+function summarizeUnreachableHost(
+  site: ProblemContext | undefined,
+  { alertname, host = '' }: Labels,
+): string | undefined {
+  if (site === undefined || !mayBeOutOfReach(site.state, host)) return undefined
+  if (alertname === 'ProxmoxRecoveryHeld') return `${host} is not responding, and its recovery is blocked`
+  return alertname === 'ProxmoxHostDown' ? `${host} is not responding` : undefined
+}
+
 export function toProblemAlert(incident: Incident, site: ProblemContext | undefined): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, endsMs, muted, source } = incident
   const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
   return {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
-    summary: reword(getAlertSummary(incident)),
+    summary: summarizeUnreachableHost(site, labels) ?? reword(getAlertSummary(incident)),
     description: describeCurrentHold(incident, site) ?? reword(getAlertDescription(incident)),
     acknowledgedBy: incident.acknowledged?.by,
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
@@ -141,7 +152,9 @@ function recordToProblemAlert(
     severity: labels.severity as AlertSeverity,
     status: 'firing',
     isPending: state === 'pending',
-    summary: shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),
+    summary:
+      summarizeUnreachableHost(site, labels) ??
+      shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),
     description: raised === undefined ? '' : shortenAlertText(condition.describe(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
   }

@@ -1,6 +1,7 @@
 import { severityRank } from '../alert-catalog/severity.ts'
 import type { Labels } from '../alert-catalog/types.ts'
 import { findAlertDefinition } from '../alerts/own/catalog.ts'
+import { isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import { guestsNotStartedAtBoot } from '../cluster/missed-starts.ts'
 import { getDependencies, isAt, listServicesAt } from '../dependencies/queries.ts'
 import { formatCount, formatGuestName } from '../format.ts'
@@ -13,7 +14,7 @@ import {
   matchesAlertSelector,
   type SharedSubject,
 } from './correlation-rules.ts'
-import { formatNameList, formatStorageName, listNodeLabels } from './format.ts'
+import { formatNameList, formatNamesWithState, formatStorageName, listNodeLabels } from './format.ts'
 import { describeGuestFates, listGuestFates } from './guests.ts'
 import { listHostCauses } from './hosts.ts'
 import { findPowerFailureCause } from './power.ts'
@@ -360,14 +361,20 @@ function describeUnconfirmedFailure(site: ProblemContext, host: string): Partial
     : {}
 }
 
-/** Lists the running guests that depend on a storage, as a line for the problem's list of consequences. */
+/** Lists the guests that depend on a storage and are running or should be, as lines for the problem's consequences. */
 function describeDependentGuests(site: ProblemContext, { cluster, storage = '', node }: Labels): Cause['effects'] {
   const guests = (findClusterModel(site, cluster)?.guests ?? []).filter(
-    (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
+    (guest) => guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
   )
-  if (guests.length === 0) return []
-  const names = formatNameList(guests.map(formatGuestName))
-  return [{ severity: 'warning', sentence: `${formatCount(guests.length, 'guest needs', 'guests need')} it: ${names}` }]
+  const running = guests.filter((guest) => guest.running === true).map(formatGuestName)
+  const stopped = guests
+    .filter((guest) => guest.running === false && shouldRun(guest) === true && !isSilenced(guest))
+    .map(formatGuestName)
+  const lines = [
+    [running, `${formatCount(running.length, 'guest needs', 'guests need')} it: ${formatNameList(running)}`],
+    [stopped, `${formatNamesWithState(stopped, 'down')}, and cannot start without it`],
+  ] as const
+  return lines.flatMap(([names, sentence]) => (names.length === 0 ? [] : [{ severity: 'warning', sentence }]))
 }
 
 /** Creates a root cause from an alert, so that the alert can be shown as a problem of its own. */

@@ -347,13 +347,10 @@ function describeOutcomes(members: readonly ProblemMember[]): readonly string[] 
 function summarizeConsequences(members: readonly ProblemMember[], stillOpen: readonly string[]): readonly string[] {
   const consequences = members.filter(isListedConsequence)
   const isOpen = ({ alert, role }: ProblemMember) => alert.status === 'firing' && role !== 'why'
-  // A host may only be out of the watchdog's reach, and this line has no room to say why.
-  const describeOpen = ({ alert }: ProblemMember) =>
-    alert.name === 'ProxmoxHostDown' ? `${alert.labels.host} is not responding` : alert.summary
   const resolvedLines = formatBullets(
     consequences.filter((member) => !isOpen(member)).map(({ alert }) => formatPastSummary(alert)),
   )
-  const openLines = formatBullets([...stillOpen, ...consequences.filter(isOpen).map(describeOpen)])
+  const openLines = formatBullets([...stillOpen, ...consequences.filter(isOpen).map(({ alert }) => alert.summary)])
   return [
     ...(openLines.length === 0 ? [] : ['Still open:', ...openLines]),
     ...(resolvedLines.length === 0 ? [] : ['Meanwhile:', ...resolvedLines]),

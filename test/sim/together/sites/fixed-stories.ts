@@ -268,4 +268,24 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [47.25, 'fsck', 'pve1', 8],
     ],
   },
+  'a guest that crashed just before its storage failed is named': {
+    site: { storage: 'nas guest', on: { nas: 'pve2' } },
+    episodes: [
+      [0, 'guest crashes', 'webshop', 30],
+      [0.25, 'fsck', 'pve2', 45],
+    ],
+  },
+  'nodes behind a router that is in maintenance are called neither down nor dead': {
+    site: {
+      version: '8.4',
+      ha: 'yes',
+      storage: 'nas',
+      watchdog: 'guest',
+      router: 'guest',
+      subnets: 'all nodes apart',
+      bootSeconds: '360',
+      on: { watchdog: 'pve2' },
+    },
+    episodes: [[0, 'firmware', 'pve1', 30]],
+  },
 }

@@ -11,7 +11,7 @@ export const LAG_MS = 3 * MINUTE_MS
 
 /** What a message can say about guests and nodes. The first group has their names. */
 const STATEMENTS = {
-  down: /^(?:.*, but )?(.+?) (?:is|are) (?:still |shut )?down\b/,
+  down: /^(?:.*, but )?(.+?) (?:is|are) (?:(?:still |shut )?down|dead)\b/,
   running: /^(.+?) (?:is|are) (?:back\b|up\b|running again)/,
   moved: /^HA moved (.+)/,
   movable: /^(.+?) (?:is|are) down until HA moves/,
