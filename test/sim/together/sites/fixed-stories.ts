@@ -286,6 +286,13 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       bootSeconds: '360',
       on: { watchdog: 'pve2' },
     },
-    episodes: [[0, 'firmware', 'pve1', 30]],
+    episodes: [
+      [0, 'firmware', 'pve1', 30],
+      [25, 'update'],
+      [50, 'database is damaged'],
+      [51, 'update'],
+      [61, 'reload'],
+      [71, 'hang', 'pve2'],
+    ],
   },
 }
