@@ -61,8 +61,9 @@ export const EXCEPTIONS: readonly Exception[] = [
       is(finding, 'not recovered', 'damaged database') || is(finding, 'not restored', 'damaged database'),
   },
   {
-    source: 'The alert WatchdogDryRunForced says that the state was lost, and maintenance is part of the state.',
-    applies: (finding) => is(finding, 'called critical', 'damaged database'),
+    source: 'The alert WatchdogDryRunForced says that the state was lost, which records maintenance and which guests ran.',
+    applies: (finding) =>
+      is(finding, 'called critical', 'damaged database') || is(finding, 'consequence not named', 'damaged database'),
   },
   {
     source: 'The message "Storage … is not active", which names the guests that need it.',
