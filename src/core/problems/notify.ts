@@ -347,10 +347,13 @@ function describeOutcomes(members: readonly ProblemMember[]): readonly string[] 
 function summarizeConsequences(members: readonly ProblemMember[], stillOpen: readonly string[]): readonly string[] {
   const consequences = members.filter(isListedConsequence)
   const isOpen = ({ alert, role }: ProblemMember) => alert.status === 'firing' && role !== 'why'
+  // A summary that was held up may be sent when it is no longer known that a host was only out of reach.
+  const describeOpen = ({ alert }: ProblemMember) =>
+    alert.name === 'ProxmoxHostDown' ? `${alert.labels.host} is not responding` : alert.summary
   const resolvedLines = formatBullets(
     consequences.filter((member) => !isOpen(member)).map(({ alert }) => formatPastSummary(alert)),
   )
-  const openLines = formatBullets([...stillOpen, ...consequences.filter(isOpen).map(({ alert }) => alert.summary)])
+  const openLines = formatBullets([...stillOpen, ...consequences.filter(isOpen).map(describeOpen)])
   return [
     ...(openLines.length === 0 ? [] : ['Still open:', ...openLines]),
     ...(resolvedLines.length === 0 ? [] : ['Meanwhile:', ...resolvedLines]),
