@@ -62,6 +62,15 @@ export function formatStorageName({ storage, node }: { storage?: string; node?: 
   return `Storage ${storage}${node === undefined ? '' : ` on ${node}`}`
 }
 
+const MAX_TITLE_LENGTH = 120
+
+/** Lays a text out as a title and one line for each other sentence. There is no title if the first sentence is long. */
+export function splitTitle(text: string): { readonly title?: string; readonly lines: readonly string[] } {
+  const [, first, rest = ''] = /^(.+?)\.(?: (.*))?$/s.exec(text) ?? []
+  const lines = rest.split(/(?<=\.) /).filter((line) => line !== '')
+  return (first?.length ?? 0) > MAX_TITLE_LENGTH ? { lines: [`${first}.`, ...lines] } : { title: first, lines }
+}
+
 /** Removes `title` from the beginning of `text`, so that a message does not repeat its title. */
 export function stripTitlePrefix(text: string, title: string): string {
   const isRepeated = text.startsWith(title) && /^(?:[:.] |\.?$)/.test(text.slice(title.length))

@@ -147,15 +147,22 @@ function describeOutageEffects(
   leasedHosts: readonly string[],
 ): readonly Consequence[] {
   // The firmware or the owner may start hosts and guests before the plan looks at them again.
-  const offHosts = listHostsInSteps(outage, 'off').filter(
+  const silentHosts = listHostsInSteps(outage, 'off').filter(
     (host) => runsWatchdog(state, host) !== 'yes' && !isAlive(state.liveHosts[host]),
+  )
+  // A host that went off without a shutdown may just as well have hung.
+  const offHosts = silentHosts.filter(
+    (host) => (outage.hosts[host]?.shutdownAt ?? state.hosts[host]?.stop) !== undefined,
   )
   const runningGuests = new Set(
     clusters.flatMap(({ cluster, guests }) => guests.flatMap(({ id, running }) => (running ? `${cluster}/${id}` : []))),
   )
-  const downHosts = listHostsInSteps(outage, 'running').filter(
-    (host) => leasedHosts.includes(host) && state.liveHosts[host]?.verdict === 'down',
-  )
+  const downHosts = [
+    ...listHostsInSteps(outage, 'running').filter(
+      (host) => leasedHosts.includes(host) && state.liveHosts[host]?.verdict === 'down',
+    ),
+    ...silentHosts.filter((host) => !offHosts.includes(host)),
+  ]
   const stoppedCount = Object.values(outage.guests).filter(
     ({ step, cluster, guest }) =>
       (step === 'stopped' || step === 'to-start') && !runningGuests.has(`${cluster}/${guest}`),

@@ -6,14 +6,13 @@ import { isFullyRestored } from '../ups/report.ts'
 import { listCurrentAlerts } from './alerts.ts'
 import { findCause, findLocalStorageNode, isFailedHost } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
-import { formatNamesWithState, formatRoundedDuration, formatStorageName } from './format.ts'
+import { formatNamesWithState, formatRoundedDuration, formatStorageName, splitTitle } from './format.ts'
 import { describeGuestFates, type GuestFate, listGuestFates } from './guests.ts'
 import { isPrimaryAlert, listFrozenGuests } from './list.ts'
 import type { ProblemRecord, ResolutionSummary } from './record.ts'
 import { findClusterModel, hostToNodeName } from './subjects.ts'
 import type { Cause, ProblemContext, ProblemMember } from './types.ts'
 
-const MAX_TITLE_LENGTH = 120
 /** The one-time alerts that report the end of a rolling update or a recovery test. */
 const RUN_REPORT_ALERTS: readonly unknown[] = ['UpdateEnded', 'ProxmoxRecoveryTestEnded']
 
@@ -66,12 +65,15 @@ export function buildResolutionSummary(
     stillOpen,
     atMs: Math.min(endsMs, site.now.wallMs),
   }
-  if (!isFailedHost(cause) || !summary.isClean || (missing.length === 0 && !isUnread)) return summary
+  const hasOwnAlert = ({ guest }: GuestFate) =>
+    guest.running === false && shouldRun(guest) === true && !isSilenced(guest)
+  // The plan restores only the guests that ran when it began, and not those of a host that had just failed.
+  const isGuestForgotten = cause.kind === 'power' && missing.some((fate) => fate.state === 'down' && !hasOwnAlert(fate))
+  if (!(isFailedHost(cause) || isGuestForgotten) || !summary.isClean || (missing.length === 0 && !isUnread))
+    return summary
   const names = missing.map(({ guest }) => formatGuestName(guest))
   const state = missing.every((fate) => fate.state === 'down') ? 'still down' : 'not known to be running'
   const title = isUnread ? summary.title : `${summary.title}, but ${formatNamesWithState(names, state)}`
-  const hasOwnAlert = ({ guest }: GuestFate) =>
-    guest.running === false && shouldRun(guest) === true && !isSilenced(guest)
   return { ...summary, title, isClean: false, isQuiet: !isUnread && missing.every(hasOwnAlert) }
 }
 
@@ -113,11 +115,8 @@ function describeEnding(
   const thawed = listFrozenGuests(members.filter(({ alert }) => alert.status === 'resolved'))
   if (thawed.length > 1 && !members.some(isPrimaryAlert))
     return { title: formatNamesWithState(thawed, 'no longer frozen'), lines: [], isClean: true }
-  // Only the layout depends on the punctuation: the first sentence is the title, and each other one is a line.
-  const [, firstSentence = cause.title, rest = ''] = /^(.+?)\.(?: (.*))?$/s.exec(finalDescription(members)) ?? []
-  const isShort = firstSentence.length <= MAX_TITLE_LENGTH
-  const lines = [...(isShort ? [] : [`${firstSentence}.`]), ...rest.split(/(?<=\.) /)].filter((line) => line !== '')
-  return { title: isShort ? firstSentence : cause.title, lines, isClean: hasEndedCleanly(site, cause, members) }
+  const { title = cause.title, lines } = splitTitle(finalDescription(members))
+  return { title, lines, isClean: hasEndedCleanly(site, cause, members) }
 }
 
 /**

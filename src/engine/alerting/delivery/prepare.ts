@@ -20,7 +20,7 @@ import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/o
 import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import { parseJson } from '../../../core/json.ts'
 import { toProblemAlert } from '../../../core/problems/alerts.ts'
-import { stripTitlePrefix, wrapCommandsInBackticks } from '../../../core/problems/format.ts'
+import { splitTitle, stripTitlePrefix, wrapCommandsInBackticks } from '../../../core/problems/format.ts'
 import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/notify.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
 import type { Message } from '../../../ports/notifier.ts'
@@ -218,10 +218,15 @@ function formatStandaloneAlert({ setup, nowMs }: AlertTransaction, entry: Notifi
   const { incident } = entry
   if (incident.source !== 'own') return entry
   const { summary, description } = toProblemAlert(incident, setup.site?.())
+  // The title of an ending says how the alert ended, because its summary is no longer true.
+  const ending = incident.status === 'resolved' ? splitTitle(description) : undefined
+  const title = ending?.title ?? summary
+  const lines =
+    title === summary ? [stripTitlePrefix(description, summary)] : [...(ending?.lines ?? []), `Earlier: ${summary}.`]
   return {
     ...entry,
-    incident: { ...incident, annotations: { ...incident.annotations, summary, description } },
-    problem: { lines: [wrapCommandsInBackticks(stripTitlePrefix(description, summary))], asOfMs: nowMs },
+    incident: { ...incident, annotations: { ...incident.annotations, summary: title, description } },
+    problem: { lines: lines.map(wrapCommandsInBackticks), asOfMs: nowMs },
   }
 }
 

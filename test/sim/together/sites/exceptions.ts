@@ -61,7 +61,8 @@ export const EXCEPTIONS: readonly Exception[] = [
       is(finding, 'not recovered', 'damaged database') || is(finding, 'not restored', 'damaged database'),
   },
   {
-    source: 'The alert WatchdogDryRunForced says that the state was lost, which records maintenance and which guests ran.',
+    source:
+      'The alert WatchdogDryRunForced says that the state was lost, which records maintenance and which guests ran.',
     applies: (finding) =>
       is(finding, 'called critical', 'damaged database') || is(finding, 'consequence not named', 'damaged database'),
   },
@@ -85,6 +86,12 @@ export const EXCEPTIONS: readonly Exception[] = [
     applies: (finding, warnings) =>
       is(finding, 'not reported', 'started by hand', 'no meter') &&
       warnings.includes(`${finding.subject} was shut down`),
+  },
+  {
+    source: 'The message "Mains power is back", which notifies and says that the node is not responding.',
+    applies: (finding, warnings) =>
+      is(finding, 'not reported', 'power failure', 'no meter') &&
+      warnings.includes(`${finding.subject} is not responding`),
   },
   {
     source: 'The alert UpsBudgetTooSmall: "The battery of UPS … would not last through a shutdown".',

@@ -295,4 +295,32 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [71, 'hang', 'pve2'],
     ],
   },
+  'the end of a power failure notifies of a guest that was lost just before it began': {
+    site: {
+      nodes: '2',
+      qdevice: 'outside',
+      storage: 'nas guest',
+      watchdog: 'laptop',
+      router: 'guest',
+      nameServer: 'guest',
+      upses: 'one',
+      battery: 'small',
+      upsd: 'guest',
+      on: { nameServer: 'pve2', nas: 'pve2' },
+    },
+    episodes: [
+      [0, 'hang', 'pve2'],
+      [0.25, 'blackout', '', 10],
+      [25.25, 'guest crashes', 'nutsrv', 20],
+    ],
+  },
+  'the title of an ending does not say that a guest is down': {
+    site: { upses: 'two', battery: 'small', outlets: 'unmetered', bootSeconds: '30' },
+    episodes: [
+      [0, 'disk fails', 'pve3'],
+      [1, 'guest crashes', 'webshop', 8],
+      [4, 'blackout', '', 7],
+      [29, 'database is damaged'],
+    ],
+  },
 }

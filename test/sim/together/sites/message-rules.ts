@@ -156,7 +156,9 @@ export class MessageRules {
     for (const guest of cluster.guests) {
       const absence = this.#chronicle.absenceOf(guest)
       const isLostWithNode = guest.node === node?.name && absence?.isWithNode && absence.by === 'fault'
-      if (!isLostWithNode || absence.atMs > endMs || word(guest.name).test(textOf(alert))) continue
+      // A guest that an earlier outage left off is no consequence of this one.
+      const isOlder = (absence?.atMs ?? 0) < alert.startsMs - this.#site.epochMs - 60 * MINUTE_MS
+      if (!isLostWithNode || isOlder || absence.atMs > endMs || word(guest.name).test(textOf(alert))) continue
       time.after(LAG_MS, () => {
         if (this.#chronicle.absenceOf(guest) !== absence || node.host.state !== 'up') return
         const sentence = `"${alert.summary}" was resolved without naming ${guest.name}, which is still down`
