@@ -12,7 +12,7 @@ const CLIENTS = 64
 const POSTS_PER_ROUND = 6_000
 const ROUNDS = 3
 const MIN_RATE_RATIO = 0.5
-const MAX_P99_RATIO = 3
+const MAX_P99_RATIO = 2.8
 
 /**
  * Measures how fast the daemon stores and acknowledges alerts that arrive over HTTP. The baseline is the same webhook

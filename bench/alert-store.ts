@@ -16,13 +16,13 @@ import { median } from './median.ts'
 import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const QUEUED_DELIVERIES = 100_000
-const MAX_START_RATIO = 115
+const MAX_START_RATIO = 100
 const DISPATCH_ITERATIONS = 500
 /**
  * Limits how much a long queue may slow down dispatching. The benchmark finds and postpones the next delivery, and
  * compares a queue of 100,000 deliveries with a queue of 2,000.
  */
-const MAX_DISPATCH_SLOWDOWN = 3
+const MAX_DISPATCH_SLOWDOWN = 1.5
 const CHANNELS = ['discord', 'ntfy', 'email'] as const
 
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })

@@ -8,7 +8,7 @@ import { median } from './median.ts'
 import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const RUNS = 3
-const MAX_RATIO = 20
+const MAX_RATIO = 14.5
 const POWER_OFF_DURATION_MS = 1_000
 const NODE_PATH = fileURLToPath(new URL('../bin/node', import.meta.url))
 

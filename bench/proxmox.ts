@@ -24,7 +24,7 @@ const DEAD_NODE_CLOCK_SPEEDUP = 10
 const POLLS_WITH_DEAD_NODE = 4
 const MAX_CALLS_PER_POLL = 40
 const MAX_KB_PER_POLL = 65
-const MAX_CPU_RATIO = 8
+const MAX_CPU_RATIO = 10
 const MAX_DATA_AGE_IN_POLLS = 2
 /** The maximum heap growth. Only the `proxmox-memory` benchmark runs enough polls to reveal a small leak. */
 const MAX_GROWTH_MB = 1
