@@ -35,7 +35,7 @@ export const benchPage: BenchModule = async () => {
   {
     await using site = await PageSite.open({ pace: 1 })
     rows.push(
-      await measureRenderTime(browser, site, 'headline', 90),
+      await measureRenderTime(browser, site, 'headline', 80),
       await measureAlertLatency(browser, site),
       ...(await measureMemoryGrowth(browser, site)),
     )
@@ -46,7 +46,7 @@ export const benchPage: BenchModule = async () => {
     await measureRenderTime(browser, site, 'headline'),
     await measureRenderTime(browser, site, 'whole overview'),
     await measureScrolling(browser, site.url, '1,000 hosts', 'host-1', 'host-994', 3),
-    await measureScrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499', 8.5),
+    await measureScrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499', 6.5),
   ]
 }
 

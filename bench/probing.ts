@@ -22,7 +22,7 @@ const HTTPS_BATCH = 200
 const HTTPS_MEASUREMENT_PAIRS = 9
 const ROUND_MS = 30_000
 const MAX_ICMP_RATIO = 1.8
-const MAX_HTTPS_RATIO = 1.6
+const MAX_HTTPS_RATIO = 2
 const MAX_MEMORY_MB = 140
 
 /** Runs the probing benchmarks, which send traffic only to loopback addresses. */

@@ -16,7 +16,7 @@ const POLL_MS = 1_000
 const MAX_LATENCY_IN_POLLS = 2
 const UPS_COUNT = 50
 const MEASUREMENT_MS = 5_000
-const MAX_CPU_RATIO = 2
+const MAX_CPU_RATIO = 1.6
 
 /** Measures how quickly a power failure is detected, and the CPU cost of polling many UPSes. */
 export async function benchUps(): Promise<readonly BenchRow[]> {

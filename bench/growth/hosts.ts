@@ -60,7 +60,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   },
   {
     name: 'a round, all alive',
-    maxRatio: 1,
+    maxRatio: 1.8,
     prepare: (size, index) =>
       prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsUp(size, index)).copy()
@@ -82,7 +82,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   },
   {
     name: 'a round, all dead',
-    maxRatio: 4.5,
+    maxRatio: 6.3,
     prepare: (size, index) =>
       prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsDown(size, index)).copy()

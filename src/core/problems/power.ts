@@ -1,6 +1,5 @@
 import { runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount, formatGuestName, formatList } from '../format.ts'
-import { isAlive } from '../guards/storm.ts'
 import { isMerelyLeased } from '../queries/plan-impact.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
 import { activePowerOutage, getMainsConfirmation, getPowerSource } from '../queries/supply.ts'
@@ -148,7 +147,7 @@ function describeOutageEffects(
 ): readonly Consequence[] {
   // The firmware or the owner may start hosts and guests before the plan looks at them again.
   const silentHosts = listHostsInSteps(outage, 'off').filter(
-    (host) => runsWatchdog(state, host) !== 'yes' && !isAlive(state.liveHosts[host]),
+    (host) => runsWatchdog(state, host) !== 'yes' && (state.liveHosts[host]?.failures ?? 0) > 0,
   )
   // A host that went off without a shutdown may just as well have hung.
   const offHosts = silentHosts.filter(

@@ -54,9 +54,11 @@ async function renderAllMetrics(daemon: Daemon, counters: EventCounters): Promis
   collectWatchdog(daemon, put)
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
-  for (const cluster of currentClusters(daemon)) collectCluster(cluster, state, put)
+  const clusters = currentClusters(daemon)
   await setImmediate()
-  for (const source of listCheckResultsBySource(daemon)) collectChecks(source, put)
+  for (const cluster of clusters) collectCluster(cluster, state, put)
+  await setImmediate()
+  for (const source of listCheckResultsBySource(daemon, clusters)) collectChecks(source, put)
   await setImmediate()
   return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }

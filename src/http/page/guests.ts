@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import type { GuestAction, GuestDetails, GuestList, GuestRow, TimelineRow } from '../../api/page.ts'
 import { formatUsage } from '../../api/text/format.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -19,9 +20,11 @@ import { roundedRatio } from './rows.ts'
 export const MAX_SEARCHED_EVENTS = 2_000
 const MAX_SHOWN_EVENTS = 30
 
-export function buildGuestList(daemon: Daemon): GuestList {
+export async function buildGuestList(daemon: Daemon): Promise<GuestList> {
   const models = currentClusters(daemon).map(({ model }) => model)
   const findings = collectGuestFindings(daemon)
+  // On a large site, the checks and the rows together would delay a round.
+  await setImmediate()
   return {
     guests: models.flatMap((model) => buildGuestRows(model, model.guests, findings)),
     outdated: models.filter(({ trusted }) => !trusted).map(({ cluster }) => cluster),

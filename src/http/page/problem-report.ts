@@ -56,7 +56,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     ...state,
     id: state.ended === undefined ? cause.id : undefined,
     link: buildProblemLink({ ...cause, runbook: linked.name?.toLowerCase() }),
-    guests: buildGuestList(daemon).guests.filter(({ id }) => guestIds.has(id)),
+    guests: (await buildGuestList(daemon)).guests.filter(({ id }) => guestIds.has(id)),
     timeline: [
       ...listChanges(history, events),
       ...guestEvents.filter(({ at }) => Date.parse(at) >= fromMs && Date.parse(at) < toMs),

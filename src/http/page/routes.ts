@@ -60,7 +60,7 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
     return compressedJsonResponse(context, buildHostHistory(daemon, host, spanMs))
   })
 
-  app.get(PAGE_PATHS.guests, (context) => compressedJsonResponse(context, buildGuestList(daemon)))
+  app.get(PAGE_PATHS.guests, async (context) => compressedJsonResponse(context, await buildGuestList(daemon)))
 
   app.get(PAGE_PATHS.guest, async (context) => {
     const { id = '' } = context.req.query()

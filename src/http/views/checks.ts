@@ -5,8 +5,11 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, runClusterChecks } from './cluster-models.ts'
 
 /** Returns the check results of each cluster and Backup Server. It sends no requests. */
-export function listCheckResultsBySource(daemon: Daemon): readonly SourceCheckResults[] {
-  const clusters = currentClusters(daemon).map(({ model }) => runClusterChecks(model))
+export function listCheckResultsBySource(
+  daemon: Daemon,
+  models = currentClusters(daemon),
+): readonly SourceCheckResults[] {
+  const clusters = models.map(({ model }) => runClusterChecks(model))
   return [...clusters, ...(daemon.checkDataProvider?.()?.backupServers() ?? [])]
 }
 

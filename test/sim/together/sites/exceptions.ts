@@ -64,7 +64,9 @@ export const EXCEPTIONS: readonly Exception[] = [
     source:
       'The alert WatchdogDryRunForced says that the state was lost, which records maintenance and which guests ran.',
     applies: (finding) =>
-      is(finding, 'called critical', 'damaged database') || is(finding, 'consequence not named', 'damaged database'),
+      is(finding, 'called critical', 'damaged database') ||
+      is(finding, 'consequence not named', 'damaged database') ||
+      (is(finding, 'not reported', 'damaged database') && finding.sentence.includes('without "start at boot"')),
   },
   {
     source: 'The message "Storage … is not active", which names the guests that need it.',

@@ -323,4 +323,22 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [29, 'database is damaged'],
     ],
   },
+  'a node is not called shut down before its first probe after a blackout': {
+    site: {
+      ha: 'yes',
+      watchdog: 'guest',
+      router: 'guest',
+      upses: 'two',
+      battery: 'small',
+      timer: 'fragile',
+      on: { router: 'pve2' },
+    },
+    episodes: [
+      [0, 'restart'],
+      [1, 'disk fails', 'pve2'],
+      [8, 'disk dies', 'pve3', 20],
+      [15, 'hang', 'pve2'],
+      [15.25, 'blackout', '', 45],
+    ],
+  },
 }
