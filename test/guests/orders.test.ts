@@ -159,7 +159,7 @@ test('a VM that freezes again after the task has succeeded is not reported as re
 
 test('the page offers an action only where it fits, and its preview sends nothing', async () => {
   const { daemon, log } = siteWith(FROZEN)
-  const offered = buildGuestList(daemon).guests.filter(({ action }) => action !== undefined)
+  const offered = (await buildGuestList(daemon)).guests.filter(({ action }) => action !== undefined)
   expect(offered).toMatchObject([{ id: 'home/qemu/102', state: 'frozen', tone: 'critical' }])
   expect(await buildPreview(daemon, offered[0]!.action!)).toMatchObject({
     value: {

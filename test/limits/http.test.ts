@@ -93,18 +93,18 @@ test('the 17th concurrent history query gets 503, and succeeds once the others h
   expect(await get(queries[16] ?? '')).toMatchObject({ status: 200 })
 })
 
-test('a cached scrape is never served after 5 s, however long it took', () => {
+test('a cached scrape is never served after 5 s, however long it took', async () => {
   let nowMs = 0
-  const make = () => {
+  const make = async () => {
     nowMs += 10_000
     return `made at ${nowMs}`
   }
   const scrape = cacheSlowRender(make, () => nowMs)
-  const first = scrape()
+  const first = await scrape()
   nowMs += 4_999
-  expect(scrape()).toBe(first)
+  expect(await scrape()).toBe(first)
   nowMs += 1
-  expect(scrape()).not.toBe(first)
+  expect(await scrape()).not.toBe(first)
 })
 
 test('a body nested 33 deep gets 400, and its text becomes an alert', async () => {

@@ -116,9 +116,12 @@ test('the loss of quorum and a second dead host each notify again, and every mes
 })
 
 test('a host that turns out to need a person notifies again', async () => {
-  state = healthySiteState()
+  const offline = own('PveNodeOffline', 'pve2 is offline', { node: 'pve2' })
+  const fired = { ...offline, summary: 'pve2 is offline' }
+  const record = { key: 'PveNodeOffline/home/pve2', name: 'PveNodeOffline', subject: 'home/pve2', since: NOON, fired }
+  state = { ...healthySiteState(), alerts: { [record.key]: { ...record, state: 'firing' } } }
   const bench = await start()
-  await bench.submitAlerts(own('PveNodeOffline', 'pve2 is offline', { node: 'pve2' }))
+  await bench.submitAlerts(offline)
   const refusals = [{ code: 'dry-run' as const, sentence: '' }]
   state = { ...state, liveHosts: { ...state.liveHosts, pve2: { ...hostNow('pve2', 'down', 3), refusals } } }
   await bench.submitAlerts(DOWN)
