@@ -16,6 +16,8 @@ import { targetDisplayName } from './condition.ts'
 const FLAP_THRESHOLD = 3
 const FLAP_WINDOW_MS = HOUR_MS
 const FLAP_COOLDOWN_MS = 600_000
+/** How long a new process may take to make its own observations. */
+const FIRST_OBSERVATION_MS = 30_000
 
 /** The alerts that fired or resolved while the core processed one input. Each list is in reporting order. */
 export type AlertTransitions = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
@@ -72,6 +74,18 @@ export function clearAlert(context: AlertContext, name: ConditionAlertName, subj
   const existing = context.state.alerts[`${name}/${subject}`]
   if (existing?.raised?.holds !== true) return
   context.draft.put('alerts', existing.key, { ...existing, raised: { holds: false, sentence } })
+}
+
+/**
+ * Keeps a pending alert from firing right after a start. It rests on an observation by the previous process, and the
+ * problem may have ended since. If no new observation arrives in time, the alert still fires.
+ */
+export function postponeObservedAlert(context: AlertContext, record: AlertRecord): void {
+  const alert = findAlertCondition(record.name)?.alert
+  if (alert?.kind !== 'observed' || record.state !== 'pending' || record.overSince !== undefined) return
+  const maxElapsedMs = Math.max(0, alert.forMs - FIRST_OBSERVATION_MS)
+  if (context.elapsedMs(record.since) > maxElapsedMs)
+    saveAlertRecord(context, { ...record, since: addMs(context.now, -maxElapsedMs) })
 }
 
 /** Advances an alert through its life cycle: it may fire, resolve, or have its record deleted. */

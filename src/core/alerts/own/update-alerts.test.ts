@@ -68,6 +68,20 @@ describe('observed alerts', () => {
     expect(rig.state.alerts['WatchdogDeadLetters/discord']?.state).toBe('firing')
   })
 
+  test.each([
+    [false, []],
+    [true, ['WatchdogUplinkDown firing']],
+  ])('an alert that was pending before a long stop waits for new observations (still true: %s)', (holds, words) => {
+    const rig = new Rig()
+    const uplink = (isDown: boolean) => ({ ...observed(isDown, 'x'), name: 'WatchdogUplinkDown' }) as const
+    rig.change(undefined, uplink(true))
+    expect(rig.restart(HOUR).words).toEqual([])
+    rig.pass(10 * SECOND)
+    expect(rig.change(undefined, uplink(holds)).words).toEqual([])
+    rig.pass(20 * SECOND)
+    expect(rig.change().words).toEqual(words)
+  })
+
   test('a disabled observed alert is not recorded in the history', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogDeadLetters'] })

@@ -11,7 +11,7 @@ import { BUILT_IN_ALERTS, findAlertCondition, LASTING_ALERTS } from './catalog.t
 import { AlertContext } from './condition.ts'
 import { splitOutletKey } from './device-conditions.ts'
 import { openAllApplicableAlerts, openNewAlerts } from './discover.ts'
-import { type AlertTransitions, advanceAlert, clearAlert, raiseAlert } from './lifecycle.ts'
+import { type AlertTransitions, advanceAlert, clearAlert, postponeObservedAlert, raiseAlert } from './lifecycle.ts'
 import { collectNotices } from './notices.ts'
 
 /**
@@ -42,15 +42,16 @@ export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): 
 
 /**
  * Clears alerts left over from the previous watchdog process, which would otherwise never resolve. If a problem still
- * exists, the new process raises its alert again.
+ * exists, the new process raises its alert again. Other pending alerts are postponed.
  */
 function clearPreviousProcessAlerts(context: AlertContext): void {
   // The `started` input does not always mean a process restart. An instance also receives it on becoming the leader.
   const isTakeover = context.state.liveRound.now?.pair !== undefined
-  for (const { name, subject } of listAlertRecords(context.state.alerts)) {
-    const registered = findAlertCondition(name)
-    const sentence = registered?.alert.resolveAtStart?.(isTakeover, subject)
-    if (registered !== undefined && sentence !== undefined) clearAlert(context, registered.name, subject, sentence)
+  for (const record of listAlertRecords(context.state.alerts)) {
+    const registered = findAlertCondition(record.name)
+    const sentence = registered?.alert.resolveAtStart?.(isTakeover, record.subject)
+    if (registered === undefined || sentence === undefined) postponeObservedAlert(context, record)
+    else clearAlert(context, registered.name, record.subject, sentence)
   }
 }
 

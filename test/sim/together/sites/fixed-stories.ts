@@ -341,4 +341,18 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [15.25, 'blackout', '', 45],
     ],
   },
+  'a guest that was started while the watchdog was down is not called down': {
+    site: {
+      nodes: '2',
+      qdevice: 'node',
+      watchdog: 'guest',
+      router: 'guest',
+      outlets: 'unmetered',
+      on: { qdevice: 'pve2' },
+    },
+    episodes: [
+      [15, 'guest crashes', 'postgres', 45],
+      [18, 'hang', 'pve1'],
+    ],
+  },
 }

@@ -83,7 +83,7 @@ export class MessageRules {
     this.#statements.inspect()
     for (const arrival of this.#audience.arrivals.slice(this.#readCount)) {
       for (const alert of arrival.message.alerts) {
-        this.#statements.check(alert, arrival.message.late !== undefined)
+        this.#statements.check(alert)
         this.#checkAdvice(alert)
         if (alert.status === 'resolved') this.#checkResolved(alert)
         else if (alert.severity === 'critical' && !alert.planned && arrival.how === 'post') this.#checkCritical(alert)

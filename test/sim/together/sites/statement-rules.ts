@@ -54,15 +54,14 @@ export class StatementRules {
     }
   }
 
-  check(alert: MessageAlert, isLate = false): void {
+  check(alert: MessageAlert): void {
     const { time, epochMs, cluster } = this.#site
     const nameOf = (id: string) => cluster.guests.find(({ vmid }) => `${vmid}` === id)?.name ?? id
     const { summary, description, problem, endsMs, startsMs } = alert
     // These repeat an old title on purpose.
     if (/There is a newer message|waiting to confirm/.test(description)) return
     // A message that was held up is judged as of the time that it gives.
-    const isSingleAlert = problem === undefined || (isLate && alert.labels.severity !== undefined)
-    const asOfMs = (endsMs ?? (isSingleAlert ? startsMs : time.nowMs + epochMs)) - epochMs
+    const asOfMs = (endsMs ?? (problem === undefined ? startsMs : time.nowMs + epochMs)) - epochMs
     const title = alert.status === 'resolved' && problem === undefined ? [] : [summary]
     const [present = ''] = [...title, ...(problem?.lines ?? [description])].join('\n').split('Meanwhile:')
     for (const sentence of present.split(/\n(?:• )?|(?<=\.) /)) {
