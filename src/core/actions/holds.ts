@@ -101,7 +101,7 @@ const UPDATE_HOLD_RULES = {
   battery: [
     powerFailureRule('ups-on-battery', 'A power failure is in progress; the update will wait until it is over.'),
   ],
-  'dry-run': [{ ...dryRunRule('The watchdog is in dry-run mode, so it will not install updates.'), lasting: true }],
+  'dry-run': [{ ...dryRunRule('The watchdog is in dry-run mode, so it will not change any host.'), lasting: true }],
 } as const
 
 const GUEST_HOLD_RULES = {
