@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { UpdateRunResponse } from '../../src/api/updates.ts'
 import { findRunningLabs, labDirectory, labPaths } from '../../src/app/lab/lab-directory.ts'
 import { CommandLine, run } from '../faces/command-line.ts'
+import { paceFor } from './site/slowness.ts'
 
 /** Starts `proxmox-watchdog lab` with an `ssh` in its PATH that only records that it was run. */
 async function startLabCommand() {
@@ -12,7 +13,8 @@ async function startLabCommand() {
   const sshRan = join(directory, 'ssh-ran')
   writeFileSync(join(directory, 'ssh'), `#!/bin/sh\n: >${sshRan}\nexit 255\n`, { mode: 0o755 })
   const env = { XDG_RUNTIME_DIR: directory, PATH: `${directory}:${process.env.PATH}` }
-  const lab = new CommandLine(['lab', '--no-tour'], env)
+  // At full speed, an API call times out after one real second, and on a busy machine that stops an update.
+  const lab = new CommandLine(['lab', '--no-tour', '--pace', String(Math.ceil(await paceFor(15)))], env)
   onTestFinished(async () => {
     lab.child.kill('SIGTERM')
     await lab.ended
