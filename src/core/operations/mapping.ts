@@ -13,6 +13,8 @@ import { applyProbeResults } from './final-probe.ts'
  * If a host still replies to probes this long after its outlet was confirmed off, another outlet must be powering it.
  */
 const MAX_REPLY_AFTER_POWER_OFF_MS = 10_000
+/** A host that replies within this time after its outlet was read as off cannot have booted from that outlet. */
+const FASTEST_BOOT_MS = 25_000
 /**
  * The time window for detecting that the wrong host lost power. If another host stops responding within this time after
  * an outlet is turned off, the outlet is assumed to power that host.
@@ -35,21 +37,38 @@ export function applyProbesToOperations(draft: Draft, evidenceByHost: EvidenceBy
   }
 }
 
+const formatOutlets = ({ outlets }: PowerOperation) => outlets.map(({ ref }) => outletKey(ref)).join(', ')
+
+/**
+ * Checks whether the host of a power cycle has replied since it should have lost power, and returns undefined if not.
+ *
+ * A person or the device's timer may have turned the outlet on since it was last read. The reply is therefore
+ * `unexplained` until a recent enough reading shows that every outlet is off. Then the power cycle is aborted.
+ */
+export function checkReplyWhileOff(draft: Draft, operation: PowerOperation): 'aborted' | 'unexplained' | undefined {
+  const { target, allOffAt, outlets } = operation
+  const { lastLifeAt, failures } = draft.state.liveHosts[target] ?? {}
+  if (allOffAt === undefined || lastLifeAt === undefined) return undefined
+  // The clock of another instance may be wrong, so after a takeover only a host that still replies counts.
+  if (lastLifeAt.bootId !== allOffAt.bootId && failures !== 0) return undefined
+  if (!isReached(addMs(allOffAt, MAX_REPLY_AFTER_POWER_OFF_MS), lastLifeAt)) return undefined
+  const wasOff = outlets.every(({ ref }) => {
+    const reading = draft.state.liveDevices[ref.device]?.readings[ref.outlet]
+    return reading?.state === 'off' && isReached(addMs(lastLifeAt, -FASTEST_BOOT_MS), reading.at)
+  })
+  if (!wasOff) return 'unexplained'
+  const sentence = `${target} is still responding although its outlet ${formatOutlets(operation)} is off.`
+  abortForWrongMapping(draft, operation, sentence)
+  return 'aborted'
+}
+
 function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: EvidenceByHost): void {
   const offAt = operation.allOffAt
-  if (offAt === undefined) return
-  const formatOutlets = () => operation.outlets.map(({ ref }) => outletKey(ref)).join(', ')
+  if (offAt === undefined || checkReplyWhileOff(draft, operation) === 'aborted') return
   const expectedDownAt = addMs(offAt, MAX_REPLY_AFTER_POWER_OFF_MS)
   const targetResults = (evidenceByHost.get(operation.target) ?? []).filter(({ sentAt }) =>
     isReached(expectedDownAt, sentAt),
   )
-  if (targetResults.some(({ says, proves }) => says === 'life' && proves !== 'none')) {
-    return abortForWrongMapping(
-      draft,
-      operation,
-      `${operation.target} is still responding although its outlet ${formatOutlets()} is off.`,
-    )
-  }
   if (targetResults.some(({ says }) => says === 'silence') && operation.stoppedResponding !== true) {
     updateOperation(draft, operation.id, { stoppedResponding: true })
   }
@@ -60,7 +79,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: E
     )
     if (results.length === 0) continue
     if (recordOtherHostProbe(draft, draft.state.operations[operation.id] as PowerOperation, name, results)) {
-      const sentence = `${name} stopped responding when outlet ${formatOutlets()} of ${operation.target} was turned off.`
+      const sentence = `${name} stopped responding when outlet ${formatOutlets(operation)} of ${operation.target} was turned off.`
       if (mayHaveFencedItself(draft, operation, name)) return abortForUncertainMapping(draft, operation, sentence)
       // The other host lost power and will be down until it has booted. Mark its outlet mapping as suspect too, so that
       // recovery does not try to power-cycle it through the wrong outlet in the meantime.

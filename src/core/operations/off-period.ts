@@ -5,6 +5,7 @@ import { isRecoveryTestPowerCut, outletKey, type PowerOperation } from '../state
 import { getRoundState } from '../state/initial.ts'
 import { addMs, type Instant, isReached } from '../time.ts'
 import { issueCommand, updateOperation } from './command.ts'
+import { checkReplyWhileOff } from './mapping.ts'
 import { abortAndRestorePower, detectUnexpectedPowerOn, startTurningOn } from './turning-off.ts'
 
 /**
@@ -24,10 +25,17 @@ export function advanceOffPeriod(draft: Draft, operation: PowerOperation): void 
   if (operation.kind === 'off') return finishPowerOffOperation(draft, operation)
   const aborted = detectUnexpectedPowerOn(draft, operation)
   if (aborted !== undefined) return abortAndRestorePower(draft, { ...operation, aborted })
+  const reply = checkReplyWhileOff(draft, operation)
+  if (reply === 'aborted') return abortAndRestorePower(draft, draft.state.operations[operation.id] as PowerOperation)
   const end = offPeriodEnd(draft, operation)
-  if (isReached(end, draft.now)) return endOffPeriod(draft, operation)
-  probeToVerifyOutletMapping(draft, operation)
-  draft.scheduleWakeAt(end)
+  if (!isReached(end, draft.now)) {
+    probeToVerifyOutletMapping(draft, operation)
+    return draft.scheduleWakeAt(end)
+  }
+  if (reply === undefined) return endOffPeriod(draft, operation)
+  // A completed power cycle would count as proof that these outlets power the host.
+  const sentence = `${operation.target} has responded again, and the state of its outlet is not known.`
+  abortAndRestorePower(draft, { ...operation, aborted: { code: 'host-alive', sentence } })
 }
 
 function endOffPeriod(draft: Draft, operation: PowerOperation): void {

@@ -9,6 +9,7 @@ import {
   operationOf,
   type Scenario,
   site,
+  type Under,
   untilCut,
   wait,
   withPolicy,
@@ -138,9 +139,71 @@ const namingScenarios: readonly Scenario[] = [
   },
 ]
 
+/** Returns a site in which pve1 has been off for `ms`, and boots faster than its strip is polled. */
+function duringOffPeriod(under: Under, ms: number): Simulation {
+  const sim = site(under, withPolicy({ deviceCheckMs: 2 * MINUTE }))
+  sim.applyAction({ kind: 'set-boot-time', host: 'pve1', bootMs: 30 * SECOND })
+  untilCut(sim)
+  sim.runFor(ms)
+  return sim
+}
+
+/** Scenarios in which a host replies after its power was cut, and before the watchdog turns it on. */
+const earlyReplyScenarios: readonly Scenario[] = [
+  {
+    name: 'a host that a person turns on during its power cycle keeps its mapping, even if it replies before the next poll',
+    run: (under) => {
+      for (let ms = 30 * SECOND; ms < 10 * MINUTE; ms += 40 * SECOND) {
+        const sim = duringOffPeriod(under, ms)
+        sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
+        wait(sim, 4 * MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
+        demand(sim, !sim.has('mapping-suspect'), 'the mapping is not doubted')
+      }
+    },
+  },
+  {
+    name: 'a host that replies late in its power cycle has a wrong mapping once its outlet is read as off',
+    run: (under) => {
+      for (let ms = 30 * SECOND; ms < 3 * MINUTE; ms += 40 * SECOND) {
+        const sim = duringOffPeriod(under, ms)
+        sim.lies.push({ host: 'pve1', says: 'life' })
+        wait(sim, 3 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
+        demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is reported')
+      }
+    },
+  },
+  {
+    name: 'a host that replies during its power cycle while its outlet cannot be read neither proves nor loses its mapping',
+    run: (under) => {
+      const sim = duringOffPeriod(under, MINUTE)
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
+      sim.runFor(MINUTE)
+      sim.lies.push({ host: 'pve1', says: 'life' })
+      wait(sim, 9 * MINUTE, 'the off period ends', () => operationOf(sim, 'pve1')?.phase === 'all-on')
+      sim.applyAction({ kind: 'strip-online', strip: 'strip' })
+      sim.runFor(5 * MINUTE)
+      demand(sim, sim.isOn('strip', 0) && !sim.has('mapping-suspect'), 'the mapping is not doubted')
+      demand(sim, sim.state.hosts.pve1?.provenOutlets === undefined, 'and is not proven')
+    },
+  },
+  {
+    name: 'a reply from before a power cut does not count against the mapping after a takeover with a wrong clock',
+    run: (under) => {
+      const sim = duringOffPeriod(under, MINUTE)
+      const operation = operationOf(sim, 'pve1')!
+      const allOffAt = { bootId: 'other', monoMs: 0, wallMs: operation.allOffAt!.wallMs - 5 * MINUTE }
+      const state = { ...sim.state, operations: { [operation.id]: { ...operation, allOffAt } } }
+      const now = Object.values(sim.state.liveHosts.pve1!.latest)[0]!.sentAt
+      const { events } = under.core.decide(state, { kind: 'probed', evidence: [] }, now)
+      demand(sim, !events.some(({ code }) => code === 'mapping-suspect'), 'the mapping is not doubted')
+    },
+  },
+]
+
 /** Scenarios in which the mapping of outlets to hosts is verified or doubted. */
 export const mappingScenarios: readonly Scenario[] = [
   ...namingScenarios,
+  ...earlyReplyScenarios,
   {
     name: 'if a host responds while its outlet is off, the mapping is locked and the outlet is turned on immediately',
     run: (under) => {
