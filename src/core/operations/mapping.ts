@@ -9,11 +9,9 @@ import { addMs, isReached } from '../time.ts'
 import { updateOperation } from './command.ts'
 import { applyProbeResults } from './final-probe.ts'
 
-/**
- * If a host still replies to probes this long after its outlet was confirmed off, another outlet must be powering it.
- */
+/** A host should have stopped replying to probes this long after its outlet was confirmed off. */
 const MAX_REPLY_AFTER_POWER_OFF_MS = 10_000
-/** A host that replies within this time after its outlet was read as off cannot have booted from that outlet. */
+/** A host that replies within this time after its outlet was read as off is assumed not to have booted from it. */
 const FASTEST_BOOT_MS = 25_000
 /**
  * The time window for detecting that the wrong host lost power. If another host stops responding within this time after
