@@ -9,7 +9,7 @@ import { AddressBook, installAddressBook } from '../io/dns/address-book.ts'
 import { isSilent, systemDns } from '../io/dns/system.ts'
 import type { Clock } from '../ports/clock.ts'
 import { AddressFile } from '../store/addresses.ts'
-import { extractHostNames, listConfiguredNames } from './configuration/host-names.ts'
+import { listChannelHosts, listConfiguredNames } from './configuration/host-names.ts'
 
 type NameServiceDeps = {
   readonly clock: Clock
@@ -71,18 +71,25 @@ export class NameService {
 
   /** Reports whether a channel cannot be tried at all, because the resolver fails and no address is remembered. */
   readonly lacksAddress = (channel: string): boolean => {
-    const { settings } = this.#deps.configuration().alerting.channels.find(({ name }) => name === channel) ?? {}
-    return extractHostNames(settings).some((name) => {
+    const configured = this.#deps.configuration().alerting.channels.filter(({ name }) => name === channel)
+    return configured.flatMap(listChannelHosts).some((name) => {
       const { isFailing, hasAddress } = this.#book.inspect(name)
       return isFailing && !hasAddress
     })
   }
 
+  /**
+   * An unused name is kept for a while, because its secret may only be unreadable at the moment. A name without a dot is
+   * not, because version 0.3.0 took keys and tokens for such names.
+   */
   #forgetUnusedNames(): void {
     const { clock, configuration } = this.#deps
-    const old = [...this.#file.entries].filter(([, { atMs }]) => clock.now().wallMs - atMs > FORGET_UNUSED_AFTER_MS)
-    const configured = new Set(old.length === 0 ? [] : listConfiguredNames(configuration()))
-    for (const [name] of old) if (!configured.has(name)) this.#file.set(name, undefined)
+    const configured = new Set(listConfiguredNames(configuration()))
+    for (const [name, { atMs }] of this.#file.entries) {
+      const isWorthKeeping = name.includes('.') && clock.now().wallMs - atMs <= FORGET_UNUSED_AFTER_MS
+      if (!configured.has(name) && !isWorthKeeping) this.#file.set(name, undefined)
+    }
+    this.#file.flush()
   }
 
   /** Raises or clears the alert. Returns true if nothing is wrong. */

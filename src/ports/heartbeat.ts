@@ -1,5 +1,5 @@
 import type { Failure, Result } from '../core/result.ts'
-import type { SettingsSchema } from './settings.ts'
+import type { ServerSetting, SettingsSchema } from './settings.ts'
 
 /**
  * The content of a heartbeat. `reasons` explains why the sender is unhealthy, in human-readable messages that contain
@@ -41,6 +41,8 @@ export interface HeartbeatDriver<Settings = unknown> {
   readonly heartbeatsPerPeriod?: number
   /** The service's rate limit. Defaults to the lowest limit among the supported services. */
   readonly maxPerMinute?: number
+  /** Returns the settings that name the servers to which the driver connects. */
+  listServers(settings: Settings): readonly ServerSetting[]
   /** Loads the HTTP client and creates the sender, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<HeartbeatSender>
 }

@@ -1,7 +1,7 @@
 import type { Message, MessageAlert } from '../core/alerts/message.ts'
 import type { RateLimit } from '../core/alerts/policy.ts'
 import type { Failure, Result } from '../core/result.ts'
-import type { SettingsSchema } from './settings.ts'
+import type { ServerSetting, SettingsSchema } from './settings.ts'
 
 export type { Message, MessageAlert }
 
@@ -127,6 +127,8 @@ export interface ChannelDriver<Settings = unknown> {
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
   fromUrl?(url: URL): ShortUrlParseResult<Settings>
+  /** Returns the settings that name the servers to which the driver connects. */
+  listServers(settings: Settings): readonly ServerSetting[]
   /** Loads the implementation and creates the notifier, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<Notifier>
 }

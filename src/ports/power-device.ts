@@ -1,6 +1,6 @@
 import type { z } from 'zod'
 import type { ReportedFault } from '../core/state/features/power.ts'
-import type { SettingsSchema } from './settings.ts'
+import type { ServerSetting, SettingsSchema } from './settings.ts'
 
 export { OFF_COMMAND_SEND_DEADLINE_MS, type ReportedFault } from '../core/state/features/power.ts'
 
@@ -152,6 +152,8 @@ export interface PowerDriver<Settings = unknown> {
    * hash of every host on the device. That hash identifies which outlets power a host.
    */
   endpoint(settings: Settings): string
+  /** Returns the settings that name the servers to which the driver connects. */
+  listServers(settings: Settings): readonly ServerSetting[]
   /**
    * Checks whether these settings would send a secret unencrypted. Returns the details if so, and undefined otherwise.
    * Drivers that never send a secret unencrypted omit this method.

@@ -15,3 +15,9 @@ export type InferSettings<Schema extends z.ZodType> = WithRevealableSecrets<z.ou
 type WithRevealableSecrets<Value> = Value extends { reveal(): string }
   ? { reveal(): string }
   : { readonly [Key in keyof Value]: WithRevealableSecrets<Value[Key]> }
+
+/**
+ * A setting that names a server: a host name, an IP address, or an http or https URL, which may be a secret. Undefined
+ * stands for an optional setting that is not set.
+ */
+export type ServerSetting = string | { reveal(): string } | undefined

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path'
 import { backup, DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
 import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
+import { scrubLegacyNames } from './legacy-names.ts'
 import { syncDirectory } from './state-directory.ts'
 
 const SQLITE_OK = 0
@@ -19,22 +20,36 @@ export type BackupOutcome = StoreResult<{ file: string }>
 export async function backUpDatabase(database: DatabaseSync, file: string): Promise<BackupOutcome> {
   const target = resolve(file)
   const tempFile = `${target}.partial-${randomBytes(4).toString('hex')}`
+  const rawFile = `${tempFile}-raw`
   if (existsSync(target)) return alreadyExistsFailure(target)
   try {
-    closeSync(openSync(tempFile, 'wx', 0o640))
-  } catch (error) {
-    return toStoreFailure(error, `Could not write the backup ${target}`)
-  }
-  try {
-    await copyDatabase(database, tempFile)
-    const corruption = findIntegrityError(tempFile)
+    for (const name of [rawFile, tempFile]) closeSync(openSync(name, 'wx', 0o640))
+    await copyDatabase(database, rawFile)
+    const corruption = findIntegrityError(rawFile)
     if (corruption !== undefined)
       return failure('corrupt', `The backup ${target} failed its integrity check: ${corruption}.`)
+    rebuild(rawFile, tempFile)
     return moveIntoPlace(tempFile, target)
   } catch (error) {
     return toStoreFailure(error, `Could not write the backup ${target}`)
   } finally {
+    removeTemporaryFiles(rawFile)
     removeTemporaryFiles(tempFile)
+  }
+}
+
+/**
+ * Writes only the current rows of `rawFile` to `tempFile`. The backup API also copies the remains of deleted rows, and
+ * an offline backup may read a database that no start has scrubbed yet. Both may hold a secret.
+ */
+function rebuild(rawFile: string, tempFile: string): void {
+  const copy = new DatabaseSync(rawFile)
+  try {
+    copy.exec('pragma locking_mode = exclusive; pragma synchronous = off')
+    scrubLegacyNames(copy)
+    copy.prepare('vacuum into ?').run(tempFile)
+  } finally {
+    copy.close()
   }
 }
 

@@ -8,6 +8,7 @@ import {
   type Snapshot,
 } from '../core/state/types.ts'
 import { replaceLegacyIds } from './legacy-ids.ts'
+import { concealLegacyNames } from './legacy-names.ts'
 import { rowValidationError } from './rows.ts'
 
 /**
@@ -42,7 +43,8 @@ function parseRow(
   if (typeof text !== 'string') return { reason: 'it is not text' }
   let value: unknown
   try {
-    value = fromStoredRow(collection, JSON.parse(replaceLegacyIds(text)))
+    const json = replaceLegacyIds(collection === 'dependencies' ? concealLegacyNames(text) : text)
+    value = fromStoredRow(collection, JSON.parse(json))
   } catch {
     return { reason: 'it is not JSON' }
   }

@@ -7,6 +7,7 @@ import type { QuarantinedAlertRow } from './alerts/sql.ts'
 import { readSnapshot, type UnreadableRow } from './entities.ts'
 import { type StoreResult, toStoreFailure } from './failure.ts'
 import { scrubLegacyIds } from './legacy-ids.ts'
+import { scrubLegacyNames } from './legacy-names.ts'
 import { loadBundledMigrations, type Migration } from './migrate.ts'
 import { createDatabase, type OpenDatabaseResult, openDatabase, REQUIRED_TABLES } from './open-database.ts'
 import { DEFAULT_RETENTION } from './retention.ts'
@@ -135,11 +136,12 @@ function createAndOpen(
 }
 
 /**
- * Scrubs legacy device IDs from the database, and ignores errors such as a full disk. The next start tries again, and
- * until then `readSnapshot` replaces the IDs in the rows that it loads.
+ * Scrubs the secrets that earlier versions stored, and ignores errors such as a full disk. The next start tries again,
+ * and until then `readSnapshot` replaces them in the rows that it loads.
  */
-function tryScrubLegacyIds(database: DatabaseSync): void {
+function tryScrubLegacySecrets(database: DatabaseSync): void {
   try {
+    if (scrubLegacyNames(database)) database.exec('vacuum; pragma wal_checkpoint(truncate)')
     scrubLegacyIds(database, REQUIRED_TABLES)
   } catch {
     // Any problem with the file is reported by the next operation that needs it.
@@ -154,7 +156,7 @@ function buildStore(
 ): OpenStoreResult {
   const { retentionMs = DEFAULT_RETENTION.retentionMs, maxEvents = DEFAULT_RETENTION.maxEvents } = options
   try {
-    tryScrubLegacyIds(database)
+    tryScrubLegacySecrets(database)
     const { unreadable } = readSnapshot(database)
     const { now, maxAlerts, onUnreadableAlert } = options
     const limits = { retentionMs, maxEvents, maxAlerts }

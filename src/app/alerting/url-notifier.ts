@@ -95,7 +95,8 @@ export class UrlNotifier implements Notifier {
   }
 }
 
-function parseChannelUrl(secret: Revealable): Result<{ driver: ChannelDriver; settings: unknown }, UrlFailure> {
+/** Returns the driver and the settings that a channel URL stands for. */
+export function parseChannelUrl(secret: Revealable): Result<{ driver: ChannelDriver; settings: unknown }, UrlFailure> {
   const found = findUrlDriver(secret)
   if (!found.ok) return found
   const parsed = found.driver.fromUrl?.(found.url)

@@ -1,44 +1,64 @@
 import { isIP } from 'node:net'
-import type { Configuration } from '../../config/configuration.ts'
-import { MissingSecretError } from '../../config/secret.ts'
+import type { ChannelConfiguration, HeartbeatConfiguration } from '../../config/alerting.ts'
+import type { Configuration, PowerDeviceConfiguration } from '../../config/configuration.ts'
+import { URL_CHANNEL_TYPE } from '../../config/schema/channels.ts'
+import { MissingSecretError, type Revealable } from '../../config/secret.ts'
+import type { ServerSetting } from '../../ports/settings.ts'
+import { parseChannelUrl } from '../alerting/url-notifier.ts'
+import { lookUpDriver, REGISTRIES } from '../registry.ts'
 
-/** Lists the DNS names that the watchdog connects to, in lower case. */
+/** Lists the DNS names that the watchdog connects to, in lower case. Those of the hosts come first. */
 export function listConfiguredNames(configuration: Configuration): readonly string[] {
-  const { alerting, powerDevices, proxmox, pbs, ups, pair, hosts, references } = configuration
-  const withSettings = [...alerting.channels, ...alerting.heartbeats, ...powerDevices].map(({ settings }) => settings)
-  const names = [
-    ...[...withSettings, alerting.relay, proxmox, pbs, ups?.units, pair].flatMap(extractHostNames),
-    ...[...hosts, ...references].map(({ address }) => address),
+  const { channels, heartbeats } = configuration.alerting
+  const hosts = [
+    ...listSiteHosts(configuration),
+    ...channels.flatMap(listChannelHosts),
+    ...heartbeats.flatMap(listHeartbeatHosts),
   ]
-  return [...new Set(names.filter((name) => isIP(name) === 0).map((name) => name.toLowerCase()))]
+  return [...new Set(hosts.filter((host) => isIP(host) === 0))]
 }
 
-const ADDRESS_FIELDS = /^(?:host|servers?|address|urls?|apiUrl|failUrl|webhook|peer|endpoints?|ip|ipaddr)$/
-const MAX_DEPTH = 4
-
-/**
- * Extracts host names from the address fields, such as `url`, in the settings of a driver or channel. Secret addresses
- * are read too, but the result contains only their host names.
- */
-export function extractHostNames(settings: unknown): readonly string[] {
-  return [...new Set(typeof settings === 'string' ? parseHost(settings) : collectHosts(settings, 0))]
+/** Lists the names and addresses of the site's own machines, which is everything except channels and heartbeats. */
+export function listSiteHosts(configuration: Configuration): readonly string[] {
+  const { hosts, references, powerDevices, proxmox, pbs, ups, pair, alerting } = configuration
+  return [
+    ...[...hosts, ...references].map(({ address }) => address.toLowerCase()),
+    ...powerDevices.flatMap(listDeviceHosts),
+    ...extractHosts([
+      ...[...proxmox.flatMap(({ endpoints }) => endpoints), ...pbs].map(({ url }) => url),
+      ...(ups?.units ?? []).map(({ server }) => server),
+      ...(pair?.endpoints ?? []),
+      alerting.relay?.peer,
+    ]),
+  ]
 }
 
-function collectHosts(value: unknown, depth: number): string[] {
-  if (typeof value !== 'object' || value === null || depth > MAX_DEPTH) return []
-  return Object.entries(value).flatMap(([key, fieldValue]) => {
-    const items = Array.isArray(fieldValue) ? fieldValue : [fieldValue]
-    const hosts = ADDRESS_FIELDS.test(key) ? items.flatMap((text) => parseHost(readStringOrSecret(text))) : []
-    return [...hosts, ...items.flatMap((text) => collectHosts(text, depth + 1))]
-  })
+/** The part of a short URL that looks like a host may be a key, so only the driver's parsed settings are read. */
+export function listChannelHosts({ type, settings }: ChannelConfiguration): readonly string[] {
+  if (type !== URL_CHANNEL_TYPE) return extractHosts(lookUpDriver(REGISTRIES.channels, type).listServers(settings))
+  const parsed = parseChannelUrl((settings as { url: Revealable }).url)
+  return parsed.ok ? extractHosts(parsed.driver.listServers(parsed.settings)) : []
 }
 
-function readStringOrSecret(value: unknown): string {
-  if (typeof value === 'string') return value
-  if (typeof value !== 'object' || value === null || !('reveal' in value) || typeof value.reveal !== 'function')
-    return ''
+export function listHeartbeatHosts({ type, settings }: HeartbeatConfiguration): readonly string[] {
+  return extractHosts(lookUpDriver(REGISTRIES.heartbeats, type).listServers(settings))
+}
+
+export function listDeviceHosts({ driver, settings }: PowerDeviceConfiguration): readonly string[] {
+  return extractHosts(lookUpDriver(REGISTRIES.drivers, driver).listServers(settings))
+}
+
+/** Returns the host names and IP addresses in these settings, in lower case. */
+export function extractHosts(servers: readonly ServerSetting[]): readonly string[] {
+  const texts = servers.map((server = '') => (typeof server === 'string' ? server : revealWebUrl(server)))
+  return [...new Set(texts.flatMap(parseHost))]
+}
+
+/** Returns an empty string for a secret that is not an http or https URL, such as a token that was pasted in its place. */
+function revealWebUrl(secret: Revealable): string {
   try {
-    return String(value.reveal())
+    const text = secret.reveal().trim()
+    return /^https?:\/\//i.test(text) ? text : ''
   } catch (error) {
     if (!(error instanceof MissingSecretError)) throw error
     return ''
@@ -48,8 +68,8 @@ function readStringOrSecret(value: unknown): string {
 /** Extracts the host from text such as `https://10.0.0.1:8006/x`, `10.0.0.1:9999` or `strip.lan`. */
 function parseHost(text: string): string[] {
   const url = /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? URL.parse(text) : URL.parse(`any://${bracketIpv6(text)}`)
-  const host = url?.hostname.replace(/^\[|\]$/g, '') ?? ''
-  return /^[A-Za-z0-9][A-Za-z0-9.:_-]*$/.test(host) ? [host] : []
+  const host = url?.hostname.replace(/^\[|\]$/g, '').toLowerCase() ?? ''
+  return /^[a-z0-9][a-z0-9.:_-]*$/.test(host) ? [host] : []
 }
 
 function bracketIpv6(text: string): string {

@@ -5,7 +5,8 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { DependencySources } from '../../core/dependencies/detect.ts'
 import type { ServiceIdentity, ServiceKind } from '../../core/state/features/dependencies.ts'
 import { recallAddresses } from '../../io/dns/address-book.ts'
-import { extractHostNames } from '../configuration/host-names.ts'
+import { concealName } from '../../io/dns/concealed-names.ts'
+import { extractHosts, listChannelHosts, listDeviceHosts, listHeartbeatHosts } from '../configuration/host-names.ts'
 import { detectGuestType, readTextFile } from '../configuration/machine-facts.ts'
 import { defaultGateway } from '../default-gateway.ts'
 import { readArpTable } from '../setup/arp-table.ts'
@@ -18,9 +19,9 @@ export function readDependencySources(configuration: Configuration): DependencyS
   const external = interfaces.filter(({ internal }) => !internal)
   const macByAddress = readArpTable()
   const gateway = defaultGateway()
-  const service = (kind: ServiceKind, name: string, settings: unknown): ServiceIdentity => {
-    const servers = extractHostNames(settings).map((server) => server.toLowerCase())
-    const hostNames = servers.filter((server) => isIP(server) === 0)
+  const service = (kind: ServiceKind, name: string, at: string | readonly string[]): ServiceIdentity => {
+    const servers = typeof at === 'string' ? extractHosts([at]) : at
+    const hostNames = servers.filter((server) => isIP(server) === 0).map((server) => concealName(kind, server))
     const addresses = [
       ...new Set(servers.flatMap((server) => (isIP(server) === 0 ? (recallAddresses(server) ?? []) : server))),
     ]
@@ -40,14 +41,14 @@ export function readDependencySources(configuration: Configuration): DependencyS
     ),
     services: [
       { kind: 'watchdog', name: '', addresses: external.map(({ address }) => address), macs: [...new Set(macs)] },
-      ...powerDevices.map(({ name, endpoint, settings }) => service('power-device', name, { endpoint, settings })),
+      ...powerDevices.map((device) => service('power-device', device.name, listDeviceHosts(device))),
       ...listNameServers().map((address) => service('name-server', address, address)),
       ...(gateway === undefined ? [] : [service('gateway', gateway, gateway)]),
       ...references.map(({ name, address }) => service('reference', name, address)),
       ...(gateway === undefined || references.length > 0 ? [] : [service('reference', 'default gateway', gateway)]),
       ...(ups?.units ?? []).map(({ name, server }) => service('upsd', name, server)),
-      ...channels.map(({ name, settings }) => service('channel', name, settings)),
-      ...heartbeats.map(({ name, settings }) => service('heartbeat', name, settings)),
+      ...channels.map((channel) => service('channel', channel.name, listChannelHosts(channel))),
+      ...heartbeats.map((heartbeat) => service('heartbeat', heartbeat.name, listHeartbeatHosts(heartbeat))),
       ...(relay === undefined ? [] : [service('relay', relay.peer, relay.peer)]),
     ],
   }

@@ -5,8 +5,6 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { pveNodeScript } from '../../../test/support/clients/proxmox/pve-node.ts'
 import { PveServer } from '../../../test/support/clients/proxmox/pve-server.ts'
-import { InMemorySecret, Secret } from '../../config/secret.ts'
-import { extractHostNames } from '../configuration/host-names.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { auditOffline } from './audit-offline.ts'
 
@@ -73,22 +71,4 @@ it.each([
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   const findings = await auditOffline(loaded.configuration)
   expect(findings.filter(({ code }) => code === 'api-open').map(({ sentence }) => sentence)).toEqual(sentences)
-})
-
-describe('host names in settings', () => {
-  it.each([
-    ['10.0.0.1', ['10.0.0.1']],
-    ['10.0.0.1:9999', ['10.0.0.1']],
-    ['https://user:word@strip.lan:8006/x', ['strip.lan']],
-    ['fe80::1', ['fe80::1']],
-    ['', []],
-    ['not a host', []],
-    [{ host: 'mail.lan', port: 25, from: 'a@b.example' }, ['mail.lan']],
-    [{ url: new InMemorySecret('https://hooks.example.org/secret/token') }, ['hooks.example.org']],
-    [{ url: new Secret({ env: 'NOT_SET_ANYWHERE' }) }, []],
-    [{ urls: ['http://a.lan:1', 'http://b.lan:2'], tls: { ca: '/x' } }, ['a.lan', 'b.lan']],
-    [undefined, []],
-  ])('listHostsInSteps finds the host names in %j', (settings, hosts) => {
-    expect(extractHostNames(settings)).toEqual(hosts)
-  })
 })

@@ -32,6 +32,7 @@ type DeadMansSnitchSettings = InferSettings<typeof schema>
 export const deadMansSnitchDriver = {
   type: 'dead-mans-snitch',
   schema,
+  listServers: ({ base }) => [base],
   create: async (name, settings) => new DeadMansSnitch(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<DeadMansSnitchSettings>
 

@@ -57,6 +57,7 @@ type HealthchecksSettings = InferSettings<typeof schema>
 export const healthchecksDriver = {
   type: 'healthchecks',
   schema,
+  listServers: ({ url, base }) => [url ?? base],
   create: async (name, settings) => new Healthchecks(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<HealthchecksSettings>
 

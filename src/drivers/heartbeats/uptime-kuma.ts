@@ -38,6 +38,7 @@ export const uptimeKumaDriver = {
   schema,
   heartbeatsPerPeriod: 3,
   maxPerMinute: 30,
+  listServers: ({ url }) => [url],
   create: async (name, settings) => new UptimeKuma(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<UptimeKumaSettings>
 

@@ -43,6 +43,7 @@ type UrlSettings = InferSettings<typeof schema>
 export const urlDriver = {
   type: 'url',
   schema,
+  listServers: ({ url, failUrl }) => [url, failUrl],
   create: async (name, settings) => new UrlHeartbeat(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<UrlSettings>
 

@@ -40,6 +40,7 @@ type WatchdogSettings = InferSettings<typeof schema>
 export const watchdogDriver = {
   type: 'watchdog',
   schema,
+  listServers: ({ url }) => [url],
   create: async (name, settings) => new WatchdogHeartbeat(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<WatchdogSettings>
 

@@ -3,7 +3,7 @@ import type { Registries } from '../../../src/config/registry.ts'
 import { duration, networkAddress, port, secret } from '../../../src/config/values.ts'
 
 const createStub = () => Promise.reject(new Error('reading a configuration creates nothing'))
-const CHANNEL_DEFAULTS = { rate: { burst: 1, refillMs: 1000 }, schemes: [], create: createStub }
+const CHANNEL_DEFAULTS = { rate: { burst: 1, refillMs: 1000 }, schemes: [], listServers: () => [], create: createStub }
 
 /** A small registry for testing the configuration without adapters. Its schemas resemble those of the real drivers. */
 export const TEST_REGISTRIES: Registries = {
@@ -44,6 +44,7 @@ export const TEST_REGISTRIES: Registries = {
       }),
       getAddressing: () => ({ outlet: 'required' }),
       endpoint: (settings) => (settings as { address: string }).address,
+      listServers: () => [],
       slowestCommandMs: () => 20_000,
     },
     switch: {
@@ -55,6 +56,7 @@ export const TEST_REGISTRIES: Registries = {
       }),
       getAddressing: () => ({ outlet: 'none' }),
       endpoint: (settings) => (settings as { program: string }).program,
+      listServers: () => [],
       slowestCommandMs: (settings) => (settings as { wait: number }).wait,
     },
   },
@@ -76,6 +78,7 @@ export const TEST_REGISTRIES: Registries = {
   heartbeats: {
     ping: {
       type: 'ping',
+      listServers: () => [],
       create: createStub,
       schema: z.strictObject({ url: secret().describe('Address that is called.') }),
     },

@@ -20,7 +20,7 @@ export type ServiceIdentity = {
   readonly cluster?: string
   /** The IP addresses. The list is empty if they are not known. */
   readonly addresses: readonly string[]
-  /** The DNS names, if the service is addressed by name. */
+  /** The DNS names, if the service is addressed by name. Those of a channel or a heartbeat are stored as digests. */
   readonly hostNames?: readonly string[]
   /** The MAC addresses in lower case, if they are known. */
   readonly macs?: readonly string[]

@@ -77,6 +77,7 @@ export const alertmanagerDriver = {
   forwardsToWatchdog: true,
   schemes: ['alertmanager', 'alertmanagers'],
   fromUrl,
+  listServers: ({ servers }) => servers,
   async create(name, settings) {
     const { AlertmanagerNotifier } = await import('./notifier.ts')
     return new AlertmanagerNotifier(name, settings)

@@ -48,6 +48,7 @@ export const commandChannelDriver = {
   rate: { burst: 20, refillMs: 1000 },
   local: true,
   schemes: [],
+  listServers: () => [],
   async create(name, settings) {
     const { CommandNotifier } = await import('./notifier.ts')
     return new CommandNotifier(name, settings)

@@ -58,6 +58,7 @@ export const discordDriver = {
   rate: { burst: 5, refillMs: 1000 },
   schemes: ['discord'],
   fromUrl,
+  listServers: ({ webhook }) => [webhook],
   async create(name, settings) {
     const { DiscordNotifier } = await import('./notifier.ts')
     return new DiscordNotifier(name, settings)

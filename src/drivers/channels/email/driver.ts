@@ -110,6 +110,7 @@ export const emailDriver = {
   rate: { burst: 20, refillMs: 5_000 },
   schemes: ['smtp', 'smtps'],
   fromUrl,
+  listServers: ({ host }) => [host],
   async create(name, settings) {
     const { EmailNotifier } = await import('./notifier.ts')
     const port = settings.port ?? DEFAULT_PORTS[settings.security]

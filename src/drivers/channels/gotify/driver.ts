@@ -35,6 +35,7 @@ export const gotifyDriver = {
   rate: { burst: 50, refillMs: 200 },
   schemes: ['gotify'],
   fromUrl,
+  listServers: ({ server }) => [server],
   async create(name, settings) {
     const { GotifyNotifier } = await import('./notifier.ts')
     return new GotifyNotifier(name, settings)

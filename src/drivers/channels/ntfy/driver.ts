@@ -77,6 +77,7 @@ export const ntfyDriver = {
   rate: { burst: 50, refillMs: 5000 },
   schemes: ['ntfy'],
   fromUrl,
+  listServers: ({ server }) => [server],
   async create(name, settings) {
     const { NtfyNotifier } = await import('./notifier.ts')
     return new NtfyNotifier(name, settings)

@@ -51,6 +51,7 @@ export const pushoverDriver = {
   rate: { burst: 20, refillMs: 2000 },
   schemes: ['pushover'],
   fromUrl,
+  listServers: ({ apiUrl }) => [apiUrl],
   async create(name, settings) {
     const { PushoverNotifier } = await import('./notifier.ts')
     return new PushoverNotifier(name, settings)

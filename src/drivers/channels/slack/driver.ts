@@ -42,6 +42,7 @@ export const slackDriver = {
   rate: { burst: 3, refillMs: 1000 },
   schemes: ['slack'],
   fromUrl,
+  listServers: ({ webhook }) => [webhook],
   async create(name, settings) {
     const { SlackNotifier } = await import('./notifier.ts')
     return new SlackNotifier(name, settings)

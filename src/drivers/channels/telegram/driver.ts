@@ -48,6 +48,7 @@ export const telegramDriver = {
   rate: { burst: 5, refillMs: 3000 },
   schemes: ['telegram'],
   fromUrl,
+  listServers: ({ apiUrl }) => [apiUrl],
   async create(name, settings) {
     const { TelegramNotifier } = await import('./notifier.ts')
     return new TelegramNotifier(name, settings)

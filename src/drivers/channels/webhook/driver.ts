@@ -81,6 +81,7 @@ export const webhookDriver = {
   rate: { burst: 50, refillMs: 200 },
   schemes: ['generic', 'generic+https', 'generic+http'],
   fromUrl,
+  listServers: ({ url }) => [url],
   async create(name, settings) {
     const { WebhookNotifier } = await import('./notifier.ts')
     return new WebhookNotifier(name, settings)

@@ -86,6 +86,7 @@ export const commandDriver = {
     return { outlet: 'required', names: outletNames.filter((name) => typeof name === 'string') }
   },
   endpoint: ({ command }) => JSON.stringify(command),
+  listServers: () => [],
   // The worst case is the sum of three durations: the on or off command, the whole verification period, and one status
   // command. The last status command can start just before the verification period ends.
   slowestCommandMs: (settings) => 2 * (settings.timeout + KILL_MARGIN_MS) + settings.verifyWithin,

@@ -65,6 +65,7 @@ export const fenceDriver = {
   getAddressing: () => ({ outlet: 'optional' }),
   // The address option is called `ip`, or `ipaddr` in older agents.
   endpoint: ({ agent, options }) => `${agent} ${options.ip ?? options.ipaddr ?? ''}`.trim(),
+  listServers: ({ options }) => [options.ip, options.ipaddr].filter((value) => typeof value === 'string'),
   secretInClear: findUnencryptedSecret,
   slowestCommandMs: (settings) => 2 * (settings.timeout + KILL_MARGIN_MS),
   async create(name, settings) {

@@ -42,6 +42,7 @@ export const homeAssistantDriver = {
   schema,
   getAddressing: ({ url }) => ({ outlet: 'none', hub: URL.parse(String(url))?.hostname.replace(/^\[|\]$/g, '') }),
   endpoint: ({ url, entity }) => `${url} ${entity}`,
+  listServers: ({ url }) => [url],
   secretInClear: ({ url }) =>
     url.startsWith('http:')
       ? {

@@ -56,6 +56,7 @@ export const kasaDriver = {
   schema,
   getAddressing: () => ({ outlet: 'required' }),
   endpoint: ({ address }) => address,
+  listServers: ({ address }) => [address],
   slowestCommandMs: (settings) => callBudgetMs(settings) + TIMEOUT_MARGIN_MS,
   async create(name, settings) {
     const { KasaDevice } = await import('./device.ts')

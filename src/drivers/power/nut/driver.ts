@@ -47,6 +47,7 @@ export const nutDriver = {
   schema,
   getAddressing: ({ server }) => ({ outlet: 'required', hub: String(server) }),
   endpoint: ({ upsName, server, port }) => `${upsName}@${server}:${port}`,
+  listServers: ({ server }) => [server],
   secretInClear: ({ server, tls }) =>
     tls
       ? undefined

@@ -39,6 +39,7 @@ export const redfishDriver = {
   schema,
   getAddressing: () => ({ outlet: 'none' }),
   endpoint: (settings) => `${settings.address}:${resolvePort(settings)} ${settings.system ?? ''}`.trim(),
+  listServers: ({ address }) => [address],
   secretInClear: ({ address, https }) =>
     https ? undefined : { to: address, how: 'over plain HTTP', remedy: 'Remove `https: false`.' },
   slowestCommandMs: maxCommandDurationMs,

@@ -37,6 +37,7 @@ export const shellyDriver = {
   schema,
   getAddressing: () => ({ outlet: 'required' }),
   endpoint: (settings) => `${settings.address}:${resolvePort(settings)}`,
+  listServers: ({ address }) => [address],
   secretInClear: ({ address, password, https, digestOnly }) =>
     password === undefined || https || digestOnly
       ? undefined

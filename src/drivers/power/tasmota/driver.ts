@@ -26,6 +26,7 @@ export const tasmotaDriver = {
   schema,
   getAddressing: () => ({ outlet: 'required', names: OUTLET_NAMES }),
   endpoint: ({ address, port }) => `${address}:${port}`,
+  listServers: ({ address }) => [address],
   secretInClear: ({ address, password }) =>
     password && {
       to: address,

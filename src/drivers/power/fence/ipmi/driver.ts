@@ -43,6 +43,7 @@ export const ipmiDriver = {
   schema,
   getAddressing: () => ({ outlet: 'none' }),
   endpoint: ({ address, port }) => `${address}:${port}`,
+  listServers: ({ address }) => [address],
   slowestCommandMs: maxCommandDurationMs,
   create: async (name, settings) => (await import('./device.ts')).createIpmiDevice(name, settings),
   setup: async () => (await import('./setup.ts')).setup,
