@@ -201,6 +201,12 @@ export const RECIPES: readonly Recipe[] = [
     check: { args: ['--version'], expectedOutput: /\(GRUB\)/ },
   },
   { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], expectedOutput: /OpenSSH_/ } },
+  {
+    name: 'dropbear',
+    packages: [['dropbear-bin']],
+    check: { args: ['-V'], expectedOutput: /^Dropbear v/ },
+  },
+  { name: 'dropbearkey', packages: [['dropbear-bin']], check: { args: ['-h'], expectedOutput: /dropbearkey/ } },
   // Debian's upsd keeps its certificate in an NSS database.
   { name: 'certutil', packages: [['libnss3-tools']], check: { args: ['-H'], expectedOutput: /certutil/ } },
   // The NUT packages are unpacked rather than installed, because their install scripts would start services. The

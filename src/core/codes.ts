@@ -228,6 +228,7 @@ export const EVENT_CODES = {
   'ups-off': ['warning', 'A UPS reports that its output is off.'],
   'ups-alarm': ['warning', 'A UPS reports an alarm.'],
   'ups-test-failed': ['warning', 'A UPS did not pass its last self-test.'],
+  'login-test-limited': ['info', 'The SSH login of a host works, but its shutdown command cannot be tested safely.'],
   'power-outage-begun': ['critical', 'Mains power has failed, and the power failure plan is running.'],
   'power-outage-urgent': [
     'critical',

@@ -3,7 +3,8 @@ import type { Failure, Result } from '../core/result.ts'
 
 /**
  * Error codes for a failed shell call. `host-key` means that the node's SSH host key does not match the known key.
- * `not-configured` means that the node has no SSH address.
+ * `not-configured` means that the node has no SSH address. `forced-command` means that the login works, but that no session
+ * was opened, because the server might run a fixed command such as `poweroff` for it.
  */
 export type ShellFailureCode =
   | 'not-configured'
@@ -11,6 +12,7 @@ export type ShellFailureCode =
   | 'unreachable'
   | 'unauthorized'
   | 'host-key'
+  | 'forced-command'
   | 'timeout'
   | 'aborted'
   | 'refused'
@@ -35,8 +37,11 @@ export type NodeCommand = (typeof NODE_COMMANDS)[number]
 
 /** Provides shell access to a host that has its own SSH settings, such as a NAS. No method throws. */
 export interface HostShell {
-  /** Logs in and checks that the shutdown command exists and is allowed, without running it. */
-  testLogin(signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
+  /**
+   * Logs in and checks that the shutdown command exists and is allowed, without running it. If only the login can be
+   * tested safely, `limitation` says so in sentences.
+   */
+  testLogin(signal?: AbortSignal): Promise<Result<{ limitation?: string }, ShellFailure>>
 }
 
 /** Provides shell access to the nodes of one cluster. No method throws, and every call has its own deadline. */

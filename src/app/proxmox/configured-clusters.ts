@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
-import type { SshSettings } from '../../clients/ssh/settings.ts'
+import { type SshSettings, toForcedCommand } from '../../clients/ssh/settings.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ProxmoxConfiguration } from '../../config/proxmox.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
@@ -72,11 +72,14 @@ function hostUpdateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates 
 function buildSshSettings(
   { cluster }: ProxmoxConfiguration,
   ssh: NonNullable<ProxmoxConfiguration['ssh']>,
-  { hosts, stateDirectory }: Configuration,
+  { hosts, stateDirectory, ups }: Configuration,
 ): SshSettings {
   const nodes = hosts.filter((host) => host.cluster === cluster)
+  // A NAS can be listed in a cluster, and its restrictions then apply to the cluster's login as the same user too.
+  const ownLogins = ups?.logins?.filter(({ user }) => user === ssh.user) ?? []
   return {
     ...ssh,
+    forcedCommands: Object.fromEntries(ownLogins.map((login) => [login.host, toForcedCommand(login.forcedCommand)])),
     knownHostsFile: join(stateDirectory, KNOWN_HOSTS_FILE),
     addresses: Object.fromEntries(nodes.map(({ name, address }) => [name, address])),
   }

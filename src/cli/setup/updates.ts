@@ -100,8 +100,8 @@ async function testSshLogins(session: SetupSession, index: number): Promise<Setu
   const failures = results.flatMap(({ tried }) => (tried.ok ? [] : [tried]))
   const reasons = failures.map(({ sentence }) => sentence).join('\n')
   // Tolerate unreachable nodes as long as one login succeeded. A node that is switched off receives the SSH key later
-  // through the cluster file system.
-  if (reachableHosts.length === 0 || failures.some(({ code }) => code !== 'unreachable'))
+  // through the cluster file system. A host whose login is restricted already has the key, and may be a NAS.
+  if (reachableHosts.length === 0 || failures.some(({ code }) => code !== 'unreachable' && code !== 'forced-command'))
     return setupFailure(reasons, 'unavailable')
   session.dialogue.print('good', `The watchdog can log in to ${formatList(reachableHosts)}.`)
   if (failures.length > 0) session.dialogue.print('warning', reasons)

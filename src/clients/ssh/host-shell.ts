@@ -1,39 +1,81 @@
 import { shellQuote } from '../../core/escape.ts'
+import type { ShellFailure } from '../../ports/node-shell.ts'
 import type { WritableHostShell } from '../../ports/write-access.ts'
-import { runScript, type ScriptOptions, unexpectedOutputFailure } from './run-script.ts'
-import type { SshSettings } from './settings.ts'
+import { logIn, openSession, type ScriptOptions, unexpectedOutputFailure } from './run-script.ts'
+import { type SshSettings, toForcedCommand } from './settings.ts'
 
 /** `command` is the program and its arguments. It runs through `sudo -n` if `sudo` is true. */
-export type HostShellSettings = SshSettings & { readonly command: readonly string[]; readonly sudo: boolean }
+export type HostShellSettings = Omit<SshSettings, 'forcedCommands'> & {
+  readonly command: readonly string[]
+  readonly sudo: boolean
+  readonly forcedCommand?: boolean
+}
 
 const TIMEOUT_MS = 25_000
+
+const LIMITATIONS = {
+  yes: 'The SSH login works. It is restricted to a forced command, and only a real shutdown can show that this command shuts the host down.',
+  unknown:
+    'The SSH login works, but the shutdown command was not checked: the server does not report whether the key is restricted to a forced command, which a check would run. Set `forcedCommand` to true or false in the host’s `ssh`.',
+} as const
 
 /** Creates the shell of a host that has its own SSH settings. It needs only a POSIX shell on that host. */
 export function createHostShell(
   host: string,
-  settings: HostShellSettings,
-  options: Pick<ScriptOptions, 'program'> = {},
+  { command, sudo, forcedCommand, ...connection }: HostShellSettings,
+  { program }: Pick<ScriptOptions, 'program'> = {},
 ): WritableHostShell {
+  const settings = { ...connection, forcedCommands: { [host]: toForcedCommand(forcedCommand) } }
+  /** Set once a test seems to have run a forced command, so that the next test does not shut the host down again. */
+  let hiddenCommand: ShellFailure | undefined
+
   const run = async (commands: string, signal: AbortSignal | undefined) => {
-    const script = `{
+    const script = buildScript(command, commands)
+    const outcome = await openSession(settings, host, script, { program, timeoutMs: TIMEOUT_MS, signal })
+    return !outcome.ok || outcome.stdout.trimEnd().endsWith('done') ? outcome : unexpectedOutputFailure(host)
+  }
+
+  return {
+    async testLogin(signal) {
+      const login = await logIn(settings, host, { program, timeoutMs: TIMEOUT_MS, signal })
+      if (!login.ok) return login
+      if (login.forcedCommand !== 'no') return { ok: true, limitation: LIMITATIONS[login.forcedCommand] }
+      if (hiddenCommand !== undefined) return hiddenCommand
+      const outcome = await run(sudo ? SUDO_TEST : '', signal)
+      if (outcome.ok) return { ok: true }
+      // A forced `poweroff` either exits without running the script, or ends the connection.
+      const mayBeForced = outcome.code === 'malformed-answer' || outcome.code === 'unreachable'
+      if (mayBeForced && forcedCommand === undefined) hiddenCommand = hiddenCommandFailure(host)
+      return hiddenCommand ?? outcome
+    },
+    async shutDown(signal) {
+      // Status 3 and 255 have other meanings to `openSession`.
+      const outcome = await run(`${sudo ? 'sudo -n -- ' : ''}"$program" "$@" || exit 1`, signal)
+      // A forced command replaces the script, so a successful exit is all that there is to see.
+      const hasForcedCommandSucceeded = !outcome.ok && outcome.code === 'malformed-answer' && forcedCommand !== false
+      return hasForcedCommandSucceeded ? { ok: true } : outcome
+    },
+  }
+}
+
+function hiddenCommandFailure(host: string): ShellFailure {
+  const sentence = `${host} accepted the login but did not finish the test. Its server may have run a forced command instead, such as \`ForceCommand\` in sshd_config, so the test is not repeated until a reload. Set \`forcedCommand\` to true or false in the host’s \`ssh\`.`
+  return { ok: false, code: 'malformed-answer', sentence, mayHaveRun: true }
+}
+
+/** Returns a script that runs `commands` with the shutdown program in `$program`, and its arguments in `$@`. */
+function buildScript(shutdownCommand: readonly string[], commands: string): string {
+  return `{
 PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bin"
 export PATH
 refuse() { echo; echo "refused $1"; exit 3; }
-set -- ${settings.command.map(shellQuote).join(' ')}
+set -- ${shutdownCommand.map(shellQuote).join(' ')}
 program=$(command -v "$1") || refuse "the shutdown command $1 was not found"
 shift
 ${commands}
 echo done
 } </dev/null
 `
-    const outcome = await runScript(settings, host, script, { ...options, timeoutMs: TIMEOUT_MS, signal })
-    return !outcome.ok || outcome.stdout.trimEnd().endsWith('done') ? outcome : unexpectedOutputFailure(host)
-  }
-  return {
-    testLogin: (signal) => run(settings.sudo ? SUDO_TEST : '', signal),
-    // Status 3 and 255 have other meanings to `runScript`.
-    shutDown: (signal) => run(`${settings.sudo ? 'sudo -n -- ' : ''}"$program" "$@" || exit 1`, signal),
-  }
 }
 
 /**

@@ -24,8 +24,7 @@ const settings = () => ({
   addresses: { pve1: '10.0.0.1', odd: '-oProxyCommand=reboot' },
 })
 const shell = (timeoutMs = 20_000) => createNodeShell('home', settings(), { program: node.ssh, timeoutMs })
-const fails = (words: string, code = 255) =>
-  node.installProgram('ssh', `cat >/dev/null; echo '${words}' >&2; exit ${code}`)
+const fails = (words: string, code = 255) => node.installSsh(`cat >/dev/null; echo '${words}' >&2; exit ${code}`)
 
 describe('inspecting a node', () => {
   test('an inspection reports the holder of the watchdog device, its module, and the clients', async () => {
@@ -167,9 +166,10 @@ describe('SSH failures', () => {
     const nowhere = createNodeShell('home', settings(), { program: '/nowhere/ssh' })
     expect(await nowhere.inspect('pve1')).toMatchObject({ code: 'not-installed' })
     node.installProgram('ssh', 'exec sleep 60')
-    expect(await shell(300).runCommand('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveRun: true })
+    expect(await shell(300).runCommand('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveRun: false })
+    expect(await shell(300).runCommand('pve1', 'shut-down')).toMatchObject({ code: 'timeout', mayHaveRun: true })
     for (const words of ['Welcome!', 'proxmox-watchdog inside 1\nuid 0\nmarker no']) {
-      node.installProgram('ssh', `cat >/dev/null; printf '%s\\n' '${words}'`)
+      node.installSsh(`cat >/dev/null; printf '%s\\n' '${words}'`)
       expect(await shell().inspect('pve1')).toMatchObject({ code: 'malformed-answer' })
     }
   })

@@ -3,7 +3,7 @@ import type { NodeCommand } from '../../ports/node-shell.ts'
 import type { WritableShell } from '../../ports/write-access.ts'
 import { NODE_COMMAND_SCRIPTS } from './command-scripts.ts'
 import { INSPECT_NODE_SCRIPT } from './inspect-script.ts'
-import { findSshAddress, runScript, unexpectedOutputFailure } from './run-script.ts'
+import { findSshAddress, openSession, runScript, unexpectedOutputFailure } from './run-script.ts'
 import type { SshSettings } from './settings.ts'
 
 export type NodeShellDeps = {
@@ -54,20 +54,31 @@ class SshNodeShell implements WritableShell {
   }
 
   async inspect(node: string, signal?: AbortSignal) {
-    const outcome = await this.#run(node, INSPECT_NODE_SCRIPT, INSPECT_TIMEOUT_MS, signal)
+    const outcome = await runScript(
+      this.#settings,
+      node,
+      INSPECT_NODE_SCRIPT,
+      this.#options(INSPECT_TIMEOUT_MS, signal),
+    )
     if (!outcome.ok) return { ...outcome, mayHaveRun: false }
     const facts = parseInspection(outcome.stdout)
     return facts === undefined ? unexpectedOutputFailure(node) : { ok: true as const, facts }
   }
 
   async runCommand(node: string, command: NodeCommand, signal?: AbortSignal) {
-    const outcome = await this.#run(node, NODE_COMMAND_SCRIPTS[command], ACTION_TIMEOUT_MS, signal)
+    const run = command === 'shut-down' ? openSession : runScript
+    const outcome = await run(
+      this.#settings,
+      node,
+      NODE_COMMAND_SCRIPTS[command],
+      this.#options(ACTION_TIMEOUT_MS, signal),
+    )
     if (!outcome.ok) return outcome
     return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutputFailure(node)
   }
 
-  #run(node: string, script: string, defaultTimeoutMs: number, signal: AbortSignal | undefined) {
+  #options(defaultTimeoutMs: number, signal: AbortSignal | undefined) {
     const { program, timeoutMs = defaultTimeoutMs } = this.#deps
-    return runScript(this.#settings, node, script, { program, timeoutMs, signal })
+    return { program, timeoutMs, signal }
   }
 }

@@ -3,10 +3,11 @@ import { dirname } from 'node:path'
 import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
 import { chooseProgramAddress } from '../../io/dns/address-book.ts'
-import { type ChildOutcome, runChild } from '../../io/process/run-child.ts'
+import { type ChildOutcome, type ChildRequest, runChild } from '../../io/process/run-child.ts'
 import type { ShellFailure, ShellFailureCode } from '../../ports/node-shell.ts'
-import { buildSshArguments, isSafeSshAddress } from './arguments.ts'
-import type { SshSettings } from './settings.ts'
+import { buildSshArguments, isSafeSshAddress, type SshMode } from './arguments.ts'
+import { findForcedCommand, isLoginComplete, withoutVerboseLines } from './login-log.ts'
+import type { ForcedCommand, SshSettings } from './settings.ts'
 
 export type ScriptOptions = {
   readonly timeoutMs: number
@@ -22,6 +23,7 @@ export type ScriptOptions = {
 }
 
 const MAX_OUTPUT_BYTES = 256 * 1024
+const MAX_LOGIN_MS = 25_000
 const EXIT_REFUSED = 3
 const EXIT_CONNECTION_FAILED = 255
 
@@ -29,13 +31,74 @@ const EXIT_CONNECTION_FAILED = 255
  * Runs a POSIX shell script on a node over a new SSH connection. The script is sent on standard input, so commands in
  * it that read input need `</dev/null`. A script can decline to make any change by printing `refused REASON` and
  * exiting with status 3.
+ *
+ * A key may be restricted to `poweroff`, and any session would then shut the node down. This function therefore logs in
+ * without a session first, and fails with `forced-command` unless no command is forced.
  */
 export async function runScript(
   settings: SshSettings,
   node: string,
   script: string,
-  { timeoutMs, signal, program = 'ssh', maxOutputBytes = MAX_OUTPUT_BYTES, user }: ScriptOptions,
+  options: ScriptOptions,
 ): Promise<Result<{ stdout: string }, ShellFailure>> {
+  const login = await logIn(settings, node, options)
+  if (!login.ok) return login
+  if (login.forcedCommand === 'no')
+    return openSession(settings, node, script, { ...options, timeoutMs: options.timeoutMs - login.durationMs })
+  const sentence =
+    login.forcedCommand === 'yes'
+      ? `The SSH login on ${node} is restricted to a forced command, which may shut it down, so the watchdog ran nothing there. This task needs a key without that restriction.`
+      : `The SSH server of ${node} does not report whether the key is restricted to a forced command, which may shut it down, so the watchdog ran nothing there. If it is not restricted, set \`forcedCommand: false\` in the host’s \`ssh\` under \`ups.hosts\`.`
+  return { ok: false, code: 'forced-command', sentence, mayHaveRun: false }
+}
+
+/** Logs in without a session, which runs nothing on the node, and determines whether a session would be safe. */
+export async function logIn(
+  settings: SshSettings,
+  node: string,
+  options: ScriptOptions,
+): Promise<Result<{ forcedCommand: ForcedCommand; durationMs: number }, ShellFailure>> {
+  const timeoutMs = Math.min(options.timeoutMs, MAX_LOGIN_MS)
+  const run = await runSsh(settings, node, 'login-only', { ...options, timeoutMs, isFinished: isLoginComplete })
+  if (!run.ok) return run
+  const { outcome, target } = run
+  if (!isLoginComplete(outcome.stderr) && !hasSucceeded(outcome)) {
+    const stderr = withoutVerboseLines(outcome.stderr)
+    return { ...toShellFailure(target, settings.keyFile, { ...outcome, stderr }, timeoutMs), mayHaveRun: false }
+  }
+  const configured = settings.forcedCommands?.[node] ?? 'no'
+  const reported = findForcedCommand(outcome.stderr)
+  const forcedCommand = configured === 'yes' || reported === 'unknown' ? configured : reported
+  return { ok: true, forcedCommand, durationMs: outcome.durationMs }
+}
+
+/**
+ * Runs a script as `runScript` does, but does not look for a forced command. Call it only to shut the node down, or right
+ * after `logIn` has found none.
+ */
+export async function openSession(
+  settings: SshSettings,
+  node: string,
+  script: string,
+  options: ScriptOptions,
+): Promise<Result<{ stdout: string }, ShellFailure>> {
+  const run = await runSsh(settings, node, 'session', { ...options, stdin: script })
+  if (!run.ok) return run
+  return hasSucceeded(run.outcome)
+    ? { ok: true, stdout: run.outcome.stdout }
+    : toShellFailure(run.target, settings.keyFile, run.outcome, options.timeoutMs)
+}
+
+async function runSsh(
+  settings: SshSettings,
+  node: string,
+  mode: SshMode,
+  {
+    program = 'ssh',
+    maxOutputBytes = MAX_OUTPUT_BYTES,
+    ...request
+  }: ScriptOptions & Pick<ChildRequest, 'stdin' | 'isFinished'>,
+): Promise<Result<{ outcome: ChildOutcome; target: string }, ShellFailure>> {
   const address = findSshAddress(settings, node)
   if (address === undefined) {
     const sentence = `No SSH address is configured for ${node}.`
@@ -43,21 +106,13 @@ export async function runScript(
   }
   const setupError = prepareKnownHosts(settings.knownHostsFile)
   if (setupError !== undefined) return { ok: false, code: 'failed', sentence: setupError, mayHaveRun: false }
-  const outcome = await runChild({
-    command: program,
-    args: buildSshArguments(settings, address, await chooseProgramAddress(address)),
-    stdin: script,
-    timeoutMs,
-    maxOutputBytes,
-    signal,
-    user,
-  })
-  return outcome.termination.kind === 'exited' &&
-    outcome.termination.exitCode === 0 &&
-    !outcome.timedOut &&
-    !outcome.aborted
-    ? { ok: true, stdout: outcome.stdout }
-    : toShellFailure(`${node} (${address})`, settings.keyFile, outcome, timeoutMs)
+  const args = buildSshArguments(settings, address, await chooseProgramAddress(address), mode)
+  const outcome = await runChild({ ...request, command: program, args, maxOutputBytes })
+  return { ok: true, outcome, target: `${node} (${address})` }
+}
+
+function hasSucceeded({ termination, timedOut, aborted }: ChildOutcome): boolean {
+  return termination.kind === 'exited' && termination.exitCode === 0 && !timedOut && !aborted
 }
 
 export function findSshAddress({ addresses }: SshSettings, node: string): string | undefined {

@@ -12,4 +12,18 @@ export type SshSettings = {
   readonly knownHostsFile: string
   /** The address of each node, keyed by name. */
   readonly addresses: Readonly<Record<string, string>>
+  /**
+   * What the configuration says about forced commands, keyed by name. The default is `no`, because a Proxmox node needs
+   * a shell. A server that reports a forced command outranks this.
+   */
+  readonly forcedCommands?: Readonly<Record<string, ForcedCommand>>
+}
+
+/** Whether the server runs a fixed command, such as `poweroff`, for every session instead of the requested one. */
+export type ForcedCommand = 'yes' | 'no' | 'unknown'
+
+/** Translates the setting `forcedCommand` of a host with its own SSH settings. */
+export function toForcedCommand(setting: boolean | undefined): ForcedCommand {
+  if (setting === undefined) return 'unknown'
+  return setting ? 'yes' : 'no'
 }

@@ -56,6 +56,12 @@ const hostSshSchema = section({
     .prefault(['poweroff'])
     .describe('The program that shuts the host down, followed by its arguments. No shell interprets them.'),
   sudo: z.boolean().optional().describe('Whether to run `command` with sudo. Default: true unless `user` is root.'),
+  forcedCommand: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether the SSH server runs a fixed command, such as `poweroff`, for this login. If true, a session is opened only to shut the host down. Set it to true if you use `ForceCommand`, which cannot be detected. Default: what the server reports about the key; if it reports nothing, only the login is tested.',
+    ),
 })
   .optional()
   .describe('SSH access for shutting down a host that is not a Proxmox node, such as a NAS.')

@@ -14,20 +14,22 @@ function open() {
     rig.logins += 1
     const { code } = rig
     return code === undefined
-      ? ({ ok: true } as const)
+      ? ({ ok: true, limitation: rig.limitation } as const)
       : ({ ok: false, code, sentence: `${code}.`, mayHaveRun: false } as const)
   }
   let monoMs = 0
   const tester = new LoginTester({
     clock: { pace: 1, now: () => ({ ...site.now(), monoMs }), sleep: async () => {} },
     state: () => site.state,
-    dispatch: (input) => site.deliver(input),
+    dispatch: (input) => (input.kind === 'noted' ? void rig.notes.push(input.sentence) : site.deliver(input)),
     hostShell: (host) => (host === 'pve2' ? rig.shell : undefined),
   })
   const rig = {
     site,
     logins: 0,
     code: undefined as ShellFailureCode | undefined,
+    limitation: undefined as string | undefined,
+    notes: [] as string[],
     shell: { testLogin },
     /** Returns the risks that failed logins cause after this many minutes. */
     async after(minutes: number) {
@@ -62,6 +64,13 @@ test('a rejected key makes the plan impossible until a later test succeeds', asy
   rig.code = undefined
   expect(await rig.after(9)).toHaveLength(1)
   expect(await rig.after(1)).toEqual([])
+})
+
+test('a test that could check only the login says so once, and is not a failure', async () => {
+  const rig = open()
+  rig.limitation = 'Only the login was tested.'
+  for (const minutes of [0, 24 * 60]) expect(await rig.after(minutes)).toEqual([])
+  expect([rig.logins, rig.notes]).toEqual([2, ['pve2: Only the login was tested.']])
 })
 
 test('a host that cannot be reached by SSH is reported after the second test', async () => {

@@ -24,6 +24,7 @@ type LoginTest = {
   hasFailed?: boolean
   isConclusive?: boolean
   failure?: string
+  limitation?: string
 }
 
 /** Tests ahead of time that the hosts with their own SSH settings could be shut down, and tells the core if not. */
@@ -47,7 +48,7 @@ export class LoginTester {
       const test = previous?.shell === shell ? previous : { ...previous, shell, dueMs: Number.NEGATIVE_INFINITY }
       this.#tests.set(host, test)
       const mayTest = state().liveHosts[host]?.verdict === 'up' && activePowerOutage(state()) === undefined
-      if (mayTest && clock.now().monoMs >= test.dueMs) void this.#run(test, signal)
+      if (mayTest && clock.now().monoMs >= test.dueMs) void this.#run(host, test, signal)
       isComplete &&= test.isConclusive === true
       if (test.failure !== undefined) failures[host] = test.failure
     }
@@ -56,7 +57,7 @@ export class LoginTester {
     if (JSON.stringify(failures) !== JSON.stringify(reported)) dispatch({ kind: 'logins-tested', failures })
   }
 
-  async #run(test: LoginTest, signal: AbortSignal): Promise<void> {
+  async #run(host: string, test: LoginTest, signal: AbortSignal): Promise<void> {
     const startedMs = this.#deps.clock.now().monoMs
     test.dueMs = startedMs + RETRY_INTERVAL_MS
     const result = await test.shell.testLogin(signal)
@@ -67,5 +68,14 @@ export class LoginTester {
     test.failure = result.ok || mayPass ? undefined : result.sentence
     test.hasFailed = !result.ok
     test.isConclusive = !mayPass
+    if (!result.ok || result.limitation === test.limitation) return
+    test.limitation = result.limitation
+    if (result.limitation !== undefined)
+      this.#deps.dispatch({
+        kind: 'noted',
+        code: 'login-test-limited',
+        host,
+        sentence: `${host}: ${result.limitation}`,
+      })
   }
 }

@@ -157,7 +157,8 @@ async function checkShutdownMethod(
   method: 'api' | 'ssh',
 ): Promise<PlanCheckResult> {
   const login = method === 'ssh' ? await deps.hostShell?.(host)?.testLogin() : undefined
-  if (login?.ok === true) return okResult(host, 'The SSH login works, and the shutdown command is available.')
+  if (login?.ok && login.limitation !== undefined) return hintResult(host, login.limitation)
+  if (login?.ok) return okResult(host, 'The SSH login works, and the shutdown command is available.')
   if (login !== undefined) return failedResult(host, `SSH: ${login.sentence}`)
   const site = Object.values(deps.state().powerSites).find(({ nodes }) => nodes.some((node) => node.host === host))
   const node = site?.nodes.find((candidate) => candidate.host === host)
@@ -169,8 +170,9 @@ async function checkShutdownMethod(
       .find((candidate) => candidate.cluster === site.cluster && candidate.hasAccess(node.node))
     if (shell === undefined) return failedResult(host, 'SSH is not configured for this host.')
     const inspection = await shell.inspect(node.node)
-    return inspection.ok
-      ? okResult(host, 'It is reachable over SSH.')
+    if (inspection.ok) return okResult(host, 'It is reachable over SSH.')
+    return inspection.code === 'forced-command'
+      ? hintResult(host, 'The SSH login works. Nothing more was tested, because that could run a forced command.')
       : failedResult(host, `SSH: ${inspection.sentence}`)
   }
   const watch = deps.watches().find(({ cluster }) => cluster === site.cluster)

@@ -13,6 +13,8 @@ export type ChildRequest = {
    */
   readonly timeoutMs: number
   readonly signal?: AbortSignal
+  /** Stops a program that does not exit by itself, once this returns true for its error output so far. */
+  readonly isFinished?: (stderr: string) => boolean
   /** The number of bytes to keep from each of stdout and stderr, 1 MiB by default. The rest is read and discarded. */
   readonly maxOutputBytes?: number
   /** Extra environment variables. They override the few variables that a child inherits. */
@@ -89,6 +91,8 @@ export function runChild(request: ChildRequest): Promise<ChildOutcome> {
   return new Promise((resolve) => supervise(child, request, startedMs, resolve))
 }
 
+type StopReason = 'timeout' | 'abort' | 'finished'
+
 function supervise(
   child: ChildProcess,
   request: ChildRequest,
@@ -99,7 +103,7 @@ function supervise(
   const stdout = new BoundedTextBuffer(maxBytes)
   const stderr = new BoundedTextBuffer(maxBytes)
   const timers = new Set<NodeJS.Timeout>()
-  let endedBy: 'timeout' | 'abort' | undefined
+  let endedBy: StopReason | undefined
   let exit: ChildTermination | undefined
 
   const schedule = (ms: number, callback: () => void) => timers.add(setTimeout(callback, ms))
@@ -121,7 +125,7 @@ function supervise(
       truncated: stdout.truncated || stderr.truncated,
     })
   }
-  const stop = (reason: 'timeout' | 'abort') => {
+  const stop = (reason: StopReason) => {
     if (endedBy !== undefined || exit !== undefined) return
     endedBy = reason
     signalGroup(child, 'SIGTERM')
@@ -131,6 +135,10 @@ function supervise(
     })
   }
   const onAbort = () => stop('abort')
+  const onErrorOutput = (chunk: Buffer) => {
+    stderr.add(chunk)
+    if (request.isFinished?.(stderr.text())) stop('finished')
+  }
 
   child.on('error', (error) => {
     // The `error` event is also emitted if a signal could not be sent. It indicates a failed spawn only if the child
@@ -147,7 +155,7 @@ function supervise(
   })
   child.on('close', () => exit && finish(exit))
   child.stdout?.on('data', (chunk: Buffer) => stdout.add(chunk)).on('error', ignore)
-  child.stderr?.on('data', (chunk: Buffer) => stderr.add(chunk)).on('error', ignore)
+  child.stderr?.on('data', onErrorOutput).on('error', ignore)
   // EPIPE is ignored, because a program may exit without reading all of its input.
   child.stdin?.on('error', ignore)
   child.stdin?.end(request.stdin)

@@ -24,8 +24,7 @@ export class FakeNode {
       mkdirSync(join(this.root, folder), { recursive: true })
     }
     const { root } = this
-    this.installProgram(
-      'ssh',
+    this.installSsh(
       `printf '%s\\n' "$@" >${root}/arguments
        tee ${root}/script | sed -e 's#/run/watchdog#${root}/run/watchdog#g' -e 's#/sys/#${root}/sys/#g' \\
          -e 's#/proc/#${root}/proc/#g' -e 's#/dev/watchdog#${root}/dev/watchdog#g' -e 's#/etc/#${root}/etc/#g' |
@@ -51,6 +50,19 @@ export class FakeNode {
     this.installProgram(
       'modprobe',
       `echo "modprobe $*" >>${root}/commands; rm -rf ${root}/sys/module/softdog ${root}/sys/class/watchdog/* ${root}/dev/*`,
+    )
+  }
+
+  /** Installs an ssh that runs `script` for a session. A login without a session shows an unrestricted key. */
+  installSsh(script: string): void {
+    this.installProgram(
+      'ssh',
+      `case " $* " in *' -N '*)
+         echo 'Authenticated to 10.0.0.1 ([10.0.0.1]:22) using "publickey".' >&2
+         echo 'debug1: Remote: authorized_keys:1: key options: pty' >&2
+         exec sleep 60 ;;
+       esac
+       ${script}`,
     )
   }
 
