@@ -38,7 +38,8 @@ type GuestRef = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
  *
  * At boot, each node runs the `startall` task as root@pam (pve-manager 7.4 to 9.2, services/pve-guests.service and
  * PVE/API2/Nodes.pm). The task's log names every guest that was due to start. The verdict is `unwanted` if a user has
- * created, moved, stopped or tried to start the guest since the boot.
+ * created, moved, started or stopped the guest since the boot. A start that failed does not count, because whoever tried
+ * it wants the guest to run too.
  *
  * Set `isComplete` if `tasks` contains all tasks of the guest's node.
  */
@@ -56,7 +57,9 @@ export function evaluateBootStart(
     (task) => isTaskForGuest(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS,
   )
   const startTasks = guestTasks.filter((task) => isBootStartTask(task, guest.node, startallTask))
-  const otherTask = guestTasks.find((task) => !startTasks.includes(task) && !CONSOLE_AND_BACKUP_TASKS.has(task.type))
+  const otherTask = guestTasks.find(
+    (task) => !startTasks.includes(task) && !CONSOLE_AND_BACKUP_TASKS.has(task.type) && !isFailedStart(task),
+  )
   if (otherTask !== undefined)
     return doNotStartVerdict(`another task (${otherTask.type}) has run on it since the node booted`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
@@ -165,11 +168,20 @@ function isTaskListCompleteSince(node: string, sinceS: number, tasks: readonly T
  * root@pam is treated as part of the boot.
  */
 function isBootStartTask(task: Task, node: string, startallTask: Task | undefined): boolean {
-  if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isStartedByRoot(task)) return false
+  if (!isStartTask(task) || task.node !== node || !isStartedByRoot(task)) return false
   return (
     startallTask === undefined ||
     (task.startS >= startallTask.startS && task.startS <= (startallTask.endS ?? Number.POSITIVE_INFINITY))
   )
+}
+
+export function isStartTask({ type }: Task): boolean {
+  return type === 'qmstart' || type === 'vzstart'
+}
+
+/** A task that a user has stopped ends with `received interrupt` or `interrupted by signal`, and has not failed. */
+function isFailedStart(task: Task): boolean {
+  return isStartTask(task) && !isRunning(task) && !isTaskSuccessful(task) && !task.status?.includes('interrupt')
 }
 
 function isStartedByRoot({ upid }: Task): boolean {

@@ -147,8 +147,8 @@ describe('guests that did not start at boot', () => {
       alone({}, { tasks: [task('qmshutdown', 'pve1', '103', { endS: NOW_S, status: 'OK' })] }),
     ],
     [
-      'that somebody tried to start since',
-      alone({}, { tasks: [task('qmstart', 'pve1', '103', { endS: NOW_S, status: 'no', by: 'watchdog@pve!x' })] }),
+      'that somebody has started since',
+      alone({}, { tasks: [task('qmstart', 'pve1', '103', { endS: NOW_S, status: 'OK', by: 'anna@pve' })] }),
     ],
     [
       'whose own storage is not active',
@@ -223,6 +223,7 @@ describe('evidence from the startall task', () => {
       ]),
     ],
     ['to which it did not come, for lost quorum', spec([broken])],
+    ['that somebody has failed to start since', spec([failed, ended('qmstart', '103', { status: 'timeout' })])],
     ['that was backed up since', spec([failed, ended('vzdump', '103')])],
     ['that was made before', spec([failed], { createdS: NOW_S - 90_000 })],
   ])('a guest counts as missed %s', (_, each) => {
@@ -236,7 +237,18 @@ describe('evidence from the startall task', () => {
     ['that was cloned since', spec([broken, ended('qmclone', '103', { node: 'pve2' })])],
     ['that was made since, by its settings', spec([broken], { createdS: NOW_S - 200 })],
     ['that came from another node since', spec([broken, ended('qmigrate', '103', { node: 'pve2' })])],
-    ['that somebody tried to start since as root', spec([failed, ended('qmstart', '103', { status: 'timeout' })])],
+    [
+      'whose start somebody has cancelled',
+      spec([failed, ended('qmstart', '103', { status: 'interrupted by signal' })]),
+    ],
+    [
+      'that it did start, even if a later start by hand has failed',
+      spec([startall({ 103: { ok: true } }), ended('qmstart', '103', { status: 'timeout' })]),
+    ],
+    [
+      'that was not due, even if a start by hand has failed',
+      spec([startall({}), ended('qmstart', '103', { status: 'timeout' })]),
+    ],
     ['on a node where somebody stopped all guests since', spec([failed, ended('stopall', '')])],
     ['while that is still to be read', spec([startall({}, { log: 'unread' })])],
   ])('a guest does not count as missed %s', (_, each) => {
@@ -259,13 +271,15 @@ describe('evidence from the startall task', () => {
     expect(last(spec([failed]))).toEqual({ kind: 'missed' })
     expect(last(spec([failed]), { config: buildGuestConfig({ onboot: false }) })).toMatchObject({ kind: 'unwanted' })
     expect(last(spec([failed]), { config: buildGuestConfig({ lock: 'backup' }) })).toEqual({ kind: 'locked' })
+    const starting = { ...ended('qmstart', '103'), endS: undefined, status: undefined }
+    expect(last(spec([failed]), { tasks: [failed, starting] })).toEqual({ kind: 'locked' })
     expect(last(spec([failed]), { tasks: [failed, ended('qmstop', '103')] })).toMatchObject({ kind: 'unwanted' })
   })
 
   it.each<[string, Task[], boolean]>([
     ['is retried after a pause', [], true],
     ['is not retried after a user has stopped the guest', [ended('qmstop', '103')], false],
-    ['is not retried after a user has tried too', [ended('qmstart', '103', { status: 'timeout' })], false],
+    ['is retried after a user has failed too', [ended('qmstart', '103', { status: 'timeout' })], true],
     ['is not retried after a user has started the guest', [ended('qmstart', '103')], false],
   ])('a start that the watchdog failed at %s', (_, since, isRetried) => {
     const first = step(spec([failed]))

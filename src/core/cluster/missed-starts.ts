@@ -1,11 +1,11 @@
 import { formatGuestName } from '../format.ts'
 import { addMs, elapsedMs, type Instant } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
-import { type BootStartVerdict, evaluateBootStart, incompleteTaskListReason } from './boot-start.ts'
+import { type BootStartVerdict, evaluateBootStart, incompleteTaskListReason, isStartTask } from './boot-start.ts'
 import type { BootsByNode } from './boots.ts'
 import { isManagedByHa, isSilenced } from './guest-state.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
-import { BULK_TASKS, isRunning, isTaskForGuest, isTaskSuccessful } from './tasks.ts'
+import { BULK_TASKS, isRunning, isTaskForGuest } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
 
 /** The pause after each failed start. A storage can be active for minutes before its server can provide a disk. */
@@ -68,7 +68,7 @@ export function planNextGuestStart(
       continue
     if (model.tasks.some((task) => task.node === name && isRunning(task) && BULK_TASKS.has(task.type))) continue
     const attempts = state[name] ?? { bootNumber: boot.number, attemptedGuestIds: [] }
-    for (const guest of guestsNotStartedAtBoot(name, boot, model, attempts.retries)) {
+    for (const guest of guestsNotStartedAtBoot(name, boot, model)) {
       if (attempts.attemptedGuestIds.includes(guest.id) || !isReadyToStart(guest, model.storages)) continue
       if (isHeld(name)) break
       const { failures = 0, at: retryAt } = attempts.retries?.[guest.id] ?? {}
@@ -100,33 +100,14 @@ export function scheduleRetry(
 }
 
 /**
- * Detaches the watchdog's own failed starts from a guest, so that they are not taken for a user's work. They stay in the
- * list, because its length shows whether it is complete.
- */
-function withoutOwnStarts(tasks: readonly Task[], { vmid }: GuestModel, failures = 0): readonly Task[] {
-  if (failures === 0) return tasks
-  const own = tasks
-    .filter((task) => /^(?:qm|vz)start$/.test(task.type) && isTaskForGuest(task, vmid))
-    .filter((task) => !isRunning(task) && !isTaskSuccessful(task))
-    .sort((a, b) => b.startS - a.startS)
-    .slice(0, failures)
-  return tasks.map((task) => (own.includes(task) ? { ...task, id: '' } : task))
-}
-
-/**
  * Returns the node's `onboot` guests that may have missed their start at boot, in start order. Guests that are known to
  * be stopped for another reason are omitted. The caller must still check whether it is safe to start each guest.
  */
-export function guestsNotStartedAtBoot(
-  node: string,
-  boot: NodeBoot,
-  model: ClusterModel,
-  retries: StartAttempts['retries'] = {},
-): readonly GuestModel[] {
+export function guestsNotStartedAtBoot(node: string, boot: NodeBoot, model: ClusterModel): readonly GuestModel[] {
   return model.guests
     .filter((guest) => guest.node === node && hasMissedBootStart(guest, boot))
     .filter((guest) => {
-      const { kind } = evaluateBootStart(guest, boot, withoutOwnStarts(model.tasks, guest, retries[guest.id]?.failures))
+      const { kind } = evaluateBootStart(guest, boot, model.tasks)
       return kind === 'missed' || kind === 'unsure'
     })
     .sort(byStartOrder)
@@ -141,18 +122,19 @@ export type PreStartReading = {
 
 /**
  * Decides whether to start a guest, based on its freshly read configuration and its node's tasks. The result `locked`
- * means that the guest is locked and should be checked again later.
+ * means that the guest is locked or is being started, and should be checked again later.
  */
 export function confirmGuestStart(
-  { guest, node, boot, failures }: MissedStart,
+  { guest, node, boot }: MissedStart,
   { config, tasks }: PreStartReading,
   model: ClusterModel,
 ): BootStartVerdict | { readonly kind: 'locked' } {
   if (!config.onboot) return { kind: 'unwanted', reason: 'it is no longer set to start at boot' }
-  if (config.lock !== undefined) return { kind: 'locked' }
+  const isBeingStarted = tasks?.some((task) => isStartTask(task) && isRunning(task) && isTaskForGuest(task, guest.vmid))
+  if (config.lock !== undefined || isBeingStarted) return { kind: 'locked' }
   const currentGuest = { ...guest, createdS: config.createdS }
   if (tasks === undefined) {
-    const verdict = evaluateBootStart(currentGuest, boot, withoutOwnStarts(model.tasks, guest, failures))
+    const verdict = evaluateBootStart(currentGuest, boot, model.tasks)
     const reason = incompleteTaskListReason(currentGuest, boot, model.tasks)
     return verdict.kind === 'missed' && reason !== undefined ? { kind: 'unsure', reason } : verdict
   }
@@ -164,7 +146,7 @@ export function confirmGuestStart(
   return evaluateBootStart(
     currentGuest,
     boot,
-    [...model.tasks.filter((task) => task.node !== node), ...withoutOwnStarts(nodeTasks, guest, failures)],
+    [...model.tasks.filter((task) => task.node !== node), ...nodeTasks],
     true,
   )
 }
