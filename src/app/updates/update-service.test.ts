@@ -4,13 +4,13 @@ import { blockingAlerts } from './update-service.ts'
 
 test('an alert that matches any pattern blocks updates unless it is silenced', () => {
   const firing = [
-    { severity: 'critical', labels: { alertname: 'DiskDying' } },
+    { severity: 'critical', labels: { alertname: 'DiskDying', node: 'pve2' } },
     { severity: 'warning', labels: { alertname: 'PveBackupFailed' } },
     { severity: 'warning', labels: { alertname: 'PveUpdatesPending' } },
     { severity: 'critical', labels: { alertname: 'Known' }, muted: { by: 'silence', id: 1, sinceMs: 0 } },
   ] as const
   const patterns = ['severity="critical"', 'alertname=~"PveBackup.*"']
-  expect(blockingAlerts(patterns, firing)).toEqual(['DiskDying', 'PveBackupFailed'])
+  expect(blockingAlerts(patterns, firing)).toEqual([{ name: 'DiskDying', node: 'pve2' }, { name: 'PveBackupFailed' }])
 })
 
 test('update windows use the day and time of their time zone', () => {

@@ -2,6 +2,7 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { getMatchLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { getDependencies } from '../../core/dependencies/queries.ts'
+import type { BlockingAlert } from '../../core/state/features/update-observation.ts'
 import { UpdateLoop, type UpdateLoopDeps } from '../../engine/updates/update-loop.ts'
 import { localTimeZone, minuteOfWeek } from '../alerting/local-time.ts'
 import { forecastInChildProcess } from './forecast-in-child.ts'
@@ -43,19 +44,17 @@ export function createUpdateService({ configuration, firingIncidents, ...deps }:
 }
 
 /**
- * Returns the names of the firing alerts that match any of `patterns`. Silencing an alert exempts it; ignoring it does not.
+ * Returns the firing alerts that match any of `patterns`. Silencing an alert exempts it; ignoring it does not.
  */
 export function blockingAlerts(
   patterns: readonly string[],
   firing: readonly Pick<Incident, 'labels' | 'severity' | 'muted'>[],
-): readonly string[] {
+): readonly BlockingAlert[] {
   const matchers = patterns.map(parseMatcher).flatMap((parsed) => (parsed.ok ? [parsed.matcher] : []))
-  const names = firing
+  return firing
     .filter(({ muted }) => muted?.by !== 'silence' || muted.ignored)
     .filter((alert) => matchers.some((matcher) => matches(matcher, getMatchLabels(alert))))
-    .map(
-      ({ labels, muted }) =>
-        `${labels.alertname ?? 'an unnamed alert'}${muted?.ignored ? ' (ignored, not silenced)' : ''}`,
-    )
-  return [...new Set(names)]
+    .map(({ labels: { alertname: name = 'an unnamed alert', cluster, node, host, guest }, muted }) => {
+      return { name, cluster, node, host, guest, isIgnored: muted?.ignored }
+    })
 }

@@ -1,9 +1,10 @@
 import { listActiveHolds } from '../actions/holds.ts'
 import type { Hold } from '../codes.ts'
+import { shellQuote } from '../escape.ts'
 import { formatList } from '../format.ts'
 import { activeUpdateRun } from '../queries/active-update.ts'
 import type { HostFacts, HostProblem } from '../state/features/update-host.ts'
-import type { ClusterStateForUpdate } from '../state/features/update-observation.ts'
+import type { BlockingAlert, ClusterStateForUpdate } from '../state/features/update-observation.ts'
 import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
@@ -147,8 +148,22 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
     ),
     ...temporaryBlockerIf(isDegraded, 'pair-degraded', 'Not all watchdog instances are healthy.'),
     ...listActiveHolds(state, 'update-take-out', { patching: isPatching }, now, ['work']),
-    ...temporaryBlockerIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${formatList(alerts)}.`),
+    ...alertBlockers(alerts),
   ]
+}
+
+function alertBlockers(alerts: readonly BlockingAlert[]): Hold[] {
+  const [first] = alerts
+  if (first === undefined) return []
+  const names = alerts.map(({ name, node, host, isIgnored }) => {
+    const place = node ?? host
+    return `${name}${place === undefined ? '' : ` on ${place}`}${isIgnored ? ' (ignored, not silenced)' : ''}`
+  })
+  const matchers = Object.entries({ alertname: first.name, node: first.node, host: first.host, guest: first.guest })
+    .flatMap(([label, value]) => (value === undefined ? [] : shellQuote(`${label}=${value}`)))
+    .join(' ')
+  const sentence = `A blocking alert is firing: ${formatList([...new Set(names)])}. If it is safe to go ahead, silence each one, as in \`proxmox-watchdog alerts silence ${matchers} --for 2h\`.`
+  return [{ code: 'blocking-alert', sentence }]
 }
 
 export function packageManagerBlockers({ host, facts }: InspectedHostContext): Hold[] {

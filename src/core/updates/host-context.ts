@@ -22,7 +22,7 @@ export type HostContext = HostObservation & {
   readonly host: string
   readonly clusterState: ClusterStateForUpdate
   readonly node: NodeForUpdate
-  readonly alerts: readonly string[]
+  readonly alerts: UpdateObservation['alerts']
   readonly isPatching: boolean
   readonly runsWatchdog: boolean
 }

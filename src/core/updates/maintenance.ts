@@ -1,10 +1,11 @@
 import { listActiveHolds } from '../actions/holds.ts'
+import type { BuiltInAlertName } from '../alerts/own/catalog.ts'
 import type { Hold } from '../codes.ts'
 import { formatList } from '../format.ts'
 import { listMaintenanceRequests } from '../power/requests.ts'
 import { currentHost, isAwaitingMaintenance } from '../queries/active-update.ts'
 import type { Result } from '../result.ts'
-import type { UpdateObservation } from '../state/features/update-observation.ts'
+import type { BlockingAlert, UpdateObservation } from '../state/features/update-observation.ts'
 import type { HostUpdate, Placement, UpdateRun, UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
@@ -21,6 +22,42 @@ import { releaseWatchdogs } from './steps/two-nodes.ts'
 // `maintenance --drain` is a run that goes from `draining` to `starting-guests` without an upgrade or a reboot, and
 // waits there while the operator works. The host's maintenance request says for how long.
 
+/**
+ * These alerts do not block the drain of the node that they are about. Moving its guests away does not make them worse,
+ * and is often the first step of the repair. `PvePoolStopped` and `PveGuestFrozen` are left out on purpose, because the
+ * guests could neither migrate nor shut down. An update is blocked by all of them, because the node must boot again.
+ */
+const ALERTS_SAFE_TO_DRAIN: ReadonlySet<string> = new Set<BuiltInAlertName>([
+  'OutletMappingSuspect',
+  'OutletMissing',
+  'OutletNameMismatch',
+  'PveDiskBadSectors',
+  'PveDiskFailing',
+  'PveDiskIoErrors',
+  'PveDiskMissing',
+  'PveDiskWorn',
+  'PveGuestDown',
+  'PveGuestNotStarted',
+  'PveGuestOomKilled',
+  'PveNodeMemoryHigh',
+  'PveNodeRebooted',
+  'PveNodeRootDiskFull',
+  'PveRaidDegraded',
+  'PveRebootRequired',
+  'PveStorageFull',
+  'PveStorageInactive',
+  'PveThinPoolMetadataFull',
+  'PveUpdatesPending',
+  'PveZfsErrors',
+  'PveZfsPoolDegraded',
+])
+
+/** How to get past the other checks that a failed disk causes, and that will not pass until it has been replaced. */
+const DRAIN_ADVICE: Readonly<Record<string, string>> = {
+  ceph: 'If that is what you are about to repair, run `ceph health mute CODE 2h` for each warning.',
+  replication: 'If that is what you are about to repair, disable each job with `pvesr disable ID` until you are done.',
+}
+
 /** Checks whether the run's host can be drained. If so, returns the run and what will happen to the guests. */
 export function planDrain(
   state: State,
@@ -33,14 +70,17 @@ export function planDrain(
   if (!result.ok) return result
   const { context } = result
   const { placements, objections } = placeGuests(policy, context, true)
+  const alerts = context.alerts.filter(
+    (alert) => !(ALERTS_SAFE_TO_DRAIN.has(alert.name) && isAboutHost(alert, context)),
+  )
   const blockers = [
     ...listActiveHolds(state, 'drain', { host: update.host }, now),
     ...clusterBlockers(state, context, now),
-    ...updateStartBlockers(state, policy, context, now),
+    ...updateStartBlockers(state, policy, { ...context, alerts }, now),
     ...serviceBlockers(context),
     ...objections,
     ...downtimeBlockers(state, context, placements),
-  ]
+  ].map(withDrainAdvice)
   if (blockers[0] !== undefined) return { ok: false, code: blockers[0].code, sentence: joinSentences(blockers) }
   const host: HostUpdate = {
     ...update,
@@ -58,6 +98,18 @@ export function planDrain(
     },
   }
   return { ok: true, placements, run: { ...run, isProof: true, drain: 'emptying', surveyed: true, hosts: [host] } }
+}
+
+/** An alert about a shared storage has no node, so it is never about one host. */
+function isAboutHost({ cluster, node, host, guest }: BlockingAlert, context: InspectedHostContext): boolean {
+  if (cluster !== context.clusterState.cluster) return false
+  const guestNode = context.clusterState.guests.find((candidate) => candidate.guest === guest)?.node
+  return host === context.host || (node ?? guestNode) === context.node.node
+}
+
+function withDrainAdvice(hold: Hold): Hold {
+  const advice = DRAIN_ADVICE[hold.code]
+  return advice === undefined ? hold : { ...hold, sentence: `${hold.sentence} ${advice}` }
 }
 
 function joinSentences(holds: readonly Hold[]): string {

@@ -34,7 +34,7 @@ export type UpdateObserverDeps = {
   readonly dependencies: () => DependencyMap
   /** Reports whether a storage may go away at any time. An update must not wait for such a storage to come back. */
   readonly mayStorageBeAway?: (storage: string, model: ClusterModel) => boolean
-  readonly blockingAlerts: () => readonly string[]
+  readonly blockingAlerts: () => UpdateObservation['alerts']
   readonly isPatching: () => boolean
   readonly minuteOfWeek: () => number
 }

@@ -36,6 +36,38 @@ test('a drained host is empty, may stay off past every deadline, and gets its gu
   expectNoAlarm(night)
 })
 
+const STOPPED_GUESTS = [
+  { vmid: 100, name: 'here', node: 'pve1', running: false },
+  { vmid: 101, name: 'there', node: 'pve2', running: false },
+]
+
+test.each([
+  [{ name: 'PveDiskFailing', node: 'pve1' }, true],
+  [{ name: 'PveZfsPoolDegraded', node: 'pve1', isIgnored: true }, true],
+  [{ name: 'PveStorageInactive', node: 'pve1' }, true],
+  [{ name: 'PveNodeRebooted', node: 'pve1' }, true],
+  [{ name: 'OutletMissing', host: 'pve1' }, true],
+  [{ name: 'PveGuestDown', guest: 'qemu/100' }, true],
+  [{ name: 'PveGuestDown', guest: 'qemu/101' }, false],
+  [{ name: 'PveDiskFailing', node: 'pve2' }, false],
+  [{ name: 'PveDiskFailing', node: 'pve1', cluster: 'other' }, false],
+  [{ name: 'PveStorageInactive' }, false],
+  [{ name: 'PvePoolStopped', node: 'pve1' }, false],
+  [{ name: 'FromAnotherSystem', node: 'pve1' }, false],
+])('with the alert %j, a drain of pve1 is accepted: %s', (alert, ok) => {
+  const night = new ProofNight(realCore, { guests: STOPPED_GUESTS })
+  night.alerts = [{ cluster: 'main', ...alert }]
+  expect(night.drain()).toMatchObject(ok ? { ok } : { ok, code: 'blocking-alert' })
+})
+
+test('a drain that an alert blocks says how to get past it', () => {
+  const night = new ProofNight(realCore, {})
+  night.alerts = ['pve1', 'pve2'].map((node) => ({ name: 'PveDiskFailing', cluster: 'main', node }))
+  expect(night.drain()?.sentence).toBe(
+    "A blocking alert is firing: PveDiskFailing on pve2. If it is safe to go ahead, silence each one, as in `proxmox-watchdog alerts silence 'alertname=PveDiskFailing' 'node=pve2' --for 2h`.",
+  )
+})
+
 test('if the maintenance expires while the host is off, its guests wait until it is back', () => {
   const night = drained({}, 10 * MINUTE)
   night.sim.applyAction({ kind: 'shutdown', host: 'pve1' })

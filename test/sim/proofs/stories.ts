@@ -47,7 +47,7 @@ const passingStories: ProofStories = {
     const night = open()
     night.sim.order({ order: 'accept-device', device: 'strip', by: 'anna' })
     night.sim.runFor(MINUTE)
-    night.alerts = ['OutletMappingSuspect']
+    night.alerts = [{ name: 'OutletMappingSuspect' }]
     expect(night.prove().ends('proved').sim.state.hosts.pve1?.mappingSuspect).toBeUndefined()
   },
 
@@ -100,7 +100,7 @@ const refusalStories: ProofStories = {
   'a test is refused for whatever would block an update'(open) {
     open({ guests: [{ vmid: 100, name: 'db', node: 'pve1', storage: 'local' }] }).refuses('guest-unmovable')
     const night = open(CEPH)
-    night.alerts = ['DiskOnFire']
+    night.alerts = [{ name: 'PveZfsPoolDegraded', cluster: 'main', node: 'pve1' }]
     night.refuses('blocking-alert').alerts = []
     night.proxmox.cephChecks = ['OSD_DOWN']
     night.refuses('ceph').proxmox.cephChecks = []

@@ -117,7 +117,7 @@ export const checkStories: Stories = {
     sim.deliver({ kind: 'observed', name: 'WatchdogPairDegraded', subject: '', holds: true, sentence: 'wd3 is gone.' }),
   ),
   'a blocking alert is refused': refuses('blocking-alert', {}, (night) =>
-    Object.assign(night, { alerts: ['DiskDying'] }),
+    Object.assign(night, { alerts: [{ name: 'DiskDying' }] }),
   ),
   'an API endpoint only on the host itself is refused': refuses('single-endpoint', {}, ({ proxmox }) =>
     Object.assign(proxmox, { unasked: ['pve2', 'pve3'] }),

@@ -37,7 +37,7 @@ export class UpdateNight {
   readonly ranOn: Readonly<Record<string, string>>
   /** A description of every action of the update. */
   readonly actions: string[] = []
-  alerts: readonly string[] = []
+  alerts: UpdateObservation['alerts'] = []
   patching = false
   /** Kills the watchdog once this action, counted from 0, is committed: before it is sent, or after. */
   killAt?: { readonly action: number; readonly sent: boolean }

@@ -22,13 +22,23 @@ export type UpdateObservation = {
   readonly at: Instant
   /** Local time, in minutes since Monday 00:00. */
   readonly minuteOfWeek: number
-  /** Names of firing alerts that block an update. */
-  readonly alerts: readonly string[]
+  /** The firing alerts that match `updates.blockingAlerts` and are not silenced. */
+  readonly alerts: readonly BlockingAlert[]
   /** Whether Ansible is patching guests. */
   readonly isPatching: boolean
   /** The state of each cluster. An entry is undefined unless a node with quorum responded during this observation. */
   readonly clusterStates: Readonly<Record<string, ClusterStateForUpdate | undefined>>
   readonly hosts: Readonly<Record<string, HostObservation>>
+}
+
+/** An alert's name, and those of its labels that say where the problem is. */
+export type BlockingAlert = {
+  readonly name: string
+  readonly cluster?: string
+  readonly node?: string
+  readonly host?: string
+  readonly guest?: string
+  readonly isIgnored?: boolean
 }
 
 export type HostObservation = {

@@ -158,7 +158,7 @@ function createInitialHostUpdate(
 }
 
 function drainBlockers({ state, policy, now }: OutletTestInput, context: InspectedHostContext): Hold[] {
-  const alerts = context.alerts.filter((name) => !ALERTS_RESOLVED_BY_TEST.includes(name))
+  const alerts = context.alerts.filter(({ name }) => !ALERTS_RESOLVED_BY_TEST.includes(name))
   return [
     ...clusterBlockers(state, context, now),
     ...updateStartBlockers(state, policy, { ...context, alerts }, now),
