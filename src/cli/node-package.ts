@@ -157,7 +157,7 @@ function formatNextStepHint(
   if (!nodes?.networkRescue.enabled && !nodes?.networkCards.reset) return undefined
   const configuredHosts = changedNodes.filter((name) => nodes.hosts.includes(name))
   if (subcommand === 'remove' && configuredHosts.length > 0) {
-    return `A power cycle of ${formatList(configuredHosts)} will still be delayed to give the node time to repair its network. To remove the delay, change \`nodes.hosts\` or remove \`nodes\`.`
+    return `A power cycle of ${formatList(configuredHosts)} may be delayed for up to another hour to give the node time to repair its network. To remove the delay now, change \`nodes.hosts\` or remove \`nodes\`.`
   }
   if (subcommand === 'remove' || mode === 'act') return undefined
   return 'With `mode: dry-run` the nodes only log network repairs instead of making them. After changing the mode, run `proxmox-watchdog nodes configure --all`.'

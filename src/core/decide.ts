@@ -97,6 +97,8 @@ export function recordInput(draft: Draft, input: Input): void {
         loginFailures: input.failures,
         key: 'feeds',
       })
+    case 'rescue-read':
+      return draft.updateHostRecord(input.host, { lacksNetworkRescue: input.isMissing || undefined })
     case 'service-changes':
       for (const { collection, key, value } of input.changes) draft.put(collection, key, value)
       return

@@ -20,6 +20,7 @@ import { getPolicyIndex } from '../../core/state/policy-index.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
+import { NetworkRescueReader } from '../../engine/cluster/network-rescues.ts'
 import type { RebootCallbacks } from '../../engine/reboots/deps.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
 import type { CheckDataProvider } from '../../ports/check-source.ts'
@@ -58,6 +59,7 @@ export class ClusterService {
   readonly #guests: GuestService
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
+  readonly #networkRescues: NetworkRescueReader
   #configuration: Configuration
   #checkSettings: CheckSettings
   #clusters: readonly ConfiguredCluster[]
@@ -80,6 +82,7 @@ export class ClusterService {
     this.#netconsole = new NetconsoleService({ clock, journalTails, log })
     const { watches, shells, actions } = clients
     this.#nodeWatchdogs = new NodeWatchdogService({ ...deps, watches, shells, actions })
+    this.#networkRescues = new NetworkRescueReader({ ...deps, shells, isLeader: () => this.#isLeader() })
   }
 
   async start(): Promise<void> {
@@ -91,6 +94,7 @@ export class ClusterService {
     this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
     this.#nodeWatchdogs.syncWithLeadership()
+    this.#networkRescues.start()
     await this.#netconsole.configure(this.#configuration)
   }
 
@@ -113,6 +117,7 @@ export class ClusterService {
     const { disarmService } = this.#nodeWatchdogs
     await Promise.all([this.#reboots?.stop(), this.#monitor?.close(), this.#netconsole.close(), disarmService.stop()])
     await this.#guests.stop()
+    await this.#networkRescues.close()
   }
 
   /**
@@ -232,12 +237,15 @@ export class ClusterService {
     )
   }
 
+  #isLeader(): boolean {
+    return this.#deps.gate?.getRefusalReason() === undefined
+  }
+
   #monitoredClusters() {
     return this.#clusters.flatMap(({ settings, features }) => {
       const watch = this.#clients.getWatch(settings.cluster)
       if (watch === undefined) return []
-      const isLeader = this.#deps.gate?.getRefusalReason() === undefined
-      return [{ watch, pollMs: settings.pollMs, startMissed: isLeader && features.includes('start-missed') }]
+      return [{ watch, pollMs: settings.pollMs, startMissed: this.#isLeader() && features.includes('start-missed') }]
     })
   }
 

@@ -1,7 +1,7 @@
 /**
  * This script inspects a node for anything that could trigger a reset. It must not open /dev/watchdog, because closing
  * that device without first writing the magic character "V" resets the node. The script therefore uses `find -lname`
- * and `[ -e ]`, which do not open files.
+ * and `[ -e ]`, which do not open files. It also reports whether the node package would repair the network.
  */
 export const INSPECT_NODE_SCRIPT = `set -u
 LC_ALL=C
@@ -39,6 +39,11 @@ for unit in watchdog-mux pve-ha-lrm pve-ha-crm; do
   echo "unit $unit \${enabled:-unknown} \${active:-unknown} \${pid:-0}"
 done
 sed -n "s/^[[:space:]]*WATCHDOG_MODULE=[\\"']*\\([A-Za-z0-9_-]*\\).*/configured \\1/p" /etc/default/pve-ha-manager 2>/dev/null
+repairs() {
+  [ -e "/etc/systemd/system/timers.target.wants/proxmox-watchdog-node-$1.timer" ] &&
+    ! grep -qs "^$2='dry-run'" /etc/default/proxmox-watchdog-node
+}
+if repairs rescue NETWORK_RESCUE || repairs cards CARD_RESET; then echo 'rescue yes'; else echo 'rescue no'; fi
 dpkg-query -W -f 'manager \${Version}\\n' pve-ha-manager 2>/dev/null
 echo end
 `

@@ -43,6 +43,7 @@ describe('inspecting a node', () => {
           'pve-ha-crm': { enabled: 'enabled', activeState: 'active', pid: 77 },
         },
         haManagerVersion: '5.1.3',
+        hasNetworkRescue: false,
       },
     })
     node.setClientsConnected(true)
@@ -51,6 +52,17 @@ describe('inspecting a node', () => {
       facts: { marker: true, configuredModule: 'ipmi_watchdog' },
     })
     expect(node.commands).toEqual([])
+  })
+
+  test.each([
+    ['rescue', "NETWORK_RESCUE='yes'", true],
+    ['rescue', "NETWORK_RESCUE='dry-run'", false],
+    ['cards', "NETWORK_RESCUE='no'\nCARD_RESET='yes'", true],
+    ['refresh', "NETWORK_RESCUE='no'", false],
+  ])('an inspection tells from the timer %s and %j whether the network is repaired', async (timer, settings, has) => {
+    node.put(`etc/systemd/system/timers.target.wants/proxmox-watchdog-node-${timer}.timer`, '')
+    node.put('etc/default/proxmox-watchdog-node', `${settings}\n`)
+    expect(await shell().inspect('pve1')).toMatchObject({ facts: { hasNetworkRescue: has } })
   })
 
   // Opening a named pipe blocks until its other end is opened, so the script would hang if it opened the device.

@@ -2,6 +2,7 @@ import { findHostSubnet, getDependencies } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
+import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { listPossiblePowerRestorations } from '../queries/power-restorations.ts'
 import { elapsedSinceMs, processUptimeMs } from '../state/elapsed.ts'
 import { getRoundState } from '../state/initial.ts'
@@ -127,10 +128,10 @@ function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardCon
  * There is no delay if the host's kernel replies, because the host then still has its address. There is also no delay
  * if the power cycle has already started.
  */
-function checkNetworkRescueDelay({ now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
-  if (host.rescueWaitMs === undefined || liveHostState?.verdict !== 'down' || ownOperation !== undefined)
-    return undefined
-  const remainingMs = host.rescueWaitMs - elapsedMs(liveHostState.verdictSince, now)
+function checkNetworkRescueDelay({ state, now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
+  const waitMs = getRescueWaitMs(state, host)
+  if (waitMs === 0 || liveHostState?.verdict !== 'down' || ownOperation !== undefined) return undefined
+  const remainingMs = waitMs - elapsedMs(liveHostState.verdictSince, now)
   if (remainingMs <= 0) return undefined
   return `${host.name} may only have lost its IP address. Its network rescue service has another ${formatDurationText(remainingMs)} to restore the address.`
 }

@@ -20,6 +20,8 @@ export type NodeWatchdogFacts = {
   /** The value of WATCHDOG_MODULE in /etc/default/pve-ha-manager. */
   readonly configuredModule?: string
   readonly haManagerVersion?: string
+  /** Whether the node package would restore a lost address or reset a hung network card, and not only log it. */
+  readonly hasNetworkRescue?: boolean
 }
 
 export type DeviceHolder = { readonly device: string; readonly pid: number; readonly command: string }
@@ -60,6 +62,7 @@ export function parseInspection(text: string): NodeWatchdogFacts | undefined {
   })
   const allValues = (key: string) => entries.filter((entry) => entry.key === key).map(({ words }) => words)
   const firstValue = (key: string) => allValues(key)[0]?.join(' ')
+  const rescue = firstValue('rescue')
   return {
     root: firstValue('uid') === '0',
     marker: firstValue('marker') === 'yes',
@@ -76,6 +79,7 @@ export function parseInspection(text: string): NodeWatchdogFacts | undefined {
     ),
     ...optionalField('configuredModule', firstValue('configured')),
     ...optionalField('haManagerVersion', firstValue('manager')),
+    ...optionalField('hasNetworkRescue', rescue === undefined ? undefined : rescue !== 'no'),
   }
 }
 

@@ -70,6 +70,8 @@ export type HostRecord = {
   readonly proofs?: readonly RecoveryProof[]
   /** The node's last report on its hardware timer. It is undefined if the timer is off. */
   readonly timer?: HardwareTimer
+  /** Set while the node is known to have no service that repairs its network. */
+  readonly lacksNetworkRescue?: true
   /** Set after the host was power-cycled to verify its outlets, while the watchdog waits for it to come back. */
   readonly verifying?: {
     readonly operation: string
@@ -515,6 +517,7 @@ export type Input =
   | { readonly kind: 'power-site'; readonly site: PowerPlanCluster }
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
+  | { readonly kind: 'rescue-read'; readonly host: string; readonly isMissing: boolean }
   | { readonly kind: 'timer-read'; readonly host: string; readonly timer: HardwareTimer }
   /**
    * Host and cluster data for a rolling update. `run` is the update's ID, and `turn` is the value of its change counter

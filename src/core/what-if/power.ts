@@ -11,6 +11,7 @@ import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { isAlive } from '../guards/storm.ts'
 import { firstUsableDeviceLevel } from '../power/level.ts'
 import { describeSelfReset, getSelfResetWaitMs } from '../queries/hardware-timer.ts'
+import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { findLatestRecoveryProof, hasFailedToBootInTest, lastMeasuredMs } from '../queries/proofs.ts'
 import { Draft } from '../state/draft.ts'
 import type { ServiceKind } from '../state/features/dependencies.ts'
@@ -155,7 +156,7 @@ function buildEvidence(host: string, channel: string, outcome: ProbeOutcome, at:
 
 /** Returns how long recovery waits for a host to help itself. */
 function getWaitMs(state: State, host: HostPolicy): number {
-  return Math.max(host.rescueWaitMs ?? 0, getSelfResetWaitMs(state, host))
+  return Math.max(getRescueWaitMs(state, host), getSelfResetWaitMs(state, host))
 }
 
 function markDown(draft: Draft, host: HostPolicy): void {

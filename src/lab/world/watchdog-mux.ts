@@ -36,6 +36,8 @@ export class WatchdogMux {
     const device = { name: 'watchdog0', identity, timeoutS: 10, state, nowayout: false }
     return {
       root: true,
+      // Simulated nodes never repair their own network.
+      hasNetworkRescue: false,
       marker: isRunning && this.#hasClients(),
       deviceNode: this.#isSoftdogLoaded,
       holders: isRunning ? [{ device: '/dev/watchdog', pid: MUX_PID, command: 'watchdog-mux' }] : [],

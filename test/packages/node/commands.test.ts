@@ -5,6 +5,7 @@ import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { ManagedNode } from '../../../src/app/node-package/managed-node.ts'
 import { nodesCommand } from '../../../src/cli/commands/nodes.ts'
 import { createProcessTerminal } from '../../../src/cli/terminal.ts'
+import { createNodeShell } from '../../../src/clients/ssh/node-shell.ts'
 import { NAME, noHost, PveHost } from './pve-host.ts'
 
 describe.skipIf(noHost)('`nodes` over real SSH', () => {
@@ -53,6 +54,12 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
     })
     await command.parseAsync(line.split(' '), { from: 'user' })
     return ended
+  }
+
+  function inspect() {
+    const files = { keyFile: join(node.folder, 'key'), knownHostsFile: join(node.folder, 'inspection_known_hosts') }
+    const settings = { ...files, user: 'root', port: node.host.port, addresses: { pve1: node.host.address } }
+    return createNodeShell('home', settings).inspect('pve1')
   }
 
   const ends = (exit: string, words: string) => ({ exit, text: expect.stringContaining(words) })
@@ -112,7 +119,9 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
     const textfileDirectory = `/srv/Anna's "gauges" $HOME \`id\` \\n`
     const changed = { nodes: { ...NODES, networkRescue: { enabled: false }, textfileDirectory } }
     expect(await nodes('status pve1', changed)).toEqual(ends('no', 'differ from the configuration'))
+    expect(await inspect()).toMatchObject({ facts: { hasNetworkRescue: true } })
     const { text } = await nodes('configure pve1 --yes', changed)
+    expect(await inspect()).toMatchObject({ facts: { hasNetworkRescue: false } })
     expect(text).toContain("- NETWORK_RESCUE='yes'\n+ NETWORK_RESCUE='no'\n")
     expect(text).toContain(`${textfileDirectory} does not exist`)
     expect(await node.must(`systemctl is-active ${NAME}-rescue.timer || true`)).toBe('inactive')
@@ -128,9 +137,7 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
   test('install replaces a file that differs, and remove leaves no trace', async () => {
     await node.must(`echo >>/usr/lib/${NAME}/gauges.sh`)
     expect(await nodes('install pve1 --yes')).toEqual(ends('ok', `\n~ /usr/lib/${NAME}/gauges.sh\n`))
-    expect(await nodes('remove --all --yes')).toEqual(
-      ends('ok', 'pve1: removed\nA power cycle of pve1 will still be delayed'),
-    )
+    expect(await nodes('remove --all --yes')).toEqual(ends('ok', 'pve1: removed\nA power cycle of pve1 may be delayed'))
     expect(await traces()).toBe(untouched)
     expect(await node.must('cat /var/log/guests')).toBe('startall')
   })
