@@ -19,7 +19,7 @@ export const GUARDS = {
   'ha-transition': 'HA is already fencing a node, or recovering or migrating a service.',
   'quorum-cost': 'The host may still be contributing a vote, and the cluster would lose quorum without it.',
   'split-brain-risk': 'The nodes disagree about cluster membership.',
-  'storage-hold': 'Storage that the host depends on is down, or Ceph is unhealthy.',
+  'storage-hold': 'Storage that the host may use is down, or Ceph is unhealthy and the host may run or use it.',
   'task-running': 'The host is running a task that must not be interrupted.',
   'cycle-in-flight':
     'Another host is being power-cycled or was just power-cycled. Hosts are power-cycled one at a time.',
@@ -38,7 +38,7 @@ export const GUARDS = {
   maintenance: 'The host is in maintenance.',
   updating: 'The host is being updated.',
   'ups-on-battery': 'The cluster is on battery, so the power failure plan is in control of the hosts.',
-  'ups-unknown': 'The UPS status is unknown.',
+  'ups-unknown': 'The status of a UPS that may power the host is unknown.',
   paused: 'An operator has paused recovery.',
   'order-stale': 'The power-off request is too old: the situation may have changed since it was made.',
   'dry-run': 'The watchdog is in dry-run mode: it reports what it would do, but does not switch any outlets.',

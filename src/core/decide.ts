@@ -15,11 +15,12 @@ import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
 import { expireRequests } from './power/requests.ts'
 import { recordAbsences } from './recovery/absences.ts'
+import { recordClusterViews } from './recovery/cluster-views.ts'
 import { recoverHosts } from './recovery/recover.ts'
 import { handleLateBreadcrumbs, prepareToStop, resumeAfterRestart } from './restart.ts'
 import { Draft } from './state/draft.ts'
-import { getClusterFeeds, getMeta, getRoundState } from './state/initial.ts'
-import type { ClusterFeeds, Decision, Input, State } from './state/types.ts'
+import { getClusterFeeds, getRoundState } from './state/initial.ts'
+import type { Decision, Input, State } from './state/types.ts'
 import type { Instant } from './time.ts'
 import { recordUpsReadings } from './ups/battery/units.ts'
 import { withLastKnownRunningGuests } from './ups/guests/progress.ts'
@@ -123,26 +124,6 @@ export function recordInput(draft: Draft, input: Input): void {
     case 'pair':
     case 'wake':
       return
-  }
-}
-
-/**
- * Stores the latest status of each cluster and persists its node count. After a restart, the watchdog uses the stored
- * count to recognize a standalone node, even if that node is down.
- */
-function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
-  const { peers: before, loginFailures } = getClusterFeeds(draft.state)
-  const peerEntries = Object.entries(feeds.peers).map(([cluster, view]) => {
-    if (view.storageTrouble === undefined) return [cluster, view]
-    return [cluster, { ...view, storageTroubleSince: before[cluster]?.storageTroubleSince ?? draft.now }]
-  })
-  draft.put('feeds', 'feeds', { ...feeds, loginFailures, peers: Object.fromEntries(peerEntries), key: 'feeds' })
-  const { clusterSizes = {} } = getMeta(draft.state)
-  const sizes = Object.entries(feeds.peers).flatMap(([cluster, { size }]) =>
-    size === undefined ? [] : [[cluster, size]],
-  )
-  if (sizes.some(([cluster = '', size]) => clusterSizes[cluster] !== size)) {
-    draft.updateMeta({ clusterSizes: { ...clusterSizes, ...Object.fromEntries(sizes) } })
   }
 }
 

@@ -359,6 +359,7 @@ const metaRowSchema = z.looseObject({
   lastCycleEndedAt: timestampSchema.optional(),
   forcedDryRun: z.string().optional(),
   clusterSizes: z.record(z.string(), z.number()).optional(),
+  clusterNodes: z.record(z.string(), stringListSchema).optional(),
   recordsProvenOutlets: z.boolean().optional(),
   inheritedPowerOns: z.record(z.string(), z.looseObject({ operation: z.string(), until: timestampSchema })).optional(),
   takeovers: z.array(timestampSchema).readonly().optional(),

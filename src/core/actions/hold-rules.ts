@@ -7,6 +7,7 @@ import {
   activePowerOutage,
   findUpsHostPolicy,
   isAnyUpsOnBattery,
+  isConfirmedOnMains,
   isHostOnBattery,
   upsesInUnknownState,
 } from '../queries/supply.ts'
@@ -286,6 +287,13 @@ export const upsUnknownRule: HoldRule<'ups-unknown'> = {
     const responds = names.length === 1 ? 'it responds' : 'they respond'
     return `The state of UPS ${formatList(names)} is unknown. A power failure cannot be ruled out until ${responds} or enough time has passed for the batteries to run out.`
   },
+}
+
+export const hostUpsUnknownRule: HoldRule<'ups-unknown'> = {
+  code: 'ups-unknown',
+  conditionText: 'The state of a UPS is unknown, and the host’s own UPSes do not all report mains power.',
+  check: (state, target, now) =>
+    isConfirmedOnMains(state, target.host ?? '', now) ? undefined : upsUnknownRule.check(state, target, now),
 }
 
 export const haMustStayDisarmedRule: HoldRule = {

@@ -12,6 +12,7 @@ import {
   haMustStayDisarmedRule,
   hostOnBatteryRule,
   hostPowerFailureRule,
+  hostUpsUnknownRule,
   installingPackagesRule,
   notLeaderRule,
   outageDryRunRule,
@@ -68,6 +69,7 @@ const SWITCH_RULES_BY_PURPOSE = {
     description: 'Power-cycle a dead host',
     ...POWER_SWITCH_HOLD_RULES,
     work: [installingPackagesRule('always'), powerCutBlockedRule('updating', 'update', 'recovery')],
+    battery: [hostPowerFailureRule, hostUpsUnknownRule],
   },
   'switch-update': {
     description:

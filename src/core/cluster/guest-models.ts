@@ -58,6 +58,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         addresses: configEntry?.config.addresses ?? [],
         macs: configEntry?.config.macs,
         needs: configEntry?.config.storages,
+        usesHostPath: configEntry?.config.usesHostPath,
         startNeeds: configEntry?.config.startNeeds,
         configAgeMs: configEntry?.ageMs,
         createdS: configEntry?.config.createdS,

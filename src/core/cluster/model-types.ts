@@ -148,6 +148,8 @@ export type GuestModel = {
   readonly macs?: readonly string[]
   /** The storages that the guest needs. Undefined if they are unknown. */
   readonly needs?: readonly string[]
+  /** Set if the guest uses a directory or file of its node, which may be on any storage. */
+  readonly usesHostPath?: true
   readonly startNeeds?: GuestRequirements
   readonly configAgeMs?: number
   /** The creation time in seconds, on the clock of the guest's node. */

@@ -8,7 +8,7 @@ import { type ClusterHost, findUnmatchedHosts, matchNodesToHosts } from './host-
 import { buildClusterModel } from './model.ts'
 import type { ClusterModel, NodeModel } from './model-types.ts'
 import { summarizePeerReports } from './peer-reports.ts'
-import { findBlockingStorageProblem, listStorageTroubleCauses } from './storage-problems.ts'
+import { findBlockingStorageProblem, listStorageTroubleByNode, listStorageTroubleCauses } from './storage-problems.ts'
 import type { ClusterViews } from './types.ts'
 
 /** A crash in a node's journal explains the node's silence only if the node is declared down within this time. */
@@ -73,6 +73,7 @@ export function buildPeerViewFromModel(
   ])
   const hostNodePairs = [...hostByNode].filter(([node, host]) => node !== host).map(([node, host]) => [host, node])
   const unmatched = findUnmatchedHosts(model, hosts, externalHosts)
+  const storageTroubleByNode = listStorageTroubleByNode(model)
   const isHaRecent = model.ha !== undefined && model.ha.ageMs <= SELF_FENCE_WITHIN_MS
   const selfFencing = hostsMatching(
     ({ viewQuality, lrm }) => isHaRecent && viewQuality === 'no-quorum' && lrm?.watchdog === 'active',
@@ -96,6 +97,7 @@ export function buildPeerViewFromModel(
     costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),
     storageTrouble: findBlockingStorageProblem(model),
     storageTroubleCauses: listStorageTroubleCauses(model),
+    storageTroubleByHost: storageTroubleByNode && byHost(storageTroubleByNode),
     tasks: byHost(describeCriticalTasksByNode(model)),
     cleanStops: byHost(stops),
     crashedHosts:

@@ -1,5 +1,7 @@
 import { formatList } from '../format.ts'
+import { isUninterruptible } from './critical-tasks.ts'
 import type { ClusterModel, StorageModel } from './model-types.ts'
+import { isRunning } from './tasks.ts'
 
 /**
  * Matches the Ceph health checks that make it unsafe to cut power: unavailable data, damaged data and full storage.
@@ -38,12 +40,37 @@ export function listStorageTroubleCauses({
   storages,
   ceph,
 }: Pick<ClusterModel, 'storages' | 'ceph'>): readonly string[] | undefined {
-  const checks = ceph?.fresh === true ? ceph.value.checks : []
-  const causes = [
-    ...listInactiveStorages(storages),
-    ...checks.flatMap((check) => BLOCKING_CEPH_CHECK_PATTERN.exec(check)?.[0] ?? []),
-  ]
+  const { health, checks = [] } = ceph?.fresh === true ? ceph.value : {}
+  const cephCauses = checks.flatMap((check) => BLOCKING_CEPH_CHECK_PATTERN.exec(check)?.[0] ?? [])
+  if (cephCauses.length === 0 && health === 'HEALTH_ERR') cephCauses.push(health)
+  const causes = [...listInactiveStorages(storages), ...cephCauses]
   return causes.length > 0 ? causes : undefined
+}
+
+/** Reports whether an entry of `listStorageTroubleCauses` is about Ceph's health, and is not the name of a storage. */
+export function isCephHealthCause(cause: string): boolean {
+  return cause === 'HEALTH_ERR' || BLOCKING_CEPH_CHECK_PATTERN.test(cause)
+}
+
+/**
+ * Returns, for each node, the causes of a storage problem that may affect its guests or tasks. The result is undefined
+ * if there is no problem, or if the guests or tasks have not been read recently.
+ */
+export function listStorageTroubleByNode(model: ClusterModel): Readonly<Record<string, readonly string[]>> | undefined {
+  const { nodes, guests, tasks, storages, sections } = model
+  const causes = listStorageTroubleCauses(model)
+  if (causes === undefined || sections.resources?.fresh !== true || sections.tasks?.fresh !== true) return undefined
+  const cephStorages = storages.filter(({ type }) => type === 'rbd' || type === 'cephfs').map(({ storage }) => storage)
+  const listCauses = (node: string) => {
+    // Proxmox does not say which storage a running backup, restore or disk move uses.
+    if (tasks.some((task) => task.node === node && isRunning(task) && isUninterruptible(task))) return causes
+    const ownGuests = guests.filter((guest) => guest.node === node && !guest.template)
+    if (ownGuests.some(({ needs, usesHostPath }) => needs === undefined || usesHostPath)) return causes
+    const used = new Set(ownGuests.flatMap(({ needs = [] }) => needs))
+    const usesCeph = cephStorages.some((storage) => used.has(storage))
+    return causes.filter((cause) => used.has(cause) || (usesCeph && isCephHealthCause(cause)))
+  }
+  return Object.fromEntries(nodes.map(({ name }) => [name, listCauses(name)]))
 }
 
 /** Returns the Ceph problem that makes losing a host riskier than usual, or undefined if there is none. */

@@ -377,6 +377,8 @@ export type GuestConfig = {
   readonly watchdog?: string
   /** The storages that hold the guest's disks, if they were read. */
   readonly storages?: readonly string[]
+  /** Set if the guest uses a directory or file of its node, which may be on any storage. */
+  readonly usesHostPath?: true
   readonly startNeeds?: GuestRequirements
   /** The addresses from the guest's configuration or agent. */
   readonly addresses: readonly string[]

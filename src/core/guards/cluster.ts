@@ -1,8 +1,10 @@
 import { getUnmatchedReason } from '../cluster/host-matching.ts'
+import { isCephHealthCause } from '../cluster/storage-problems.ts'
 import { describeService, getDependencies, listLostServices, listServices } from '../dependencies/queries.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { findStop } from '../power/absence.ts'
 import { createPoweredOffPredicate } from '../power/known-off.ts'
+import { hasOwnHaMaintenance } from '../queries/active-update.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { Service } from '../state/features/dependencies.ts'
 import type { RequestPurpose } from '../state/features/power.ts'
@@ -12,6 +14,7 @@ import { getPolicyIndex, listHostOutlets } from '../state/policy-index.ts'
 import type { ClusterPeerStatus, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
+import { findPossibleSelfFence, isLastNode } from './last-node.ts'
 
 /** A node's report of the cluster status is ignored once it is older than this. */
 export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
@@ -58,14 +61,24 @@ export const clusterGuards: readonly Guard[] = [
   },
   { code: 'rebooting', purposes: RECOVERY_ONLY, check: checkRebooting },
   { code: 'shut-down', purposes: RECOVERY_ONLY, check: checkShutDown },
-  {
-    code: 'maintenance',
-    purposes: RECOVERY_ONLY,
-    check: withPeerOrStandaloneView((view, { host }) =>
-      view.inMaintenance.includes(host.name) ? `${host.name} is in maintenance mode in Proxmox.` : undefined,
-    ),
-  },
+  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootingAfterSelfFence },
+  { code: 'maintenance', purposes: RECOVERY_ONLY, check: withPeerOrStandaloneView(checkHaMaintenance) },
 ]
+
+/** The HA maintenance of an update, drain or test is not an order. While that work wants the host, its request blocks. */
+function checkHaMaintenance({ inMaintenance }: ClusterPeerStatus, { state, host }: GuardContext): string | undefined {
+  if (!inMaintenance.includes(host.name) || hasOwnHaMaintenance(state, host.name)) return undefined
+  return `${host.name} is in maintenance mode in Proxmox.`
+}
+
+function checkBootingAfterSelfFence(context: GuardContext): string | undefined {
+  const { state, host, now } = context
+  const silentAt = findPossibleSelfFence(context)
+  const remainingMs = silentAt === undefined ? 0 : host.bootGraceMs - elapsedSinceMs(state, silentAt, now)
+  return remainingMs > 0
+    ? `${host.name} may have reset itself when the last other node left, and has another ${formatDurationText(remainingMs)} to boot.`
+    : undefined
+}
 
 function checkRebooting({ state, host, now }: GuardContext): string | undefined {
   const stop = findStop(state, host)
@@ -88,7 +101,7 @@ type ViewCheck = (view: ClusterPeerStatus, context: GuardContext) => string | un
 /**
  * The cluster information that is available for a host:
  * - `nobody`: the host is not a node of a monitored cluster.
- * - `alone`: the host is the only node, so no other node can report on it.
+ * - `alone`: the host is the only node, or all others are known to be off, so no other node can report on it.
  * - `unheard`: the reports from the other nodes are missing or unreliable.
  * - `peers`: the reports from the other nodes are usable.
  */
@@ -107,7 +120,7 @@ function findPeerView(context: GuardContext): PeerViewSource {
   const view = peers[host.cluster]
   if (view === undefined) {
     if (!peersConfigured.includes(host.cluster)) return { kind: 'nobody' }
-    if (isSingleNode(context)) return { kind: 'alone', view }
+    if (isSingleNode(context) || isLastNode(context)) return { kind: 'alone', view }
     return { kind: 'unheard', sentence: 'Proxmox is configured, but no node has reported the cluster status yet.' }
   }
   // A machine that is not a node of the cluster has no peers.
@@ -115,6 +128,8 @@ function findPeerView(context: GuardContext): PeerViewSource {
   if (view.size === 1) return { kind: 'alone', view }
   const report = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
   const ageMs = report.at === undefined ? undefined : elapsedMs(report.at, now)
+  const isUnreported = ageMs === undefined || ageMs > MAX_CLUSTER_VIEW_AGE_MS
+  if (isUnreported && isLastNode(context)) return { kind: 'alone', view }
   if (ageMs === undefined)
     return { kind: 'unheard', sentence: `No other node in ${host.name}’s cluster is responding.` }
   if (!report.quorate && report.elsewhere === undefined) {
@@ -183,12 +198,14 @@ function checkPowerOnSurvives({ state, host }: GuardContext): string | undefined
 }
 
 /**
- * Blocks recovery while a storage is down, because the storage failure may have caused the host to hang. The exception
- * is a storage that failed after the host stopped responding. That storage is probably served by the host itself. After
- * a restart that order is unknown, so a storage that is known to need the host does not block either.
+ * Blocks recovery while a storage is down that the host may use, because the storage failure may have caused the host
+ * to hang. A problem of Ceph also concerns the nodes that run Ceph.
+ *
+ * The exception is a storage that failed after the host stopped responding. That storage is probably served by the host
+ * itself. After a restart that order is unknown, so a storage that is known to need the host does not block either.
  */
 function checkStorageHealth(
-  { storageTrouble, storageTroubleSince, storageTroubleCauses }: ClusterPeerStatus,
+  { storageTrouble, storageTroubleSince, storageTroubleCauses, storageTroubleByHost, storageUses }: ClusterPeerStatus,
   { state, host, liveHostState }: GuardContext,
 ): string | undefined {
   const map = getDependencies(state)
@@ -199,7 +216,15 @@ function checkStorageHealth(
     map.cephStorages?.some(
       (pool) => [pool.name, 'PG_AVAILABILITY'].includes(cause) && pool.spareCount <= 0 && needsHost(pool),
     )
-  if (liveHostState?.verdict === 'down' && storageTroubleCauses?.every(isExplained) === true) return undefined
+  const pools = map.cephStorages?.filter(({ cluster }) => cluster === host.cluster) ?? []
+  const mayRunCeph = pools.length === 0 || pools.some((pool) => pool.providers.length === 0 || needsHost(pool))
+  const concernsHost = (cause: string) =>
+    storageTroubleByHost?.[host.name]?.includes(cause) !== false ||
+    storageUses?.some((use) => use.host === host.name && use.cause === cause) ||
+    (mayRunCeph && (isCephHealthCause(cause) || pools.some(({ name }) => name === cause)))
+  const isHarmless = (cause: string) =>
+    !concernsHost(cause) || (liveHostState?.verdict === 'down' && isExplained(cause))
+  if (storageTroubleCauses?.every(isHarmless) === true) return undefined
   const lastReplyAt = liveHostState?.lastLifeAt
   const failedAfterHost =
     liveHostState?.verdict === 'down' &&
@@ -232,7 +257,7 @@ function withQuorateView(check: ViewCheck): Guard['check'] {
 }
 
 /**
- * Like `withPeerView`, but also runs `check` for a standalone node. Use it for checks that rely on what the host itself
+ * Like `withPeerView`, but also runs `check` for a lone node. Use it for checks that rely on what the host itself
  * reported before it stopped responding.
  */
 function withPeerOrStandaloneView(check: ViewCheck): Guard['check'] {

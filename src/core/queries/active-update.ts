@@ -51,6 +51,11 @@ export function findDrain(state: State, host: string): UpdateRun | undefined {
   return run?.drain !== undefined && run.hosts[0]?.host === host ? run : undefined
 }
 
+/** Reports whether a run has put the host into HA maintenance, and that has not been undone. The run may have ended. */
+export function hasOwnHaMaintenance({ updateRuns }: State, host: string): boolean {
+  return Object.values(updateRuns).some((run) => run.hosts.some((update) => update.host === host && update.maintenance))
+}
+
 /** Lists the temporary changes, such as HA maintenance mode, that must still be undone on the host being updated. */
 export function changesToUndo(run: UpdateRun): readonly string[] {
   const current = currentHost(run)

@@ -124,6 +124,18 @@ function isSupplyingMainsPower(state: State, policy: UpsPolicy, name: string, no
   return supply === 'mains' && (silentSince === undefined || elapsedMs(silentSince, now) <= unit.deadMs)
 }
 
+/** Reports whether the host's UPSes are configured, and all of them currently report mains power. */
+export function isConfirmedOnMains(state: State, host: string, now: Instant): boolean {
+  const { ups } = state.policy
+  if (ups === undefined) return false
+  const names = findUpsHostPolicy(ups, host)?.units ?? []
+  const isOnMains = (name: string) => {
+    const unit = findUpsUnitPolicy(ups, name)
+    return unit !== undefined && hasFreshStatus(state, unit, now) && isSupplyingMainsPower(state, ups, name, now)
+  }
+  return names.length > 0 && names.every(isOnMains)
+}
+
 /**
  * Returns the host's UPSes that are on battery. The list is empty if the host has `onBatteryWhen: all` and another of
  * its UPSes still delivers mains power.

@@ -163,6 +163,8 @@ export type Meta = {
   readonly forcedDryRun?: string
   /** The last reported number of nodes in each Proxmox cluster. */
   readonly clusterSizes?: Readonly<Record<string, number>>
+  /** The hosts that were last reported as the nodes of each Proxmox cluster. */
+  readonly clusterNodes?: Readonly<Record<string, readonly string[]>>
   /** Whether `migrateProvenOutlets` has run on this state. It is undefined in a state written by an older version. */
   readonly recordsProvenOutlets?: boolean
   /** The time at which the last weekly report was due, in Unix milliseconds. It is stored before the report is sent. */
@@ -360,6 +362,10 @@ export type ClusterPeerStatus = {
   readonly storageTrouble?: string
   /** The names of the inactive storages and of the Ceph health checks behind `storageTrouble`. */
   readonly storageTroubleCauses?: readonly string[]
+  /** Those of the causes that may affect each host's guests or tasks. A host has no entry if that is not known. */
+  readonly storageTroubleByHost?: Readonly<Record<string, readonly string[]>>
+  /** When each host was last listed with a cause in `storageTroubleByHost`. The core sets this field. */
+  readonly storageUses?: readonly { readonly host: string; readonly cause: string; readonly at: Instant }[]
   /**
    * The time at which the cluster's current storage problems began. The core sets this field when it receives the
    * cluster's status.

@@ -193,6 +193,7 @@ function removeFromCluster(draft: Draft, { host, membership }: SimulatedFailure)
     ...(after ?? { words: { [host.name]: { quorate: false, seenBy: [] } }, tasks: {} }),
     ...{ unmatched: before.unmatched, cleanStops: before.cleanStops, inMaintenance: before.inMaintenance },
     watchdogHosts: before.watchdogHosts,
+    storageTroubleByHost: before.storageTroubleByHost,
   }
   draft.put('feeds', 'feeds', { ...feeds, key: 'feeds', peers: { ...feeds.peers, [host.cluster]: view } })
 }

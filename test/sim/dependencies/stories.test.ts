@@ -152,11 +152,12 @@ describe('a router that is a guest', () => {
 
 test.each([
   ['does not block the recovery of the host that serves it', addressOf('pve2'), 'pve2'],
-  ['blocks the recovery of any other host', addressOf('pve1'), 'storage-hold'],
+  ['blocks the recovery of another host that uses it', addressOf('pve1'), 'storage-hold'],
 ])('after a restart, a storage that is down %s', async (_, serverHost, outcome) => {
   const { site, wait, cuts, refusals } = home()
   const storage = site.cluster.storages.find(({ name }) => name === 'shared')
   Object.assign(storage as object, { serverHost })
+  Object.assign(site.cluster.guests.find(({ name }) => name === 'app') as object, { node: 'pve2' })
   await wait(1.5)
   site.kill(2 * MINUTE_MS)
   site.act({ kind: 'hang', host: 'pve2' })

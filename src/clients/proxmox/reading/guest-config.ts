@@ -27,6 +27,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     addresses: listConfiguredAddresses(config),
     macs: listConfiguredMacs(config),
     storages: listConfiguredStorages(config),
+    ...(usesHostPath(config) && { usesHostPath: true }),
     startNeeds: parseGuestRequirements(config),
     ...optional('order', maybeNumber(startup.order)),
     ...optional('upS', maybeNonNegative(startup.up)),
@@ -56,6 +57,23 @@ function listConfiguredStorages(config: Row): readonly string[] {
     return storage === undefined ? [] : [storage]
   })
   return [...new Set(found)].sort()
+}
+
+/** Matches a path on the node, unless it is a device. */
+const HOST_PATH_PATTERN = /(?:^|(?:^|,)(?:file|volume)=)\/(?!dev\/)/
+
+/** Reports whether a guest has a bind mount, a virtiofs share or a disk that is given by its path. */
+function usesHostPath(config: Row): boolean {
+  const rawEntries: unknown[] = Array.isArray(config.lxc) ? config.lxc : []
+  return (
+    rawEntries.some(
+      (raw) => Array.isArray(raw) && raw[0] === 'lxc.mount.entry' && HOST_PATH_PATTERN.test(asText(raw[1])),
+    ) ||
+    Object.entries(config).some(
+      ([name, value]) =>
+        /^virtiofs\d+$/.test(name) || (DISK_KEY_PATTERN.test(name) && HOST_PATH_PATTERN.test(asText(value))),
+    )
+  )
 }
 
 /** Returns the addresses that are set by cloud-init (`ipconfig0`) or configured for a container (`net0`). */

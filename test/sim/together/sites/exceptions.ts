@@ -39,11 +39,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     source: 'codes.md: the guard `peers-unknown` blocks a power cycle while "no other node can confirm its state".',
-    applies: (finding) => is(finding, 'not recovered', 'no quorum', 'other node down'),
-  },
-  {
-    source: 'codes.md: the guard `maintenance` blocks a power cycle while "the host is in maintenance".',
-    applies: (finding) => is(finding, 'not recovered', 'in HA maintenance', 'router down'),
+    applies: (finding) => is(finding, 'not recovered', 'no quorum', 'other node in doubt'),
   },
   {
     source: 'codes.md: the guard `updating` blocks a power cycle while "the host is being updated".',

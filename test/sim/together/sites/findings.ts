@@ -23,7 +23,7 @@ export const RULES = {
 export type Circumstance =
   | 'damaged database'
   | 'no quorum'
-  | 'other node down'
+  | 'other node in doubt'
   | 'storage down'
   | 'router down'
   | 'no way to tell'
@@ -32,7 +32,6 @@ export type Circumstance =
   | 'power failure'
   | 'no meter'
   | 'started by hand'
-  | 'in HA maintenance'
   | 'firmware stays off'
   | 'Ceph error'
   | 'own node off'

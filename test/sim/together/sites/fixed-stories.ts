@@ -314,6 +314,21 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [25.25, 'guest crashes', 'nutsrv', 20],
     ],
   },
+  'the last running node is recovered while the other one is shut down': {
+    site: { nodes: '2', qdevice: 'outside' },
+    episodes: [
+      [0, 'shutdown', 'pve2'],
+      [7, 'hang', 'pve1'],
+    ],
+  },
+  'the last running node is not cut while it boots after it has fenced itself': {
+    site: { nodes: '2', ha: 'yes', storage: 'nas', bootSeconds: '360' },
+    episodes: [[0, 'shutdown', 'pve1']],
+  },
+  'the HA maintenance of a drain that has ended does not hold a hung node': {
+    site: { storage: 'nas', ha: 'yes' },
+    episodes: [[0, 'drain and bad boot', 'pve3']],
+  },
   'the title of an ending does not say that a guest is down': {
     site: { upses: 'two', battery: 'small', outlets: 'unmetered', bootSeconds: '30' },
     episodes: [

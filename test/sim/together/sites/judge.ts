@@ -1,4 +1,5 @@
 import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
+import type { ClusterNode } from '../../../../src/lab/world/index.ts'
 import type { Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Observer, type Site } from '../site.ts'
 import { serviceAddress } from './build.ts'
@@ -104,6 +105,13 @@ export class WorldJudge implements Observer {
       this.report('not restored', subject, `${subject} ${state}, and no post says so`)
   }
 
+  /** Reports whether a node is down, unless its owner has shut it down and a meter shows that it was not a reboot. */
+  #isInDoubt(node: ClusterNode): boolean {
+    const { by, isShutdown } = this.#chronicle.absenceOf(node) ?? {}
+    const isOff = node.host.state === 'standby' && by === 'owner' && isShutdown && this.#spec.outlets !== 'unmetered'
+    return node.host.state !== 'up' && !isOff
+  }
+
   #listCircumstances(subject: string): Circumstance[] {
     const { world, cluster, network, watchdogs } = this.#site
     const chronicle = this.#chronicle
@@ -113,7 +121,7 @@ export class WorldJudge implements Observer {
     const all: Record<Circumstance, boolean> = {
       'damaged database': chronicle.damagedAtMs !== undefined,
       'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
-      'other node down': cluster.nodes.some(({ name, host }) => name !== subject && host.state !== 'up'),
+      'other node in doubt': cluster.nodes.some((node) => node.name !== subject && this.#isInDoubt(node)),
       'storage down': !this.#power.isStorageUp,
       'Ceph error': cluster.cephFault !== undefined,
       'router down': !network.isRouting,
@@ -124,7 +132,6 @@ export class WorldJudge implements Observer {
           guest !== undefined && !cluster.nodes.some(({ name, quorate }) => name === guest.node && quorate),
       ),
       'power failure': !world.mainsOn || (chronicle.mainsChangedAtMs > 0 && sinceMainsMs < 30 * MINUTE_MS),
-      'in HA maintenance': cluster.nodes.some(({ name, maintenance }) => name === subject && maintenance),
       'started by hand': chronicle.startedInMorning.has(subject),
       'no meter': this.#spec.outlets === 'unmetered',
       'firmware stays off': this.#spec.firmware === 'stays off',

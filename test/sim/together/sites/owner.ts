@@ -89,6 +89,8 @@ export class Owner {
         return node && this.#repair(node, forMs)
       case 'maintenance':
         return this.#maintain(host, forMs)
+      case 'drain and bad boot':
+        return this.#drainAndBreakBoot(host)
       case 'pause':
         return this.#pause(forMs)
       case 'update':
@@ -135,6 +137,19 @@ export class Owner {
     const isAccepted = await this.#ask(`maintenance ${host}`, (daemon) => daemon.order(order))
     if (isAccepted) this.#chronicle.maintenanceUntilMs.set(host, untilMs)
     return isAccepted
+  }
+
+  async #drainAndBreakBoot(host: string): Promise<void> {
+    const drain = { host, reason: 'repair' }
+    if (!(await this.#ask(`drain ${host}`, (daemon) => daemon.updates()?.startDrain(drain, BY)))) return
+    this.#chronicle.maintenanceUntilMs.set(host, Number.POSITIVE_INFINITY)
+    await this.#site.sleep(3 * MINUTE_MS)
+    this.#act('fault', { kind: 'break-boot', host, bootCount: 1 })
+    this.#act('owner', { kind: 'reboot', host })
+    await this.#site.sleep(MINUTE_MS / 2)
+    const end = { order: 'maintenance-end', host, by: BY } as const
+    if (await this.#ask(`maintenance ${host} --end`, (daemon) => daemon.order(end)))
+      this.#chronicle.maintenanceUntilMs.delete(host)
   }
 
   async #pause(forMs: number): Promise<void> {

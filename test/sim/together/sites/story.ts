@@ -19,6 +19,8 @@ const EVENTS = {
   fsck: [3, 'the owner reboots $, and sits at an fsck prompt for # min'],
   maintenance: [3, 'the owner puts $ into maintenance for # min'],
   pause: [3, 'the owner pauses the watchdog for # min'],
+  // Only kept stories have this episode, so that each seed keeps its night.
+  'drain and bad boot': [0, 'the owner drains $, reboots it, and ends its maintenance during a boot that hangs'],
   update: [8, 'the owner starts an update of all nodes'],
   reload: [3, 'the owner reloads the watchdog'],
   restart: [9, 'the owner restarts the watchdog'],
