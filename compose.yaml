@@ -7,7 +7,7 @@ services:
     # The watchdog turns outlets back on before it exits, which can take a while.
     stop_grace_period: 3m
     # The watchdog uses this machine's network, so that it can reach the hosts and the power strip without
-    # depending on Docker's networking.
+    # depending on Docker's networking. In a VM, it also recognizes that VM by its network card.
     network_mode: host
     init: true
     read_only: true
@@ -17,6 +17,10 @@ services:
     environment:
       MODE: dry-run
       KASA_PASSWORD: ${KASA_PASSWORD:-}
+      # If Docker runs in a VM or an LXC container: that guest's ID, or `none` if it is on none of the hosts. See
+      # docs/install.md#docker-in-a-vm.
+      RUNS_IN: ${RUNS_IN:-}
+      ACCEPT_SELF_CUT: ${ACCEPT_SELF_CUT:-}
     volumes:
       - config:/etc/proxmox-watchdog
       - state:/var/lib/proxmox-watchdog

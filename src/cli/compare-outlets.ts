@@ -1,6 +1,3 @@
-import { join } from 'node:path'
-import { SOCKET_NAME } from '../api/socket-name.ts'
-import { parseStateSnapshot } from '../api/state-snapshot.ts'
 import { lookUpDriver, REGISTRIES } from '../app/registry.ts'
 import type { Configuration, PowerDeviceConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
@@ -11,8 +8,6 @@ import { getPolicyIndex } from '../core/state/policy-index.ts'
 import type { PinnedDeviceIdentity } from '../core/state/types.ts'
 import { fillMissingOutletReadings, listHostOutletNames } from '../engine/unlisted-outlets.ts'
 import type { DeviceIdentity, PowerDevice } from '../ports/power-device.ts'
-import { openOffline } from '../store/offline.ts'
-import { Client } from './client.ts'
 
 const QUERY_TIMEOUT_MS = 20_000
 
@@ -26,9 +21,12 @@ export type OutletComparison = {
  * Compares the outlet names reported by the power devices with the configuration. Devices are contacted only if
  * `queryDevices` is set. Otherwise the names come from the watchdog's state.
  */
-export async function compareOutlets(configuration: Configuration, queryDevices: boolean): Promise<OutletComparison> {
+export async function compareOutlets(
+  configuration: Configuration,
+  storedState: Pick<OutletFacts, 'pins' | 'hosts'>,
+  queryDevices: boolean,
+): Promise<OutletComparison> {
   const policy = toPolicy(configuration)
-  const storedState = await loadStoredOutletState(configuration.stateDirectory)
   const pins: Record<string, PinnedDeviceIdentity> = { ...storedState.pins }
   const comparisonErrors: string[] = []
   const faults: OutletComparison['warnings'][number][] = []
@@ -64,20 +62,6 @@ function createDevice({ name, driver, settings }: PowerDeviceConfiguration): Pro
 
 function formatUncheckedOutletsWarning({ name }: PowerDeviceConfiguration): string {
   return `The outlets configured for ${name} have not been checked against the device yet: run \`config check --devices\`. Kasa and Shelly outlets are numbered from 0.`
-}
-
-/**
- * Fetches the recorded device identities and host states from the running watchdog. If that fails, it reads them from
- * the state file. If that fails too, it returns empty maps.
- */
-async function loadStoredOutletState(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
-  const reply = await new Client(join(directory, SOCKET_NAME)).call('export')
-  const exported = reply.ok ? parseStateSnapshot(reply.value) : undefined
-  if (exported?.ok === true) return exported.snapshot.state
-  const opened = openOffline(directory)
-  const loaded = opened.ok ? opened.state.load() : undefined
-  if (opened.ok) opened.state.close()
-  return loaded?.ok === true ? loaded.snapshot : { pins: {}, hosts: {} }
 }
 
 /** Queries a power device and returns its identity and outlets. On failure it returns the error message. */

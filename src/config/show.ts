@@ -95,6 +95,7 @@ function fillDefaults(
   }
   const data = walk(rawConfiguration.data, schema, []) as Record<string, unknown>
   addComputedDefaults(data, configuration, annotations)
+  if (configuration.runsIn !== undefined) data.runsIn = configuration.runsIn
   return { data, annotations }
 }
 

@@ -33,7 +33,7 @@ export const GUARDS = {
   'identity-mismatch': 'The power device’s identity does not match the one recorded on first use.',
   'runs-here': 'The watchdog runs on this host, so it could not turn the power back on.',
   'may-run-here':
-    'The watchdog runs in a guest, and has never been able to rule out that the guest is on this host. `runsIn` settles it.',
+    'The watchdog runs in a guest, and has never been able to rule out that the guest is on this host. `runsIn` settles it, and `recovery.acceptSelfCut` allows the cut if the outlet turns on again by itself.',
   'switched-off-by-operator': 'The outlet is off, but the watchdog did not turn it off.',
   maintenance: 'The host is in maintenance.',
   updating: 'The host is being updated.',
@@ -343,6 +343,7 @@ export const PROTECTION_GAP_CODES = [
   'no-power-device',
   'no-reset',
   'outlet-unproven',
+  'runs-in-unmatched',
   'unrecoverable-host',
   'no-alert-path',
   'circular-dependency',

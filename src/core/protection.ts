@@ -1,5 +1,5 @@
 import type { PROTECTION_GAP_CODES } from './codes.ts'
-import { runsWatchdog } from './dependencies/queries.ts'
+import { describeUnmatchedRunsIn, getDependencies, runsWatchdog } from './dependencies/queries.ts'
 import { formatList, formatShortList } from './format.ts'
 import { findTimerProof } from './queries/hardware-timer.ts'
 import { arePrimaryOutletsProven } from './queries/proofs.ts'
@@ -74,6 +74,11 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
     const subject = unverifiedHosts.length === 1 ? `The outlet of ${names} has` : `The outlets of ${names} have`
     const drain = updates?.hosts.includes(first) === true ? ' --drain' : ''
     add('outlet-unproven', `${subject} not been verified.`, `proxmox-watchdog outlets verify ${first}${drain}`)
+  }
+  const { unmatchedRunsIn } = getDependencies(state)
+  if (unmatchedRunsIn !== undefined) {
+    const { sentence, remedy } = describeUnmatchedRunsIn(unmatchedRunsIn)
+    add('runs-in-unmatched', `${sentence} ${remedy}`, 'proxmox-watchdog config check')
   }
   for (const {
     code,

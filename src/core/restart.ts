@@ -1,3 +1,4 @@
+import { runsWatchdog } from './dependencies/queries.ts'
 import { formatDurationText } from './format.ts'
 import { getSlowestCommandMs } from './operations/command.ts'
 import { startTurningOn } from './operations/turning-off.ts'
@@ -122,7 +123,23 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
       ...(offMayTakeEffect || progress.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
     }
   })
-  draft.put('operations', operation.id, { ...operation, outlets, epoch: getMeta(draft.state).epoch })
+  const aborted = operation.aborted ?? detectSelfCut(draft, operation)
+  draft.put('operations', operation.id, { ...operation, outlets, aborted, epoch: getMeta(draft.state).epoch })
+}
+
+/**
+ * Returns a reason to end a power cycle whose OFF was the last thing that the watchdog did before its machine stopped.
+ * An outlet that is on by now would otherwise look as if the OFF had had no effect.
+ */
+function detectSelfCut(
+  { state, now }: Draft,
+  { kind, phase, target, outlets }: PowerOperation,
+): PowerOperation['aborted'] {
+  const hasRebooted = outlets.some(({ offCommittedAt }) => offCommittedAt && offCommittedAt.bootId !== now.bootId)
+  if (kind !== 'cycle' || phase !== 'all-off' || !hasRebooted || runsWatchdog(state, target) !== 'unknown')
+    return undefined
+  const sentence = `The watchdog’s own machine stopped when the OFF was sent, so it was probably running on ${target}.`
+  return { code: 'may-run-here', sentence }
 }
 
 /**

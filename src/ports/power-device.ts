@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { ReportedFault } from '../core/state/features/power.ts'
+import type { OutletTimer, ReportedFault } from '../core/state/features/power.ts'
 import type { ServerSetting, SettingsSchema } from './settings.ts'
 
 export { OFF_COMMAND_SEND_DEADLINE_MS, type ReportedFault } from '../core/state/features/power.ts'
@@ -49,6 +49,7 @@ export type OutletReading = {
   readonly alias?: string
   /** The outlet's faults, as detected from the device's status and settings. Undefined if there are none. */
   readonly faults?: readonly ReportedFault[]
+  readonly timer?: OutletTimer
 }
 
 /**

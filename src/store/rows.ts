@@ -142,6 +142,7 @@ const pinnedDeviceRowSchema = z.looseObject({
   at: timestampSchema,
   aliases: z.record(z.string(), z.string()).readonly(),
   outlets: z.array(z.string()).readonly().optional(),
+  timerSurvivedOff: z.record(z.string(), z.boolean()).readonly().optional(),
 })
 
 const outletRowSchema = z.looseObject({

@@ -136,6 +136,15 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     expect(loaded.configuration).toMatchObject({ mode: 'dry-run', hosts: [{ name: 'pve1' }, {}, { name: 'nas' }] })
   })
 
+  test.for(['watchdog', 'overlays/watchdog-file', 'overlays/watchdog-pair'])(
+    '%s tells the pod its node’s address',
+    (name) => {
+      expect(containerOf(objectsIn(join(manifests, name))).env).toEqual([
+        { name: 'NODE_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } },
+      ])
+    },
+  )
+
   test('the variant with a configuration file drops the environment keys, and its addresses must be filled in', () => {
     const objects = objectsIn(join(manifests, 'overlays/watchdog-file'))
     const env = environmentOf(objects, containerOf(objects))

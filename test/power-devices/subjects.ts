@@ -64,13 +64,17 @@ export function served(create: (site: SwitchEnvironment, login: Login) => Switch
   }
 }
 
-function kasa(options: Omit<StripOptions, 'address' | 'ports' | 'credentials'>): Subject['open'] {
+export function kasa(
+  options: Omit<StripOptions, 'address' | 'ports' | 'credentials'>,
+  faults: Parameters<StripServer['set']>[0] = {},
+): Subject['open'] {
   return async (site, address) => {
     const server = await StripServer.open(
       site.strip,
       { ...site, realNowMs: () => performance.now(), randomBytes },
       { ...options, address, ports: { klap: 0, legacy: 0, klapDiscovery: 0 }, credentials: LOGIN },
     )
+    server.set(faults)
     const { klap: port, legacy: legacyPort } = server.ports
     return {
       settings: { driver: 'kasa', address, port, legacyPort, username: LOGIN.username, password: SECRET },

@@ -8,6 +8,9 @@ data:
   # A comma-separated list of NAME=ADDRESS@OUTLET, such as pve1=192.168.1.105@0,pve2=192.168.1.106@1,nas=192.168.30.10
   HOSTS: REPLACE-ME
   KASA_IP: REPLACE-ME
+  # If the Kubernetes nodes are VMs, no host is power-cycled until you set one of these. See docs/kubernetes.md.
+  # RUNS_IN: none
+  # ACCEPT_SELF_CUT: "true"
   CHECK_INTERVAL: "30"
   FAILURE_THRESHOLD: "3"
   BOOT_WAIT_TIME: "600"

@@ -47,6 +47,12 @@ spec:
         - name: watchdog
           # Set the registry and the commit tag under `images:` in your own kustomization.
           image: proxmox-watchdog:000000000000
+          env:
+            # With a Proxmox login, this address identifies the VM that the pod runs in, also without `hostNetwork`.
+            - name: NODE_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.hostIP
           envFrom:
             - configMapRef:
                 name: watchdog-config

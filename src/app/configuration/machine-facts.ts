@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs'
+import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import type { MachineFacts } from '../../config/risks/risk.ts'
 import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
@@ -52,6 +53,20 @@ function isMissing(file: string): boolean {
 export function detectGuestType(): MachineFacts['guest'] {
   if (readTextFile('/run/systemd/container') === 'lxc') return 'container'
   return readTextFile('/sys/class/dmi/id/sys_vendor') === 'QEMU' ? 'virtual machine' : undefined
+}
+
+/**
+ * Returns what identifies the VM around a container that cannot see the VM's network cards. Linux lets only root read
+ * the UUID. The Kubernetes manifests pass the address of the pod's node as NODE_IP.
+ */
+export function readOuterIdentity(): { readonly uuid?: string; readonly address?: string } {
+  const address = process.env.NODE_IP?.toLowerCase() ?? ''
+  // An LXC container sees the firmware of its node.
+  const isVm = detectGuestType() === 'virtual machine'
+  return {
+    uuid: isVm ? readTextFile('/sys/class/dmi/id/product_uuid')?.toLowerCase() : undefined,
+    address: isIP(address) === 0 ? undefined : address,
+  }
 }
 
 /** Returns the trimmed content of a small file, or undefined if it cannot be read. */

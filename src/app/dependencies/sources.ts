@@ -2,14 +2,18 @@ import { getServers } from 'node:dns'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Configuration } from '../../config/configuration.ts'
+import { resolveRunsIn } from '../../config/runs-in.ts'
 import type { DependencySources } from '../../core/dependencies/detect.ts'
 import type { ServiceIdentity, ServiceKind } from '../../core/state/features/dependencies.ts'
 import { recallAddresses } from '../../io/dns/address-book.ts'
 import { concealName } from '../../io/dns/concealed-names.ts'
 import { extractHosts, listChannelHosts, listDeviceHosts, listHeartbeatHosts } from '../configuration/host-names.ts'
-import { detectGuestType, readTextFile } from '../configuration/machine-facts.ts'
+import { detectGuestType, readOuterIdentity, readTextFile } from '../configuration/machine-facts.ts'
 import { defaultGateway } from '../default-gateway.ts'
 import { readArpTable } from '../setup/arp-table.ts'
+
+/** Calico gives this MAC address to its interfaces on every Kubernetes node, so it identifies no machine. */
+const CALICO_MAC = 'ee:ee:ee:ee:ee:ee'
 
 /** Lists the services that the watchdog uses, from the configuration and this machine's network settings. It asks no name server. */
 export function readDependencySources(configuration: Configuration): DependencySources {
@@ -28,19 +32,22 @@ export function readDependencySources(configuration: Configuration): DependencyS
     const macs = addresses.flatMap((address) => macByAddress.get(address)?.toLowerCase() ?? [])
     return { kind, name, addresses: addresses.sort(), macs, ...(hostNames.length > 0 && { hostNames }) }
   }
-  const macs = external.map(({ mac }) => mac).filter((mac) => /[1-9a-f]/.test(mac ?? ''))
+  const macs = external.map(({ mac }) => mac).filter((mac) => /[1-9a-f]/.test(mac ?? '') && mac !== CALICO_MAC)
+  const outer = readOuterIdentity()
+  const addresses = [...external, outer].flatMap(({ address }) => address ?? [])
   // The lab's hosts have loopback addresses, and cannot carry the container that the lab runs in.
   const isNested = isApplicationContainer() && hosts.some(({ address }) => !address.startsWith('127.'))
   // If an interface has a part of the loopback range, as in a simulation, the rest of that range is not local.
   const isLoopbackRouted = external.some(({ address }) => address.startsWith('127.'))
   return {
-    runsIn: runsIn?.toString(),
+    runsIn: resolveRunsIn(configuration) ?? runsIn?.toString(),
+    uuid: outer.uuid,
     virtualization: detectGuestType() && (isNested ? 'nested' : 'guest'),
     subnets: (isLoopbackRouted ? external : interfaces).flatMap(({ address, cidr }) =>
       isIP(address) === 4 ? (cidr ?? []) : [],
     ),
     services: [
-      { kind: 'watchdog', name: '', addresses: external.map(({ address }) => address), macs: [...new Set(macs)] },
+      { kind: 'watchdog', name: '', addresses: [...new Set(addresses)], macs: [...new Set(macs)] },
       ...powerDevices.map((device) => service('power-device', device.name, listDeviceHosts(device))),
       ...listNameServers().map((address) => service('name-server', address, address)),
       ...(gateway === undefined ? [] : [service('gateway', gateway, gateway)]),

@@ -56,8 +56,11 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
   const { inspectMachine } = await import('../../app/configuration/machine-facts.ts')
   const { configuration, warnings } = loaded
   const { compareOutlets } = await import('../compare-outlets.ts')
-  const { warnings: doubts, comparisonErrors } = await compareOutlets(configuration, options.devices === true)
-  const allRisks = [...doubts, ...findConfigurationRisks(configuration, inspectMachine())]
+  const { loadStoredState } = await import('../stored-state.ts')
+  const state = await loadStoredState(configuration.stateDirectory)
+  const { warnings: doubts, comparisonErrors } = await compareOutlets(configuration, state, options.devices === true)
+  const machine = { ...inspectMachine(), unmatchedRunsIn: state.dependencies.site?.unmatchedRunsIn }
+  const allRisks = [...doubts, ...findConfigurationRisks(configuration, machine)]
   const { hosts, powerDevices, references, alerting, mode } = configuration
   const counts = [
     formatCount(hosts.length, 'host'),

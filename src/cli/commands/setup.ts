@@ -42,6 +42,12 @@ export function setupCommand(cli: Cli): Command {
     .option('--no-match-by-name', 'treat a host and a node with different addresses as different machines')
     .option('--remove-nodes', 'remove the nodes that have left the cluster')
     .option('--runs-on <host>', 'the host that the watchdog runs on; it will never be power-cycled')
+    .option('--runs-in <id>', 'the guest that the watchdog runs in, or none if that is on none of the hosts')
+    .option(
+      '--accept-self-cut',
+      'power-cycle hosts that may carry the watchdog, if their outlets turn on by themselves',
+    )
+    .option('--no-accept-self-cut', 'undo --accept-self-cut')
     .option('--hosts <name=address,...>', 'the hosts to monitor if you skip the Proxmox step')
     .option('--may-be-off <hosts>', 'the hosts that are often off on purpose, separated by commas')
     .option('--always-on <hosts>', 'the hosts for which to undo --may-be-off')

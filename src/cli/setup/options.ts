@@ -23,6 +23,8 @@ export type SetupOptions = DeviceOptions & {
   readonly matchByName?: boolean
   readonly removeNodes?: boolean
   readonly runsOn?: string
+  readonly runsIn?: string
+  readonly acceptSelfCut?: boolean
   readonly hosts?: string
   readonly mayBeOff?: string
   readonly alwaysOn?: string

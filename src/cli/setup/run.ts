@@ -14,6 +14,7 @@ import { Dialogue, type Prompts, SetupAbortedError, StepSkippedError, splitList 
 import { type FinishOptions, finishSetup } from './finish.ts'
 import { setUpNotifications } from './notifications.ts'
 import { OPTIONS_BY_OPTIONAL_STEP, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
+import { chooseOwnGuest } from './own-guest.ts'
 import { setUpPower } from './power.ts'
 import { askForHosts, chooseClusterOptions, markLocalHost, setUpProxmox } from './proxmox.ts'
 import { suggestServiceInstall } from './service-commands.ts'
@@ -137,6 +138,7 @@ async function runWizard(
   const previousConfiguration = session.configuration()
   if (onlyStep === 'act') {
     const { isReadyForActMode } = await turnOffDryRun(session)
+    await chooseOwnGuest(session, true)
     const question = isReadyForActMode
       ? 'Allow the watchdog to take action?'
       : 'Allow the watchdog to take action anyway?'
@@ -163,6 +165,7 @@ async function runWizard(
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
     await chooseClusterOptions(session, onlyStep === 'proxmox')
   }
+  await chooseOwnGuest(session, steps.includes('proxmox') || steps.includes('power'))
   if (isNew && options.pagePort === undefined) await chooseFreePort(session)
   if (steps.includes('page')) setPageUrl(session, previousConfiguration)
   if (steps.includes('proxmox') && !selectedSteps.includes('pbs') && (await listUnwatchedStorages(session)).length > 0)

@@ -40,7 +40,7 @@ export function overlayEnvironment(data: unknown, env: Environment): OverlayResu
   if (data !== undefined && !isRecord(data)) return overlay.result(data)
   if (data === undefined) overlay.buildConfigFromVariables(definedNames)
   overlay.rejectPlaceholders(definedNames)
-  overlay.applyNumericVariables()
+  overlay.applySimpleVariables()
   const device = overlay.applyKasaVariables(definedNames)
   overlay.hosts(device)
   overlay.applyStateDirectory()
@@ -108,19 +108,20 @@ class EnvironmentOverlay {
     }
   }
 
-  applyNumericVariables(): void {
+  applySimpleVariables(): void {
     this.#applyVariable('CHECK_INTERVAL', 'rounds', 'interval', parseDurationVariable)
     this.#applyVariable('FAILURE_THRESHOLD', 'rounds', 'failureThreshold', parseWholeNumber)
     this.#applyVariable('BOOT_WAIT_TIME', 'recovery', 'offHold', parseDurationVariable)
     this.#applyVariable('MAX_POWER_CYCLES', 'recovery', 'maxCyclesPerOutage', parseWholeNumber)
     this.#applyVariable('METRICS_PORT', 'http', 'port', parseWholeNumber)
+    this.#applyVariable('ACCEPT_SELF_CUT', 'recovery', 'acceptSelfCut', parseBoolean)
   }
 
   #applyVariable(
     name: VariableName,
     section: string,
     key: string,
-    read: (text: string) => string | number | InvalidValue,
+    read: (text: string) => string | number | boolean | InvalidValue,
   ): void {
     const text = readVariable(this.#env, name)
     if (text === undefined) return
@@ -247,6 +248,11 @@ type InvalidValue = { readonly message: string }
 function parseWholeNumber(text: string): number | InvalidValue {
   const word = normalizeWord(text)
   return /^\d{1,9}$/.test(word) ? Number(word) : { message: 'expected a whole number' }
+}
+
+function parseBoolean(text: string): boolean | InvalidValue {
+  if (/^(?:true|yes|1)$/i.test(text)) return true
+  return /^(?:false|no|0)$/i.test(text) ? false : { message: 'expected true or false' }
 }
 
 /** Accepts a plain number of seconds or a duration. */

@@ -81,6 +81,12 @@ export const ENVIRONMENT_VARIABLES = [
     description: 'ID of the guest that the watchdog runs in, or `none` if that guest is on none of the hosts.',
     example: 'none',
   },
+  {
+    name: 'ACCEPT_SELF_CUT',
+    configKey: '`recovery.acceptSelfCut`',
+    description: '`true` accepts the risk that a watchdog that cannot know where it runs cuts its own power.',
+    example: 'false',
+  },
 ] as const satisfies readonly Variable[]
 
 export type VariableName = (typeof ENVIRONMENT_VARIABLES)[number]['name']

@@ -29,6 +29,7 @@ describe('carrier-unknown', () => {
       `${CYCLED}proxmox: [{ endpoints: [{ url: 'https://10.0.0.1:8006' }], token: { id: 'a@pve!b', secret: { env: T } } }]`,
     ],
     ['if runsIn is none', 'container', `${CYCLED}runsIn: none`],
+    ['if the risk is accepted', 'container', `${CYCLED}recovery: { acceptSelfCut: true }`],
     ['if no host is power-cycled', 'container', 'hosts: [{ name: pve1, address: 10.0.0.1 }]'],
   ])('carrier-unknown is not reported %s', (_case, guest, text) => {
     expect(risksIn(guest, text)).toEqual([])

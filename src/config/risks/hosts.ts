@@ -1,10 +1,12 @@
 import { isIP } from 'node:net'
 import { IN_NO_GUEST } from '../../core/dependencies/detect.ts'
+import { describeUnmatchedRunsIn } from '../../core/dependencies/queries.ts'
 import { formatTruncatedList } from '../../core/format.ts'
 import { NOT_A_NODE } from '../../core/state/policy.ts'
 import { defaultGatewayProbe, isOwnAddress } from '../addresses.ts'
 import type { Configuration, HostConfiguration } from '../configuration.ts'
 import type { ProxmoxConfiguration } from '../proxmox.ts'
+import { resolveRunsIn } from '../runs-in.ts'
 import type { MachineFacts, Risk, RiskRule } from './risk.ts'
 
 const joinHostNames = (hosts: readonly HostConfiguration[]) => formatTruncatedList(hosts.map(({ name }) => name))
@@ -56,18 +58,27 @@ export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = []
  * Warns if the watchdog runs in a VM or container whose physical host is unknown. Only the `runsHere` setting or the
  * Proxmox API can identify that host.
  */
-export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox, runsIn }, { guest }) => {
+export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox, runsIn, recovery }, { guest }) => {
   const cyclableHosts = hosts.filter(canBePowerCycled).filter(({ node }) => node !== NOT_A_NODE)
   const canIdentifyHost = hosts.some((host) => host.runsHere) || proxmox.length > 0 || runsIn === IN_NO_GUEST
   if (guest === undefined || cyclableHosts.length === 0 || canIdentifyHost) return []
+  if (recovery.acceptSelfCut === true) return []
   return [
     {
       code: 'carrier-unknown',
       sentence: `The watchdog runs in a ${guest}, and cannot tell whether that is on one of its hosts (${joinHostNames(cyclableHosts)}). It will not power-cycle them, because it could cut its own power.`,
       remedy:
-        'Set `runsHere: true` for the host that runs the watchdog, or `runsIn: none` if none of them does, or configure `proxmox` so that the host is detected automatically.',
+        'Set `runsHere: true` for the host that runs the watchdog, or `runsIn: none` if none of them does, or configure `proxmox` so that the host is detected automatically. For a pod that moves, `recovery.acceptSelfCut` (ACCEPT_SELF_CUT=true) accepts the risk instead.',
     },
   ]
+}
+
+export const unmatchedRunsInRisk: RiskRule = (configuration, { unmatchedRunsIn }) => {
+  const { runsIn, hosts } = configuration
+  if (runsIn === undefined || runsIn === IN_NO_GUEST || hosts.some(({ runsHere }) => runsHere)) return []
+  const guest = resolveRunsIn(configuration)
+  if (guest !== undefined && guest !== unmatchedRunsIn) return []
+  return [{ code: 'runs-in-unmatched', ...describeUnmatchedRunsIn(runsIn) }]
 }
 
 export const weakProbesRisk: RiskRule = ({ hosts }) => {

@@ -24,6 +24,7 @@ export const RISK_CODES = [
   'reference-is-host',
   'runs-here',
   'carrier-unknown',
+  'runs-in-unmatched',
   'no-way-back',
   'no-way-down',
   'etcd-open',
@@ -61,6 +62,8 @@ export type MachineFacts = {
   readonly hostName?: string
   /** Whether this machine is a container or a VM. Undefined if it appears to be a physical machine. */
   readonly guest?: 'container' | 'virtual machine'
+  /** The guest from `runsIn`, if the watchdog has looked for it in its clusters and not found it. */
+  readonly unmatchedRunsIn?: string
   /** The address of the default gateway, or `none` if there is no gateway. */
   readonly gateway?: string
   /** Returns the permission bits of a file, or undefined if they cannot be read. */

@@ -17,6 +17,7 @@ import {
   sharedAddressRisk,
   similarNamesRisk,
   unknownHypervisorRisk,
+  unmatchedRunsInRisk,
   unrecoverableHostRisk,
   weakProbesRisk,
 } from './hosts.ts'
@@ -51,6 +52,7 @@ const RULES: readonly RiskRule[] = [
   noReferenceRisk,
   referenceIsHostRisk,
   runsOnProtectedHostRisk,
+  unmatchedRunsInRisk,
   unknownHypervisorRisk,
   upsWithoutHostsRisk,
   noShutdownMethodRisk,

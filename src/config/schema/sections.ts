@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { DAY_MS, HOUR_MS } from '../../core/time.ts'
 import { DEFAULT_STATE_DIRECTORY } from '../locate.ts'
+import { normalizeRunsIn } from '../runs-in.ts'
 import { duration } from '../values.ts'
 import { section } from './section.ts'
 
@@ -22,13 +23,10 @@ export const stateDirectorySchema = z
 
 export const runsInSchema = z
   .union([z.int(), z.string()])
-  .refine(
-    (value) => /^(?:none|(?:[^/\s]+\/)?[1-9]\d{2,8})$/.test(String(value)),
-    'expected the ID of a guest, such as 105, or none',
-  )
+  .overwrite(normalizeRunsIn)
   .optional()
   .describe(
-    'The ID of the container or VM that the watchdog runs in, such as `105`, or `home/105` with several clusters. Set it to `none` if that guest is on none of the hosts. The watchdog usually finds its guest by itself, but only while that guest’s node responds.',
+    'The ID of the container or VM that the watchdog runs in, such as `105` or `qemu/105`, or `home/105` with several clusters. Set it to `none` if that guest is on none of the hosts. The watchdog usually finds its guest by itself, but only with `proxmox`, and only while that guest’s node responds. A value that matches no guest counts as unknown.',
   )
 
 export const logSchema = section({
@@ -106,6 +104,12 @@ export const recoverySchema = section({
     .default('alert')
     .describe(
       'What to do if a host’s kernel responds but its services do not: `alert` only sends an alert, and `cycle` power-cycles the host.',
+    ),
+  acceptSelfCut: z
+    .boolean()
+    .optional()
+    .describe(
+      'Accepts the risk that a watchdog in a guest cuts its own power, if it cannot know which host carries it. It then power-cycles such a host only if it has seen it up since it started, and if a timer in the power device turns the outlet on again. A host that is known to carry the watchdog is still never power-cycled. Default: `false`.',
     ),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')

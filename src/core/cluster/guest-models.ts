@@ -57,6 +57,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         watchdog: configEntry?.config.watchdog,
         addresses: configEntry?.config.addresses ?? [],
         macs: configEntry?.config.macs,
+        uuid: configEntry?.config.uuid,
         needs: configEntry?.config.storages,
         usesHostPath: configEntry?.config.usesHostPath,
         startNeeds: configEntry?.config.startNeeds,

@@ -384,6 +384,8 @@ export type GuestConfig = {
   readonly addresses: readonly string[]
   /** The MAC addresses of the guest's network cards, in lower case. */
   readonly macs?: readonly string[]
+  /** The UUID that a VM's firmware reports (`smbios1`), in lower case. */
+  readonly uuid?: string
   /** The creation time in seconds. Proxmox does not record it for containers. */
   readonly createdS?: number
 }

@@ -9,7 +9,14 @@ import {
 import { buildClusterModel } from '../cluster/model.ts'
 import type { DependencyMap, ServiceIdentity } from '../state/features/dependencies.ts'
 import { type DependencySources, mapDependencies } from './detect.ts'
-import { describeProvider, findCircles, listNeeds, listServices, listServicesAt } from './queries.ts'
+import {
+  describeLookalikeGuests,
+  describeProvider,
+  findCircles,
+  listNeeds,
+  listServices,
+  listServicesAt,
+} from './queries.ts'
 import { findSubnet, ROUTED } from './subnets.ts'
 
 const hosts = [1, 2, 3].map((n) => ({ name: `pve${n}`, address: `10.0.0.${n}`, cluster: 'home' }))
@@ -108,6 +115,66 @@ describe('where the watchdog runs', () => {
   it("the address of Docker's bridge identifies no guest", () => {
     const sources = { services: [{ ...OWN, addresses: ['172.17.0.1'] }] }
     expect(answer(map(sources, on('pve3', { addresses: ['172.17.0.1'] })))).toEqual([])
+  })
+})
+
+describe('a watchdog in a container inside a VM', () => {
+  const UUID = '5f3c1a9e-0b7d-4c21-9a55-3e8f6d2b7c10'
+  const NESTED: DependencySources = { services: [OWN], virtualization: 'nested', uuid: UUID }
+  const both = (own: object, other: object, otherRow = {}) => ({
+    guests: [guest(100, 'pve3', { name: 'it' }), guest(101, 'pve1', { name: 'other', ...otherRow })],
+    configs: { 'qemu/100': buildGuestConfig(own), 'qemu/101': buildGuestConfig(other) },
+  })
+  const [IT, OTHER] = ['guest it (100) on pve3', 'guest other (101) on pve1']
+  const IDENTITIES = [
+    ['UUID', { uuid: UUID }],
+    ['address', { addresses: OWN.addresses }],
+  ] as const
+
+  it.each(IDENTITIES)('the VM is found by its %s, and remembered while its node cannot be read', (_, identity) => {
+    const learnt = map(NESTED, both(identity, {}))
+    expect([answer(learnt), describeLookalikeGuests(learnt)]).toEqual([[IT], undefined])
+    expect(answer(map(NESTED, undefined, learnt))).toEqual([IT])
+    expect(answer(map(NESTED, { ...both({}, {}), specs: DEAD_3 }, learnt))).toEqual([IT])
+  })
+
+  it.each(IDENTITIES)('two running VMs with its %s both count, until runsIn names one', (_, identity) => {
+    const ambiguous = map(NESTED, both(identity, identity))
+    expect(answer(ambiguous)).toEqual([IT, OTHER])
+    expect(describeLookalikeGuests(ambiguous)).toContain(`${IT} and ${OTHER}`)
+    expect(answer(map({ ...NESTED, runsIn: '100' }, both(identity, identity), ambiguous))).toEqual([IT])
+    expect(answer(map(NESTED, both(identity, identity, { status: 'stopped' })))).toEqual([IT])
+  })
+
+  it.each(IDENTITIES)('a copy with its %s does not rule out a node that was never read', (_, identity) => {
+    expect(answer(map(NESTED, { ...both(identity, identity), specs: DEAD_3 }))).toEqual([OTHER, 'maybe pve3'])
+  })
+
+  it.each([{ macs: OWN.macs }, { uuid: UUID }])(
+    'an address that all Kubernetes nodes have yields to %j',
+    (identity) => {
+      const shared = { addresses: OWN.addresses }
+      expect(answer(map(NESTED, both({ ...shared, ...identity }, shared)))).toEqual([IT])
+    },
+  )
+})
+
+describe('a runsIn that matches no guest', () => {
+  it.each(['999', 'hmoe/100', 'watchdog'])('%s counts as unknown on a machine that does not look virtual', (runsIn) => {
+    const found = map({ services: [OWN], runsIn }, on('pve3'))
+    expect([answer(found), found.unmatchedRunsIn]).toEqual([['maybe pve3'], runsIn])
+  })
+
+  it('an ID is called unmatched only once the guests have been listed, and stays so while they cannot be', () => {
+    const sources = { ...IN_GUEST, runsIn: '999' }
+    expect(map(sources, undefined).unmatchedRunsIn).toBeUndefined()
+    expect(map(sources, undefined, map(sources, on('pve3'))).unmatchedRunsIn).toBe('999')
+    expect(map({ ...IN_GUEST, runsIn: '100' }, on('pve3')).unmatchedRunsIn).toBeUndefined()
+  })
+
+  it('an ID rules out no host without an API', () => {
+    const found = mapDependencies({ services: [OWN], runsIn: '105' }, { hosts, clusters: [] })
+    expect([answer(found), found.unmatchedRunsIn]).toEqual([['maybe pve1', 'maybe pve2', 'maybe pve3'], '105'])
   })
 })
 

@@ -21,8 +21,10 @@ export type DependencySources = {
   /** The watchdog itself and every service that it uses. Storages and QDevices come from the clusters. */
   readonly services: readonly ServiceIdentity[]
   readonly subnets?: readonly string[]
-  /** The `runsIn` key: a guest's ID, `CLUSTER/ID` or `IN_NO_GUEST`. */
+  /** The `runsIn` key: a guest's ID, `CLUSTER/ID` or `IN_NO_GUEST`. Any other value matches no guest. */
   readonly runsIn?: string
+  /** The UUID that this VM's firmware reports, in lower case. */
+  readonly uuid?: string
   /**
    * Set if this machine is a VM or a container. `nested` is a container inside such a guest: it has its own addresses,
    * so a guest without them is not ruled out.
@@ -59,6 +61,7 @@ type Machine = {
 const MATCHED_BY_NAME: readonly ServiceKind[] = ['storage', 'qdevice', 'upsd', 'power-device']
 const isIpAddress = (text: string) => /^[\d.]+$|:/.test(text)
 const overlap = (a: readonly string[] = [], b: readonly string[] = []) => a.some((item) => b.includes(item))
+const isRunning = ({ guest }: Provider) => guest?.isStopped !== true
 const serviceKey = ({ kind, cluster, name }: ServiceIdentity) => `${kind} ${cluster} ${name}`
 
 /** Finds out which guest or host provides each service. What cannot be read now is taken from `previous`. */
@@ -76,11 +79,10 @@ export function mapDependencies(
     const macs = current.macs?.length ? current.macs : before?.macs
     const identity = { kind, name, cluster, addresses, hostNames, macs }
     const providers = findProviders(identity, sources, site, index, before)
-    const isSettled =
-      providers.some(({ guest }) => guest?.isStopped !== true) ||
-      (kind === 'watchdog' && (sources.virtualization === undefined || sources.runsIn === IN_NO_GUEST))
-    const doubt = isSettled ? { unknownHosts: [] } : findUnknownHosts(identity, sources, site, index, before)
-    return { ...identity, providers, ...doubt }
+    const running = providers.filter(isRunning)
+    const isSettled = kind === 'watchdog' ? isOwnPlaceSettled(running, sources) : running.length > 0
+    if (isSettled) return { ...identity, providers, unknownHosts: [] }
+    return { ...identity, providers, ...findUnknownHosts({ kind, providers }, sources, site, index, before) }
   })
   const hostAddresses = site.hosts.flatMap(({ name, address, resolved }) => {
     const addresses = isIpAddress(address) ? undefined : (resolved ?? previous?.hostAddresses[name])
@@ -92,7 +94,35 @@ export function mapDependencies(
     cephStorages: site.clusters.flatMap((cluster) => listCephStorages(cluster, index, previous)),
     subnets: sources.subnets?.length ? sources.subnets : (previous?.subnets ?? []),
     hostAddresses: Object.fromEntries(hostAddresses),
+    unmatchedRunsIn: findUnmatchedRunsIn(sources, site, index, previous),
   }
+}
+
+/**
+ * Reports whether the watchdog cannot be anywhere but on its `running` providers. An address or a UUID does not settle
+ * that, because a restored copy keeps both, and the original may be a guest that has never been read.
+ */
+function isOwnPlaceSettled(running: readonly Provider[], { virtualization, runsIn }: DependencySources): boolean {
+  if (runsIn === IN_NO_GUEST || (runsIn === undefined && virtualization === undefined)) return true
+  return running.some(
+    ({ guest, knownBy }) =>
+      guest === undefined || knownBy === 'mac' || guest.vmid === Number(runsIn?.split('/').at(-1)),
+  )
+}
+
+function findUnmatchedRunsIn(
+  { runsIn }: DependencySources,
+  { hosts, clusters }: DependencySite,
+  index: MachineIndex,
+  previous: DependencyMap | undefined,
+): string | undefined {
+  if (runsIn === undefined || runsIn === IN_NO_GUEST || index.find('key', [runsIn]).length > 0) return undefined
+  // The guest may be on the host with `runsHere`, which needs no API.
+  if (hosts.some(({ runsHere }) => runsHere)) return undefined
+  const mayBeUnlisted = clusters.some(
+    ({ name }) => !index.guestsByCluster.has(name) && /^\d+$/.test(runsIn.replace(`${name}/`, '')),
+  )
+  return mayBeUnlisted && previous?.unmatchedRunsIn !== runsIn ? undefined : runsIn
 }
 
 function listServices(
@@ -156,32 +186,31 @@ function ifSameMachine(current: ServiceIdentity, before: Service | undefined): S
 
 function findProviders(
   service: ServiceIdentity,
-  { runsIn }: DependencySources,
+  { runsIn, uuid }: DependencySources,
   { hosts }: DependencySite,
   index: MachineIndex,
   before: Service | undefined,
 ): readonly Provider[] {
   const { kind, name, addresses, hostNames = [], macs = [] } = service
   const byAddress = index.find('address', addresses)
-  const detected = [...index.find('mac', macs), ...byAddress.filter(({ guest }) => guest !== undefined)]
+  const byUuid = index.find('uuid', kind === 'watchdog' && uuid !== undefined ? [uuid] : [])
+  const detected = [...index.find('mac', macs), ...byUuid, ...byAddress.filter(({ guest }) => guest !== undefined)]
   const nodes = byAddress.filter(({ guest, node }) => guest === undefined && node !== undefined)
   // A tag without a name covers the services of its kind that are not known to be elsewhere.
   const isUnplaced = detected.length + nodes.length === 0 && addresses.every(isLocalAddress)
   const kinds = !isUnplaced ? [] : kind === 'reference' && name.endsWith('gateway') ? [kind, 'gateway'] : [kind]
   const tags = [`${kind}.${name.toLowerCase()}`, ...kinds].map((tag) => `provides-${tag}`)
-  const isReplaced = [...detected, ...nodes].some(({ guest }) => guest?.isStopped !== true)
+  const isReplaced = [...detected, ...nodes].some(isRunning)
   const remembered = (before?.providers ?? []).flatMap((provider) => index.recall(provider, service, isReplaced))
-  // The ID in `runsIn` is outdated if the guest was restored under a new one, and another cluster may use it too.
-  const isIdentified = [...detected, ...remembered].some(({ knownBy, guest }) => knownBy === 'mac' && !guest?.isStopped)
-  const declared =
+  const guests =
     kind === 'watchdog'
-      ? index.find('key', runsIn === undefined || isIdentified ? [] : [runsIn])
-      : index.find('tag', tags)
+      ? selectOwnGuests([...detected, ...remembered], index.find('key', runsIn === undefined ? [] : [runsIn]))
+      : [...detected, ...remembered, ...index.find('tag', tags)]
   const shortNames = MATCHED_BY_NAME.includes(kind) ? hostNames.flatMap((full) => [full, full.split('.')[0] ?? '']) : []
-  const found = [[...detected, ...remembered, ...declared], nodes, byAddress, index.find('name', shortNames)]
+  const found = [guests, nodes, byAddress, index.find('name', shortNames)]
   const candidates = found.find((providers) => providers.length > 0) ?? []
   // A stopped guest with the same address as a running one is a clone or an old copy.
-  const running = candidates.filter(({ guest }) => guest?.isStopped !== true)
+  const running = candidates.filter(isRunning)
   const ownHosts = kind === 'watchdog' ? hosts.filter(({ runsHere }) => runsHere === true) : []
   const providers = [
     ...(running.length > 0 ? running : candidates),
@@ -193,15 +222,36 @@ function findProviders(
   return [...groups.values()].flatMap((group) => group.slice(0, 1))
 }
 
+/**
+ * Selects the watchdog's guest from those that look like this machine and those that `runsIn` names. Only the strongest
+ * kind of match counts, because all nodes of a Kubernetes cluster may have its service addresses. If several guests
+ * remain, the watchdog is taken to run in each of them.
+ */
+function selectOwnGuests(matches: readonly Provider[], declared: readonly Provider[]): readonly Provider[] {
+  const running = matches.filter(isRunning)
+  const strongest = (['mac', 'uuid'] as const).find((kind) => running.some(({ knownBy }) => knownBy === kind))
+  const best = strongest === undefined ? matches : running.filter(({ knownBy }) => knownBy === strongest)
+  const confirmed = best.filter(
+    (match) =>
+      isRunning(match) &&
+      declared.some(({ cluster, guest }) => cluster === match.cluster && guest?.id === match.guest?.id),
+  )
+  if (confirmed.length > 0) return confirmed
+  // The ID in `runsIn` is outdated if the guest was restored under a new one, and another cluster may use it too.
+  return strongest === 'mac' ? best : [...best, ...declared]
+}
+
 /** Lists the hosts that cannot be ruled out. A guest that was ruled out once stays ruled out, wherever it moves. */
 function findUnknownHosts(
-  { kind }: ServiceIdentity,
+  { kind, providers }: Pick<Service, 'kind' | 'providers'>,
   { virtualization }: DependencySources,
   { hosts, clusters }: DependencySite,
   index: MachineIndex,
   before: Service | undefined,
 ): Pick<Service, 'unknownHosts' | 'uncheckedGuests'> {
-  const isNested = kind === 'watchdog' && virtualization === 'nested'
+  const isMissing = kind === 'watchdog' && !providers.some(isRunning)
+  // If only `runsIn` says that this is a guest, as with Docker inside LXC, its addresses may not be the guest's either.
+  const isNested = isMissing && virtualization !== 'guest'
   const uncheckedGuests: Record<string, readonly string[]> = {}
   const unknown = new Set<string | undefined>()
   for (const { name } of clusters) {
@@ -220,7 +270,7 @@ function findUnknownHosts(
   if (kind !== 'watchdog' && unknown.size === 0) return { unknownHosts: [], uncheckedGuests }
   // Without its API, nothing rules a host out as the watchdog's own. Only simulated hosts have loopback addresses.
   const isUnmonitored = ({ cluster, address }: DependencyHost) =>
-    kind === 'watchdog' && !clusters.some(({ name }) => name === cluster) && !/^127\.|^::1$|^localhost$/.test(address)
+    isMissing && !clusters.some(({ name }) => name === cluster) && !/^127\.|^::1$|^localhost$/.test(address)
   const unknownHosts = hosts.filter(
     (host) => host.node !== NOT_A_NODE && (unknown.has(host.name) || isUnmonitored(host)),
   )
@@ -278,18 +328,21 @@ class MachineIndex {
     const { cluster, guest: before, knownBy } = provider
     if (this.#unlistedClusters.has(cluster)) return [provider]
     // Everything else is in the list of guests, which any node serves. Addresses come only from the guest's own node.
-    if (before === undefined || (knownBy !== 'address' && knownBy !== 'mac')) return []
+    if (before === undefined || !['address', 'mac', 'uuid'].includes(knownBy)) return []
     const { guest, place } = this.#machines.get(`key ${cluster}/${before.vmid}`)?.[0] ?? {}
     if (guest === undefined || place?.guest === undefined) return []
     if (guest.configAgeMs === undefined)
       return [{ ...place, guest: { ...place.guest, storages: before.storages }, knownBy }]
     // A guest that has crashed or hangs reports no addresses, which does not mean that it has lost them.
-    const isDisproved = (guest.running === true && guest.addresses.length > 0) || (macs.length > 0 && knownBy === 'mac')
+    const isDisproved =
+      (guest.running === true && guest.addresses.length > 0) ||
+      (macs.length > 0 && knownBy === 'mac') ||
+      knownBy === 'uuid'
     return isReplaced || isDisproved ? [] : [{ ...place, knownBy }]
   }
 
   #addGuest(guest: GuestModel, node: Machine['place']): Machine {
-    const { id, vmid, name, addresses, macs = [], tags, needs = [] } = guest
+    const { id, vmid, name, addresses, macs = [], uuid, tags, needs = [] } = guest
     const facts = {
       id,
       vmid,
@@ -300,6 +353,7 @@ class MachineIndex {
     }
     const machine = { place: { ...node, guest: facts }, name, addresses, guest }
     const keys = [`key ${vmid}`, `key ${node.cluster}/${vmid}`, ...macs.map((mac) => `mac ${mac}`)]
+    if (uuid !== undefined) keys.push(`uuid ${uuid}`)
     this.#add(machine, [...keys, ...tags.map((tag) => `tag ${tag.toLowerCase()}`)])
     return machine
   }

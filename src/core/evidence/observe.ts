@@ -138,6 +138,7 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
     bootingSince,
     silentAfter: failures === 1 ? before.lastLifeAt : before.silentAfter,
     returnedAt: verdict === 'up' && before.verdict === 'down' ? draft.now : before.returnedAt,
+    wasSeenUp: roundResult === 'up' || before.wasSeenUp,
     healthySince: verdict !== 'up' || roundResult !== 'up' ? undefined : (before.healthySince ?? draft.now),
   }
   draft.put('liveHosts', host.name, after)

@@ -1,4 +1,4 @@
-import { RUNS_IN_REMEDY, runsWatchdog } from '../dependencies/queries.ts'
+import { describeLookalikeGuests, getDependencies, runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount, formatDurationText } from '../format.ts'
 import { getPoweredWatts } from '../power/absence.ts'
 import { findOutletConflictAtLevel, listReachableOutletLevels } from '../power/level.ts'
@@ -16,6 +16,7 @@ import type { HostRecord, State } from '../state/types.ts'
 import { DAY_MS, type Instant } from '../time.ts'
 import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
+import { checkHostMayRunWatchdog } from './own-host.ts'
 import { describeFailedStart, hasStayedOff } from './remedies.ts'
 
 /**
@@ -95,12 +96,8 @@ function checkHostRunsWatchdog({ state, host, purpose }: GuardContext): string |
     return `The watchdog runs in a guest on node ${node}, which may be ${host.name}. ${unmatched[host.name]}`
   }
   if (host.runsHere) return `The watchdog runs on ${host.name}, so it could not turn the power back on.`
-  return runsWatchdog(state, host.name) === 'yes' ? `The watchdog runs in a guest on ${host.name}.` : undefined
-}
-
-function checkHostMayRunWatchdog({ state, host }: GuardContext): string | undefined {
-  if (runsWatchdog(state, host.name) !== 'unknown') return undefined
-  return `The watchdog runs in a guest, and has never been able to rule out that it is on ${host.name}. ${RUNS_IN_REMEDY}`
+  if (runsWatchdog(state, host.name) !== 'yes') return undefined
+  return describeLookalikeGuests(getDependencies(state)) ?? `The watchdog runs in a guest on ${host.name}.`
 }
 
 function checkDeviceIdentity({ state, host }: GuardContext): string | undefined {

@@ -1,7 +1,9 @@
 import type { GuardCode } from '../codes.ts'
 import { formatList } from '../format.ts'
 import { requestsForTarget } from '../power/requests.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
+import { describeSelfCutObstacle, findSelfCutObstacle } from './own-host.ts'
 import { GUARD_REASON_CLAUSES } from './reasons.ts'
 
 type Remedies = Readonly<Partial<Record<GuardCode, (host: string, state: State) => string>>>
@@ -20,7 +22,12 @@ const LASTING_REMEDIES: Remedies = {
       : 'If it should be running, press its power button or check its console.',
   unmapped: restartByHand,
   'runs-here': restartByHand,
-  'may-run-here': restartByHand,
+  'may-run-here'(name, state) {
+    // The guard's clause names only `runsIn`, which is not what an owner who has accepted the risk is missing.
+    const host = getPolicyIndex(state.policy).host(name)
+    const obstacle = host && findSelfCutObstacle(state, host)
+    return obstacle ? `${restartByHand()} ${describeSelfCutObstacle(name, obstacle)}` : restartByHand()
+  },
   'protected-outlet': restartByHand,
   'identity-mismatch': () => 'Restart it by hand, and check its power device.',
   'outlet-missing': checkOutlet,

@@ -59,6 +59,14 @@ function storeReading(draft: Draft, command: Command, reading: TimedOutletReadin
   const { device, outlet } = command.ref
   const before = getLiveDeviceState(draft, device)
   draft.put('liveDevices', device, { ...before, readings: { ...before.readings, [outlet]: reading } })
+  if (reading.timer === 'survived-off' || reading.timer === 'cancelled-by-off')
+    recordTimerSurvival(draft, command, reading.timer === 'survived-off')
+}
+
+function recordTimerSurvival(draft: Draft, { ref }: Command, hasSurvived: boolean): void {
+  const pin = draft.state.pins[ref.device]
+  if (pin === undefined || pin.timerSurvivedOff?.[ref.outlet] === hasSurvived) return
+  draft.put('pins', ref.device, { ...pin, timerSurvivedOff: { ...pin.timerSurvivedOff, [ref.outlet]: hasSurvived } })
 }
 
 function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
@@ -94,10 +102,14 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
 
 /**
  * Records the result of arming the device's auto-on timer. The timer is only a backup, so the power cycle continues
- * even if arming failed.
+ * even if arming failed, unless the host may carry the watchdog (guards/own-host.ts).
  */
 function handleTimerArmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const ok = result.outcome === 'ok'
+  if (!ok && (result.code === 'not-supported' || result.code === 'refused')) {
+    const { device, outlet } = command.ref
+    if (draft.state.pins[device]?.timerSurvivedOff?.[outlet] === true) recordTimerSurvival(draft, command, false)
+  }
   // A command that timed out may still have armed the device's timer, so the timer has to be disarmed later.
   const mayBeArmed = ok || result.outcome === 'ambiguous'
   updateOutletProgress(draft, operation.id, command.outletIndex, {

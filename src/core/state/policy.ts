@@ -21,6 +21,8 @@ export type Policy = {
   /** The minimum time between the end of one power cycle and the start of the next, across all hosts. */
   readonly cycleSpacingMs: number
   readonly onWedged: 'alert' | 'cycle'
+  /** Whether a host that may carry the watchdog may be power-cycled, on the terms of guards/own-host.ts. */
+  readonly acceptSelfCut?: boolean
   /** An alert is raised if a safety guard blocks the recovery of a dead host for longer than this. */
   readonly heldAlertAfterMs: number
   /**

@@ -125,6 +125,8 @@ export type PinnedDeviceIdentity = {
   readonly aliases: Readonly<Record<string, string>>
   /** All outlets of the device, or undefined if its driver cannot list them. */
   readonly outlets?: readonly string[]
+  /** Whether a timer that is armed before the OFF was still running after it, by outlet, as of the last power cycle. */
+  readonly timerSurvivedOff?: Readonly<Record<string, boolean>>
 }
 
 /** The stored state of one outlet. */
@@ -241,6 +243,8 @@ export type LiveHostState = {
   readonly lastLifeAt?: Instant
   readonly lastUserlandLifeAt?: Instant
   readonly healthySince?: Instant
+  /** Whether this process has seen the host up, and not merely its kernel responding. */
+  readonly wasSeenUp?: boolean
   /** The time at which the host last came up after having been down. */
   readonly returnedAt?: Instant
   /** The time of the last reply before the host's most recent silence. */

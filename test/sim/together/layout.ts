@@ -28,6 +28,8 @@ export type Device = {
   readonly strip: string
   readonly outlet?: number
   readonly hasMeter: boolean
+  /** Whether its OFF starts a timer that turns the outlet on again, as on a Shelly. */
+  readonly hasTimer?: boolean
 }
 
 export type Surroundings = {

@@ -51,7 +51,8 @@ export class Sockets {
       return { send, bind: (ready: () => void) => ready(), once() {}, setBroadcast() {}, close() {} }
     }) as never)
     const read = this.replace(fs, 'readFileSync', ((file: string, options: never) => {
-      if (file === '/run/systemd/container') return this.current?.home.vmid === undefined ? '' : 'lxc\n'
+      if (file === '/run/systemd/container' && !(file in this.files))
+        return this.current?.home.vmid === undefined ? '' : 'lxc\n'
       return this.files[file] ?? read(MACHINE_FILES.test(`${file}`) ? '' : file, options)
     }) as never)
     this.replace(Math, 'random', random)

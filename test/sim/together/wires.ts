@@ -10,6 +10,8 @@ import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
 import { buildNutVariables } from '../../../src/lab/servers/upsd/variables.ts'
 import { findAddressOwner } from '../../../src/lab/world/cluster/serving.ts'
 import {
+  armTimer,
+  clearTimers,
   isStripReachable,
   type Outlet,
   readOutlet,
@@ -162,16 +164,19 @@ export class Wires {
     const read = (outlet: string): OutletReading => {
       const { on, watts, onDurationMs } = readOutlet(world, outletOf(outlet))
       const onForMs = (device.driver === 'kasa' && onDurationMs) || undefined
-      return { outlet, state: on ? 'on' : 'off', onForMs, ...(device.hasMeter && { watts }) }
+      const timer = device.hasTimer ? 'part-of-off' : undefined
+      return { outlet, state: on ? 'on' : 'off', onForMs, timer, ...(device.hasMeter && { watts }) }
     }
     const all = () => (device.outlet === undefined ? strip.outlets.map(({ index }) => read(`${index}`)) : [read('')])
     const reach = <T>(work: () => T): DeviceOutcome<T> =>
       isStripReachable(world, strip) && network.reaches(device.address)
         ? { ok: true, value: work() }
         : { ok: false, error: { code: 'unreachable', sentence: 'No route.', mayHaveTakenEffect: false } }
-    const turn = (outlet: string, on: boolean) =>
+    const turn = (outlet: string, on: boolean, onAfterSeconds?: number) =>
       this.#change(`outlet ${outletOf(outlet).hosts[0]?.name} ${on ? 'on' : 'off'}`, () =>
         reach(() => {
+          if (device.hasTimer) clearTimers(outletOf(outlet))
+          if (onAfterSeconds !== undefined) armTimer(world, outletOf(outlet), onAfterSeconds * 1000, true)
           sendRelayCommand(world, outletOf(outlet), on)
           return read(outlet)
         }),
@@ -183,7 +188,8 @@ export class Wires {
       identify: () => this.#read(() => reach(() => ({ deviceId, model: 'strip', outlets: all() }))),
       readAll: () => this.#read(() => reach(all)),
       read: (outlet) => this.#read(() => reach(() => read(outlet))),
-      turnOff: (outlet) => turn(outlet, false),
+      turnOff: (outlet, _signal, _withinMs, onAfterSeconds) => turn(outlet, false, onAfterSeconds),
+      arm: device.hasTimer ? () => this.#read(() => reach(() => undefined)) : undefined,
       turnOn: (outlet) => turn(outlet, true),
       close: async () => {},
     }

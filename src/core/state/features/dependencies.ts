@@ -42,7 +42,7 @@ export type Provider = {
     /** The storages that hold the guest's disks. */
     readonly storages: readonly string[]
   }
-  readonly knownBy: 'address' | 'mac' | 'name' | 'tag' | 'key'
+  readonly knownBy: 'address' | 'mac' | 'uuid' | 'name' | 'tag' | 'key'
 }
 
 export type Service = ServiceIdentity & {
@@ -76,4 +76,6 @@ export type DependencyMap = {
   readonly subnets: readonly string[]
   /** The IP addresses of the hosts that are configured by DNS name. */
   readonly hostAddresses: Readonly<Record<string, readonly string[]>>
+  /** The value of `runsIn`, if it is known to match no guest. */
+  readonly unmatchedRunsIn?: string
 }

@@ -74,6 +74,12 @@ export type ReportedFault = {
   readonly cause: string
 }
 
+/**
+ * What a reading shows about the timer that turns an outlet on again. `part-of-off` means that the OFF command itself
+ * starts the timer. The others say what the OFF did to a timer that was armed before it, and are reported once.
+ */
+export type OutletTimer = 'part-of-off' | 'survived-off' | 'cancelled-by-off'
+
 /** One reading of an outlet. `watts` is undefined if the device has no meter. */
 export type TimedOutletReading = {
   readonly state: 'on' | 'off' | 'unknown'
@@ -81,6 +87,7 @@ export type TimedOutletReading = {
   readonly onForMs?: number
   readonly alias?: string
   readonly faults?: readonly ReportedFault[]
+  readonly timer?: OutletTimer
   readonly at: Instant
 }
 

@@ -72,16 +72,13 @@ export async function disarmTimer(countdown: OutletTimerHandle, signal: AbortSig
 }
 
 /**
- * Restarts the device's countdown timer if it is no longer running. Turning an outlet off has been reported to cancel
- * its timer (KP115, firmware 1.0.20).
+ * Reports whether the outlet's countdown timer is running. `isRunning` is undefined if the list of timers is not
+ * understood. Turning an outlet off has been reported to cancel its timer (KP115, firmware 1.0.20).
  */
-export async function rearmTimerIfCancelled(
-  countdown: OutletTimerHandle,
-  seconds: number,
+export async function readTimer(
+  { queue, timers, target }: OutletTimerHandle,
   signal: AbortSignal,
-): Promise<TimerResult> {
-  const listResult = await countdown.queue.send(countdown.timers.list(countdown.target), signal)
-  return listResult.ok && countdown.timers.hasTurnOnRule(listResult.value) === false
-    ? armTimer(countdown, seconds, signal)
-    : listResult
+): Promise<{ readonly ok: true; readonly isRunning?: boolean } | QueryFailure> {
+  const listResult = await queue.send(timers.list(target), signal)
+  return listResult.ok ? { ok: true, isRunning: timers.hasTurnOnRule(listResult.value) } : listResult
 }

@@ -8,7 +8,7 @@ import {
   type PowerDevice,
 } from '../../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
-import { armTimer, disarmTimer, type OutletTimerHandle, rearmTimerIfCancelled } from './device-timer.ts'
+import { armTimer, disarmTimer, type OutletTimerHandle, readTimer } from './device-timer.ts'
 import { failed, type KasaOutlet, type KasaResult, type Sysinfo } from './dialects/dialect.ts'
 import type { KasaSettings } from './driver.ts'
 import { DeviceReader, type DeviceSnapshot, toOutletReading } from './reader.ts'
@@ -69,7 +69,10 @@ export class KasaDevice implements PowerDevice {
    * The countdown timers that have been armed but not yet rechecked, keyed by outlet. Each is rechecked after its
    * outlet is turned off, because turning an outlet off can cancel its timer.
    */
-  readonly #unconfirmedTimers = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
+  readonly #unconfirmedTimers = new Map<
+    string,
+    { readonly deviceId: string; readonly dueMonoMs: number; readonly wasCancelled?: boolean }
+  >()
   /**
    * The device ID from the last `identify` call. The caller of `identify` checks it against the expected ID. A device
    * that later reports a different ID is never switched.
@@ -118,11 +121,11 @@ export class KasaDevice implements PowerDevice {
     return this.#call(`reading outlet ${outlet}`, signal, async (within) => {
       const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
-      await this.#rearmTimer(found.value, within)
+      const timer = await this.#rearmTimer(found.value, within)
       const [reading] = await this.#reader.readMeters(found.value.info, [found.value.outlet], within)
       return signal.aborted
         ? failed('aborted', 'the operation was cancelled', false)
-        : { ok: true, value: reading as OutletReading }
+        : { ok: true, value: { ...(reading as OutletReading), timer } }
     })
   }
 
@@ -219,20 +222,30 @@ export class KasaDevice implements PowerDevice {
   }
 
   /**
-   * Restarts an outlet's timer if turning the outlet off cancelled it. This is best effort and delays the caller by at
-   * most one timeout.
+   * Restarts an outlet's timer if turning the outlet off cancelled it, and returns what the OFF did to it if that could
+   * be read. This is best effort and delays the caller by at most one timeout.
    */
-  async #rearmTimer(found: FoundOutlet, signal: AbortSignal): Promise<void> {
+  async #rearmTimer(found: FoundOutlet, signal: AbortSignal): Promise<OutletReading['timer']> {
     const { outlet, state } = found.outlet
     const armed = this.#unconfirmedTimers.get(outlet)
-    if (state !== 'off' || armed?.deviceId !== found.info.deviceId) return
+    if (state !== 'off' || armed?.deviceId !== found.info.deviceId) return undefined
     const seconds = Math.ceil((armed.dueMonoMs - this.#runtime.monoMs()) / 1000)
-    if (seconds <= 0) return
+    if (seconds <= 0) return undefined
     const deadline = startDeadline(this.#settings.timeout, [signal])
-    const rearmed = await rearmTimerIfCancelled(this.#createCountdown(found), seconds, deadline.signal).finally(() =>
-      deadline.end(),
-    )
-    if (rearmed.ok) this.#unconfirmedTimers.delete(outlet)
+    try {
+      const countdown = this.#createCountdown(found)
+      const timer = await readTimer(countdown, deadline.signal)
+      if (!timer.ok) return undefined
+      // A timer that an earlier call has restarted is running too, but it has not survived the OFF.
+      const wasCancelled = timer.isRunning === false || armed.wasCancelled === true
+      const rearmed = timer.isRunning === false ? await armTimer(countdown, seconds, deadline.signal) : timer
+      if (rearmed.ok) this.#unconfirmedTimers.delete(outlet)
+      else this.#unconfirmedTimers.set(outlet, { ...armed, wasCancelled })
+      if (wasCancelled) return 'cancelled-by-off'
+      return timer.isRunning === true ? 'survived-off' : undefined
+    } finally {
+      deadline.end()
+    }
   }
 
   async #readBack(outlet: string, signal: AbortSignal): Promise<KasaResult<OutletReading>> {
@@ -243,9 +256,9 @@ export class KasaDevice implements PowerDevice {
         `the command was accepted, but the result could not be verified: ${after.description}`,
         true,
       )
-    await this.#rearmTimer(after.value, signal)
+    const timer = await this.#rearmTimer(after.value, signal)
     // The meter is not read, because it lags behind the relay and would delay the result.
-    return { ok: true, value: toOutletReading(after.value.outlet) }
+    return { ok: true, value: { ...toOutletReading(after.value.outlet), timer } }
   }
 
   /**

@@ -97,7 +97,14 @@ class ShellyProtocol implements DeviceProtocol {
     const outlets = relays.value.map(({ outlet, on, watts, errors }): OutletReading => {
       const settings = this.#deviceConfig?.relays.get(outlet)
       const faults = detectFaults(errors, settings)
-      return { outlet, state: on ? 'on' : 'off', watts, alias: settings?.name ?? sharedName, faults }
+      return {
+        outlet,
+        state: on ? 'on' : 'off',
+        watts,
+        alias: settings?.name ?? sharedName,
+        faults,
+        timer: 'part-of-off',
+      }
     })
     return { ok: true, value: { deviceId: mac.toUpperCase(), model, firmware, transport: `Gen ${gen}`, outlets } }
   }

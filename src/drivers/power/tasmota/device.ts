@@ -158,7 +158,7 @@ class TasmotaProtocol implements DeviceProtocol {
 }
 
 function toOutletReadings(
-  { Status, StatusSNS, StatusSTS }: z.output<typeof statusSchema>,
+  { Status, StatusFWR, StatusSNS, StatusSTS }: z.output<typeof statusSchema>,
   pulses: PulseTimeSettings,
 ): OutletReading[] {
   const relays = Object.keys(StatusSTS).filter((key) => /^POWER(?:[1-9]\d?)?$/.test(key))
@@ -174,8 +174,15 @@ function toOutletReadings(
       watts: meters.length === relays.length ? meters[index] : undefined,
       alias: sanitizeDeviceText(Status.FriendlyName[index]),
       faults: detectFaults(Status, pulses, index),
+      timer: hasTimedPower(StatusFWR.Version) ? 'part-of-off' : undefined,
     }
   })
+}
+
+/** `TimedPower` came with Tasmota 13.4. OpenBeken lacks it, and its version begins with the name of the chip. */
+function hasTimedPower(version: unknown): boolean {
+  const [major = 0, minor = 0] = String(version).split('.').map(Number)
+  return major > 13 || (major === 13 && minor >= 4)
 }
 
 /**
