@@ -43,7 +43,13 @@ function open() {
   })
   const site = new Site({ ...TWO_NODES, surroundings: { ...usual, world, configure } }, 1)
   onTestFinished(() => site.watchdog.close())
-  const rig = { site, isKeyAccepted: true, loginMs: 0, guestsAtShutdown: [] as number[][] }
+  const rig = {
+    site,
+    isKeyAccepted: true,
+    loginMs: 0,
+    limitation: undefined as string | undefined,
+    guestsAtShutdown: [] as number[][],
+  }
   const rejected = {
     ok: false,
     code: 'unauthorized',
@@ -51,7 +57,10 @@ function open() {
     mayHaveRun: false,
   } as const
   const hostShell = () => ({
-    testLogin: () => site.sleep(rig.loginMs).then(() => (rig.isKeyAccepted ? ({ ok: true } as const) : rejected)),
+    testLogin: () =>
+      site
+        .sleep(rig.loginMs)
+        .then(() => (rig.isKeyAccepted ? ({ ok: true, limitation: rig.limitation } as const) : rejected)),
     shutDown: async () => {
       site.act({ kind: 'shutdown', host: NAS })
       rig.guestsAtShutdown.push(site.cluster.guests.filter(({ running }) => running).map(({ vmid }) => vmid))
@@ -90,6 +99,17 @@ test('a NAS is shut down over its own SSH after its guests, and is up before the
   await site.pass(30 * MINUTE_MS, () => activePowerOutage(site.watchdog.daemon!.state()) === undefined)
   expect(running(), site.diary.join('\n')).toEqual(before)
   expect(site.faults).toEqual([])
+})
+
+test('a rehearsal says if only the login of a NAS could be tested, and no alert fires', async () => {
+  const rig = open()
+  rig.limitation = 'Only the login was tested.'
+  await rig.site.pass(4 * MINUTE_MS)
+  const daemon = rig.site.watchdog.daemon!
+  expect(daemon.state().alerts['PowerPlanImpossible/']?.state).not.toBe('firing')
+  const rehearsal = rig.site.ask('ups rehearse', () => daemon.upsControl()?.checkPlan())
+  await rig.site.pass(10_000)
+  expect(await rehearsal).toContainEqual({ about: NAS, result: 'hint', sentence: rig.limitation })
 })
 
 test('a NAS that rejects the key is reported while all is well', async () => {
