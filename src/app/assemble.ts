@@ -4,6 +4,7 @@ import { toPolicy } from '../config/policy.ts'
 import { REFERENCE_PREFIX } from '../core/evidence/own-network.ts'
 import type { Result } from '../core/result.ts'
 import type { Policy, ReferencePolicy, WakeOnLan } from '../core/state/policy.ts'
+import { withAddressDoubts } from '../drivers/probes/address-doubts.ts'
 import { RoundProber, type RoundTarget } from '../engine/probe-rounds.ts'
 import type { Clock } from '../ports/clock.ts'
 import { OFF_COMMAND_SEND_DEADLINE_MS, type PowerDevice } from '../ports/power-device.ts'
@@ -53,7 +54,7 @@ async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<DaemonCompo
 async function createProbes(targets: readonly RoundTarget[]): Promise<Record<string, Probe>> {
   const kinds = new Set(targets.map(({ kind }) => kind))
   const probes = await Promise.all([...kinds].map((kind) => lookUpDriver(REGISTRIES.probes, kind).create()))
-  return Object.fromEntries(probes.map((probe) => [probe.kind, probe]))
+  return Object.fromEntries(probes.map((probe) => [probe.kind, withAddressDoubts(probe)]))
 }
 
 /** Converts the device timeouts to the time scale of `clock`. Drivers use real time, but `clock` may run faster. */

@@ -9,7 +9,7 @@ import { AddressBook, installAddressBook } from '../io/dns/address-book.ts'
 import { isSilent, systemDns } from '../io/dns/system.ts'
 import type { Clock } from '../ports/clock.ts'
 import { AddressFile } from '../store/addresses.ts'
-import { listChannelHosts, listConfiguredNames } from './configuration/host-names.ts'
+import { listChannelHosts, listConfiguredNames, listSiteHosts } from './configuration/host-names.ts'
 
 type NameServiceDeps = {
   readonly clock: Clock
@@ -48,6 +48,8 @@ export class NameService {
       stored: this.#file.entries,
       save: (name, value) => this.#file.set(name, value),
       fallbackServers: () => configuration().fallbackNameServers ?? [],
+      // A public service may move at any time, but a command or a password for the site must not go to a stranger.
+      mayUseOffered: (name) => !listSiteHosts(configuration()).includes(name),
     })
     this.uninstall = installAddressBook(this.#book)
   }

@@ -3,7 +3,13 @@ import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { z } from 'zod'
 
-const entrySchema = z.object({ addresses: z.array(z.string().refine(isIP)).min(1).readonly(), atMs: z.number() })
+const addressListSchema = z.array(z.string().refine(isIP))
+const entrySchema = z.object({
+  addresses: addressListSchema.min(1).readonly(),
+  atMs: z.number(),
+  isUnconfirmed: z.literal(true).optional(),
+  offered: addressListSchema.readonly().optional(),
+})
 type Entry = z.output<typeof entrySchema>
 
 /**

@@ -7,6 +7,7 @@ import type { DependencySources } from '../../core/dependencies/detect.ts'
 import type { ServiceIdentity, ServiceKind } from '../../core/state/features/dependencies.ts'
 import { recallAddresses } from '../../io/dns/address-book.ts'
 import { concealName } from '../../io/dns/concealed-names.ts'
+import { replaceLocalStub } from '../../io/dns/resolver-files.ts'
 import { extractHosts, listChannelHosts, listDeviceHosts, listHeartbeatHosts } from '../configuration/host-names.ts'
 import { detectGuestType, readOuterIdentity, readTextFile } from '../configuration/machine-facts.ts'
 import { defaultGateway } from '../default-gateway.ts'
@@ -64,9 +65,7 @@ export function readDependencySources(configuration: Configuration): DependencyS
 /** Returns the addresses of the name servers. Behind systemd-resolved, these are the servers that it forwards to. */
 function listNameServers(): readonly string[] {
   const servers = getServers().map((server) => server.replace(/^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/, '$1$2'))
-  if (servers.join() !== '127.0.0.53') return servers
-  const upstream = readTextFile('/run/systemd/resolve/resolv.conf')?.matchAll(/^nameserver\s+([^\s%]+)/gm)
-  return upstream === undefined ? servers : [...upstream].map(([, address = '']) => address)
+  return replaceLocalStub(servers)
 }
 
 /** Reports whether Docker, Podman or Kubernetes runs this process. */

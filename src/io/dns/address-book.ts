@@ -1,12 +1,20 @@
 import { isIP, type LookupFunction } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DAY_MS, HOUR_MS } from '../../core/time.ts'
-import { getErrorCode, isReallyUnknown, systemDns } from './system.ts'
+import { type Doubt, findDoubt } from './first-server.ts'
+import { getErrorCode, systemDns } from './system.ts'
 
 /** The last good addresses of a name, and the wall clock time at which the system resolver returned them. */
-export type Remembered = { readonly addresses: readonly string[]; readonly atMs: number }
+export type Remembered = {
+  readonly addresses: readonly string[]
+  readonly atMs: number
+  /** Set if the addresses come from a doubtful answer, and no probe has had a reply from them yet. */
+  readonly isUnconfirmed?: true
+  /** Other addresses, which a doubtful answer has offered for the name since. */
+  readonly offered?: readonly string[]
+}
 
-/** `code` is ENOTFOUND if the name does not exist. `isFallback` is set if the system resolver gave no answer in time. */
+/** `code` is ENOTFOUND if the name does not exist. `isFallback` is set if the system resolver gave no usable answer in time. */
 export type Resolution =
   | { readonly ok: true; readonly addresses: readonly string[]; readonly isFallback?: true }
   | { readonly ok: false; readonly code: string }
@@ -21,6 +29,8 @@ export type AddressBookDeps = {
   /** Stores or deletes the addresses of a name. */
   readonly save?: (name: string, remembered: Remembered | undefined) => void
   readonly fallbackServers?: () => readonly string[]
+  /** Reports whether connections may try a name's offered addresses after its remembered ones. By default none may. */
+  readonly mayUseOffered?: (name: string) => boolean
 }
 
 type Entry = {
@@ -30,6 +40,8 @@ type Entry = {
   /** Whether the latest lookup took longer than `PATIENCE_MS`. If so, callers do not wait for the next one. */
   isSlow?: boolean
   hasFailed?: boolean
+  /** Whether the latest answer was rejected although every name server replied. */
+  isDisputed?: boolean
   /** The latest reply of the fallback name servers during this failure. */
   fallback?: Promise<readonly string[]>
   fallbackAddresses?: readonly string[]
@@ -45,8 +57,12 @@ const MAX_LOOKUPS = 2
 const MAX_UNVERIFIED_AGE_MS = DAY_MS
 /** Unchanged addresses are stored again after this long, to keep their age accurate. */
 const STORE_INTERVAL_MS = HOUR_MS
+const NO_USABLE_ANSWER: Resolution = { ok: false, code: 'EAI_AGAIN' }
 
-/** Resolves names with the system resolver, and falls back to their last good addresses if it fails or hangs. */
+/**
+ * Resolves names with the system resolver, and falls back to their last good addresses if it fails, hangs or gives an
+ * answer that the first name server does not confirm.
+ */
 export class AddressBook {
   readonly #deps: AddressBookDeps
   readonly #entries = new Map<string, Entry>()
@@ -73,7 +89,7 @@ export class AddressBook {
     const fallback = isVerified ? this.#askFallbackServers(name, entry) : []
     // The remembered addresses come first, because a public name server may have another address for a local name.
     if (known !== undefined) {
-      const more = (isVerified && entry.fallbackAddresses) || []
+      const more = isVerified ? [...(entry.fallbackAddresses ?? []), ...this.#listUsableOffers(name, entry)] : []
       return { ok: true, addresses: [...new Set([...known, ...more])], isFallback: true }
     }
     const second = Promise.resolve(fallback).then((addresses): Resolution | Promise<Resolution> =>
@@ -99,10 +115,29 @@ export class AddressBook {
   }
 
   /** Returns how the latest lookup of a name went. A slow lookup that has not ended yet counts as failing. */
-  inspect(name: string): { isSlow: boolean; isFailing: boolean; hasAddress: boolean } {
-    const { isSlow = false, hasFailed = false, ...entry } = this.#entries.get(name.toLowerCase()) ?? {}
+  inspect(name: string): { isSlow: boolean; isFailing: boolean; isDisputed: boolean; hasAddress: boolean } {
+    const entry = this.#entries.get(name.toLowerCase()) ?? {}
+    const { isSlow = false, hasFailed = false, isDisputed = false } = entry
     const hasAddress = (entry.remembered?.addresses ?? entry.fallbackAddresses) !== undefined
-    return { isSlow, isFailing: hasFailed || (isSlow && entry.pending !== undefined), hasAddress }
+    // The mDNS lookup of a host that is off is always slow, which says nothing about the name servers.
+    const isHanging = isSlow && entry.pending !== undefined && !isDisputed
+    return { isSlow, isFailing: hasFailed || isHanging, isDisputed, hasAddress }
+  }
+
+  getRemembered(name: string): Remembered | undefined {
+    return this.#entries.get(name.toLowerCase())?.remembered
+  }
+
+  /** Records that a probe got a reply from the unconfirmed addresses of a name, unless the name has others by now. */
+  confirm(name: string, addresses: readonly string[]): void {
+    const entry = this.#getEntry(name)
+    const { remembered } = entry
+    if (remembered?.isUnconfirmed && isSameSet(remembered.addresses, addresses))
+      this.#remember(name, entry, { addresses: remembered.addresses, atMs: remembered.atMs })
+  }
+
+  #listUsableOffers(name: string, { remembered }: Entry): readonly string[] {
+    return remembered?.offered && this.#deps.mayUseOffered?.(name.toLowerCase()) ? remembered.offered : []
   }
 
   #getEntry(name: string): Entry {
@@ -116,17 +151,51 @@ export class AddressBook {
       this.#queue[entry.remembered === undefined ? 'unshift' : 'push']({ entry, start })
       this.#startLookups()
     })
-    let result = await systemDns.lookup(name).then(
+    const startedMs = this.#deps.clock.now().wallMs
+    const answer = await systemDns.lookup(name).then(
       (addresses): Resolution => ({ ok: true, addresses }),
       (error): Resolution => ({ ok: false, code: getErrorCode(error) }),
     )
     this.#running -= 1
     this.#startLookups()
-    if (!result.ok && isDefinite(result) && !(await isReallyUnknown(name))) result = { ok: false, code: 'EAI_AGAIN' }
+    const tookMs = this.#deps.clock.now().wallMs - startedMs
+    const addresses = answer.ok ? answer.addresses : []
+    const problem = isDefinite(answer) ? await this.#considerAnswer(name, entry, addresses, tookMs) : 'no-reply'
     entry.pending = undefined
-    entry.hasFailed = !isDefinite(result)
-    if (isDefinite(result)) this.#remember(name, entry, result.ok ? result.addresses : undefined)
-    return result
+    entry.hasFailed = problem === 'no-reply'
+    entry.isDisputed = problem === 'disputed'
+    if (problem === undefined) entry.fallbackAddresses = undefined
+    return problem !== undefined && isDefinite(answer) ? NO_USABLE_ANSWER : answer
+  }
+
+  /** Remembers an answer of the system resolver, or returns why it is rejected. No addresses mean "no such name". */
+  async #considerAnswer(
+    name: string,
+    entry: Entry,
+    addresses: readonly string[],
+    tookMs: number,
+  ): Promise<Doubt | undefined> {
+    const exists = addresses.length > 0
+    const getConfirmed = () => (entry.remembered?.isUnconfirmed ? undefined : entry.remembered)
+    const before = getConfirmed()
+    const isUnchanged = exists && isSameSet(before?.addresses, addresses)
+    // The probes must know of a new address at once, because checking it may take seconds.
+    if (before !== undefined && exists && !isUnchanged) {
+      const offered = addresses.filter((address) => !before.addresses.includes(address))
+      entry.remembered = { ...before, offered }
+    }
+    const doubt = isUnchanged ? undefined : await findDoubt(name, addresses, tookMs)
+    const atMs = this.#deps.clock.now().wallMs
+    // A doubtful address is better than none, and a name that the working name servers have missed for a day is gone.
+    const hasNothingBetter = exists
+      ? getConfirmed() === undefined
+      : doubt === 'disputed' && this.recall(name, false) === undefined
+    if (doubt !== undefined && !hasNothingBetter) {
+      this.#remember(name, entry, entry.remembered)
+      return doubt
+    }
+    this.#remember(name, entry, exists ? { addresses, atMs, ...(doubt && { isUnconfirmed: true }) } : undefined)
+    return undefined
   }
 
   /** Names that hang get only one of the slots, so that they cannot hold up a name that is in /etc/hosts. */
@@ -139,12 +208,14 @@ export class AddressBook {
     }
   }
 
-  #remember(name: string, entry: Entry, addresses: readonly string[] | undefined): void {
-    const remembered = addresses && { addresses, atMs: this.#deps.clock.now().wallMs }
-    Object.assign(entry, { remembered, fallbackAddresses: undefined })
+  #remember(name: string, entry: Entry, remembered: Remembered | undefined): void {
+    const { stored } = entry
+    entry.remembered = remembered
     const isStored =
-      String(addresses?.toSorted()) === String(entry.stored?.addresses.toSorted()) &&
-      Math.abs((remembered?.atMs ?? 0) - (entry.stored?.atMs ?? 0)) < STORE_INTERVAL_MS
+      isSameSet(remembered?.addresses, stored?.addresses) &&
+      isSameSet(remembered?.offered, stored?.offered) &&
+      remembered?.isUnconfirmed === stored?.isUnconfirmed &&
+      Math.abs((remembered?.atMs ?? 0) - (stored?.atMs ?? 0)) < STORE_INTERVAL_MS
     if (isStored) return
     this.#deps.save?.(name.toLowerCase(), remembered)
     entry.stored = remembered
@@ -173,6 +244,8 @@ export class AddressBook {
 }
 
 const isDefinite = (result: Resolution) => result.ok || result.code === 'ENOTFOUND'
+const isSameSet = (a: readonly string[] = [], b: readonly string[] = []) =>
+  String(a.toSorted()) === String(b.toSorted())
 
 /** The book of a process without a daemon, such as a command. It stores nothing. */
 const TEMPORARY_BOOK = new AddressBook({
@@ -204,6 +277,16 @@ export function recallAddresses(name: string): readonly string[] | undefined {
   return book.recall(name, false)
 }
 
+/** Returns everything that is remembered about a name, without asking anything. */
+export function getRemembered(name: string): Remembered | undefined {
+  return book.getRemembered(name)
+}
+
+/** See `AddressBook.confirm`. */
+export function confirmAddresses(name: string, addresses: readonly string[]): void {
+  book.confirm(name, addresses)
+}
+
 /** Returns all addresses of a name, or an empty list if it cannot be resolved. */
 export async function listAddresses(name: string): Promise<readonly string[]> {
   const result = await resolveName(name, false)
@@ -215,8 +298,8 @@ export async function listAddresses(name: string): Promise<readonly string[]> {
  * and otherwise its remembered address.
  */
 export function getProgramAddress(name: string): string {
-  const { isSlow, isFailing } = book.inspect(name)
-  return ((isSlow || isFailing) && recallAddresses(name)?.[0]) || name
+  const { isSlow, isFailing, isDisputed } = book.inspect(name)
+  return ((isSlow || isFailing || isDisputed) && recallAddresses(name)?.[0]) || name
 }
 
 /** Like `getProgramAddress`, but first spends up to `PATIENCE_MS` on finding out whether the resolver still works. */

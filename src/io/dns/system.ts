@@ -17,8 +17,8 @@ export const systemDns = {
   servers: (): readonly string[] => new Resolver().getServers(),
 
   /** Asks these name servers directly, which needs no worker thread. Rejects with a code such as ETIMEOUT. */
-  async query(servers: readonly string[], name: string): Promise<readonly string[]> {
-    const resolver = new Resolver({ timeout: QUERY_TIMEOUT_MS, tries: 2 })
+  async query(servers: readonly string[], name: string, tries = 2): Promise<readonly string[]> {
+    const resolver = new Resolver({ timeout: QUERY_TIMEOUT_MS, tries })
     resolver.setServers(servers)
     return resolver.resolve4(name).catch((error) => {
       if (getErrorCode(error) !== 'ENODATA') throw error
@@ -41,16 +41,5 @@ export function isSilent(server: string): Promise<boolean> {
   return systemDns.query([server], 'localhost').then(
     () => false,
     (error) => NO_REPLY_CODES.includes(getErrorCode(error)),
-  )
-}
-
-/**
- * Confirms an ENOTFOUND from `lookup`. If another source follows `dns` in nsswitch.conf, glibc also reports that code
- * when the name server is down or fails.
- */
-export function isReallyUnknown(name: string): Promise<boolean> {
-  return systemDns.query(systemDns.servers(), name).then(
-    () => false,
-    (error) => ![...NO_REPLY_CODES, 'ESERVFAIL', 'EREFUSED'].includes(getErrorCode(error)),
   )
 }
