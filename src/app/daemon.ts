@@ -181,6 +181,7 @@ export class RunningDaemon implements Daemon {
       () => {
         this.hostHistories.record(this.#engine.state, this.probeStats())
         this.archive.record(this.#engine.state, (host) => this.hostHistories.samples(host, 1)[0])
+        this.#services.unprotectedHosts?.reviewIfDue()
       },
     )
     this.#breadcrumbRecovery = new BreadcrumbRecovery({
@@ -339,6 +340,7 @@ export class RunningDaemon implements Daemon {
       channelCount: alerting.channels.length,
       heartbeatCount: alerting.heartbeats.length,
       needsRestart: this.#needsRestart,
+      unprotectedHosts: this.#services.unprotectedHosts?.groups,
     })
   }
 

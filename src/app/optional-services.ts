@@ -16,6 +16,7 @@ import type { ClusterClients, ClusterClientsDeps } from './proxmox/clients.ts'
 import type { ClusterService } from './proxmox/cluster-service.ts'
 import type { ClusterServiceDeps } from './proxmox/deps.ts'
 import type { ReportScheduleDeps } from './report/schedule.ts'
+import type { UnprotectedHostsWatch } from './unprotected-hosts.ts'
 import type { UpdateServiceDeps } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
@@ -56,6 +57,7 @@ export class OptionalServices {
   #configuration: Configuration
   images: ImageService | undefined
   updates: UpdateLoop | undefined
+  unprotectedHosts: UnprotectedHostsWatch | undefined
   #patching: PatchingService | undefined
   #proxmox: ClusterService | undefined
   #clients: ClusterClients | undefined
@@ -99,6 +101,7 @@ export class OptionalServices {
     ])
     const updates = this.updates ?? (await this.#createUpdates(configuration))
     const reports = configuration.report?.weekly ? await import('./report/schedule.ts') : undefined
+    const unprotectedHosts = this.unprotectedHosts ?? (await this.#createUnprotectedHostsWatch(configuration))
     const storedPatchRuns = this.#deps.store.transact((rows) => rows.listRecords('patching'))
     if (storedPatchRuns.ok && storedPatchRuns.value.length > 0) await this.patching()
     return async () => {
@@ -112,6 +115,8 @@ export class OptionalServices {
       else await runningProxmox.reconfigure(configuration)
       await ups.configure(configuration.ups)
       updates?.start()
+      this.unprotectedHosts = unprotectedHosts
+      unprotectedHosts?.reviewIfDue()
       this.#reports ??= reports?.sendWeeklyReports(this.#deps, () => this.#configuration, this.#stopping.signal)
       await this.images?.configure(configuration.images)
     }
@@ -229,6 +234,20 @@ export class OptionalServices {
       },
       findHostName: this.#findHostName,
     })
+  }
+
+  /** If all outlets were removed from the configuration, the watch is still needed to resolve its alerts. */
+  async #createUnprotectedHostsWatch({ powerDevices }: Configuration): Promise<UnprotectedHostsWatch | undefined> {
+    const hasAlert = Object.values(this.#deps.state().alerts).some(({ name }) => name === 'ProxmoxHostUnprotected')
+    if (powerDevices.length === 0 && !hasAlert) return undefined
+    const { UnprotectedHostsWatch } = await import('./unprotected-hosts.ts')
+    const deps = {
+      ...this.#deps,
+      configuration: () => this.#configuration,
+      clusters: () => this.clusters(),
+      checkDataProvider: () => this.checkDataProvider(),
+    }
+    return new UnprotectedHostsWatch(deps, this.#stopping.signal)
   }
 
   async #createUps(): Promise<UpsServiceApi> {

@@ -6,6 +6,7 @@ import { arePrimaryOutletsProven } from './queries/proofs.ts'
 import { getClusterFeeds } from './state/initial.ts'
 import type { State } from './state/types.ts'
 import { listDependencyRisks } from './what-if/dependency-risks.ts'
+import type { UnprotectedHosts } from './what-if/unprotected-hosts.ts'
 
 /** A part of the set-up that is still missing, with the command that completes it. */
 export type ProtectionGap = {
@@ -23,11 +24,13 @@ export type ProtectionFacts = {
   readonly heartbeatCount: number
   /** The changed settings that take effect only after a restart. */
   readonly needsRestart: readonly string[]
+  /** The hosts that would not be recovered, according to the latest predictions. */
+  readonly unprotectedHosts?: readonly UnprotectedHosts[]
 }
 
 /** Lists the gaps in the set-up, in the order in which they should be fixed. */
 export function listProtectionGaps(state: State, installation: ProtectionFacts): ProtectionGap[] {
-  const { hasProxmox, channelCount, heartbeatCount, needsRestart } = installation
+  const { hasProxmox, channelCount, heartbeatCount, needsRestart, unprotectedHosts = [] } = installation
   const { mode, hosts, updates } = state.policy
   const gaps: ProtectionGap[] = []
   const add = (code: ProtectionGap['code'], sentence: string, command: string) =>
@@ -80,6 +83,8 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
     const { sentence, remedy } = describeUnmatchedRunsIn(unmatchedRunsIn)
     add('runs-in-unmatched', `${sentence} ${remedy}`, 'proxmox-watchdog config check')
   }
+  for (const { sentence, hosts } of unprotectedHosts)
+    add('unrecoverable-host', sentence, `proxmox-watchdog what-if ${hosts[0]}`)
   for (const {
     code,
     sentence,

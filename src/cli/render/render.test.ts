@@ -159,6 +159,17 @@ describe('rendering of status and explain', () => {
     await expect(atEveryWidth((canvas) => renderExplanation(report!, canvas))).toMatchFileSnapshot(golden(name))
   })
 
+  it('status lists what is not protected yet with its command, but does not repeat the dry-run mode', () => {
+    const status = buildStatusView(daemonWith(healthySiteState()), [])
+    status.unprotected = [
+      { code: 'unrecoverable-host', sentence: 'If pve1 hangs, it cannot be power-cycled.', command: 'what-if pve1' },
+      { code: 'dry-run', sentence: 'The watchdog is in dry-run mode.', command: 'setup act' },
+    ]
+    expect(renderStatus(status, { paint, columns: 0 })).toMatch(
+      /\n\nNot protected yet\n {2}If pve1 hangs, it cannot be power-cycled\.\n +what-if pve1$/,
+    )
+  })
+
   it('an outlet counts as verified once it has recovered its host', () => {
     const state = healthySiteState()
     const record = { host: 'pve1', cycleTimes: [], provenOutlets: ['strip/0'] }

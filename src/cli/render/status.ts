@@ -45,6 +45,7 @@ export function renderStatus(status: Status, canvas: Canvas): string {
     renderSection('References', renderUnresponsiveReferences(status, paint), canvas),
     renderSection('Power devices', deviceLines(status.devices.filter(needsAttention), { paint, columns: 0 }), canvas),
     renderSection('Other outlets', unmappedOutletLines(status, paint), canvas),
+    renderSection('Not protected yet', protectionGapLines(status, paint), canvas),
   ].filter((lines) => lines.length > 0)
   const usedRows = sections.reduce((sum, lines) => sum + lines.join('\n').split('\n').length + 1, 0)
   const events = renderSection('Recent events', recentEventLines(status, canvas, usedRows), canvas)
@@ -239,6 +240,13 @@ function unmappedOutletLines(status: Status, paint: Paint): string[] {
     const parts = [formatOutletName(outlet).padEnd(width), label ?? alias ?? '', state, formatWatts(outlet.watts)]
     return `${parts.filter((part) => part !== '').join('  ')}  ${paint(overLimit ? 'red' : 'dim', says)}`
   })
+}
+
+/** Lists the gaps in the protection with their commands. Dry-run mode is left out, because it has a line at the top. */
+function protectionGapLines({ unprotected = [] }: Status, paint: Paint): string[] {
+  return unprotected
+    .filter(({ code }) => code !== 'dry-run')
+    .flatMap(({ sentence, command }) => [sanitizeLine(sentence), `  ${paint('dim', command)}`])
 }
 
 /** The number of terminal lines reserved for the section title and the shell prompt. */

@@ -57,6 +57,8 @@ export type AlertDefinition = {
    * watchdog's own actions.
    */
   readonly everyTime?: boolean
+  /** Disables reminders, and the repetition by a new leader. */
+  readonly isReportedOnce?: boolean
   /**
    * Returns the message with which a start of the watchdog clears a raised alert, or undefined to keep the alert. If
    * the problem still exists, the new process raises the alert again.
@@ -117,6 +119,8 @@ export type AlertRecord = {
 export type AlertFacts = {
   /** The display name of the alert's guest, such as `web1 (100)`. */
   readonly guestTitle?: string
+  /** The hosts that an alert about several hosts covers. */
+  readonly hosts?: readonly string[]
   /** The serial number of the alert's disk. */
   readonly serial?: string
   /** The messages of smartd that raised the alert. */

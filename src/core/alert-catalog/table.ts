@@ -8,6 +8,22 @@ import type { CheckAlertName, ObservedAlert } from './built-in-types.ts'
 const resolveUnlessRaisedAgain = (isTakeover: boolean) =>
   isTakeover ? undefined : 'The problem has not recurred since the watchdog was restarted.'
 
+export const PREDICTION_ALERTS = {
+  ProxmoxHostUnprotected: {
+    severity: 'warning',
+    about: 'watchdog',
+    kind: 'observed',
+    means:
+      'In `act` mode, healthy hosts would not be power-cycled if they hung, for a reason that has lasted for `heldAlertAfter`. This is reported once.',
+    // The delays depend on the configuration and on what can be predicted: see what-if/unprotected-alerts.ts.
+    forMs: 0,
+    keepFiringMs: 0,
+    isReportedOnce: true,
+    summary: (_subject, _facts, { hosts }) => `${hosts} would not be recovered after a hang`,
+    resolution: 'The recovery is no longer blocked.',
+  },
+} satisfies Record<string, ObservedAlert>
+
 export const GUEST_ALERTS = {
   ProxmoxGuestHung: {
     severity: 'critical',
@@ -145,7 +161,7 @@ export const INSTANCE_ALERTS = {
 } satisfies Record<string, ObservedAlert>
 
 export type ObservedAlertName =
-  | keyof (typeof GUEST_ALERTS & typeof DELIVERY_ALERTS & typeof INSTANCE_ALERTS)
+  | keyof (typeof PREDICTION_ALERTS & typeof GUEST_ALERTS & typeof DELIVERY_ALERTS & typeof INSTANCE_ALERTS)
   | CheckAlertName
 
 /** Returns the link to the alert's section in docs/runbook.md. */

@@ -5,7 +5,7 @@ import { findAlertCondition } from '../alerts/own/catalog.ts'
 import { AlertContext, getRaisedAlertDescription } from '../alerts/own/condition.ts'
 import { Draft } from '../state/draft.ts'
 import type { State } from '../state/types.ts'
-import type { Instant } from '../time.ts'
+import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { LOCAL_ALERTS } from './rows.ts'
 
 // Alert states are replicated between instances, but each instance keeps its own incidents and notification queues.
@@ -32,14 +32,21 @@ function describeInherited(state: State, record: AlertRecord, now: Instant): str
     : getRaisedAlertDescription(record)
 }
 
+/** A leader that lived this long after an alert fired has sent its notification, or has it in its own queue. */
+const NOTIFIED_WITHIN_MS = 2 * MINUTE_MS
+
+function wasReportedForGood({ name, since }: AlertRecord, now: Instant): boolean {
+  return findAlertCondition(name)?.alert.isReportedOnce === true && elapsedMs(since, now) > NOTIFIED_WITHIN_MS
+}
+
 /**
  * Returns the firing alerts that a new leader must raise again. The former leader may have died before it sent their
- * notifications.
+ * notifications. An alert that is reported only once is raised again only if it has just fired.
  */
 export function raiseInheritedAlerts(state: State, openIncidents: readonly Incident[], now: Instant): AlertUpdate[] {
   const openFingerprints = new Set(openIncidents.filter(isIncidentOwnedByLeader).map(({ fingerprint }) => fingerprint))
   return firingSharedAlerts(state)
-    .filter(({ fired }) => !openFingerprints.has(fired.fingerprint))
+    .filter(({ fired, record }) => !openFingerprints.has(fired.fingerprint) && !wasReportedForGood(record, now))
     .map(({ fired, record }) =>
       buildFiringUpdate(
         fired,

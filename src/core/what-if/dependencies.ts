@@ -1,43 +1,53 @@
-import {
-  describeProvider,
-  getDependencies,
-  type LostServices,
-  listLostServices,
-  listServices,
-  RUNS_IN_REMEDY,
-  runsWatchdog,
-} from '../dependencies/queries.ts'
+import { describeProvider, getDependencies, listLostServices, listServices } from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
 import type { FailoverFacts } from '../placement/failover-context.ts'
 import type { Provider, ServiceKind } from '../state/features/dependencies.ts'
-import { getRoundState } from '../state/initial.ts'
+import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import {
-  ALERT_PATH_REMEDY,
-  explainUnrecoverableHost,
-  findLostAlertPath,
-  listCircleRisks,
-  listPlanObstacles,
-} from './dependency-risks.ts'
+import { ALERT_PATH_REMEDY, findLostAlertPath, listCircleRisks, listPlanObstacles } from './dependency-risks.ts'
 import { formatTruncatedNames, type GuestPrediction } from './guests.ts'
-import type { PredictionLine, WhatIfInput } from './types.ts'
+import { describeObstacle, type Obstacle } from './obstacles.ts'
+import type { PredictionLine, SimulatedFailure, WhatIfInput } from './types.ts'
 
-/** What a host takes down with it. `interrupted` also has the services that are back once HA has restarted a guest. */
-export type ServiceLoss = { readonly host: HostPolicy; readonly interrupted: LostServices; readonly lost: LostServices }
+/** What a host takes down with it. */
+export type ServiceLoss = Pick<SimulatedFailure, 'host' | 'fencedNodes' | 'interrupted' | 'lost' | 'watchdog'>
+
+/** How a node's failure spreads through its cluster. */
+export type FailureSpread = {
+  /** The node's own guests. */
+  readonly guests: readonly GuestPrediction[]
+  readonly fencedNodes: readonly string[]
+  /** The storages on Ceph that would block I/O. */
+  readonly blockedStorages: readonly string[]
+}
 
 export function predictServiceLoss(
   { state }: WhatIfInput,
   host: HostPolicy,
-  guests: readonly GuestPrediction[],
+  { guests, fencedNodes, blockedStorages }: FailureSpread,
 ): ServiceLoss {
   const map = getDependencies(state)
+  const isInCluster = ({ cluster }: Provider) => cluster === host.cluster
+  const isFenced = (provider: Provider) =>
+    (isInCluster(provider) && fencedNodes.includes(provider.node ?? '')) || fencedHosts.includes(provider.host ?? '')
+  const { nodes = [], nodeNames } = getClusterFeeds(state).peers[host.cluster] ?? {}
+  const fencedHosts = nodes.filter((name) => fencedNodes.includes(nodeNames?.[name] ?? name))
   const isRestarted = ({ guest }: Provider) =>
     guests.some(({ id, outcome }) => id === guest?.id && outcome === 'restarts')
-  return {
-    host,
-    interrupted: listLostServices(map, (provider) => provider.host === host.name),
-    lost: listLostServices(map, (provider) => provider.host === host.name && !isRestarted(provider)),
-  }
+  const staysAway = (provider: Provider) =>
+    (provider.host === host.name && !isRestarted(provider)) ||
+    // A fenced node boots again, but starts no guest without quorum.
+    (isFenced(provider) && provider.guest !== undefined) ||
+    (isInCluster(provider) && provider.guest?.storages.some((name) => blockedStorages.includes(name)) === true)
+  const lost = listLostServices(map, staysAway)
+  const interrupted = listLostServices(
+    map,
+    (provider) => provider.host === host.name || isFenced(provider) || staysAway(provider),
+  )
+  const [own] = listServices(map, 'watchdog')
+  const hasOtherInstance = Object.keys(getRoundState(state).pair?.vantages ?? {}).length > 0
+  const ending = hasOtherInstance ? 'is-replaced' : own !== undefined && lost.has(own) ? 'stops' : 'restarts'
+  return { host, fencedNodes, interrupted, lost, watchdog: own !== undefined && interrupted.has(own) ? ending : 'runs' }
 }
 
 export function formatProviderName({ guest, host, node }: Provider): string {
@@ -55,17 +65,22 @@ const ROLE_DESCRIPTIONS: Readonly<Partial<Record<ServiceKind, (name: string) => 
 }
 
 /** Describes which of the watchdog's own dependencies would fail together with the host, and the ways out. */
-export function describeDependencies(input: WhatIfInput, { host, interrupted, lost }: ServiceLoss): PredictionLine[] {
+export function describeDependencies(
+  input: WhatIfInput,
+  loss: ServiceLoss,
+  obstacles: readonly Obstacle[],
+): PredictionLine[] {
   const { state } = input
+  const { host, interrupted, lost } = loss
   const map = getDependencies(state)
   const hasSpareNameServer = listServices(map, 'name-server').some((server) => !interrupted.has(server))
   const statements = [...interrupted].flatMap(([service, cause]): PredictionLine[] => {
     const role = ROLE_DESCRIPTIONS[service.kind]?.(service.name)
     if (service.kind === 'watchdog')
-      return [describeWatchdogFailure(input, lost.get(service) ?? cause, service.providers, !lost.has(service))]
+      return [describeWatchdogFailure(input, loss, lost.get(service) ?? cause, service.providers)]
     if (role === undefined || !service.providers.includes(cause)) return []
     const suffix = !lost.has(service)
-      ? ', and would be unavailable until HA restarts it'
+      ? `, and would be unavailable until ${describeReturn(loss)}`
       : service.kind === 'name-server' && hasSpareNameServer
         ? ', but another name server is available'
         : ''
@@ -79,11 +94,8 @@ export function describeDependencies(input: WhatIfInput, { host, interrupted, lo
     const sentence = `No notification channel would be available without ${describeProvider(cause)}, so no alerts would be sent. ${outcome}`
     statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'no alerts are sent' })
   }
-  const isUnknown = host.levels.length > 0 && runsWatchdog(state, host.name) === 'unknown'
-  const obstacle = isUnknown
-    ? `This watchdog runs in a guest, which may be on ${host.name}. ${RUNS_IN_REMEDY}`
-    : explainUnrecoverableHost(state, host, lost)
-  if (obstacle !== undefined) statements.push({ topic: 'watchdog', severity: 'warning', sentence: obstacle })
+  for (const obstacle of obstacles.slice(0, 1))
+    statements.push({ topic: 'watchdog', severity: 'warning', sentence: describeObstacle([host.name], obstacle) })
   for (const { hosts, sentence } of interrupted.size === 0 ? [] : listCircleRisks(map)) {
     if (hosts.includes(host.name))
       statements.push({ topic: 'storage', severity: 'critical', sentence, brief: 'a guest cannot start again' })
@@ -98,23 +110,32 @@ export function describeDependencies(input: WhatIfInput, { host, interrupted, lo
   return statements
 }
 
+/** HA restarts nothing while nodes fence themselves for lack of quorum. */
+function describeReturn({ fencedNodes }: ServiceLoss): string {
+  return fencedNodes.length === 0 ? 'HA restarts it' : 'its node has reset itself and booted'
+}
+
 function describeWatchdogFailure(
-  { state, path }: WhatIfInput,
+  { path }: WhatIfInput,
+  loss: ServiceLoss,
   cause: Provider,
   own: readonly Provider[],
-  isRestartedByHa: boolean,
 ): PredictionLine {
   const place = `${own.includes(cause) ? 'runs on' : 'has its disk on a storage of'} ${formatProviderName(cause)}`
+  const spread = loss.fencedNodes.includes(cause.node ?? '')
+    ? ` when ${cause.node} resets itself`
+    : ' when Ceph blocks I/O'
+  const stop = ` and would stop${cause.host === loss.host.name ? '' : spread}`
   const buildLine = (severity: PredictionLine['severity'], rest: string, brief?: string): PredictionLine => ({
     ...{ topic: 'watchdog', severity, sentence: `This watchdog ${place}${rest}.`, brief },
   })
-  if (getRoundState(state).pair !== undefined)
+  if (loss.watchdog === 'is-replaced')
     return buildLine('info', '. Another instance would take over as long as etcd keeps quorum')
-  if (isRestartedByHa) return buildLine('info', ', and would be unavailable until HA restarts it')
+  if (loss.watchdog === 'restarts') return buildLine('info', `, and would be unavailable until ${describeReturn(loss)}`)
   const brief = 'the watchdog stops'
   if (path.heartbeats.length > 0 || path.hasRelay)
-    return buildLine('warning', ' and would stop. Its heartbeat or relay would report the outage', brief)
-  return buildLine('critical', ' and would stop, so you would get no alerts', brief)
+    return buildLine('warning', `${stop}. Its heartbeat or relay would report the outage`, brief)
+  return buildLine('critical', `${stop}, so you would get no alerts`, brief)
 }
 
 /**

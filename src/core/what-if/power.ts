@@ -1,7 +1,6 @@
 import { buildPeerView } from '../cluster/peer-view.ts'
 import type { ClusterViews, NodeView } from '../cluster/types.ts'
-import type { GuardCode } from '../codes.ts'
-import { findHostSubnet, getDependencies, type LostServices, listServices } from '../dependencies/queries.ts'
+import { findHostSubnet, getDependencies, listServices } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
 import { getLiveHostState, observeReferences } from '../evidence/observe.ts'
 import { REFERENCE_PREFIX } from '../evidence/own-network.ts'
@@ -19,31 +18,11 @@ import type { Evidence, ProbeOutcome } from '../state/features/evidence.ts'
 import { outletKey } from '../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
+import { listHostOutlets } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { addMs, DAY_MS, type Instant, MINUTE_MS } from '../time.ts'
-import type { PredictionLine, RecoveryPrediction, WhatIfCluster, WhatIfInput } from './types.ts'
-
-/** A hypothetical host failure, including everything that is unavailable while the host is down. */
-export type SimulatedFailure = {
-  readonly host: HostPolicy
-  readonly membership?: { readonly cluster: WhatIfCluster; readonly node: string; readonly keepsQuorum: boolean }
-  readonly lost: LostServices
-  /** The addresses of the host's guests, except those that HA restarts. */
-  readonly lostAddresses: ReadonlySet<string>
-  /**
-   * Whether HA would move the watchdog to another node, because the watchdog runs in an HA guest on the failed host.
-   */
-  readonly relocatesWatchdog: boolean
-}
-
-/** The safety guards that clear on their own. They delay a power cycle but do not prevent it. */
-const TEMPORARY_GUARDS: readonly GuardCode[] = [
-  'startup-grace',
-  'boot-grace',
-  'cycle-in-flight',
-  'ha-transition',
-  'former-leader',
-]
+import { getGuardPersistence } from './guard-persistence.ts'
+import type { PredictionLine, RecoveryPrediction, SimulatedFailure, WhatIfInput } from './types.ts'
 
 /**
  * Predicts how the watchdog would recover a host. It marks the host as down in a copy of the state, then evaluates the
@@ -58,10 +37,14 @@ export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): 
   const verdict = state.liveHosts[host.name]?.verdict
   const isDown = verdict === 'down' || verdict === 'wedged'
   const simulatedState = isDown ? state : simulateFailure(input, failure, noticeMs)
-  const holds = listPowerCutHolds(simulatedState, host, 'recovery', now)
+  // If the watchdog carries on elsewhere, it no longer runs on the failed host.
+  const hasMoved = !isDown && (failure.watchdog === 'restarts' || failure.watchdog === 'is-replaced')
+  const holds = listPowerCutHolds(simulatedState, host, 'recovery', now).filter(
+    ({ code }) => code !== 'runs-here' || !hasMoved,
+  )
   const level = firstUsableDeviceLevel(simulatedState, host, 0, 'recovery') ?? 0
-  const isBlocked = holds.some(({ code }) => !TEMPORARY_GUARDS.includes(code))
-  const isDelayed = holds.length > 0 || failure.relocatesWatchdog
+  const isBlocked = failure.watchdog === 'stops' || listBlockingHolds(state, host, holds).length > 0
+  const isDelayed = holds.length > 0 || listDelays(state, failure).length > 0
   const outcome = isDown ? 'already-down' : isBlocked ? 'blocked' : isDelayed ? 'delayed' : 'power-cycle'
   const backMs = noticeMs + getWaitMs(state, host) + host.offHoldMs + (bootMs ?? host.bootGraceMs)
   return {
@@ -72,6 +55,27 @@ export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): 
     outlets: (host.levels[level] ?? []).map(outletKey),
     holds,
   }
+}
+
+function listBlockingHolds(state: State, host: HostPolicy, holds: RecoveryPrediction['holds']) {
+  return holds.filter(({ code }) => getGuardPersistence(state, host, code).kind !== 'brief')
+}
+
+/** Lists what the failure interrupts and the power cycle has to wait for. The guards see the state after that wait. */
+function listDelays(state: State, { host, watchdog, fencedNodes, interrupted }: SimulatedFailure): string[] {
+  const services = [...interrupted.keys()]
+  const devices = listHostOutlets(host).map(({ device }) => device)
+  const isRouted = findHostSubnet(getDependencies(state), host) === ROUTED
+  const delays = [
+    fencedNodes.length > 0 && `${formatList(fencedNodes)} would reset and boot first`,
+    watchdog === 'restarts' && fencedNodes.length === 0 && 'HA has to restart the watchdog first',
+    watchdog === 'is-replaced' && 'another instance has to take over first',
+    services.some(({ kind, name }) => kind === 'power-device' && devices.includes(name)) &&
+      'its power device would fail with it',
+    isRouted && services.some(({ kind }) => kind === 'gateway') && 'HA has to restart the router first',
+    services.some(({ kind }) => kind === 'upsd') && 'the NUT server would fall silent, as in a power failure',
+  ]
+  return delays.filter((delay) => delay !== false)
 }
 
 /**
@@ -106,13 +110,7 @@ function simulateFailure({ state, now }: WhatIfInput, failure: SimulatedFailure,
       lost.has(service) ? { ...device, reachable: false, lastError } : { ...device, readings },
     )
   }
-  if (failure.relocatesWatchdog) {
-    draft.put('dependencies', 'site', {
-      ...map,
-      services: map.services.map((service) => (service.kind === 'watchdog' ? { ...service, providers: [] } : service)),
-    })
-  }
-  removeFromCluster(draft, failure)
+  removeFromCluster(draft, failure, failedHosts)
   const round = getRoundState(state)
   const isSurvivor = (other: HostPolicy) => !failedHosts.includes(other) && isAlive(state.liveHosts[other.name])
   const survivors = needsProof
@@ -131,7 +129,9 @@ function simulateFailure({ state, now }: WhatIfInput, failure: SimulatedFailure,
   observeReferences(draft, round.round, new Map(evidence))
   draft.updateProbeRound({ graceFrom: addMs(round.graceFrom, -noticeMs) })
   if (round.pair !== undefined) {
-    const vantages = Object.entries(round.pair.vantages).map(([instance, hosts]) => {
+    // The instance that takes over is no longer a witness.
+    const witnesses = Object.entries(round.pair.vantages).slice(failure.watchdog === 'is-replaced' ? 1 : 0)
+    const vantages = witnesses.map(([instance, hosts]) => {
       const observation = hosts[host.name]
       return [
         instance,
@@ -178,13 +178,14 @@ function markDown(draft: Draft, host: HostPolicy): void {
 }
 
 /** Replaces the cluster status with what the remaining nodes would report after the host has failed. */
-function removeFromCluster(draft: Draft, { host, membership }: SimulatedFailure): void {
+function removeFromCluster(draft: Draft, { host, membership }: SimulatedFailure, silent: readonly HostPolicy[]): void {
   const feeds = getClusterFeeds(draft.state)
   const before = feeds.peers[host.cluster]
   if (membership === undefined || before === undefined) return
   const { views, model } = membership.cluster
   const hosts = before.nodes.map((name) => ({ name, address: '', node: before.nodeNames?.[name] ?? name }))
-  const rest = viewsAfterNodeFailure(views, membership.node, membership.keepsQuorum)
+  const silentNodes = hosts.filter(({ name }) => silent.some((other) => other.name === name)).map(({ node }) => node)
+  const rest = viewsAfterNodeFailure(views, membership, silentNodes, draft.now)
   const after = buildPeerView(rest, hosts, [], draft.now, { pollMs: model.pollMs })
   const view = {
     ...before,
@@ -198,18 +199,23 @@ function removeFromCluster(draft: Draft, { host, membership }: SimulatedFailure)
   draft.put('feeds', 'feeds', { ...feeds, key: 'feeds', peers: { ...feeds.peers, [host.cluster]: view } })
 }
 
-function viewsAfterNodeFailure(views: ClusterViews, node: string, keepsQuorum: boolean): ClusterViews {
+function viewsAfterNodeFailure(
+  views: ClusterViews,
+  { node, keepsQuorum }: NonNullable<SimulatedFailure['membership']>,
+  silentNodes: readonly string[],
+  now: Instant,
+): ClusterViews {
   const updateView = (view: NodeView): NodeView => {
     const { status, endpoint, errors, votes, qdevice } = view
-    // Drop the cluster status that the failed node reported. Keep the vote counts, because the other nodes might not
-    // have reported them.
-    if (view.node === node) return { node, endpoint, errors, votes, qdevice }
+    // Drop the cluster status of the nodes that fail or can no longer be reached. Keep the vote counts, because the
+    // other nodes might not have reported them.
+    if (silentNodes.includes(view.node)) return { node: view.node, endpoint, errors, votes, qdevice }
     if (status === undefined) return view
     const members = status.value.members.map((member) => (member.name === node ? { ...member, online: false } : member))
-    return {
-      ...view,
-      status: { ...status, value: { ...status.value, members, quorate: status.value.quorate && keepsQuorum } },
-    }
+    const value = { ...status.value, members, quorate: status.value.quorate && keepsQuorum }
+    // A node that left long before quorum was lost is taken to be off, so the time of that loss matters.
+    const since = value.quorate === status.value.quorate ? status.since : { ...status.since, quorum: now }
+    return { ...view, status: { ...status, value, since } }
   }
   return {
     ...views,
@@ -237,7 +243,7 @@ function describePowerCycle(
   failure: SimulatedFailure,
   outlook: RecoveryPrediction,
 ): PredictionLine {
-  const { host, relocatesWatchdog } = failure
+  const { host } = failure
   const { outcome, noticeMs, backMs = 0, isMeasured, outlets, holds } = outlook
   const buildLine = (severity: PredictionLine['severity'], sentence: string, brief: string): PredictionLine => ({
     ...{ topic: 'power', severity, sentence, brief },
@@ -251,11 +257,18 @@ function describePowerCycle(
   }
   const noticedText = `The failure would be detected after ${formatDurationText(noticeMs)}`
   if (outcome === 'blocked') {
-    const permanentHolds = holds.filter(({ code }) => !TEMPORARY_GUARDS.includes(code))
+    const permanentHolds = listBlockingHolds(state, host, holds)
     if (permanentHolds.some(({ code }) => code === 'runs-here')) {
       return buildLine(
         'warning',
         'The host would not be power-cycled, because this watchdog runs on it.',
+        'not power-cycled',
+      )
+    }
+    if (failure.watchdog === 'stops') {
+      return buildLine(
+        'warning',
+        `The host would not be power-cycled, because this watchdog would stop too. Nothing would come back until a person restarts ${host.name}.`,
         'not power-cycled',
       )
     }
@@ -286,7 +299,7 @@ function describePowerCycle(
     )
   if (outcome === 'delayed') {
     const delayReasons = holds.map(({ code }) => GUARD_REASON_CLAUSES[code])
-    const reason = formatList([...(relocatesWatchdog ? ['HA has to restart the watchdog first'] : []), ...delayReasons])
+    const reason = formatList([...listDelays(state, failure), ...delayReasons])
     return buildLine(
       'info',
       `${noticedText}, and ${cycledText}, but later than usual, because ${reason}.`,

@@ -1,8 +1,10 @@
 import type { AlertingPath } from '../audit/types.ts'
 import type { ClusterViews } from '../cluster/types.ts'
 import type { GuardCode, Hold } from '../codes.ts'
+import type { LostServices } from '../dependencies/queries.ts'
 import type { CephPrediction } from '../placement/ceph.ts'
 import type { FailoverFacts } from '../placement/failover-context.ts'
+import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 
@@ -25,6 +27,25 @@ export type WhatIfInput = {
   readonly now: Instant
   readonly clusters: readonly WhatIfCluster[]
   readonly path: Pick<AlertingPath, 'heartbeats' | 'hasRelay'>
+}
+
+/** A hypothetical host failure, including everything that is unavailable while the host is down. */
+export type SimulatedFailure = {
+  readonly host: HostPolicy
+  readonly membership?: { readonly cluster: WhatIfCluster; readonly node: string; readonly keepsQuorum: boolean }
+  /** The other nodes that would lose quorum and reset themselves. They boot again, but cannot start their guests. */
+  readonly fencedNodes: readonly string[]
+  /** The services that stay away until the host is back. */
+  readonly lost: LostServices
+  /** Those of `lost`, and the services that return when HA has restarted a guest or a fenced node has booted. */
+  readonly interrupted: LostServices
+  /** The addresses of the guests that stay down. */
+  readonly lostAddresses: ReadonlySet<string>
+  /**
+   * What would happen to this watchdog. It `restarts` if HA moves its guest or if it runs directly on a fenced node,
+   * and it `is-replaced` if it stops but another instance is running.
+   */
+  readonly watchdog: 'runs' | 'restarts' | 'is-replaced' | 'stops'
 }
 
 export type WhatIfLine = {

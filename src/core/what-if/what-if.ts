@@ -1,5 +1,5 @@
 import type { ClusterModel } from '../cluster/model-types.ts'
-import { getDependencies, listLostServices, listServices } from '../dependencies/queries.ts'
+import { getDependencies, listLostServices } from '../dependencies/queries.ts'
 import { formatList } from '../format.ts'
 import { type CephPrediction, predictCephAfterNodeLoss } from '../placement/ceph.ts'
 import { buildFailoverContext } from '../placement/failover-context.ts'
@@ -7,11 +7,19 @@ import type { DependencyMap } from '../state/features/dependencies.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { describeDependencies, describeStorageLoss, formatProviderName, predictServiceLoss } from './dependencies.ts'
+import {
+  describeDependencies,
+  describeStorageLoss,
+  type FailureSpread,
+  formatProviderName,
+  predictServiceLoss,
+} from './dependencies.ts'
 import { describeGuests, formatTruncatedNames, type GuestPrediction, predictGuests } from './guests.ts'
-import { describeRecovery, predictRecovery, type SimulatedFailure } from './power.ts'
+import { listObstacles } from './obstacles.ts'
+import { describeRecovery, predictRecovery } from './power.ts'
 import {
   type PredictionLine,
+  type SimulatedFailure,
   WHAT_IF_SEVERITIES,
   type WhatIfCluster,
   type WhatIfInput,
@@ -26,30 +34,40 @@ export function sortWorstFirst(results: readonly WhatIfResult[]): readonly WhatI
   return results.toSorted((a, b) => severityRank(b) - severityRank(a) || lostCount(b) - lostCount(a))
 }
 
-/** Predicts what would happen if a host hung or died now. It has no side effects. */
-export function predictHostFailure(input: WhatIfInput, host: HostPolicy): WhatIfResult {
+const NO_SPREAD: FailureSpread = { guests: [], fencedNodes: [], blockedStorages: [] }
+
+/** Works out what a host's failure would take down, and whether the host would be recovered. */
+export function simulateHostFailure(input: WhatIfInput, host: HostPolicy) {
   const cluster = input.clusters.find(({ model }) => model.cluster === host.cluster)
   const node = findHostNodeName(input, host)
   const isDown = ['down', 'wedged'].includes(input.state.liveHosts[host.name]?.verdict ?? '')
   const prediction =
     cluster && node !== undefined && !isDown ? predictCluster(input, cluster, node, host.name) : undefined
-  const guests = prediction?.guests ?? []
-  const loss = predictServiceLoss(input, host, guests)
-  const [own] = listServices(getDependencies(input.state), 'watchdog')
+  const spread = prediction ?? NO_SPREAD
+  const stoppedGuests = [
+    ...spread.guests.flatMap(({ guest, outcome }) => (outcome === 'restarts' ? [] : [guest])),
+    ...(cluster?.model.guests.filter((guest) => spread.fencedNodes.includes(guest.node)) ?? []),
+  ]
   const failure: SimulatedFailure = {
-    host,
+    ...predictServiceLoss(input, host, spread),
     membership:
       cluster && node !== undefined ? { cluster, node, keepsQuorum: prediction?.quorum !== 'lost' } : undefined,
-    lost: loss.lost,
-    lostAddresses: new Set(guests.flatMap(({ guest, outcome }) => (outcome === 'restarts' ? [] : guest.addresses))),
-    relocatesWatchdog: own !== undefined && loss.interrupted.has(own) && !loss.lost.has(own),
+    lostAddresses: new Set(stoppedGuests.flatMap(({ addresses }) => addresses)),
   }
   const recovery = predictRecovery(input, failure)
+  const obstacles = isDown ? [] : listObstacles(input.state, failure, recovery.holds)
+  return { cluster, node, isDown, prediction, failure, recovery, obstacles }
+}
+
+/** Predicts what would happen if a host hung or died now. It has no side effects. */
+export function predictHostFailure(input: WhatIfInput, host: HostPolicy): WhatIfResult {
+  const { cluster, node, isDown, prediction, failure, recovery, obstacles } = simulateHostFailure(input, host)
+  const guests = prediction?.guests ?? []
   const statements = [
     describeRecovery(input, failure, recovery),
     ...(prediction?.predictionLines ?? []),
-    ...(isDown ? [] : input.clusters.flatMap((otherCluster) => describeStorageLoss(otherCluster, loss, guests))),
-    ...(isDown ? [] : describeDependencies(input, loss)),
+    ...(isDown ? [] : input.clusters.flatMap((otherCluster) => describeStorageLoss(otherCluster, failure, guests))),
+    ...(isDown ? [] : describeDependencies(input, failure, obstacles)),
   ]
   const unseen = isDown ? [] : [...listHostCaveats(input, host, cluster, node), ...(prediction?.unseen ?? [])]
   const worstFirst = statements.toSorted((a, b) => severityRank(b) - severityRank(a))
@@ -84,10 +102,12 @@ function listHostCaveats(input: WhatIfInput, host: HostPolicy, cluster?: WhatIfC
   return unmatched === undefined ? [] : [`${prefix} ${host.name} is not matched to a node. ${unmatched}`]
 }
 
-type ClusterPrediction = Pick<WhatIfResult, 'quorum' | 'ceph' | 'unseen'> & {
-  readonly guests: readonly GuestPrediction[]
-  readonly predictionLines: readonly PredictionLine[]
-}
+type ClusterPrediction = Pick<WhatIfResult, 'quorum' | 'ceph' | 'unseen'> &
+  FailureSpread & {
+    /** False if more nodes may reset themselves, or more services may hang with Ceph, than is known. */
+    readonly isSpreadKnown: boolean
+    readonly predictionLines: readonly PredictionLine[]
+  }
 
 function predictCluster({ state }: WhatIfInput, cluster: WhatIfCluster, node: string, host: string): ClusterPrediction {
   const { model } = cluster
@@ -102,7 +122,7 @@ function predictCluster({ state }: WhatIfInput, cluster: WhatIfCluster, node: st
     const predictionLines = [
       { topic: 'quorum', severity: 'warning', sentence, brief: 'effect on the cluster unknown' },
     ] as const
-    return { quorum: 'unknown', guests: [], predictionLines, unseen: [] }
+    return { ...NO_SPREAD, isSpreadKnown: false, quorum: 'unknown', predictionLines, unseen: [] }
   }
   const isSingleNode = model.nodes.length === 1
   const isDisarmed = ['disarmed', 'disarming'].includes(model.ha?.value.armed ?? '')
@@ -115,8 +135,15 @@ function predictCluster({ state }: WhatIfInput, cluster: WhatIfCluster, node: st
         : undefined
   const guests = predictGuests(getCachedFailoverContext(cluster), node, noHaReason)
   const ceph = isSingleNode ? undefined : predictCephAfterNodeLoss(cluster, node)
+  const isQuorumLost = costsQuorum && !isSingleNode
+  const fencedNodes = isQuorumLost ? selfFencingNodes(model).filter((name) => name !== node) : []
   return {
     guests,
+    fencedNodes,
+    blockedStorages: ceph?.outcome === 'blocked' ? listCephStorages(cluster, ceph.pools) : [],
+    isSpreadKnown:
+      (!isQuorumLost || model.ha?.fresh === true) &&
+      (ceph?.outcome !== 'unknown' || !hasServiceOnCeph(getDependencies(state))),
     quorum: isSingleNode ? undefined : costsQuorum ? 'lost' : 'holds',
     ceph: ceph?.outcome,
     predictionLines: [
@@ -127,6 +154,18 @@ function predictCluster({ state }: WhatIfInput, cluster: WhatIfCluster, node: st
     ],
     unseen: listClusterCaveats(cluster, guests),
   }
+}
+
+/** Lists the storages on these pools of the cluster's own Ceph, or on all of them. */
+function listCephStorages({ settings }: WhatIfCluster, pools: readonly string[] | undefined): string[] {
+  return [...(settings?.storages ?? [])].flatMap(([name, { cephPool }]) =>
+    cephPool !== undefined && (pools?.includes(cephPool) ?? true) ? [name] : [],
+  )
+}
+
+function hasServiceOnCeph({ services, cephStorages = [] }: DependencyMap): boolean {
+  const storages = services.flatMap(({ providers }) => providers.flatMap(({ guest }) => guest?.storages ?? []))
+  return cephStorages.some(({ name }) => storages.includes(name))
 }
 
 /**

@@ -187,7 +187,6 @@ describe('a watchdog that is a guest', () => {
     isolatePve3(night)
     await night.wait(5)
     expect([night.cuts(), night.refusals('pve3')]).toEqual([[], ['may-run-here']])
-    expect(night.gaps()).toMatch(/pve3 will not be power-cycled, because .* Set `runsIn`/)
     expect(
       night.audience
         .on('slack')

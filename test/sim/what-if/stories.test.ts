@@ -8,7 +8,8 @@ import type { ServiceKind } from '../../../src/core/state/features/dependencies.
 import type { State } from '../../../src/core/state/types.ts'
 import { addMs } from '../../../src/core/time.ts'
 import { listDependencyRisks } from '../../../src/core/what-if/dependency-risks.ts'
-import type { WhatIfResult } from '../../../src/core/what-if/types.ts'
+import type { WhatIfInput, WhatIfResult } from '../../../src/core/what-if/types.ts'
+import { assessHost, createAssessmentKeys, groupUnprotectedHosts } from '../../../src/core/what-if/unprotected-hosts.ts'
 import { predictHostFailure, sortWorstFirst } from '../../../src/core/what-if/what-if.ts'
 import type { ClusterSpec, GuestSpec } from '../../../src/lab/world/index.ts'
 import type { CheckSource } from '../../../src/ports/check-source.ts'
@@ -42,6 +43,9 @@ const relying = (kind: ServiceKind, name: string, address = '192.0.2.53') => ({
 /** Adds to the configuration of every guest, for settings that the lab does not model. */
 const withConfig = (more: object) => (path: string, data: unknown) =>
   /\d\/config$/.test(path) ? { ...(data as object), ...more } : data
+
+const listUnprotected = (input: WhatIfInput) =>
+  groupUnprotectedHosts(input.state.policy.hosts.map((host) => [host.name, assessHost(input, host)]))
 
 function predictIn(site: LabSite, change: (state: State) => Partial<State>): WhatIfResult {
   const input = site.input()
@@ -256,7 +260,7 @@ describe('the predicted power cycle', () => {
   test('a host is not power-cycled if its own guest runs the power device, unless HA restarts that guest', () => {
     const path = { relied: [relying('power-device', 'strip')] }
     expect(codesOf(siteWith([DNS]).predict('pve2', path))).toEqual(['blocked', 'power-device-unreachable'])
-    expect(codesOf(siteWith([{ ...DNS, ha: 'started' }]).predict('pve2', path))).toEqual(['power-cycle'])
+    expect(codesOf(siteWith([{ ...DNS, ha: 'started' }]).predict('pve2', path))).toEqual(['delayed'])
   })
 
   describe('with the gateway, which is the only reference target, in a guest', () => {
@@ -287,7 +291,7 @@ describe('the predicted power cycle', () => {
       const sentence =
         'If pve2 hangs, it cannot be power-cycled, because the watchdog reaches it only through guest c4 (104) on pve2. Give the watchdog an address in the subnet of pve2, or let HA manage the router.'
       expect(textOf(site.predict('pve2', path))).toContain(sentence)
-      expect(risksOf(site, path)[0]).toEqual({ code: 'unrecoverable-host', hosts: ['pve2'], sentence })
+      expect(listUnprotected(site.input(path))).toEqual([{ hosts: ['pve2'], sentence }])
     })
   })
 
@@ -297,7 +301,7 @@ describe('the predicted power cycle', () => {
       qdevice: { algorithm: 'ffsplit', host: '192.0.2.53' },
     })
     expect(codesOf(site.predict('pve2'))).toEqual(['blocked', 'peers-unknown'])
-    expect(listDependencyRisks(site.input().state)).toMatchObject([
+    expect(listUnprotected(site.input())).toMatchObject([
       {
         hosts: ['pve2'],
         sentence: expect.stringMatching(/^If pve2 hangs, it cannot .* Run the QDevice on a machine outside/),
@@ -307,7 +311,7 @@ describe('the predicted power cycle', () => {
 
   test('the owner is told beforehand about a host that carries its own power device or the watchdog', () => {
     const sentences = (path: Parameters<LabSite['input']>[0]) =>
-      listDependencyRisks(siteWith([DNS]).input(path).state).map(({ sentence }) => sentence)
+      listUnprotected(siteWith([DNS]).input(path)).map(({ sentence }) => sentence)
     expect(sentences({ relied: [relying('power-device', 'strip')] })).toEqual([
       expect.stringContaining('its power device needs guest c4 (104) on pve2. Use a device'),
     ])
@@ -323,6 +327,72 @@ describe('the predicted power cycle', () => {
     expect([alone.severity, ...codesOf(alone)]).toEqual(['critical', 'blocked', 'runs-here'])
     expect(textOf(alone)).toContain('This watchdog runs on c4 (104) and would stop, so you would get no alerts.')
     expect(codesOf(siteWith([{ ...DNS, ha: 'started' }]).predict('pve2', path))).toEqual(['delayed'])
+  })
+
+  describe('if the other node of two loses quorum and resets itself', () => {
+    const twoNodes = () => siteWith([DNS, WEB], { nodes: NODES.slice(0, 2) })
+
+    test('no power cycle is promised if the watchdog is a guest of that node', () => {
+      const result = twoNodes().predict('pve1', { ownAddresses: ['192.0.2.53'] })
+      expect([result.recovery.outcome, result.recovery.backMs]).toEqual(['blocked', undefined])
+      expect(textOf(result)).toContain(
+        'The host would not be power-cycled, because this watchdog would stop too. Nothing would come back until a person restarts pve1.',
+      )
+      expect(textOf(result)).toContain('This watchdog runs on c4 (104) and would stop when pve2 resets itself')
+      expect(result.summary).toContain('the watchdog stops')
+    })
+
+    test('a watchdog outside the cluster waits until that node has booted', () => {
+      const result = twoNodes().predict('pve1')
+      expect(result.recovery.outcome).toBe('delayed')
+      expect(textOf(result)).toContain('but later than usual, because pve2 would reset and boot first')
+    })
+
+    test('a hub in a guest of that node stays down', () => {
+      const result = twoNodes().predict('pve1', { relied: [relying('power-device', 'strip')] })
+      expect(codesOf(result)).toEqual(expect.arrayContaining(['blocked', 'power-device-unreachable']))
+      expect(textOf(result)).toContain(
+        'its power device needs guest c4 (104) on pve2, which would stop when pve2 loses',
+      )
+    })
+  })
+
+  test('a watchdog whose guest loses its storage with another host stops', () => {
+    const storages = [{ name: 'nas', type: 'nfs', shared: true, serverHost: '192.0.2.53' }]
+    const own = {
+      vmid: 105,
+      name: 'dog',
+      type: 'lxc',
+      node: 'pve1',
+      storage: 'nas',
+      addresses: ['192.0.2.50'],
+    } as const
+    const result = siteWith([DNS, own], { storages }).predict('pve2', { ownAddresses: ['192.0.2.50'] })
+    expect(result.recovery.outcome).toBe('blocked')
+    expect(textOf(result)).toContain('This watchdog has its disk on a storage of c4 (104) and would stop')
+  })
+
+  test.each([
+    [2, 'blocked'],
+    [3, 'power-cycle'],
+  ])('a watchdog on a Ceph pool that needs 2 of %i copies gives the outcome %s', (size, outcome) => {
+    const storages = [{ name: 'ceph', type: 'rbd', shared: true }]
+    const site = siteWith([{ ...DNS, storage: 'ceph' }], { storages, ceph: true, cephPool: { size, minSize: 2 } })
+    const result = site.predict('pve1', { ownAddresses: ['192.0.2.53'] })
+    expect([result.recovery.outcome, textOf(result).includes('would stop when Ceph blocks I/O')]).toEqual([
+      outcome,
+      outcome === 'blocked',
+    ])
+  })
+
+  test('5,000 hosts that are not nodes share one assessment, while each node has its own', () => {
+    const { state, now } = siteWith([DNS]).input()
+    const [node] = state.policy.hosts
+    const names = Array.from({ length: 5_000 }, (_, index) => `host${index}`)
+    const hosts = [...state.policy.hosts, ...names.map((name) => ({ ...node!, name }))]
+    const liveHosts = Object.fromEntries(hosts.map(({ name }) => [name, { ...state.liveHosts.pve1!, host: name }]))
+    const keys = hosts.map(createAssessmentKeys({ ...state, liveHosts, policy: { ...state.policy, hosts } }, now))
+    expect([new Set(keys).size, keys.includes(undefined)]).toEqual([4, false])
   })
 
   test('a second failure counts as a storm, and a host that is down is not predicted', () => {

@@ -1,5 +1,5 @@
 import type { AlertDefinition, CheckAlertName, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
-import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS } from '../../alert-catalog/table.ts'
+import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS, PREDICTION_ALERTS } from '../../alert-catalog/table.ts'
 import { CHECK_ALERTS, checkAlertSummary } from '../../checks/catalog.ts'
 import { withoutFirstStep } from '../../state/released-text.ts'
 import { type Condition, createExplicitCondition, getRaisedAlertDescription } from './condition.ts'
@@ -18,6 +18,7 @@ const OWN_ALERTS = {
   ...HOST_ALERTS,
   ...OPERATION_ALERTS,
   ...RECOVERY_ALERTS,
+  ...PREDICTION_ALERTS,
   ...HOST_NOTICES,
   ...GUEST_ALERTS,
   ...DEVICE_ALERTS,

@@ -6,6 +6,7 @@ import {
   nextReminderMs,
   type TimelineLine,
 } from '../../../core/alerts/incidents/incident.ts'
+import { findAlertDefinition } from '../../../core/alerts/own/catalog.ts'
 import {
   applyMuteCause,
   describeMuteCause,
@@ -88,9 +89,11 @@ function sendReminder(tx: AlertTransaction, incident: Incident): void {
   }
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
   rows.updateIncident({ ...rest, remindAtMs: nextMs })
-  const check = CHECK_ALERTS.get(incident.labels.alertname ?? '')
+  const name = incident.labels.alertname ?? ''
+  const check = CHECK_ALERTS.get(name)
+  const isReportedOnce = (check ?? findAlertDefinition(name))?.isReportedOnce
   const isQuietNotice = check?.severity === 'info' && setup.policy.remindsOfNotices !== true
-  if (setup.shouldRemind?.(incident) === false || check?.isReportedOnce || isQuietNotice) return
+  if (setup.shouldRemind?.(incident) === false || isReportedOnce || isQuietNotice) return
   if (nextMs !== undefined && !isStillUndelivered(tx, incident))
     queueEventForReceivers(tx, incident, 'reminder', remindAtMs)
 }

@@ -26,6 +26,8 @@ export class Chronicle {
   readonly maintenanceUntilMs = new Map<string, number>()
   /** The nodes that the owner has started in the morning. */
   readonly startedInMorning = new Set<string>()
+  /** The times at which an episode began or ended, or the owner got up. */
+  readonly episodeTimesMs: number[] = []
   pausedUntilMs = 0
   damagedAtMs: number | undefined
   mainsChangedAtMs = 0

@@ -16,6 +16,8 @@ export const RULES = {
   'false promise': 7,
   untrue: 7,
   unclear: 7,
+  'cycle promised': 8,
+  'blocked in silence': 8,
   'internal error': 0,
 } as const
 

@@ -9,6 +9,13 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [0.25, 'blackout', '', 7],
     ],
   },
+  'no power cycle is promised, and the owner is warned, if the watchdog’s node would reset itself first': {
+    site: { ha: 'yes', storage: 'nas', watchdog: 'guest', on: { watchdog: 'pve3' } },
+    episodes: [
+      [0, 'shutdown', 'pve2'],
+      [27, 'hang', 'pve1'],
+    ],
+  },
   'a shutdown belongs to the owner although its journal line is read on battery': {
     site: { version: '8.4', ha: 'yes', upses: 'one' },
     episodes: [

@@ -7,6 +7,7 @@ import type { Absence, Chronicle } from './chronicle.ts'
 import type { Circumstance, Finding, Report } from './findings.ts'
 import { MessageRules } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
+import { PredictionRules } from './prediction-rules.ts'
 import type { SiteSpec } from './traits.ts'
 
 /** Something that the watchdog has stopped or set, with the words that would tell the owner that it is still so. */
@@ -25,6 +26,7 @@ export class WorldJudge implements Observer {
   readonly #chronicle: Chronicle
   readonly #power: PowerRules
   readonly #messages: MessageRules
+  readonly #predictions: PredictionRules
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, audience: Audience) {
     const upsd = serviceAddress(spec, 'upsd')
@@ -33,11 +35,12 @@ export class WorldJudge implements Observer {
     this.#chronicle = chronicle
     this.#power = new PowerRules(site, chronicle, this.report, upsd)
     this.#messages = new MessageRules(site, chronicle, this.report, upsd, audience)
+    this.#predictions = new PredictionRules(site, chronicle, this.report, audience)
   }
 
   /** Whether the watchdog still has time to recover a host or to post a fault. */
   get isWaiting(): boolean {
-    return this.#power.isRecoveryDue || this.#messages.isMessageDue
+    return this.#power.isRecoveryDue || this.#messages.isMessageDue || this.#predictions.isWaiting
   }
 
   get isUpsdDown(): boolean {
@@ -56,6 +59,7 @@ export class WorldJudge implements Observer {
     this.#chronicle.update((cut) => this.#power.cut(cut))
     this.#power.inspect()
     this.#messages.inspect()
+    this.#predictions.inspect()
     const working = this.#site.world.hosts.filter(({ remainingBootFailures }) => remainingBootFailures === 0)
     this.activeAtMs = Math.max(this.activeAtMs, ...working.map(({ sinceMs }) => sinceMs))
   }

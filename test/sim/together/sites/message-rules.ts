@@ -10,7 +10,7 @@ import { LAG_MS, StatementRules } from './statement-rules.ts'
 const DEADLINE_MS = 20 * MINUTE_MS
 const CHANNELS = ['discord', 'slack'] as const
 /** These alerts name nodes and guests, but say nothing about their faults. */
-const STANDING = /Back(?:ed)?up|UpdatesPending|RebootRequired/i
+const STANDING = /Back(?:ed)?up|UpdatesPending|RebootRequired|HostUnprotected/i
 const IMPERATIVE = /[:.,] (?:or )?(?:check|continue|fix|press|repair|restart|run|shut|turn) /i
 const NODE_ALERTS = /HostDown|HostWedged|NodeOffline|RecoveryHeld|Storm|HostNotBack/
 

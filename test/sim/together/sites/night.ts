@@ -38,13 +38,16 @@ export async function playStory(story: Story, mutate?: (site: Site) => void): Pr
     let open = story.episodes.length
     for (const episode of story.episodes) {
       void site.sleep(episode[0] * MINUTE_MS).then(async () => {
+        chronicle.episodeTimesMs.push(site.time.nowMs)
         await owner.play(episode)
+        chronicle.episodeTimesMs.push(site.time.nowMs)
         open -= 1
       })
     }
     await site.pass(600 * MINUTE_MS, () => open === 0)
     await morning(site, judge)
     // The owner gets up and starts what is down. Whatever waited for that must then be restored too.
+    chronicle.episodeTimesMs.push(site.time.nowMs)
     if (owner.getUp()) await morning(site, judge)
     for (const { name, host, address } of owner.listSelfResetting()) {
       if (host.state === 'up' && host.resetsAfterMs === undefined && site.network.hasRoute(address))
