@@ -87,7 +87,7 @@ export const runStories: Stories = {
     expect(night.run.ended?.sentence).toMatch(
       /You need to undo these changes manually: pve1 is in HA maintenance .*web, app.*dpkg may/,
     )
-    expect(night.sim.state.requests).toEqual({})
+    expect(Object.values(night.sim.state.requests)).toMatchObject([{ target: 'pve1', purpose: 'recovery' }])
   },
 
   'a pause lets dpkg finish, begins nothing, and is not forgotten'(open) {
