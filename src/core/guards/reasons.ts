@@ -27,7 +27,7 @@ export const GUARD_REASON_CLAUSES: Readonly<Record<GuardCode, string>> = {
   'outlet-missing': 'its outlet does not exist',
   'identity-mismatch': 'the identity of its power device has changed',
   'runs-here': 'the watchdog runs on it',
-  'may-run-here': 'the watchdog may be running on it (set runsIn to say where it runs)',
+  'may-run-here': 'the watchdog may be running on it',
   'switched-off-by-operator': 'someone else turned its outlet off',
   maintenance: 'it is in maintenance',
   updating: 'it is being updated',

@@ -23,10 +23,12 @@ const LASTING_REMEDIES: Remedies = {
   unmapped: restartByHand,
   'runs-here': restartByHand,
   'may-run-here'(name, state) {
-    // The guard's clause names only `runsIn`, which is not what an owner who has accepted the risk is missing.
     const host = getPolicyIndex(state.policy).host(name)
     const obstacle = host && findSelfCutObstacle(state, host)
-    return obstacle ? `${restartByHand()} ${describeSelfCutObstacle(name, obstacle)}` : restartByHand()
+    const advice = obstacle
+      ? describeSelfCutObstacle(name, obstacle)
+      : 'Then set runsIn to say where the watchdog runs.'
+    return `${restartByHand()} ${advice}`
   },
   'protected-outlet': restartByHand,
   'identity-mismatch': () => 'Restart it by hand, and check its power device.',
