@@ -40,6 +40,8 @@ ups:
     - { host: pve1, units: [rack] }
     - { host: pve2, units: [rack], mac: "bc:24:11:00:00:02" }
     - { host: pve3, units: [rack], mac: "bc:24:11:00:00:03" }
+  # If the watchdog runs on one of these nodes, that node stays up without its other guests until the battery is low.
+  stayUp: true
   stages:
     - { name: shed, after: 2m, shed: [batch] }
     - { name: secondaries, after: 5m, chargeBelow: 60, hosts: [pve2, pve3] }

@@ -270,6 +270,7 @@ export const EVENT_CODES = {
     'A guest cannot be shut down or started right now. The power failure plan is continuing with the other guests.',
   ],
   'power-guest-left': ['warning', 'A guest did not stop in time. Its node will be shut down anyway.'],
+  'power-node-staying-up': ['info', 'A node stays up without its other guests until the battery is low.'],
   'power-node-shutting-down': ['warning', 'A node is being shut down because of a power failure.'],
   'power-node-off': ['info', 'A node that was shut down is confirmed to be off.'],
   'power-node-not-off': ['critical', 'A node did not shut down in time.'],
@@ -348,5 +349,6 @@ export const PROTECTION_GAP_CODES = [
   'no-alert-path',
   'circular-dependency',
   'plan-cannot-finish',
+  'stays-off',
   'dry-run',
 ] as const

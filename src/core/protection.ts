@@ -5,6 +5,7 @@ import { findTimerProof } from './queries/hardware-timer.ts'
 import { arePrimaryOutletsProven } from './queries/proofs.ts'
 import { getClusterFeeds } from './state/initial.ts'
 import type { State } from './state/types.ts'
+import { findEarlyStop } from './ups/return-outlook.ts'
 import { listDependencyRisks } from './what-if/dependency-risks.ts'
 import type { UnprotectedHosts } from './what-if/unprotected-hosts.ts'
 
@@ -92,6 +93,10 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
   } of listDependencyRisks(state)) {
     add(code, sentence, `proxmox-watchdog what-if${host === undefined ? '' : ` ${host}`}`)
   }
+  // An owner who has set `stayUp: false` has made the choice.
+  const earlyStop = state.policy.ups?.stayUp === false ? undefined : findEarlyStop(state)
+  if (earlyStop !== undefined)
+    add('stays-off', earlyStop.sentence, earlyStop.isCuredByStayingUp ? setup('ups') : 'proxmox-watchdog ups plan')
   if (mode === 'dry-run')
     add('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.', setup('act'))
   return gaps

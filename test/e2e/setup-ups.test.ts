@@ -5,7 +5,7 @@ import { homeLabWithUps } from '../../src/lab/world/index.ts'
 import { LabSite } from './site/lab-site.ts'
 import { until } from './site/until.ts'
 
-test('setup ups keeps the node of the watchdog’s guest for last, and says what starts it again', async (context) => {
+test('setup ups keeps the node of the watchdog’s guest up, and says what NUT’s primary needs', async (context) => {
   const site = await LabSite.open({ spec: homeLabWithUps() })
   context.onTestFinished(() => site.close())
   const { hosts, upsd } = site.lab.state()
@@ -30,6 +30,8 @@ test('setup ups keeps the node of the watchdog’s guest for last, and says what
   const output = setup.output.replace(/\s+/g, ' ')
   expect(readFileSync(site.configurationFile, 'utf8')).toMatch(/primary:\W+pve3/)
   expect(output).toContain('pve3 goes last, in stage last, because it runs this watchdog in')
-  expect(output).toContain('the watchdog cannot start it or any other host again')
-  expect(output).toContain('only once the cluster has quorum')
+  expect(readFileSync(site.configurationFile, 'utf8')).toContain('stayUp: true')
+  expect(output).toContain(`It stays up with only ${own.name} (${own.vmid}) until the battery is low.`)
+  expect(output).toMatch(/POWERDOWNFLAG \/etc\/killpower\W+HOSTSYNC \d+/)
+  expect(output).not.toContain('the watchdog cannot start it or any other host again')
 })

@@ -158,16 +158,29 @@ export class Upsd {
 
   /** Starts upsmon as the primary, which sets a forced shutdown on a low battery or on request. */
   forceShutdown(): void {
-    const conf = join(this.directory, 'upsmon.conf')
+    this.#startUpsmon(['SHUTDOWNCMD /bin/true', 'HOSTSYNC 1'])
+  }
+
+  /**
+   * Starts upsmon as a primary that waits for its secondaries indefinitely. Returns a function that reports whether it has
+   * run its shutdown command with the power-down flag in place.
+   */
+  startPrimary(): () => boolean {
+    const [flag, mark] = ['killpower', 'shut-down'].map((name) => join(this.directory, name)) as [string, string]
+    const lines = [`SHUTDOWNCMD "/bin/cp ${flag} ${mark}"`, 'HOSTSYNC 3600', 'POLLFREQ 1', 'POLLFREQALERT 1']
+    this.#startUpsmon(lines)
+    return () => existsSync(mark)
+  }
+
+  #startUpsmon(settings: readonly string[]): void {
     const lines = [
       `MONITOR ups@127.0.0.1:${this.port} 1 primary primary primary`,
       'MINSUPPLIES 1',
-      'SHUTDOWNCMD /bin/true',
       `POWERDOWNFLAG ${join(this.directory, 'killpower')}`,
-      'HOSTSYNC 1',
       'FINALDELAY 0',
+      ...settings,
     ]
-    writeFileSync(conf, `${lines.join('\n')}\n`, { mode: 0o600 })
+    writeFileSync(join(this.directory, 'upsmon.conf'), `${lines.join('\n')}\n`, { mode: 0o600 })
     this.#upsmon = this.#spawn('upsmon', ['-D', '-F', '-p'])
   }
 

@@ -287,6 +287,33 @@ describe('setup ups', () => {
     ])
     expect(output).toContain('The saved login does not work')
   })
+
+  test('a first plan keeps the watchdog up, and an existing one changes only if the owner agrees', async () => {
+    const site = await connected()
+    const { address, port } = site.lab.state().upsd!
+    const script = { ups: `${address}:${port}`, grantLater: true, yes: true }
+    const { output } = await site.setup('ups', script)
+    expect(site.written().ups.stayUp).toBe(true)
+    expect(output).toMatch(/POWERDOWNFLAG.*HOSTSYNC 300.*give the watchdog a upsd user/s)
+
+    const forgetChoice = () => writeFileSync(site.file, readFileSync(site.file, 'utf8').replace(/^ +stayUp: .*\n/m, ''))
+    forgetChoice()
+    await site.setup('ups', script)
+    expect(site.written().ups.stayUp).toBeUndefined()
+    await site.setup('ups', { ...script, upsStayUp: true })
+    expect(site.written().ups.stayUp).toBe(true)
+
+    forgetChoice()
+    await site.setup('ups', { grantLater: true }, [
+      ['NUT server', ENTER],
+      ['User name for upsd', ENTER],
+      ['up until the battery is low', ENTER],
+      ['Use this power failure plan', ENTER],
+      ['MAC addresses', ENTER],
+      WRITE,
+    ])
+    expect(site.written().ups.stayUp).toBe(true)
+  })
 })
 
 describe('setup page', () => {

@@ -106,15 +106,16 @@ export class UpsService {
 
   /**
    * Logs in to NUT on behalf of each host, once per UPS, and logs out when the host is confirmed to be off. This delays
-   * the UPS shutdown, because the primary upsmon waits for all clients to log out before it cuts the power.
+   * the UPS shutdown, because the primary upsmon waits for all clients to log out before it cuts the power. If the last
+   * hosts are waiting for the primary in turn, every login ends.
    */
   #syncLogins(): void {
     const { state } = this.#deps
     const outage = activePowerOutage(state())
     for (const { host, units } of state().policy.ups?.hosts ?? []) {
-      const isOff = outage?.hosts[host]?.step === 'off'
+      const isDone = outage?.hosts[host]?.step === 'off' || outage?.loggedOutAt !== undefined
       for (const unit of units) {
-        if (isOff) this.#watch?.release(unit, host)
+        if (isDone) this.#watch?.release(unit, host)
         else this.#watch?.acquireLogin(unit, host)
       }
     }

@@ -81,6 +81,7 @@ export function setupCommand(cli: Cli): Command {
       '--ups-after <first,last>',
       'time on battery before shutdown: one value for most hosts and one for the --ups-last host; 5m,15m by default',
     )
+    .option('--ups-stay-up', 'keep the watchdog’s host up until the battery is low; the default for a first UPS')
     .option('--ups-wake <host=mac,...>', 'Wake-on-LAN MAC addresses for hosts that have no outlet')
     .optionsGroup('Updates:')
     .option(

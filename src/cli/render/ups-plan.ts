@@ -24,6 +24,9 @@ export function renderUpsPlan(
   const reasons = forecast.order.map((sentence) => wrap(`  - ${sanitizeLine(sentence)}`, columns, '    '))
   const summary = [
     paint('bold', formatForecastTitle(forecast)),
+    ...(forecast.comesBack === undefined
+      ? []
+      : ['', wrap(sanitizeLine(forecast.comesBack.sentences.join(' ')), columns, '')]),
     ...(risks.length === 0 ? [] : ['', paint(seriousRisks.length > 0 ? 'red' : 'bold', 'Risks')]),
     ...risks.map(({ sentence, grave: isSerious }) =>
       wrap(`  ${isSerious ? '!' : '-'} ${sanitizeLine(sentence)}`, columns, '    '),

@@ -48,6 +48,7 @@ export type SetupOptions = DeviceOptions & {
   readonly upsLast?: string
   readonly upsAfter?: string
   readonly upsWake?: string
+  readonly upsStayUp?: boolean
 
   readonly sshFor?: string
   readonly sshPort?: number
@@ -66,7 +67,7 @@ export type SetupOptions = DeviceOptions & {
 /** Maps each optional setup step to the command-line options that enable it. */
 export const OPTIONS_BY_OPTIONAL_STEP = {
   power: ['device', 'outlet', 'devicePasswordFile'],
-  ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake'],
+  ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake', 'upsStayUp'],
   updates: ['sshFor'],
   pbs: [],
 } as const satisfies Partial<Record<SetupStep, readonly (keyof SetupOptions)[]>>

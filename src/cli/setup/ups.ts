@@ -8,16 +8,20 @@ import { runsWatchdog } from '../../core/dependencies/queries.ts'
 import { formatDurationText, formatList } from '../../core/format.ts'
 import type { State } from '../../core/state/types.ts'
 import { explainOrder, withOrderedStages } from '../../core/ups/order.ts'
+import { estimateStayingHostsMs } from '../../core/ups/timing/budget.ts'
 import { StepSkippedError, splitList } from './dialogue.ts'
 import { OPTIONS_BY_OPTIONAL_STEP } from './options.ts'
 import { fetchRunningState } from './running-watchdog.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const UPSD_PORT = 3493
+/** This covers the default `guestDown` and `nodeDown`, in case a forced shutdown finds the guests still running. */
+const MIN_HOSTSYNC_S = 300
 
 /** Adds a UPS, the hosts that it powers, and the stages in which they shut down. */
 export async function setUpUps(session: SetupSession): Promise<void> {
   const { dialogue } = session
+  const isFirstPlan = listUpsHosts(session.draft).length === 0
   const { name } = await session.attempt(() => addUpsUnit(session))
   if (listClusterHosts(session).length === 0) {
     const sentence = 'The UPS will only be monitored. To shut down hosts during a power failure, set up Proxmox first.'
@@ -25,12 +29,58 @@ export async function setUpUps(session: SetupSession): Promise<void> {
   }
   const state = await fetchRunningState(session)
   session.localHostName ??= state?.policy.hosts.find((host) => runsWatchdog(state, host.name) === 'yes')?.name
+  await chooseStayingUp(session, isFirstPlan, state)
   if (dialogue.hasAnyOption('upsHosts', 'upsLast', 'upsAfter') || !(await proposeShutdownPlan(session, name, state))) {
     await session.attempt(() => chooseHosts(session, name))
     await session.attempt(() => chooseStages(session))
     showStages(session, state)
   }
   await session.attempt(() => askForMacAddresses(session))
+  if (mayStopWithHost(session, state)) showPrimarySettings(session, name, state)
+}
+
+/** Reports whether the watchdog runs on one of the hosts, or may do so because it has not been started yet. */
+function mayStopWithHost(session: SetupSession, state: State | undefined): boolean {
+  if (findLocalHost(session) !== undefined || state === undefined) return true
+  return state.policy.hosts.some(({ name }) => runsWatchdog(state, name) !== 'no')
+}
+
+/** A new plan keeps the watchdog running until the battery is low. An existing one changes only if the owner agrees. */
+async function chooseStayingUp(session: SetupSession, isFirstPlan: boolean, state: State | undefined): Promise<void> {
+  const { dialogue, draft } = session
+  const path = ['ups', 'stayUp']
+  if (dialogue.consumeOption('upsStayUp') === true) return draft.set(path, true)
+  if (draft.get(path) !== undefined) return
+  if (isFirstPlan) return draft.set(path, true)
+  if (!dialogue.canPrompt || !mayStopWithHost(session, state)) return
+  dialogue.print(
+    'plain',
+    'If the plan shuts down the watchdog’s own host and mains power returns before the battery is empty, nothing starts the hosts again. That host can instead shut down only its other guests at its stage.',
+  )
+  draft.set(path, await dialogue.confirm('Keep the watchdog’s host up until the battery is low?', true))
+}
+
+/** Returns the state of the running watchdog as it will be with the plan that is being written. */
+function withDraftPlan(session: SetupSession, state: State): State {
+  return { ...state, policy: { ...state.policy, ups: session.configuration().ups?.policy } }
+}
+
+/** The watchdog never turns a UPS off, so the owner has to make sure that NUT does. */
+function showPrimarySettings(session: SetupSession, name: string, state: State | undefined): void {
+  const unit = session.configuration().ups?.units.find((candidate) => candidate.name === name)
+  const finalMs = (state && estimateStayingHostsMs(withDraftPlan(session, state))) ?? 0
+  const lines = [
+    'If the watchdog has to shut down too, the hosts come back only if the UPS cuts its output. That is the job of NUT’s primary, the machine that the UPS is connected to. Its upsmon.conf needs:',
+    `  MONITOR ${unit?.upsName}@localhost 1 USER PASSWORD primary`,
+    '  SHUTDOWNCMD "/sbin/shutdown -h +0"',
+    '  POWERDOWNFLAG /etc/killpower',
+    `  HOSTSYNC ${Math.max(MIN_HOSTSYNC_S, Math.ceil(finalMs / 1_000))}`,
+    ...(unit?.username === undefined
+      ? ['The primary waits only for clients that have logged in, so give the watchdog a upsd user.']
+      : []),
+    'Also set the firmware of each node to boot when power returns.',
+  ]
+  session.dialogue.print('plain', lines.join('\n'))
 }
 
 /** Proposes to assign the UPS to every node that has no other UPS. The changes are undone if the user declines. */
@@ -46,13 +96,14 @@ async function proposeShutdownPlan(session: SetupSession, unit: string, state: S
 }
 
 /** Shows the stages. If the watchdog is running, they are in the order that its `state` says the site needs. */
-function showStages(session: SetupSession, state: State | undefined): void {
+function showStages(session: SetupSession, runningState: State | undefined): void {
+  const state = runningState && withDraftPlan(session, runningState)
   const configured = session.configuration().ups?.policy
   if (configured === undefined || configured.stages.length === 0) return
   const policy = state === undefined ? configured : withOrderedStages(state, configured)
   const stages = [
     ...policy.stages.map(describeShutdownStage),
-    ...(state === undefined ? [] : explainOrder(state, policy)),
+    ...(state === undefined ? explainStayingUp(session) : explainOrder(state, policy)),
   ]
   session.dialogue.print(
     'plain',
@@ -60,6 +111,13 @@ function showStages(session: SetupSession, state: State | undefined): void {
       '\n',
     ),
   )
+}
+
+/** Without a running watchdog, it is not known what that needs or whether it can stay up. `ups plan` says so later. */
+function explainStayingUp(session: SetupSession): readonly string[] {
+  if (session.configuration().ups?.policy.stayUp !== true) return []
+  const host = findLocalHost(session) ?? 'a host that runs the watchdog'
+  return [`At its stage, ${host} only shuts down its other guests. It stays up until the battery is low.`]
 }
 
 function describeUps({ description, variables }: DiscoveredUps): string {

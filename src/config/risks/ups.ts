@@ -55,9 +55,13 @@ export const noStartMethodRisk: RiskRule = (configuration, { ownAddresses }) => 
   })
 }
 
-/** Warns if the plan shuts down the machine that the watchdog runs on, because the plan cannot start that one again. */
+/**
+ * Warns if the plan shuts down the machine that the watchdog runs on before the battery is low, because nothing may
+ * start it again. Whether `stayUp` is possible on this site is known only to the running watchdog.
+ */
 export const ownShutdownRisk: RiskRule = (configuration, { ownAddresses, guest }) => {
   const { ups, hosts } = toPolicy(configuration, ownAddresses)
+  if (ups?.stayUp === true) return []
   const { runsIn, proxmox } = configuration
   const stagedHosts = hosts.filter(({ name }) => ups?.stages.some((stage) => stage.hosts.includes(name)))
   const nodes = stagedHosts.filter((host) => proxmox.some(({ cluster }) => cluster === host.cluster))
@@ -79,7 +83,7 @@ export const ownShutdownRisk: RiskRule = (configuration, { ownAddresses, guest }
     {
       code: 'plan-stops-watchdog',
       sentence: `${location} shuts down last in a power failure, whatever its stage, and the watchdog cannot start it or any other host again.`,
-      remedy: `${firmware} to boot when power returns, and let upsmon turn the UPS off after the shutdown (POWERDOWNFLAG).`,
+      remedy: `Set \`ups.stayUp: true\`, so that it stays up until the battery is low. ${firmware} to boot when power returns, and let upsmon turn the UPS off after the shutdown (POWERDOWNFLAG).`,
     },
   ]
 }

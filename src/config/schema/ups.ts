@@ -156,6 +156,12 @@ export const upsSchema = section(
       deprecated: true,
       description: 'The former name of `stages`. It is still accepted, but cannot be combined with `stages`.',
     }),
+    stayUp: z
+      .boolean()
+      .optional()
+      .describe(
+        'If true, the host that runs the watchdog only shuts down its other guests at its stage, and stays up until the battery is low. The watchdog can then start everything again if mains power returns before that. `setup` writes it for new sites. Default: false.',
+      ),
     pollMs: duration(200, MINUTE_MS).prefault('1s').describe('How often the UPS status is polled.'),
     debounceMs: duration(0, 10 * MINUTE_MS)
       .prefault('30s')

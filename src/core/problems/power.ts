@@ -8,6 +8,7 @@ import { getRoundState } from '../state/initial.ts'
 import { listRequests } from '../state/rows.ts'
 import type { StagePolicy } from '../state/ups-policy.ts'
 import { elapsedMs } from '../time.ts'
+import { findRemaining } from '../ups/remaining.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
 import { bootDurationKey, longestRecentDurationMs } from '../ups/timing/measured-durations.ts'
 import { formatNameList, formatNamesWithState, formatRoundedDuration } from './format.ts'
@@ -92,7 +93,11 @@ function describeOwnShutdown({ state }: ProblemContext, { hosts, dryRun }: Power
   const stagedHosts = Object.values(hosts).flatMap(({ host, stage }) => (stage < 0 ? [] : [host]))
   const ownHost = stagedHosts.find((host) => runsWatchdog(state, host) === 'yes')
   if (ownHost === undefined || dryRun || getRoundState(state).pair !== undefined) return undefined
-  return `If the watchdog has to stop with ${ownHost}, it cannot start anything again. Should ${formatNameList(stagedHosts)} then stay off after mains returns, press the power button.`
+  const condition =
+    findRemaining(state) === undefined
+      ? `If the watchdog has to stop with ${ownHost}`
+      : `${ownHost} will stay up until the battery is low. If the watchdog then has to stop`
+  return `${condition}, it cannot start anything again. Should ${formatNameList(stagedHosts)} then stay off after mains returns, press the power button.`
 }
 
 function listHostsInSteps({ hosts }: PowerOutage, ...steps: readonly OutageHostStep[]): readonly string[] {
@@ -105,18 +110,23 @@ function describeShutdownProgress({ state, now }: ProblemContext, outage: PowerO
       action: 'Shut the hosts down before the battery runs out. The watchdog will not, because it is in dry-run mode.',
     }
   const stopping = listHostsInSteps(outage, 'preparing', 'stopping-guests', 'shutting-down')
-  if (stopping.length > 0) return { doing: `Shutting down ${formatNameList(stopping)}` }
+  const stayingHosts = outage.urgent === undefined ? findRemaining(state)?.hosts : undefined
+  const nameTarget = (host: string) =>
+    stayingHosts?.has(host) && !outage.hosts[host]?.staysUp && outage.hosts[host]?.step !== 'shutting-down'
+      ? `the guests on ${host}`
+      : host
+  if (stopping.length > 0) return { doing: `Shutting down ${formatNameList(stopping.map(nameTarget))}` }
   const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)
   if (next === undefined) return { doing: 'Waiting for mains power to return' }
   const due = Number.isFinite(next.dueInMs)
     ? ({ what: 'starting', atMs: now.wallMs + next.dueInMs } as const)
     : undefined
-  return { doing: `The next stage will shut down ${formatStageTargets(next.stage.plan)}`, due }
+  return { doing: `The next stage will shut down ${formatStageTargets(next.stage.plan, nameTarget)}`, due }
 }
 
-function formatStageTargets({ shedTags, hosts }: StagePolicy): string {
+function formatStageTargets({ shedTags, hosts }: StagePolicy, nameTarget: (host: string) => string): string {
   const guests = shedTags.length === 0 ? [] : [`the guests tagged ${shedTags.join(' or ')}`]
-  return formatNameList([...guests, ...hosts]) || 'nothing'
+  return formatNameList([...guests, ...hosts.map(nameTarget)]) || 'nothing'
 }
 
 function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOutage): Progress {

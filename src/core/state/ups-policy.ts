@@ -4,6 +4,8 @@ export type UpsPolicy = {
   readonly hosts: readonly UpsHostPolicy[]
   /** The shutdown stages, in order. All hosts and guests keep running until the first stage is due. */
   readonly stages: readonly StagePolicy[]
+  /** Whether the watchdog's host stays up, without its other guests, until the battery is low. */
+  readonly stayUp?: boolean
   /** A power failure that is shorter than this is recorded, but does not start the plan. */
   readonly debounceMs: number
   /** The battery runtime that the plan keeps in reserve. */

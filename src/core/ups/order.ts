@@ -1,12 +1,19 @@
-import { isKeptForLast, listEssentials, stopsWithNode } from '../dependencies/order.ts'
+import { isKeptForLast, listEssentials } from '../dependencies/order.ts'
 import { describeService, getDependencies, isAt, listServices, runsWatchdog } from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
 import type { State } from '../state/types.ts'
 import type { StagePolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { formatGuestList } from './guests/progress.ts'
-import { listCephUsers, listStorageUsers, listUnorderedUsers, type StorageUser } from './guests/users.ts'
+import {
+  type HostedGuest,
+  listCephUsers,
+  listStorageUsers,
+  listStrandedGuests,
+  listUnorderedUsers,
+} from './guests/users.ts'
+import { findRemaining, isLeftToNode, type Remaining } from './remaining.ts'
 
-const formatUsers = (users: readonly StorageUser[]) => formatGuestList(users.map(({ guest }) => guest))
+const formatUsers = (users: readonly HostedGuest[]) => formatGuestList(users.map(({ guest }) => guest))
 
 /** A position is the index of a configured stage, times this number, plus the number of stages added after that one. */
 const POSITIONS_PER_STAGE = 1_000
@@ -56,14 +63,14 @@ export function withOrderedStages(state: State, policy: UpsPolicy): UpsPolicy {
 export function explainOrder(state: State, { stages }: UpsPolicy): readonly string[] {
   const sentences: string[] = []
   const hostsOff: string[] = []
-  const explained = new Set<StorageUser['guest']>()
+  const explained = new Set<HostedGuest['guest']>()
   for (const { name, hosts } of stages) {
     hostsOff.push(...hosts)
     for (const host of hosts) sentences.push(...explainHost(state, host, name))
-    const explainUsers = (users: readonly StorageUser[], reason: string) => {
+    const explainUsers = (users: readonly HostedGuest[], reason: string) => {
       const early = users.filter(
         ({ host = '', cluster, guest }) =>
-          !hostsOff.includes(host) && !explained.has(guest) && !stopsWithNode(state, { cluster, guest: guest.guest }),
+          !hostsOff.includes(host) && !explained.has(guest) && !isLeftToNode(state, { cluster, guest: guest.guest }),
       )
       for (const { guest } of early) explained.add(guest)
       if (early.length > 0) sentences.push(`Stage ${name} also stops ${formatUsers(early)}, ${reason}.`)
@@ -73,6 +80,7 @@ export function explainOrder(state: State, { stages }: UpsPolicy): readonly stri
       listUnorderedUsers(state, hostsOff),
       'because guests cannot be stopped in order once quorum is lost. A guest may stay up if it shares a node with the guest that serves its storage, and has a higher startup order',
     )
+    explainUsers(listStrandedGuests(state, hostsOff), 'because the plan cannot stop guests once quorum is lost')
   }
   return sentences
 }
@@ -90,14 +98,24 @@ function explainHost(state: State, host: string, stage: string): readonly string
     listServices(map, 'qdevice').flatMap((service) => service.providers.map((provider) => ({ provider, service }))),
   )
   const reason = essentials.length > 0 ? `runs ${formatList([...new Set(essentials)])}` : describeOtherRole(state, host)
+  const remaining = findRemaining(state)
   const users = listStorageUsers(state, { host })
   const storages = formatList([...new Set(users.map(({ storage }) => storage))])
   return [
     isKeptForLast(state, { host }) && `${host} goes last, in stage ${stage}, because it ${reason}.`,
+    remaining?.hosts.has(host) === true && explainStayingUp(remaining, host),
     users.length > 0 &&
       `${host} serves the storage ${storages}, which stops in stage ${stage}, after ${formatUsers(users)}.`,
     qdevice !== undefined && `${host} runs ${qdevice}, so it stays up for as long as HA needs that vote.`,
   ].filter((sentence) => sentence !== false)
+}
+
+function explainStayingUp({ guests }: Remaining, host: string): string {
+  const names = [...guests.values()].flatMap((provider) =>
+    provider.host === host && provider.guest !== undefined ? [formatGuestName(provider.guest)] : [],
+  )
+  const guestsText = names.length === 0 ? 'without its guests' : `with only ${formatList(names)}`
+  return `In that stage, ${host} only shuts down its guests. It stays up ${guestsText} until the battery is low.`
 }
 
 function describeOtherRole(state: State, host: string): string {

@@ -48,6 +48,7 @@ function outageWithClampedTimes(edit: OutageEditor): Partial<OutageEditor['outag
   }
   return {
     units,
+    loggedOutAt: undefined,
     ...(outage.mainsBackAt === undefined ? {} : { mainsBackAt: clampToNow(outage.mainsBackAt, now) }),
     ...(outage.returningAt === undefined ? {} : { returningAt: clampToNow(outage.returningAt, now) }),
   }

@@ -97,8 +97,9 @@ function reportBlindWait(edit: OutageEditor): void {
 }
 
 function beginRestore(edit: OutageEditor): void {
-  edit.set({ phase: 'returning', returningAt: edit.now })
+  edit.set({ phase: 'returning', returningAt: edit.now, loggedOutAt: undefined })
   for (const host of edit.hosts()) {
+    if (host.staysUp) edit.setHost(host.host, { staysUp: undefined })
     if (host.step === 'preparing') edit.setHost(host.host, { step: 'running', since: edit.now })
   }
   const absentHosts = edit.hosts().filter(({ leftAlone }) => leftAlone)

@@ -16,7 +16,8 @@ import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { countRemainingVotes } from './ha/quorum.ts'
 import { withOrderedStages } from './order.ts'
-import { computeBatteryBudget } from './timing/budget.ts'
+import { findRemaining } from './remaining.ts'
+import { computeBatteryBudget, estimateStayingHostsMs } from './timing/budget.ts'
 
 /** A problem that would keep the power failure plan from working as intended if mains power failed. */
 export type PlanRisk = {
@@ -137,7 +138,12 @@ function hostRisks(
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
   }
   if (isOwn === 'yes') {
-    const sentence = `${host} runs the watchdog, so it will shut down last. It can only restart automatically if its power is cut and restored. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
+    const finalMs = estimateStayingHostsMs(state)
+    const when =
+      finalMs === undefined
+        ? 'last.'
+        : `last, when the battery is low. That takes ${formatDurationText(finalMs)}, so the primary upsmon needs a HOSTSYNC of at least ${Math.ceil(finalMs / 1_000)}, and the watchdog needs a \`login\` for it to wait.`
+    const sentence = `${host} runs the watchdog, so it will shut down ${when} It can only restart automatically if its power is cut and restored. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
   } else if (restartMethod?.kind === 'nothing') {
     risks.push({
@@ -196,10 +202,11 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
       votes !== undefined &&
       votes.remaining < votes.required &&
       risk(
-        `Proxmox starts ${title} only once the cluster has quorum, so this watchdog cannot start the first nodes. Set the firmware of ${formatList(otherNodes.map((other) => other.node))} to boot when power returns too.`,
+        `Proxmox starts ${title} only once the cluster has quorum, so this watchdog cannot start the first nodes${findRemaining(state) === undefined ? '' : ' once it has stopped'}. Set the firmware of ${formatList(otherNodes.map((other) => other.node))} to boot when power returns too.`,
       ),
     service.kind === 'power-device' &&
       runsWatchdog(state, host) !== 'yes' &&
+      findRemaining(state) === undefined &&
       risk(
         `The plan shuts down ${title}, so no outlet behind it can start a host until the cluster is back. Set \`mac\` in \`ups.hosts\` to use Wake-on-LAN, or set the firmware to boot when power returns.`,
       ),
@@ -231,14 +238,16 @@ export function findInsufficientRuntimeRisk(state: State, policy: UpsPolicy, uni
 
 /** Returns the restart method of each host. An outlet does not count if the plan takes its hub down, but not the watchdog. */
 export function findRestartMethods(state: State, configured: UpsPolicy): ReadonlyMap<string, RestartMethod> {
+  const goesWithWatchdog = (host: string) =>
+    runsWatchdog(state, host) === 'yes' || findRemaining(state)?.hosts.has(host) === true
   const isLost = ({ host = '' }: Provider) =>
-    configured.stages.some(({ hosts }) => hosts.includes(host)) && runsWatchdog(state, host) !== 'yes'
+    configured.stages.some(({ hosts }) => hosts.includes(host)) && !goesWithWatchdog(host)
   const lostHubs = listServices(getDependencies(state), 'power-device').filter(({ providers }) =>
     providers.some(isLost),
   )
   const hosts = state.policy.hosts.map((host) => ({
     ...host,
-    runsHere: runsWatchdog(state, host.name) === 'yes',
+    runsHere: goesWithWatchdog(host.name),
     levels: host.levels.filter((level) => !level.some(({ device }) => lostHubs.some(({ name }) => name === device))),
   }))
   return computeRestartMethods(withOrderedStages(state, configured), hosts, Object.values(state.powerSites))

@@ -12,7 +12,9 @@ import { clearLegacyCephFlags } from './ha/ceph-flags.ts'
 import { releaseHaWatchdogs } from './ha/release.ts'
 import { isBatteryStatusOutdated, lastBatteryReportAt, recheckShutdownDecision } from './hosts/after-blackout.ts'
 import { advanceHostShutdown, isBatteryTooLowToWait, isQuorumLossImminent, mustOvertake } from './hosts/shutdown.ts'
+import { isStayingUp } from './hosts/stay-up.ts'
 import type { OutageEditor } from './outage-editor.ts'
+import { findRemaining } from './remaining.ts'
 import { findStageStartReason, type StageStartReason } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
@@ -90,7 +92,7 @@ function findHostStageTrigger(edit: OutageEditor, host: HostProgress, index: num
   // A host that belongs to an earlier stage cannot trigger this stage. A host that belongs to no stage can trigger it.
   // Such a host stays up, but its tagged guests are shut down to save power.
   if (host.stage >= 0 && host.stage < index) return undefined
-  if (isBatteryStatusOutdated(edit, host)) return undefined
+  if (isBatteryStatusOutdated(edit, host) || isStayingUp(edit, host)) return undefined
   return (
     findStageStartReason({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index) ??
     findQuorumTrigger(edit, host, index)
@@ -153,11 +155,16 @@ function beginStage(
     why: due.sentence,
     lastOnBatteryAt: stageHosts[0] && lastBatteryReportAt(edit, stageHosts[0].host),
   })
-  const names = stageHosts.map(({ host }) => host.host)
+  const stayingHosts = edit.outage.urgent === undefined ? findRemaining(edit.state)?.hosts : undefined
+  const { names = [], emptied = [] } = Object.groupBy(
+    stageHosts.map(({ host }) => host.host),
+    (name) => (stayingHosts?.has(name) ? 'emptied' : 'names'),
+  )
   const shedTags = stage.plan.shedTags
   const actions = [
     ...(shedTags.length === 0 ? [] : [`shutting down guests tagged ${formatList(shedTags)}`]),
     ...(names.length === 0 ? [] : [`shutting down ${formatList(names)}, guests first`]),
+    ...(emptied.length === 0 ? [] : [`shutting down the guests on ${formatList(emptied)}`]),
   ].join('; ')
   if (due.triggerCode === 'budget' && stage.plan.afterMs !== undefined) {
     edit.report(

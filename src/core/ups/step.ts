@@ -158,9 +158,11 @@ export function newHostProgress(
 }
 
 function outageStartMessage(edit: OutageEditor, units: readonly string[]): string {
-  const { outage, policy, now } = edit
+  const { state, outage, policy, now } = edit
   const stage = outage.stages[0]
-  const afterMs = stage?.plan.afterMs
+  // A low battery or a forced shutdown begins every stage at once, which has its own message.
+  const isUrgent = units.some((unit) => state.upsUnits[unit]?.low || state.upsUnits[unit]?.fsd === 'ordered')
+  const afterMs = isUrgent ? undefined : stage?.plan.afterMs
   const nextStepText =
     stage === undefined
       ? ' No shutdown stage is configured, so nothing will be shut down.'

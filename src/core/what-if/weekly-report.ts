@@ -12,6 +12,7 @@ import { describeSelfReset, findTimerProof } from '../queries/hardware-timer.ts'
 import { findLatestRecoveryProof } from '../queries/proofs.ts'
 import type { Event, State } from '../state/types.ts'
 import { DAY_MS, type Instant } from '../time.ts'
+import { assessReturn } from '../ups/return-outlook.ts'
 import { listPlanRisks } from '../ups/risks.ts'
 import { computeBatteryBudget } from '../ups/timing/budget.ts'
 import { formatTruncatedNames } from './guests.ts'
@@ -100,6 +101,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
       awayHosts.length > 0 && `Off on purpose: ${formatTruncatedNames(awayHosts)}.`,
     ],
     [describeProofs(state), describeTimers(input), ...describeBatteries(state)],
+    assessReturn(state)?.sentences ?? [],
     [describeBackups(input), describeUpdates(input.nodes)],
     [`This week: ${describeEvents(input.events)}.`],
   ].flatMap((sentences) => sentences.filter(Boolean).join(' ') || [])

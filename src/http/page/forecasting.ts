@@ -19,6 +19,9 @@ function buildPowerPlan({ state, at }: ForecastInput): PowerPlan {
   return {
     title: formatForecastTitle(forecast),
     risks: [
+      ...(forecast.comesBack?.byItself === false
+        ? [{ tone: 'warning', sentence: forecast.comesBack.sentences.join(' ') } as const]
+        : []),
       ...listPlanRisks(state, ups).map(
         ({ grave, sentence }) => ({ tone: grave ? 'critical' : 'warning', sentence }) as const,
       ),

@@ -32,18 +32,24 @@ export function labCluster(site: LabSite) {
   }
 }
 
-/** Configures four nodes on one UPS that shut down in two stages within seconds and are restarted by their outlets. */
+/**
+ * Configures four nodes on one UPS that shut down in two stages within seconds and are restarted by their outlets. If
+ * the watchdog is said to run on `ownHost`, that node stays up.
+ */
 export function configurePower(
   site: LabSite,
   { server, port, username, password }: UpsdPlace,
   lastAfter: string,
+  ownHost?: string,
 ): void {
   const login = { username, password: secret(site, 'ups-password', password) }
   site.configure((configuration) => ({
     ...configuration,
     recovery: { ...configuration.recovery, standbyWatts: 5 },
+    hosts: configuration.hosts.map((host) => (host.name === ownHost ? { ...host, runsHere: true } : host)),
     proxmox: [labCluster(site)],
     ups: {
+      stayUp: ownHost === undefined ? undefined : true,
       units: [{ name: 'rack', server, port, login }],
       hosts: NODES.map((host) => ({ host, units: ['rack'], startBy: ['outlet'] })),
       stages: [

@@ -88,9 +88,10 @@ export class Wires {
     const { world, network } = this.#site
     return this.#read(() => {
       const common = { ups: name, at: this.clock.now(), connection: 1 }
-      if (!network.reaches(host))
+      const ups = world.upses.find((each) => each.name === name) as Ups
+      if (!network.reaches(host) || ups.fault === 'silent')
         return { ...common, hearing: 'unreachable', status: [], sentence: 'No route.' } as const
-      const variables = buildNutVariables(world, world.upses.find((ups) => ups.name === name) as Ups)
+      const variables = buildNutVariables(world, ups)
       return buildUpsReading(common, variables['ups.status'] ?? '', variables)
     })
   }

@@ -3,10 +3,8 @@ import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { HOUR_MS, type Instant } from '../../time.ts'
 import { computeUpsLoadShares, type UpsLoadShares } from '../../ups/battery/load.ts'
+import { ASSUMED_LOW_CHARGE_PERCENT, ASSUMED_LOW_RUNTIME_MS } from '../../ups/battery/runtime.ts'
 
-/** The default low-battery thresholds, used if the UPS does not report its own. */
-const DEFAULT_LOW_CHARGE_PERCENT = 20
-const DEFAULT_LOW_RUNTIME_MS = 2 * 60_000
 /** The assumed time to recharge an empty battery. Manufacturers state three to eight hours. */
 export const ASSUMED_CHARGING_MS = 5 * HOUR_MS
 
@@ -59,7 +57,7 @@ export class BatteryModel {
     const runtimeMs = this.#remainingMs === undefined ? undefined : this.#remainingMs / Math.max(load, 0.01)
     const { chargePercent } = this
     const watts = this.loadShares.watts === undefined ? undefined : this.loadShares.watts * load
-    const { loadPercent, nominalWatts } = this.#initialReading ?? {}
+    const { loadPercent, nominalWatts, lowChargePercent, lowRuntimeMs } = this.#initialReading ?? {}
     return {
       ups: this.unit,
       at,
@@ -68,6 +66,8 @@ export class BatteryModel {
       status: this.onBattery ? ['OB', 'DISCHRG', ...(this.#isLow(chargePercent, runtimeMs) ? ['LB'] : [])] : ['OL'],
       chargePercent,
       runtimeMs,
+      lowChargePercent,
+      lowRuntimeMs,
       ...(loadPercent === undefined ? {} : { loadPercent: loadPercent * load }),
       watts,
       nominalWatts,
@@ -75,7 +75,7 @@ export class BatteryModel {
   }
 
   #isLow(chargePercent: number | undefined, runtimeMs: number | undefined): boolean {
-    const { lowChargePercent = DEFAULT_LOW_CHARGE_PERCENT, lowRuntimeMs = DEFAULT_LOW_RUNTIME_MS } =
+    const { lowChargePercent = ASSUMED_LOW_CHARGE_PERCENT, lowRuntimeMs = ASSUMED_LOW_RUNTIME_MS } =
       this.#initialReading ?? {}
     const hasChargeReading = this.#initialReading?.chargePercent !== undefined && chargePercent !== undefined
     return (

@@ -68,6 +68,11 @@ export class ForecastRun {
     return this.#isWatchdogDown
   }
 
+  /** Whether the watchdog is down, or has been. */
+  get hasWatchdogStopped(): boolean {
+    return this.#isWatchdogDown || this.#bootCount > 0
+  }
+
   get watchdogHost(): string | undefined {
     return this.#watchdogHost
   }

@@ -1,7 +1,7 @@
 import { formatDurationText, formatList } from '../../format.ts'
 import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
-import type { PowerOutage } from '../../state/features/ups.ts'
+import type { HostProgress, PowerOutage } from '../../state/features/ups.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import { getEffectiveMode, getMeta } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
@@ -10,6 +10,7 @@ import { DAY_MS, type Instant } from '../../time.ts'
 import { runningGuestsOfHost } from '../../ups/guests/progress.ts'
 import { countRemainingVotes } from '../../ups/ha/quorum.ts'
 import { explainOrder, withOrderedStages } from '../../ups/order.ts'
+import { assessReturn } from '../../ups/return-outlook.ts'
 import { estimateHostShutdown } from '../../ups/timing/budget.ts'
 import { bootDurationKey, guestDurationKey, longestRecentDurationMs } from '../../ups/timing/measured-durations.ts'
 import { ASSUMED_CHARGING_MS } from './battery-model.ts'
@@ -46,6 +47,7 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
     hosts: ups.hosts.map(({ host }) => buildHostForecast(state, ups, run, host)),
     clusters: buildClusterForecasts(state, ups),
     order: explainOrder(state, ups),
+    comesBack: assessReturn(state),
     timeline: buildForecastTimeline(run, simulation),
     mainsBackAfterMs: simulation.mainsRestoredAtMs,
     ends: simulation.hasEnded ? 'over' : 'horizon',
@@ -112,9 +114,11 @@ function isShutdownComplete(run: ForecastRun, outage: PowerOutage | undefined): 
   if (outage === undefined) return false
   const stagedHosts = Object.values(outage.hosts).filter(({ stage }) => stage >= 0)
   if (stagedHosts.length === 0) return outage.stages.every(({ begunAt }) => begunAt !== undefined)
+  const isStayingUp = (host: HostProgress) => host.staysUp === true && isIdle(host)
   return (
-    stagedHosts.every((host) => isShutdownOver(host) || !isOnFailedUps(run, host.hostPlan.units)) &&
-    !stagedHosts.every(isIdle)
+    stagedHosts.every(
+      (host) => isShutdownOver(host) || isStayingUp(host) || !isOnFailedUps(run, host.hostPlan.units),
+    ) && stagedHosts.some((host) => !isIdle(host) || isStayingUp(host))
   )
 }
 
@@ -226,7 +230,7 @@ function describeAssumptions(
       : [
           `booting takes ${formatDurationText(ASSUMED_BOOT_MS)} for ${formatList(unmeasuredBoots.map(({ host }) => host))}`,
         ]),
-    ...(run.watchdogHost === undefined
+    ...(run.watchdogHost === undefined || !run.hasWatchdogStopped
       ? []
       : [
           `${run.watchdogHost}, which runs the watchdog, starts automatically when mains power returns${run.isWatchdogInGuest ? ', and so do the other nodes' : ''}`,

@@ -87,6 +87,8 @@ export type PowerOutage = {
     readonly code: 'low-battery' | 'forced-shutdown'
     readonly sentence: string
   }
+  /** The time at which the last hosts were ready to go, and the watchdog stopped holding NUT's primary up for them. */
+  readonly loggedOutAt?: Instant
   readonly mainsBackAt?: Instant
   readonly returningAt?: Instant
   readonly endedAt?: Instant
@@ -205,6 +207,11 @@ export type HostProgress = {
   readonly leftAlone?: true
   /** True if the host has finished stopping its guests and is waiting for its turn to shut down. */
   readonly ready?: boolean
+  /**
+   * Set once the host has been emptied and left running until the battery is low. Its step is `running` for as long as
+   * it waits.
+   */
+  readonly staysUp?: true
   /** The attempts to shut the host down or start it. */
   readonly attempt: ActionAttempt
   readonly shutdownAt?: Instant

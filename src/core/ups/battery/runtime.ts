@@ -134,6 +134,27 @@ function computeUpsBattery(
   }
 }
 
+/** These thresholds are assumed for a UPS that does not report when it calls its battery low. */
+export const ASSUMED_LOW_CHARGE_PERCENT = 20
+export const ASSUMED_LOW_RUNTIME_MS = 2 * 60_000
+
+/** Returns the charge at which the first of a host's UPSes will report a low battery. */
+export function lowMarkChargePercent(state: State, { units }: Pick<UpsHostPolicy, 'units'>): number {
+  return Math.max(...units.map((unit) => state.liveUps[unit]?.heard?.lowChargePercent ?? ASSUMED_LOW_CHARGE_PERCENT))
+}
+
+/** Returns the runtime that will be left at the current load when one of a host's UPSes reports a low battery. */
+export function lowMarkRuntimeMs(
+  state: State,
+  host: Pick<UpsHostPolicy, 'units'>,
+  { runtimeMs = 0, chargePercent }: Pick<BatteryStatus, 'runtimeMs' | 'chargePercent'>,
+): number {
+  return Math.max(
+    chargePercent ? (runtimeMs * lowMarkChargePercent(state, host)) / chargePercent : 0,
+    ...host.units.map((unit) => state.liveUps[unit]?.heard?.lowRuntimeMs ?? ASSUMED_LOW_RUNTIME_MS),
+  )
+}
+
 export type UrgentShutdownReason = {
   readonly triggerCode: 'low-battery' | 'forced-shutdown'
   readonly sentence: string

@@ -1,10 +1,11 @@
 import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
 import { getDependencies } from '../../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
+import { isIdle } from '../../queries/plan-progress.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
-import { addMs, elapsedMs } from '../../time.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { describeGuestLock, groupByShutdownOrder, guestKey, recordGuestBlocked } from './progress.ts'
 
@@ -94,12 +95,24 @@ const indexGuestsById = memoizeByIdentity(
 
 /**
  * Returns the time at which the guest's node came back up, or undefined if the node is not up. If the node was never
- * shut down, returns the time at which the plan began restarting hosts and guests.
+ * shut down, returns the time since which its guests could be started.
  */
-function nodeUpSince(editor: OutageEditor, { host }: GuestProgress): GuestProgress['startedAt'] {
+function nodeUpSince(editor: OutageEditor, { host, cluster }: GuestProgress): GuestProgress['startedAt'] {
   const hostProgress = host === undefined ? undefined : editor.outage.hosts[host]
   if (hostProgress?.step === 'on') return hostProgress.onAt ?? hostProgress.since
-  return hostProgress === undefined || hostProgress.step === 'running' ? editor.outage.returningAt : undefined
+  return hostProgress === undefined || hostProgress.step === 'running' ? quorumBackSince(editor, cluster) : undefined
+}
+
+/**
+ * A node that has stayed up can start guests only with quorum, which may have come back as late as the last of the other
+ * nodes. Returns undefined while the cluster is still waiting for one.
+ */
+function quorumBackSince(editor: OutageEditor, cluster: string): Instant | undefined {
+  const hosts = editor.hosts().filter((host) => host.cluster === cluster)
+  if (editor.getClusterState(cluster)?.trusted !== true && !hosts.every(isIdle)) return undefined
+  return [editor.outage.returningAt, ...hosts.map(({ onAt }) => onAt)].reduce((latest, at) =>
+    latest !== undefined && at !== undefined && elapsedMs(latest, at) > 0 ? at : latest,
+  )
 }
 
 function startsAutomatically(editor: OutageEditor, guest: GuestProgress): boolean {

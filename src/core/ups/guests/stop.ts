@@ -6,10 +6,11 @@ import { isIdle } from '../../queries/plan-progress.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { addMs, elapsedMs } from '../../time.ts'
-import { computeHostBattery, findUrgentShutdownReason, findUsableRuntimeMs } from '../battery/runtime.ts'
+import { computeHostBattery, findUrgentShutdownReason, findUsableRuntimeMs, mayShutDown } from '../battery/runtime.ts'
 import { releaseHaWatchdogs } from '../ha/release.ts'
 import { getBootTime } from '../hosts/verify-off.ts'
 import type { OutageEditor } from '../outage-editor.ts'
+import { isLeftToNode } from '../remaining.ts'
 import {
   guestDurationKey,
   longestRecentDurationMs,
@@ -23,7 +24,7 @@ import {
   recordGuestBlocked,
   runningGuestsOfHost,
 } from './progress.ts'
-import { listStorageUsers, listUsersToStopBefore, type StorageUser } from './users.ts'
+import { type HostedGuest, listStorageUsers, listStrandedGuests, listUsersToStopBefore } from './users.ts'
 
 /** The time allowed for a forced stop, after the guest's own shutdown timeout. */
 const FORCE_STOP_TIMEOUT_MS = 30_000
@@ -62,7 +63,7 @@ export function markGuestsForShutdown(editor: OutageEditor, host: HostProgress):
     // Skip HA guests if HA could not be disarmed, because HA would restart them. HA stops these guests itself when
     // their node shuts down.
     const step =
-      (guest.ha && isRefused) || stopsWithNode(editor.state, { cluster, guest: guest.guest }) ? 'left' : 'to-stop'
+      (guest.ha && isRefused) || isLeftToNode(editor.state, { cluster, guest: guest.guest }) ? 'left' : 'to-stop'
     editor.setGuest(key, { ...newGuestProgress(editor, cluster, guest, host.host), step })
   }
 }
@@ -134,8 +135,8 @@ function newGuestProgress(
 }
 
 /**
- * Shuts down a host's guests, and the guests on other hosts that would lose their storage. Returns true once every
- * guest has stopped, been skipped or timed out.
+ * Shuts down a host's guests, and the guests on other hosts that would lose their storage or could not be stopped
+ * later. Returns true once every guest has stopped, been skipped or timed out.
  */
 export function stopGuests(editor: OutageEditor, host: HostProgress): boolean {
   const users = listUsersElsewhere(editor, host)
@@ -159,11 +160,16 @@ export function stopGuests(editor: OutageEditor, host: HostProgress): boolean {
   return stopGuestsInOrder(editor, guests)
 }
 
-function listUsersElsewhere(editor: OutageEditor, { host }: HostProgress): readonly StorageUser[] {
+function listUsersElsewhere(editor: OutageEditor, { host }: HostProgress): readonly HostedGuest[] {
   const leavingHosts = editor
     .hosts()
     .flatMap((other) => (isIdle(other) || other.step === 'preparing' ? [] : [other.host]))
-  return listUsersToStopBefore(editor.state, host, leavingHosts).filter((user) => user.host !== host)
+  const { state, policy, outage, now } = editor
+  const hostsOnBattery = editor
+    .hosts()
+    .flatMap((other) => (mayShutDown(state, policy, outage, other.hostPlan, now) ? [other.host] : []))
+  const stranded = listStrandedGuests(state, leavingHosts).filter((guest) => hostsOnBattery.includes(guest.host ?? ''))
+  return listUsersToStopBefore(state, host, leavingHosts, stranded).filter((user) => user.host !== host)
 }
 
 /**

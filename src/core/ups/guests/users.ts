@@ -1,14 +1,17 @@
-import { isKeptForLast, stopsWithNode } from '../../dependencies/order.ts'
+import { isKeptForLast } from '../../dependencies/order.ts'
 import { getDependencies, isAt, listServices, type Place } from '../../dependencies/queries.ts'
 import type { Provider } from '../../state/features/dependencies.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import { countRemainingVotes } from '../ha/quorum.ts'
-import type { RunningGuest } from './progress.ts'
+import { findRemaining, isLeftToNode } from '../remaining.ts'
+import { type RunningGuest, runningGuestsOfHost } from './progress.ts'
+
+export type HostedGuest = RunningGuest & { readonly host?: string }
 
 /** A running guest with its host, and a storage that holds one of its disks. */
-export type StorageUser = RunningGuest & { readonly host?: string; readonly storage: string }
+export type StorageUser = HostedGuest & { readonly storage: string }
 
 type Storage = { readonly cluster?: string; readonly name: string }
 
@@ -54,9 +57,7 @@ export function listUnorderedUsers(state: State, hosts: readonly string[]): read
     const site = state.powerSites[storage.cluster ?? '']
     const provider = storage.providers.find(isStaged)
     if (site === undefined || provider === undefined) return []
-    const nodes = site.nodes.flatMap(({ node, host = '' }) => (hosts.includes(host) ? [node] : []))
-    const votes = countRemainingVotes(site, nodes)
-    if (nodes.length === 0 || votes === undefined || votes.remaining >= votes.required) return []
+    if (!losesQuorumWithout(site, hosts)) return []
     const server = site.guests.find(({ guest }) => isAt(provider, { cluster: site.cluster, guest }))
     const unset = Number.POSITIVE_INFINITY
     // The storage outlasts any other host, unless that one is kept for last.
@@ -68,17 +69,43 @@ export function listUnorderedUsers(state: State, hosts: readonly string[]): read
   })
 }
 
-/** Returns the guests that the plan has to stop before `host`, which is one of the `leavingHosts`. */
+/**
+ * Returns the running guests on the hosts that stay up, if their cluster would lose quorum together with `hosts`.
+ * Nothing could stop them after that, until their node shuts down.
+ */
+export function listStrandedGuests(state: State, hosts: readonly string[]): readonly HostedGuest[] {
+  const stayingHosts = [...(findRemaining(state)?.hosts ?? [])]
+  const leavingHosts = hosts.filter((host) => !stayingHosts.includes(host))
+  return stayingHosts.flatMap((host) => {
+    const guests = runningGuestsOfHost(state, host)
+    const site = state.powerSites[guests[0]?.cluster ?? '']
+    return site !== undefined && losesQuorumWithout(site, leavingHosts)
+      ? guests.map((guest) => ({ ...guest, host }))
+      : []
+  })
+}
+
+function losesQuorumWithout(site: PowerPlanCluster, hosts: readonly string[]): boolean {
+  const nodes = site.nodes.flatMap(({ node, host = '' }) => (hosts.includes(host) ? [node] : []))
+  const votes = countRemainingVotes(site, nodes)
+  return nodes.length > 0 && votes !== undefined && votes.remaining < votes.required
+}
+
+/**
+ * Returns the guests that the plan has to stop before `host`, which is one of the `leavingHosts`. They include the
+ * `stranded` guests, and every guest that uses the storage of another one in the list.
+ */
 export function listUsersToStopBefore(
   state: State,
   host: string,
   leavingHosts: readonly string[],
-): readonly StorageUser[] {
-  const users = new Map<StorageUser['guest'], StorageUser>()
-  const add = (found: readonly StorageUser[]) => {
+  stranded: readonly HostedGuest[],
+): readonly HostedGuest[] {
+  const users = new Map<HostedGuest['guest'], HostedGuest>()
+  const add = (found: readonly HostedGuest[]) => {
     for (const user of found) {
       const place = { cluster: user.cluster, guest: user.guest.guest }
-      if (users.has(user.guest) || stopsWithNode(state, place)) continue
+      if (users.has(user.guest) || isLeftToNode(state, place)) continue
       users.set(user.guest, user)
       add(listStorageUsers(state, place))
     }
@@ -87,6 +114,7 @@ export function listUsersToStopBefore(
     ...listStorageUsers(state, { host }),
     ...listCephUsers(state, leavingHosts),
     ...listUnorderedUsers(state, leavingHosts),
+    ...stranded,
   ])
   return [...users.values()]
 }

@@ -14,6 +14,7 @@ import { setNooutFlag } from '../ha/ceph-flags.ts'
 import { wouldLoseQuorumWithout } from '../ha/quorum.ts'
 import { type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
 import type { OutageEditor } from '../outage-editor.ts'
+import { findRemaining, runsUpsd } from '../remaining.ts'
 import { hasNoSpareRuntime, sharesUps } from '../timing/due.ts'
 import { longestRecentDurationMs, nodeDurationKey, recordDuration } from '../timing/measured-durations.ts'
 import {
@@ -23,6 +24,14 @@ import {
   recheckShutdownDecision,
   type ShutdownDecisionStatus,
 } from './after-blackout.ts'
+import {
+  explainNotStayingUp,
+  findReasonNotToWait,
+  isStayingUp,
+  isWaitingForPrimary,
+  mayStayUp,
+  recordHostStayingUp,
+} from './stay-up.ts'
 import { hasRepliedSince, isVerifiedOff, lastReplyAt, probeHostNow } from './verify-off.ts'
 
 const SHUTDOWN_ACTION_TIMEOUT_MS = 30_000
@@ -62,6 +71,7 @@ function mayContinueShutdown(editor: OutageEditor, host: HostProgress): boolean 
 
 function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
   editor.setHost(host.host, { step: 'running', since: editor.now, ready: undefined })
+  if (editor.outage.loggedOutAt !== undefined) editor.set({ loggedOutAt: undefined })
 }
 
 function getShutdownDecisionStatus(editor: OutageEditor, host: HostProgress): ShutdownDecisionStatus {
@@ -171,11 +181,14 @@ function isDeferredForQuorum(
 }
 
 /**
- * Reports whether any online node of the cluster will keep running. A node keeps running if it has another power source
- * or is not in any shutdown stage. The plan must not cause such a node to fence itself.
+ * Reports whether any online node of the cluster will keep running. A node keeps running if it has another power source,
+ * is not in any shutdown stage or stays up with the watchdog. The plan must not cause such a node to fence itself.
  */
 function hasNodeStayingUp(editor: OutageEditor, cluster: string): boolean {
-  const leavingHosts = new Set(editor.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
+  const stayingHosts = findRemaining(editor.state)?.hosts
+  const leavingHosts = new Set(
+    editor.hosts().flatMap(({ stage, host }) => (stage >= 0 && !stayingHosts?.has(host) ? [host] : [])),
+  )
   return (
     editor
       .getClusterState(cluster)
@@ -212,7 +225,11 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
   if (!stopGuests(editor, host)) return
   if (isWaitingForUpgrade(editor, host)) return
   if (host.ready !== true) editor.setHost(host.host, { ready: true })
-  if (!isNextToShutDown(editor, host) || setNooutFlag(editor, host.cluster) === 'wait') return
+  if (mayStayUp(editor, host))
+    return isShutdownWarranted(editor, host) ? recordHostStayingUp(editor, host) : cancelShutdown(editor, host)
+  if (isWaitingForHaRelease(editor, host) || !isNextToShutDown(editor, host)) return
+  if (setNooutFlag(editor, host.cluster) === 'wait' || isWaitingForPrimary(editor, host)) return
+  const earlyText = explainNotStayingUp(editor, host.host)
   markStageIrreversible(editor, host)
   editor.setHost(host.host, {
     step: 'shutting-down',
@@ -221,10 +238,23 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
     ready: undefined,
     attempt: INITIAL_ATTEMPT,
   })
-  editor.report('power-node-shutting-down', `${host.host} is shutting down${describeGuestOutcome(editor, host)}.`, {
-    host: host.host,
-  })
+  const sentence = `${host.host} is shutting down${describeGuestOutcome(editor, host)}.${earlyText}`
+  editor.report('power-node-shutting-down', sentence, { host: host.host })
   advanceHostShutdown(editor, host.host)
+}
+
+/**
+ * Reports whether an emptied host should wait until HA releases the node watchdogs, because the watchdog's node can stay
+ * up only after that. Such a host waits for as long as that node itself would.
+ */
+function isWaitingForHaRelease(editor: OutageEditor, host: HostProgress): boolean {
+  const stayingHosts = findRemaining(editor.state)?.hosts
+  if (stayingHosts === undefined || editor.cluster(host.cluster).ha !== 'quieting') return false
+  if (!stayingHosts.has(host.host) && !mustShutDownTogether(editor, host)) return false
+  const pendingHosts = hostsStillToShutDown(editor, host)
+  const goneHosts = pendingHosts.filter(({ step }) => step === 'shutting-down')
+  if (wouldLoseQuorumWithout(editor, host.cluster, goneHosts)) return false
+  return pendingHosts.every((other) => findReasonNotToWait(editor, other) === undefined)
 }
 
 /**
@@ -286,7 +316,12 @@ function isNextToShutDown(editor: OutageEditor, host: HostProgress): boolean {
   const isKept = isKeptForLast(editor.state, host)
   if (!isKept && isBatteryAlmostEmpty(editor, host)) return true
   if (mustShutDownTogether(editor, host)) {
-    return hostsStillToShutDown(editor, host).every(({ ready, step }) => ready === true || step === 'shutting-down')
+    // The node that runs upsd may wait for upsmon, and the watchdog has to last until it has sent that node its command.
+    const mustOutlast = (other: HostProgress) =>
+      other.host !== host.host && runsUpsd(editor.state, other.host) && runsWatchdog(editor.state, host.host) === 'yes'
+    return hostsStillToShutDown(editor, host).every(
+      (other) => other.step === 'shutting-down' || (other.ready === true && !mustOutlast(other)),
+    )
   }
   if (isKept) return haveOtherHostsLeft(editor, host) && areKeptHostsReady(editor, host)
   // A host that is deferred for the quorum of its own cluster waits for this stage.
@@ -317,19 +352,27 @@ function isBatteryAlmostEmpty(editor: OutageEditor, host: HostProgress): boolean
   )
 }
 
-/** Returns the other hosts that have yet to go. A host that has hung is not worth the last of the battery. */
+/**
+ * Returns the other hosts that have yet to go, apart from those that stay up. A host that has hung is not worth the last
+ * of the battery.
+ */
 function listOtherPendingHosts(editor: OutageEditor, current: HostProgress): readonly HostProgress[] {
   const isInHurry = isBatteryTooLowToWait(editor, current)
   return editor
     .hosts()
     .filter((other) => !isInHurry || editor.state.liveHosts[other.host]?.verdict !== 'down')
     .filter((other) => other.host !== current.host && other.stage >= 0 && !isShutdownOver(other))
+    .filter((other) => !isStayingUp(editor, other))
     .filter((other) => !isIdle(other) || isShutdownWarranted(editor, other))
 }
 
 /** Reports whether a host will go off without the watchdog's help, or the battery leaves no time to make sure. */
 function isOnItsWayDown(editor: OutageEditor, host: HostProgress): boolean {
-  return host.step === 'shutting-down' && (host.attempt.taken === true || isBatteryAlmostEmpty(editor, host))
+  const isPrimaryLeaving = editor.outage.urgent?.code === 'forced-shutdown' && runsUpsd(editor.state, host.host)
+  return (
+    host.step === 'shutting-down' &&
+    (isPrimaryLeaving || host.attempt.taken === true || isBatteryAlmostEmpty(editor, host))
+  )
 }
 
 /** Reports whether the hosts that are not kept for last are off. In a hurry, it is enough that they are on their way. */

@@ -1,13 +1,14 @@
 import { isKeptForLast } from '../../dependencies/order.ts'
-import { getDependencies } from '../../dependencies/queries.ts'
+import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import type { PowerPlanCluster, PowerPlanNode } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection, memoizeByIdentity } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
-import { groupByShutdownOrder, runningGuestsOfHost } from '../guests/progress.ts'
+import { groupByShutdownOrder, type RunningGuest, runningGuestsOfHost } from '../guests/progress.ts'
 import { countRemainingVotes } from '../ha/quorum.ts'
 import { withOrderedStages } from '../order.ts'
+import { findRemaining, isLeftToNode } from '../remaining.ts'
 import { guestDurationKey, longestRecentDurationMs, nodeDurationKey } from './measured-durations.ts'
 
 /** The time allowed for disarming HA and setting the Ceph flag. */
@@ -107,7 +108,8 @@ export type ShutdownEstimate = {
  */
 export function estimateHostShutdown(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {
   const cache = estimateCache(state.powerSites)(measuredTimesCacheKey(state.learnedTimes))(policy)
-  const estimate = cache.get(hostPlan.host) ?? computeEstimate(state, policy, hostPlan)
+  const estimate =
+    cache.get(hostPlan.host) ?? computeEstimate(state, policy, hostPlan, runningGuestsOfHost(state, hostPlan.host))
   cache.set(hostPlan.host, estimate)
   return estimate
 }
@@ -123,8 +125,46 @@ const estimateCache = memoizeByCollection((_sites: State['powerSites']) =>
 /** Returns a cache key that changes whenever the measured shutdown durations change. */
 const measuredTimesCacheKey = memoizeByCollection((_learned: State['learnedTimes']) => ({}))
 
-function computeEstimate(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {
-  const guests = runningGuestsOfHost(state, hostPlan.host)
+/** Estimates how long the hosts that stay up take to shut down in the end. Returns undefined if none stays up. */
+export function estimateStayingHostsMs(state: State): number | undefined {
+  const { ups } = state.policy
+  const remaining = findRemaining(state)
+  if (ups === undefined || remaining === undefined) return undefined
+  const hostPlans = ups.hosts.filter(({ host }) => remaining.hosts.has(host))
+  return Math.max(0, ...hostPlans.map((hostPlan) => estimateFinalShutdownMs(state, ups, hostPlan)))
+}
+
+/**
+ * Estimates how long a host that has stayed up takes to shut down with the guests that remain on it. If it may be
+ * running other guests as well, they get the longest time that the plan allows.
+ */
+export function estimateFinalShutdownMs(
+  state: State,
+  policy: UpsPolicy,
+  hostPlan: UpsHostPolicy,
+  hasOtherGuests = false,
+): number {
+  // Without quorum, the cluster does not say which guests are running.
+  const guests = Object.values(state.powerSites).flatMap(({ cluster, nodes, guests }) => {
+    const node = nodes.find(({ host }) => host === hostPlan.host)?.node
+    return guests.filter((guest) => guest.node === node && guest.running !== false).map((guest) => ({ cluster, guest }))
+  })
+  // A container that runs only the watchdog stops within seconds, which the node's own time covers.
+  const isOwnContainer = ({ cluster, guest: { guest, downMs } }: RunningGuest) =>
+    guest.startsWith('lxc/') && downMs === undefined && isWatchdogGuest(getDependencies(state), cluster, guest)
+  const slowGuests = guests.filter(
+    (entry) => isLeftToNode(state, { cluster: entry.cluster, guest: entry.guest.guest }) && !isOwnContainer(entry),
+  )
+  const { guestsMs, nodeMs } = computeEstimate(state, policy, hostPlan, slowGuests)
+  return (hasOtherGuests ? policy.guestDeadlineMs : guestsMs) + nodeMs
+}
+
+function computeEstimate(
+  state: State,
+  policy: UpsPolicy,
+  hostPlan: UpsHostPolicy,
+  guests: readonly RunningGuest[],
+): ShutdownEstimate {
   let learned = true
   let guestsMs = 0
   const orderedGuests = guests.map(({ cluster, guest }) => ({ ...guest, cluster }))

@@ -8,8 +8,11 @@ import {
   computeHostBattery,
   findUrgentShutdownReason,
   listOutlastingHosts,
+  lowMarkChargePercent,
+  lowMarkRuntimeMs,
   mayShutDown,
 } from '../battery/runtime.ts'
+import { findRemaining } from '../remaining.ts'
 import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
@@ -42,7 +45,10 @@ export function findStageStartReason(input: StageTimingInput, index: number): St
   if (urgency !== undefined) return urgency
   if (stage === undefined || battery === undefined) return undefined
   return (
-    checkStageThresholds(stage, battery) ?? checkRuntimeBudget(input, index, battery) ?? checkKeptHosts(input, index)
+    checkStageThresholds(stage, battery) ??
+    checkRuntimeBudget(input, index, battery) ??
+    checkLowMark(input, index, battery) ??
+    checkKeptHosts(input, index)
   )
 }
 
@@ -94,6 +100,33 @@ function checkRuntimeBudget(
   }
 }
 
+/**
+ * Checks whether the stage must begin now to finish before the UPS reports a low battery. That matters if the watchdog
+ * stays up, because upsmon then cuts the power. Without a runtime, half of the charge above the low mark may be used.
+ */
+function checkLowMark(input: StageTimingInput, index: number, battery: BatteryStatus): StageStartReason | undefined {
+  const { state, host } = input
+  if (findRemaining(state) === undefined) return undefined
+  const { runtimeMs, chargePercent = 100 } = battery
+  const isDue =
+    runtimeMs === undefined
+      ? chargePercent <= (100 + lowMarkChargePercent(state, host.hostPlan)) / 2
+      : msUntilLowMarkTrigger(input, index, battery) <= 0
+  if (!isDue) return undefined
+  const left =
+    runtimeMs === undefined ? `${Math.round(chargePercent)} % charge` : `${formatDurationText(runtimeMs)} of runtime`
+  return { triggerCode: 'budget', sentence: `${left} left, and the guests must be off before the battery is low` }
+}
+
+/** Returns how long a stage can wait and still finish before the low mark, or infinity if nothing stays up until then. */
+function msUntilLowMarkTrigger(input: StageTimingInput, index: number, battery: BatteryStatus): number {
+  const { state, policy, host } = input
+  const remaining = findRemaining(state)
+  if (remaining === undefined || battery.runtimeMs === undefined) return Number.POSITIVE_INFINITY
+  const needMs = remainingShutdownMs(input, index, (other) => sharesUps(other, host), remaining.hosts)
+  return battery.runtimeMs - lowMarkRuntimeMs(state, host.hostPlan, battery) - needMs - policy.marginMs
+}
+
 /** Checks whether the stage must begin now, so that the battery of a host that is kept for last is large enough. */
 function checkKeptHosts(input: StageTimingInput, index: number): StageStartReason | undefined {
   const kept = findTightestKeptHost(input, index)
@@ -136,11 +169,8 @@ function msUntilStageDue(input: StageTimingInput, index: number): number | undef
  * Estimates the time until the battery level triggers a stage. A stage is triggered by its charge or runtime threshold,
  * or when just enough runtime is left to finish the shutdown.
  */
-function msUntilBatteryThreshold(
-  input: StageTimingInput,
-  index: number,
-  { chargePercent, runtimeMs }: BatteryStatus,
-): number {
+function msUntilBatteryThreshold(input: StageTimingInput, index: number, battery: BatteryStatus): number {
+  const { chargePercent, runtimeMs } = battery
   const { outage, policy } = input
   const plan = outage.stages[index]?.plan
   const keptSpareMs = findTightestKeptHost(input, index)?.spareMs ?? Number.POSITIVE_INFINITY
@@ -155,7 +185,8 @@ function msUntilBatteryThreshold(
       ? needMs + waitMs + Math.max(policy.marginMs, MIN_EARLY_START_WINDOW_MS)
       : 0,
   )
-  return Math.min(keptSpareMs, runtimeMs - dueAtRuntimeMs)
+  const lowMarkMs = msUntilLowMarkTrigger(input, index, battery)
+  return Math.min(keptSpareMs, lowMarkMs, runtimeMs - dueAtRuntimeMs)
 }
 
 /**
@@ -166,17 +197,12 @@ export function spareRuntimeMs(input: StageTimingInput, index: number): number {
   const { outage, host, policy, state, now } = input
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (battery?.runtimeMs === undefined) return 0
-  const { runtimeMs, chargePercent } = battery
-  const lowThresholdsMs = host.hostPlan.units.map((unit) => {
-    const { lowRuntimeMs = 0, lowChargePercent = 0 } = state.liveUps[unit]?.heard ?? {}
-    return Math.max(lowRuntimeMs, chargePercent ? (runtimeMs * lowChargePercent) / chargePercent : 0)
-  })
   const reservedMs =
-    Math.max(...lowThresholdsMs) +
+    lowMarkRuntimeMs(state, host.hostPlan, battery) +
     remainingShutdownMs(input, index) +
     remainingLrmWaitMs(input, index) +
     policy.marginMs
-  return Math.min(runtimeMs - reservedMs, msUntilBatteryThreshold(input, index, battery))
+  return Math.min(battery.runtimeMs - reservedMs, msUntilBatteryThreshold(input, index, battery))
 }
 
 /**
@@ -220,8 +246,10 @@ export function hasNoSpareRuntime(input: StageTimingInput, index: number): boole
   const { state, policy, outage, host, now } = input
   if (findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) !== undefined) return true
   if (checkKeptHosts(input, index) !== undefined) return true
-  const runtimeMs = computeHostBattery(state, policy, outage, host.hostPlan, now)?.runtimeMs
-  return runtimeMs !== undefined && runtimeMs <= remainingShutdownMs(input, index) + policy.marginMs
+  const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
+  if (battery === undefined) return false
+  if (checkLowMark(input, index, battery) !== undefined) return true
+  return battery.runtimeMs !== undefined && battery.runtimeMs <= remainingShutdownMs(input, index) + policy.marginMs
 }
 
 function remainingLrmWaitMs({ state, outage, host, now }: StageTimingInput, index: number): number {
@@ -234,18 +262,20 @@ function remainingLrmWaitMs({ state, outage, host, now }: StageTimingInput, inde
 
 /**
  * Returns the time needed to run the stage at `index` and all later stages. By default, only hosts that share a UPS with
- * `host` are included.
+ * `host` are included. Only the guests count for the `emptiedHosts`.
  */
 function remainingShutdownMs(
   { state, policy, outage, host }: StageTimingInput,
   index: number,
   isIncluded = (other: HostProgress) => sharesUps(other, host),
+  emptiedHosts?: ReadonlySet<string>,
 ): number {
   let needMs = HA_RELEASE_MS
   for (let stageIndex = index; stageIndex < outage.stages.length; stageIndex += 1) {
     const estimates = Object.values(outage.hosts)
       .filter((other) => other.stage === stageIndex && other.step !== 'off' && isIncluded(other))
       .map(({ hostPlan }) => estimateHostShutdown(state, policy, hostPlan))
+      .map((estimate) => (emptiedHosts?.has(estimate.host) ? { ...estimate, nodeMs: 0 } : estimate))
     needMs += stageDurationMs(estimates)
   }
   return needMs

@@ -133,12 +133,14 @@ const distinct = <T extends { name: string }>(all: T[]) => [...new Map(all.map((
 function configurationOf(spec: SiteSpec, home: Home): object {
   const [nodes, circuits, wiring] = [nodesOf(spec), listCircuits(spec), wiringOf(spec)]
   const isOwnNodeLast = spec.watchdog === 'guest' && spec.upsSetUp !== 'later'
+  const login = spec.primary === undefined ? undefined : { username: 'watchdog', password: { env: 'TOKEN' } }
   const ups = {
-    units: circuits.map(({ ups }) => ({ name: ups, upsName: ups, server: serviceAddress(spec, 'upsd') })),
+    units: circuits.map(({ ups }) => ({ name: ups, upsName: ups, server: serviceAddress(spec, 'upsd'), login })),
     hosts: circuits.flatMap(({ ups, nodes }) =>
       nodes.map((host) => ({ host, units: [ups], mac: wiring.length === 0 ? macOf(host) : undefined })),
     ),
     primary: [isOwnNodeLast ? nodeOf(spec, 'watchdog') : 'pve1'],
+    ...(spec.stayUp !== 'no' && { stayUp: true }),
   }
   const pair = { name: home.vmid === undefined ? 'pi' : 'container', endpoints: ['http://192.0.2.79:2379'] }
   return {

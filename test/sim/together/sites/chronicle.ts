@@ -1,5 +1,11 @@
 import { findAddressOwner, isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
-import type { ClusterNode, Guest, HostState, PowerCut } from '../../../../src/lab/world/index.ts'
+import {
+  type ClusterNode,
+  type Guest,
+  type HostState,
+  type PowerCut,
+  readUps,
+} from '../../../../src/lab/world/index.ts'
 import type { Site } from '../site.ts'
 
 export type Cause = 'owner' | 'watchdog' | 'fault' | 'power'
@@ -31,6 +37,8 @@ export class Chronicle {
   pausedUntilMs = 0
   damagedAtMs: number | undefined
   mainsChangedAtMs = 0
+  /** Whether a UPS has reported a low battery in this night. */
+  wasBatteryLow = false
   readonly #site: Site
   readonly #absences = new Map<ClusterNode | Guest, Absence>()
   readonly #before = new Map<ClusterNode, Before>()
@@ -74,6 +82,7 @@ export class Chronicle {
     const { world, cluster } = this.#site
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
+    this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
     for (const node of cluster.nodes) {
       const [before, by] = [this.#before.get(node), cuts.find(({ host }) => host === node.name)?.by]
       if (before !== undefined && by !== undefined) onCut({ node, by, before })

@@ -17,12 +17,22 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     source:
       'power-management-setup.md: "The watchdog\'s machine shuts down last, and its firmware restarts it only if its power was really cut."',
-    applies: (finding) => is(finding, 'not restored', 'own node off'),
+    applies: (finding) =>
+      is(finding, 'not restored', 'own node off', 'low battery without a primary') ||
+      is(finding, 'not restored', 'own node off', 'own node shut down by its owner'),
   },
   {
-    source: '`config check`: the watchdog stops with its node, and "cannot start it or any other host again".',
+    source:
+      '"Not protected yet": "If mains power returns after pve1 has shut down with the watchdog, … everything stays off."',
     applies: (finding, warnings) =>
-      is(finding, 'not restored', 'own guest cannot start') && /cannot start it or any other host/.test(warnings),
+      is(finding, 'not restored', 'own node off') &&
+      /has shut down with the watchdog.*everything stays off/.test(warnings),
+  },
+  {
+    source:
+      'power-management-setup.md: Proxmox starts a watchdog in a guest "only once the firmware has started enough nodes for quorum".',
+    applies: (finding) =>
+      is(finding, 'not restored', 'own guest cannot start') && !is(finding, 'not restored', 'own node off'),
   },
   {
     source: 'install.md: "The container goes down with its node".',

@@ -37,6 +37,8 @@ export type Circumstance =
   | 'firmware stays off'
   | 'Ceph error'
   | 'own node off'
+  | 'own node shut down by its owner'
+  | 'low battery without a primary'
   | 'own node hung'
 
 export type Finding = {

@@ -140,6 +140,10 @@ export class WorldJudge implements Observer {
       'no meter': this.#spec.outlets === 'unmetered',
       'firmware stays off': this.#spec.firmware === 'stays off',
       'own node off': isOwnNode('standby'),
+      'own node shut down by its owner': cluster.nodes.some(
+        (node) => node.name === watchdogs[0]?.guest?.node && chronicle.absenceOf(node)?.by === 'owner',
+      ),
+      'low battery without a primary': chronicle.wasBatteryLow && this.#spec.primary === undefined,
       'own node hung': isOwnNode('hung'),
     }
     return (Object.keys(all) as Circumstance[]).filter((circumstance) => all[circumstance])

@@ -8,13 +8,21 @@ import { WorldJudge } from './judge.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
 import type { Story } from './story.ts'
+import { startPrimary } from './upsmon.ts'
 
 /** By this time the watchdog has read everything once, and its startup grace is over. */
 const DUSK_MS = 3 * MINUTE_MS
 /** The judge looks at the world at least this often, also while no watchdog runs. */
 const TICK_MS = 5_000
 
-export type Night = { readonly findings: readonly Finding[]; readonly diary: readonly string[] }
+export type Night = {
+  readonly findings: readonly Finding[]
+  readonly diary: readonly string[]
+  /** What the owner was warned of in the evening. */
+  readonly warnings: readonly string[]
+  /** The nodes and guests that are down when the owner gets up. */
+  readonly stillDown: readonly string[]
+}
 
 /** Plays a story and the morning after it, and returns the findings that no exception covers. */
 export async function playStory(story: Story, mutate?: (site: Site) => void): Promise<Night> {
@@ -22,10 +30,12 @@ export async function playStory(story: Story, mutate?: (site: Site) => void): Pr
   const [audience, chronicle] = [new Audience(), new Chronicle(site)]
   const [judge, owner] = [new WorldJudge(site, story.site, chronicle, audience), new Owner(site, chronicle)]
   let warnings: readonly string[] = []
+  let stillDown: readonly string[] = []
   try {
     site.observer = judge
     replaceMachine(site, story.site)
     connectChannels(site, audience)
+    if (story.site.primary !== undefined) startPrimary(site, story.site)
     mutate?.(site)
     const tick = () => {
       site.time.after(TICK_MS, tick)
@@ -46,6 +56,9 @@ export async function playStory(story: Story, mutate?: (site: Site) => void): Pr
     }
     await site.pass(600 * MINUTE_MS, () => open === 0)
     await morning(site, judge)
+    stillDown = [...site.cluster.nodes, ...site.cluster.guests].flatMap((each) =>
+      chronicle.absenceOf(each) ? each.name : [],
+    )
     // The owner gets up and starts what is down. Whatever waited for that must then be restored too.
     chronicle.episodeTimesMs.push(site.time.nowMs)
     if (owner.getUp()) await morning(site, judge)
@@ -62,7 +75,7 @@ export async function playStory(story: Story, mutate?: (site: Site) => void): Pr
     const told = [...warnings, ...posts.map(({ text }) => text)].join('\n')
     return EXCEPTIONS.some(({ applies }) => applies(finding, told))
   }
-  return { findings: judge.findings.filter((finding) => !isExcused(finding)), diary: site.diary }
+  return { findings: judge.findings.filter((finding) => !isExcused(finding)), diary: site.diary, warnings, stillDown }
 }
 
 /** Waits until nothing is due any more, and then checks what is left. */

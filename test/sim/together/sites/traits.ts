@@ -24,6 +24,10 @@ const VARIANTS = {
   bootSeconds: { 60: 30, 30: 15, 120: 20, 240: 15, 360: 12, 590: 8 },
   /** The hardware timer of every node. A fragile one has passed its test, but its driver fails at the next boot. */
   timer: { none: 75, proved: 18, fragile: 7 },
+  /** Whether upsmon runs as the primary beside upsd, set up as the manual says. */
+  primary: { none: 35, upsmon: 65 },
+  /** `setup` writes `ups.stayUp`, but older configurations do not have it. */
+  stayUp: { yes: 80, no: 20 },
 } as const
 
 type Variants = typeof VARIANTS
@@ -56,11 +60,13 @@ export function pickWeighted<Key extends string>(random: () => number, weights: 
   return lots[Math.floor(random() * lots.length)] as Key
 }
 
-/** The timer is drawn from `laterRandom`, so that each seed keeps the other traits and the story that it had before. */
+/** These traits are drawn from `laterRandom`, so that each seed keeps the others and the story that it had before. */
+const LATER_TRAITS = ['timer', 'primary', 'stayUp']
+
 export function drawSite(random: () => number, laterRandom: () => number): SiteSpec {
   const drawn = Object.entries(VARIANTS).map(([trait, weights]) => [
     trait,
-    pickWeighted<string>(trait === 'timer' ? laterRandom : random, weights),
+    pickWeighted<string>(LATER_TRAITS.includes(trait) ? laterRandom : random, weights),
   ])
   const spec: SiteSpec = Object.fromEntries(drawn)
   const nodes = nodesOf(spec)
@@ -81,6 +87,8 @@ export function normalize(spec: SiteSpec): SiteSpec {
     battery: upses === 'none',
     upsd: upses === 'none',
     upsSetUp: upses === 'none' || watchdog !== 'guest',
+    primary: upses === 'none',
+    stayUp: upses === 'none' || (watchdog !== 'guest' && watchdog !== 'pair'),
     hub: outlets === 'none',
   }
   const kept = (Object.keys(VARIANTS) as (keyof Traits)[])

@@ -1,0 +1,131 @@
+import { formatDurationText } from '../../format.ts'
+import type { HostProgress } from '../../state/features/ups.ts'
+import { getClusterFeeds } from '../../state/initial.ts'
+import { addMs, elapsedMs } from '../../time.ts'
+import { computeHostBattery, findUrgentShutdownReason, lowMarkRuntimeMs } from '../battery/runtime.ts'
+import { guestKey, runningGuestsOfHost } from '../guests/progress.ts'
+import type { OutageEditor } from '../outage-editor.ts'
+import { findRemaining, findStagedOwnHost, isLeftToNode, runsUpsd } from '../remaining.ts'
+import { estimateFinalShutdownMs } from '../timing/budget.ts'
+
+/** If a UPS without a runtime has not reported a low battery at this charge, it probably never will. */
+const LAST_CHARGE_PERCENT = 5
+/** Proxmox can list a guest as running for a while after it has stopped. */
+const GUEST_STATUS_LAG_MS = 60_000
+/** upsmon polls every five seconds on battery, and sets FSD as soon as it reads a low battery. */
+const FORCED_SHUTDOWN_WAIT_MS = 15_000
+/**
+ * After FSD, the primary waits until its secondaries have logged out, and then for `FINALDELAY`. Only then does it write
+ * its power-down flag (`forceshutdown` in clients/upsmon.c). With NUT's defaults, that takes up to 21 seconds.
+ */
+const POWER_DOWN_FLAG_WAIT_MS = 30_000
+
+/** Reports whether a host whose guests have been stopped may keep running. */
+export function mayStayUp(editor: OutageEditor, host: HostProgress): boolean {
+  const remaining = findRemaining(editor.state)
+  if (remaining?.hosts.has(host.host) !== true) return false
+  return editor
+    .hosts()
+    .filter((other) => remaining.hosts.has(other.host))
+    .every((other) => !mayFenceItself(editor, other) && findReasonNotToWait(editor, other) === undefined)
+}
+
+/** Reports whether a host has been emptied and left running, and need not go yet. */
+export function isStayingUp(editor: OutageEditor, host: HostProgress): boolean {
+  return host.staysUp === true && host.step === 'running' && mayStayUp(editor, host)
+}
+
+function mayFenceItself(editor: OutageEditor, { cluster, step, staysUp }: HostProgress): boolean {
+  // HA is disarmed only when the stage of a host begins.
+  if (step === 'running' && staysUp !== true) return false
+  const { ha } = editor.cluster(cluster)
+  return ha !== 'quiet' && ha !== 'free'
+}
+
+/** Returns why a host that has been emptied cannot wait for the UPS to report a low battery, or undefined if it can. */
+export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): string | undefined {
+  const { state, policy, outage, now } = editor
+  const urgency = findUrgentShutdownReason(state, policy, outage, host.hostPlan, now)
+  if (urgency !== undefined) return urgency.sentence
+  const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
+  if (battery === undefined) return undefined
+  const silentUnit = host.hostPlan.units.find((unit) => state.liveUps[unit]?.reportedProblems.includes('silent'))
+  if (silentUnit !== undefined) return `UPS ${silentUnit} is not responding`
+  const { runtimeMs, chargePercent = 0 } = battery
+  const hasOtherGuests = mayRunOtherGuests(editor, host)
+  const needMs = estimateFinalShutdownMs(state, policy, host.hostPlan, hasOtherGuests)
+  if (hasOtherGuests) {
+    // upsmon may cut the power at the low mark, so the node has to stop these guests before then.
+    const spareMs = (runtimeMs ?? 0) - lowMarkRuntimeMs(state, host.hostPlan, battery) - needMs - policy.marginMs
+    return spareMs > 0 ? undefined : `${host.host} has to stop its other guests before the battery is low`
+  }
+  if (runtimeMs === undefined)
+    return chargePercent > LAST_CHARGE_PERCENT ? undefined : `${Math.round(chargePercent)} % charge left`
+  if (runtimeMs >= needMs) return undefined
+  return `${formatDurationText(runtimeMs)} of runtime left, and shutting ${host.host} down takes ${formatDurationText(needMs)}`
+}
+
+/**
+ * Reports whether a host may be running guests that need not remain. The plan cannot stop a guest that is locked or
+ * whose node has lost quorum, and leaves alone one that a person has started again.
+ */
+function mayRunOtherGuests(editor: OutageEditor, { host, cluster, step, ready, staysUp }: HostProgress): boolean {
+  // The plan is still stopping the guests, or has yet to begin.
+  if (step === 'running' ? staysUp !== true : ready !== true) return false
+  const { state, outage } = editor
+  const site = editor.getClusterState(cluster)
+  const recordedGuests = editor.listHostGuests(host)
+  if (site?.trusted !== true) {
+    const isCluster = site !== undefined || getClusterFeeds(state).peersConfigured.includes(cluster)
+    if (isCluster && recordedGuests.length === 0 && site?.lastRunning === undefined) return true
+    return recordedGuests.some((guest) => guest.step !== 'stopped' && !isLeftToNode(state, guest))
+  }
+  return runningGuestsOfHost(state, host).some(({ guest: { guest } }) => {
+    const stoppedAt = outage.guests[guestKey({ cluster, guest })]?.stoppedAt
+    const isOutdated = stoppedAt !== undefined && elapsedMs(stoppedAt, site.at) < GUEST_STATUS_LAG_MS
+    return !isOutdated && !isLeftToNode(state, { cluster, guest })
+  })
+}
+
+/** Leaves an emptied host running. Its stage is due again once `mayStayUp` no longer holds. */
+export function recordHostStayingUp(editor: OutageEditor, { host, staysUp }: HostProgress): void {
+  editor.setHost(host, { step: 'running', since: editor.now, ready: undefined, staysUp: true })
+  editor.set({ loggedOutAt: undefined })
+  // The runtime that a UPS reports can rise again before the host has received its command.
+  if (staysUp) return
+  editor.report(
+    'power-node-staying-up',
+    `${host} will stay up until the battery is low, so that the watchdog can start everything again if mains power returns.`,
+    { host },
+  )
+}
+
+/** Returns a sentence with a leading space if a host that was to stay up has to go before the battery is low. */
+export function explainNotStayingUp(editor: OutageEditor, name: string): string {
+  const stayingHosts = findRemaining(editor.state)?.hosts
+  if (stayingHosts?.has(name) !== true || editor.outage.urgent !== undefined) return ''
+  const reasons = editor
+    .hosts()
+    .flatMap((host) => (stayingHosts.has(host.host) && findReasonNotToWait(editor, host)) || [])
+  return ` It cannot stay up until the battery is low: ${reasons[0] ?? 'HA has not released the node watchdogs'}.`
+}
+
+/**
+ * Reports whether a host must wait for NUT's primary, which runs on it. upsmon turns the UPS off only after a shutdown
+ * that it has begun itself, and without that no firmware would see its power return. That does not matter if the
+ * watchdog keeps running. The wait ends early if upsd stops responding, because its machine is then going down.
+ */
+export function isWaitingForPrimary(editor: OutageEditor, { host }: HostProgress): boolean {
+  const { state, outage, now } = editor
+  if (findStagedOwnHost(state) === undefined || !runsUpsd(state, host)) return false
+  if (outage.urgent === undefined && !editor.hosts().some(({ staysUp }) => staysUp)) return false
+  if (!Object.values(state.liveUps).some(({ reading }) => reading.hearing === 'heard')) return false
+  const loggedOutAt = outage.loggedOutAt ?? now
+  if (outage.loggedOutAt === undefined) editor.set({ loggedOutAt })
+  const { code, at = loggedOutAt } = outage.urgent ?? {}
+  const endsAt =
+    code === 'forced-shutdown'
+      ? addMs(elapsedMs(at, loggedOutAt) > 0 ? loggedOutAt : at, POWER_DOWN_FLAG_WAIT_MS)
+      : addMs(at, FORCED_SHUTDOWN_WAIT_MS)
+  return !editor.draft.hasReached(endsAt)
+}

@@ -1,0 +1,175 @@
+import { stopsWithNode } from '../dependencies/order.ts'
+import {
+  describeProvider,
+  findHostSubnet,
+  getDependencies,
+  listNeeds,
+  listServices,
+  runsWatchdog,
+} from '../dependencies/queries.ts'
+import { ROUTED } from '../dependencies/subnets.ts'
+import { formatList } from '../format.ts'
+import type { Failure, Result } from '../result.ts'
+import type { DependencyMap, Provider, Service } from '../state/features/dependencies.ts'
+import { memoizeByCollection, memoizeByIdentity } from '../state/memoize.ts'
+import type { Policy } from '../state/policy.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import type { State } from '../state/types.ts'
+import { guestKey } from './guests/progress.ts'
+
+// With `ups.stayUp`, the plan leaves the watchdog running until the battery is low, because nothing else would start
+// the hosts if mains power returned before then. This file says what has to remain, and whether that is possible.
+
+/** The hosts that stay up, and the guests that keep running on them, by a key such as `main/lxc/105`. */
+export type Remaining = { readonly hosts: ReadonlySet<string>; readonly guests: ReadonlyMap<string, Provider> }
+
+/** Returns the host that runs the watchdog, if the plan shuts it down. */
+export function findStagedOwnHost(state: State): string | undefined {
+  return listStagedHosts(state).find((host) => runsWatchdog(state, host) === 'yes')
+}
+
+function listStagedHosts({ policy }: State): readonly string[] {
+  return policy.ups?.stages.flatMap(({ hosts }) => hosts) ?? []
+}
+
+/** Returns what stays up until the battery is low, or undefined if every host goes with its stage. */
+export function findRemaining(state: State): Remaining | undefined {
+  const assessment = state.policy.ups?.stayUp === true ? assessStayingUp(state) : undefined
+  return assessment?.ok === true ? assessment : undefined
+}
+
+/**
+ * Reports whether the plan leaves a guest for its node to stop. If the watchdog stays up, that applies only to the
+ * guests that remain, so the plan itself stops a router or a hub that it can do without.
+ */
+export function isLeftToNode(state: State, place: { readonly cluster: string; readonly guest: string }): boolean {
+  return findRemaining(state)?.guests.has(guestKey(place)) ?? stopsWithNode(state, place)
+}
+
+/**
+ * Returns what would remain with `ups.stayUp`, or why the watchdog could not stay up. Returns undefined if the plan is
+ * not known to shut down the watchdog's host.
+ */
+export function assessStayingUp(state: State): Result<Remaining> | undefined {
+  const cache = assessmentCache(state.powerSites)(getDependencies(state))(state.policy)
+  if (!('site' in cache)) cache.site = assessSite(state)
+  const { site } = cache
+  return (site?.ok === true ? findBatteryObstacle(state, site) : undefined) ?? site
+}
+
+const assessmentCache = memoizeByCollection((_sites: State['powerSites']) =>
+  memoizeByIdentity((_map: DependencyMap) =>
+    memoizeByIdentity((_policy: Policy): { site?: ReturnType<typeof assessStayingUp> } => ({})),
+  ),
+)
+
+function assessSite(state: State): ReturnType<typeof assessStayingUp> {
+  const ownHost = findStagedOwnHost(state)
+  if (ownHost === undefined) return undefined
+  const map = getDependencies(state)
+  const stagedHosts = listStagedHosts(state)
+  const isStaged = ({ host = '', guest }: Provider) => stagedHosts.includes(host) && guest?.isStopped !== true
+  const providers = listNeededServices(state).flatMap((service) => service.providers.filter(isStaged))
+  const hosts = new Set([ownHost, ...providers.flatMap(({ host }) => host ?? [])])
+  const obstacle =
+    providers.map((provider) => findStorageObstacle(state, provider)).find((found) => found !== undefined) ??
+    findHaObstacle(state, hosts)
+  if (obstacle !== undefined) return obstacle
+  // A QDevice keeps its vote for as long as its node runs, also on a node that does not stay up.
+  const qdevices = listServices(map, 'qdevice').flatMap((service) => service.providers)
+  const guests = new Map<string, Provider>()
+  for (const provider of [...providers, ...qdevices]) {
+    const { cluster = '', guest } = provider
+    if (guest !== undefined) guests.set(guestKey({ cluster, guest: guest.id }), provider)
+  }
+  return { ok: true, hosts, guests }
+}
+
+/**
+ * Returns what the watchdog needs in order to read the UPS and to start the first hosts. Without quorum, a guest cannot
+ * be started again, so a router or a hub has to remain if the other hosts cannot be started without it.
+ */
+function listNeededServices(state: State): readonly Service[] {
+  const map = getDependencies(state)
+  const stagedHosts = listStagedHosts(state).flatMap((name) => getPolicyIndex(state.policy).host(name) ?? [])
+  const isAnyHostRouted = stagedHosts.some((host) => findHostSubnet(map, host) === ROUTED)
+  const neededDevices = stagedHosts
+    .filter(({ name }) => runsWatchdog(state, name) !== 'yes' && !canBeWoken(state, name))
+    .flatMap(({ levels }) => levels.flat().map(({ device }) => device))
+  const services = new Set([
+    ...listServices(map, 'watchdog'),
+    ...listServices(map, 'upsd'),
+    ...(isAnyHostRouted ? listServices(map, 'gateway') : []),
+    ...listServices(map, 'power-device').filter(({ name }) => neededDevices.includes(name)),
+  ])
+  // No name server has to remain, because the watchdog remembers addresses.
+  for (const service of services)
+    for (const need of listNeeds(map, service)) if (need.kind !== 'name-server') services.add(need)
+  return [...services]
+}
+
+function canBeWoken({ policy, powerSites }: State, name: string): boolean {
+  const hostPlan = policy.ups?.hosts.find(({ host }) => host === name)
+  const isWakeableNode = Object.values(powerSites).some(({ nodes }) =>
+    nodes.some(({ host, wakeable }) => host === name && wakeable === true),
+  )
+  return hostPlan?.startBy.includes('wake') === true && (hostPlan.mac !== undefined || isWakeableNode)
+}
+
+/** A guest cannot remain if it has a disk on a storage that stops with another host. */
+function findStorageObstacle(state: State, provider: Provider): Failure | undefined {
+  const map = getDependencies(state)
+  const stagedHosts = listStagedHosts(state)
+  for (const { cluster, name, providers } of [...listServices(map, 'storage'), ...(map.cephStorages ?? [])]) {
+    if (cluster !== provider.cluster || provider.guest?.storages.includes(name) !== true) continue
+    const otherHosts = providers.flatMap(({ host = '' }) =>
+      host !== provider.host && stagedHosts.includes(host) ? [host] : [],
+    )
+    if (otherHosts.length === 0) continue
+    return cannotStayUp(
+      `${describeProvider(provider)} has a disk on the storage ${name}, which needs ${formatList(otherHosts)}`,
+      'Move that disk to local storage.',
+    )
+  }
+  return undefined
+}
+
+/** While HA is armed, it keeps its guests running, and a node that loses quorum fences itself. */
+function findHaObstacle({ powerSites }: State, hosts: ReadonlySet<string>): Failure | undefined {
+  const site = Object.values(powerSites).find(
+    ({ nodes, ha }) =>
+      !ha.quiet && ha.way === 'none' && ha.services.length > 0 && nodes.some(({ host = '' }) => hosts.has(host)),
+  )
+  if (site === undefined) return undefined
+  return cannotStayUp(
+    `HA in cluster ${site.cluster} cannot be disarmed`,
+    'Run proxmox-watchdog proxmox role to print the commands that grant access.',
+  )
+}
+
+function findBatteryObstacle(state: State, { hosts }: Remaining): Failure | undefined {
+  const units = state.policy.ups?.hosts.flatMap(({ host, units }) => (hosts.has(host) ? units : [])) ?? []
+  const unit = units.find((name) => {
+    const reading = state.liveUps[name]?.heard ?? state.upsUnits[name]
+    return reading !== undefined && (reading.runtimeMs ?? reading.chargePercent) === undefined
+  })
+  if (unit === undefined) return undefined
+  return cannotStayUp(
+    `UPS ${unit} reports neither its charge nor its runtime`,
+    'If its NUT driver can estimate them, as nutdrv_qx does with `runtimecal`, set that up.',
+  )
+}
+
+function cannotStayUp(reason: string, remedy: string): Failure {
+  return { ok: false, sentence: `It cannot stay up longer, because ${reason}. ${remedy}` }
+}
+
+/** Reports whether upsd, and therefore usually NUT's primary, runs on a host or in one of its guests. */
+export function runsUpsd(state: State, host: string): boolean {
+  const isLoopback = (address: string) => address.startsWith('127.') || address === '::1' || address === 'localhost'
+  return listServices(getDependencies(state), 'upsd').some(({ providers, addresses, hostNames = [] }) =>
+    providers.length > 0
+      ? providers.some((provider) => provider.host === host)
+      : [...addresses, ...hostNames].some(isLoopback) && runsWatchdog(state, host) === 'yes',
+  )
+}

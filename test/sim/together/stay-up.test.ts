@@ -1,0 +1,162 @@
+import { describe, expect, test } from 'vitest'
+import { readUps } from '../../../src/lab/world/index.ts'
+import { MINUTE_MS, type Site } from './site.ts'
+import { playStory } from './sites/night.ts'
+import type { Episode } from './sites/story.ts'
+import type { SiteSpec } from './sites/traits.ts'
+
+/** The recommended installation: three nodes on one UPS, and the watchdog in a container on pve1. */
+const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one' }
+
+/** Plays a power failure that begins in minute 3 of the diary. `prepare` may change the site before the night. */
+async function blackout(spec: SiteSpec, minutes: number, prepare?: (site: Site) => void, ...more: Episode[]) {
+  const story = { site: { ...RECOMMENDED, ...spec }, episodes: [[0, 'blackout', '', minutes], ...more] as Episode[] }
+  let guestsAtLowMark: string[] | undefined
+  const cutWhileRunning = new Set<string>()
+  const night = await playStory(story, (site) => {
+    prepare?.(site)
+    const { world, cluster } = site
+    const look = () => {
+      site.time.after(1_000, look)
+      const running = site.atThisMoment(() => cluster.guests.filter((guest) => guest.running))
+      if (readUps(world, site.ups).status.includes('LB')) guestsAtLowMark ??= running.map(({ name }) => name)
+      for (const { host, by, previousHostState: state } of world.cuts)
+        if (by === 'battery' && state !== 'standby') cutWhileRunning.add(host)
+    }
+    look()
+  })
+  expect(night.findings).toEqual([])
+  const minuteOf = (text: string) => Number.parseInt(night.diary.find((line) => line.includes(text)) ?? '', 10) - 3
+  const text = night.diary.join('\n')
+  expect(text).not.toContain('fences itself')
+  return { ...night, text, minuteOf, guestsAtLowMark, cutWhileRunning: [...cutWhileRunning] }
+}
+
+const upsSays = (variables: Record<string, string>) => (site: Site) =>
+  void site.act({ kind: 'ups-says', ups: 'ups', variables })
+const atMinute = (minutes: number, work: (site: Site) => unknown) => (site: Site) =>
+  void site.sleep((3 + minutes) * MINUTE_MS).then(() => work(site))
+
+describe('if mains power returns before the battery is low', () => {
+  test.each<[string, SiteSpec]>([
+    ['three nodes with HA', { ha: 'yes' }],
+    ['a single node', { nodes: '1', battery: 'large' }],
+    ['two nodes without a QDevice, whose HA cannot be disarmed at once', { nodes: '2', ha: 'yes', version: '8.4' }],
+    [
+      'three nodes whose router and name server are guests',
+      { router: 'guest', nameServer: 'guest', on: { nameServer: 'pve2' } },
+    ],
+    ['nodes behind a router that is a guest', { router: 'guest', subnets: 'all nodes apart' }],
+    ['three nodes whose outlets need a hub on another node', { hub: 'guest', on: { hub: 'pve2' } }],
+    ['three nodes with upsd on another node', { upsd: 'node', on: { upsd: 'pve3' } }],
+  ])('the watchdog stays up and restores %s', async (_title, spec) => {
+    const night = await blackout(spec, spec.nodes === '1' ? 18 : 20)
+    expect(night.text).toContain('power-node-staying-up: pve1')
+    expect(night.text).not.toContain('the machine of the watchdog stops')
+    expect(night.stillDown).toEqual([])
+    expect(night.warnings.join('\n')).not.toContain('everything stays off')
+  })
+
+  test('the site comes back although the watchdog was restarted without quorum', async () => {
+    const night = await blackout({}, 25, undefined, [10, 'restart'], [18, 'restart'])
+    expect(night.text).not.toContain('the machine of the watchdog stops')
+    expect(night.stillDown).toEqual([])
+  })
+
+  test('the guests of the watchdog’s node are started even if quorum returns hours later', async () => {
+    const night = await blackout({ nodes: '2', firmware: 'stays off' }, 17, undefined, [90, 'button'])
+    expect(night.stillDown).toEqual([])
+  })
+
+  test('a configuration without `stayUp` keeps its times, and its owner is offered the change', async () => {
+    const night = await blackout({ stayUp: 'no' }, 25)
+    expect(night.minuteOf('pve1 is shutting down')).toBe(15)
+    expect(night.stillDown).toContain('pve1')
+    expect(night.warnings.join('\n')).toContain('With `ups.stayUp`, it stays up until the battery is low.')
+  })
+})
+
+describe('if the battery gets low', () => {
+  test.each<[string, SiteSpec, string[]]>([
+    ['on another machine', {}, ['dogbox']],
+    ['on the watchdog’s node', { upsd: 'node', router: 'guest' }, ['dogbox']],
+    ['on another node', { upsd: 'node', on: { upsd: 'pve2' } }, ['dogbox']],
+    ['in a guest', { upsd: 'guest' }, ['dogbox', 'nutsrv']],
+    ['on a node that cannot stay up alone', { upsd: 'node', ha: 'yes', version: '8.4', battery: 'small' }, ['dogbox']],
+  ])('a primary %s turns the UPS off, and the firmware starts the site', async (_title, spec, remaining) => {
+    const night = await blackout({ ...spec, primary: 'upsmon' }, spec.battery === 'small' ? 18 : 42)
+    expect(night.guestsAtLowMark).toEqual(remaining)
+    expect(night.text).toContain('upsmon writes its power-down flag')
+    expect(night.minuteOf('has turned its load off') - night.minuteOf('ups-low-battery')).toBeLessThanOrEqual(2)
+    expect(night.cutWhileRunning).toEqual([])
+    expect(night.stillDown).toEqual([])
+  })
+
+  test('without a primary, the watchdog shuts its own node down', async () => {
+    const night = await blackout({ upsd: 'node' }, 40)
+    expect(night.minuteOf('pve1 is shutting down') - night.minuteOf('ups-low-battery')).toBeOneOf([0, 1])
+  })
+
+  test('the other guests are off before an early low mark', async () => {
+    const lowAtHalf = (site: Site) => {
+      Object.assign(site.ups, { lowBatteryPercent: 55 })
+      upsSays({ 'battery.charge.low': '55' })(site)
+    }
+    const night = await blackout({ nodes: '1', primary: 'upsmon' }, 14, lowAtHalf)
+    expect(night.guestsAtLowMark).toEqual(['dogbox'])
+  })
+
+  test('the other guests are off before the low mark of a UPS that reports only its charge', async () => {
+    const night = await blackout(
+      { nodes: '1', battery: 'small', primary: 'upsmon' },
+      12,
+      upsSays({ 'battery.runtime': '0' }),
+    )
+    expect(night.guestsAtLowMark).toEqual(['dogbox'])
+    expect(night.stillDown).toEqual([])
+  })
+
+  test('a node whose guest cannot be stopped shuts down before the low mark', async () => {
+    const lockWebshop = (site: Site) => Object.assign(site.cluster.guests[0] ?? {}, { lock: 'backup' })
+    const story = { site: RECOMMENDED, episodes: [[0, 'blackout', '', 30]] as Episode[] }
+    const text = (await playStory(story, lockWebshop)).diary.join('\n')
+    expect(text).toContain('pve1 has to stop its other guests before the battery is low')
+    expect(text).not.toContain('ups-low-battery')
+  })
+})
+
+describe('the watchdog’s node does not wait for a low battery', () => {
+  test('after a forced shutdown', async () => {
+    const night = await blackout(
+      { primary: 'upsmon' },
+      22,
+      atMinute(18, (site) => site.act({ kind: 'ups-fsd', ups: 'ups' })),
+    )
+    expect(night.minuteOf('pve1 is shutting down')).toBe(18)
+    expect(night.stillDown).toEqual([])
+  })
+
+  test('if the UPS reports neither charge nor runtime', async () => {
+    const night = await blackout({}, 17, upsSays({ 'battery.runtime': '0', 'battery.charge': '' }))
+    expect(night.minuteOf('pve1 is shutting down')).toBe(15)
+    expect(night.warnings.join('\n')).toContain('UPS ups reports neither its charge nor its runtime')
+  })
+
+  test('once the UPS has stopped responding', async () => {
+    const story = { site: RECOMMENDED, episodes: [[0, 'blackout', '', 20]] as Episode[] }
+    const { diary } = await playStory(
+      story,
+      atMinute(17, (site) => site.act({ kind: 'ups-silent', ups: 'ups' })),
+    )
+    expect(diary.join('\n')).toMatch(
+      /^20:\d\d .*It cannot stay up until the battery is low: UPS ups is not responding/m,
+    )
+  })
+
+  test('if the watchdog’s disk is on Ceph', async () => {
+    const onCeph = (site: Site) => Object.assign(site.watchdog.guest ?? {}, { storage: 'shared' })
+    const night = await blackout({ storage: 'ceph 3/2' }, 17, onCeph)
+    expect(night.minuteOf('pve1 is shutting down')).toBeLessThanOrEqual(15)
+    expect(night.warnings.join('\n')).toContain('has a disk on the storage shared, which needs pve2 and pve3')
+  })
+})
