@@ -40,6 +40,17 @@ export function detectHaTransition(model: ClusterModel): HaTransition {
   )
 }
 
+/**
+ * Reports whether HA will count as busy until a person acts: its status cannot be read, or a service waits in `recovery`
+ * because no node can take it.
+ */
+export function isHaStuck({ ha, nodes }: ClusterModel): boolean {
+  if (ha?.fresh === true) return ha.value.services.some(({ state }) => state === 'recovery')
+  return nodes.some(
+    ({ online, errors }) => online === true && errors.ha !== undefined && errors.ha.code !== 'not-supported',
+  )
+}
+
 function haTransitionFromStatus(ha: HaStatus, isOnline: (node: string) => boolean): HaTransition {
   const movingServices = ha.services.filter(({ state }) => MOVING_SERVICE_STATES.has(state))
   const lostNodes = Object.keys(ha.nodeStates).filter((node) => LOST_NODE_STATES.has(ha.nodeStates[node] ?? ''))

@@ -3,7 +3,7 @@ import { addMs, elapsedMs, type Instant } from '../time.ts'
 import type { CleanStop } from './clean-stops.ts'
 import { describeCriticalTasksByNode } from './critical-tasks.ts'
 import { DEFAULT_POLL_MS } from './freshness.ts'
-import { detectHaTransition } from './ha-transition.ts'
+import { detectHaTransition, isHaStuck } from './ha-transition.ts'
 import { type ClusterHost, findUnmatchedHosts, matchNodesToHosts } from './host-matching.ts'
 import { buildClusterModel } from './model.ts'
 import type { ClusterModel, NodeModel } from './model-types.ts'
@@ -90,6 +90,7 @@ export function buildPeerViewFromModel(
     members: hostsMatching(({ online }) => online === true),
     viewsDisagree: uncertaintyReason,
     haBusy: busy,
+    ...(isHaStuck(model) && { isHaStuck: true }),
     fencedNodes: toHosts(fencedNodes),
     ...(selfFencing.length > 0 && { selfFencing }),
     // The hosts whose loss would leave the cluster without quorum. Offline hosts are never listed, because they do not

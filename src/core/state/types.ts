@@ -355,6 +355,8 @@ export type ClusterPeerStatus = {
   /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly viewsDisagree?: string
   readonly haBusy?: string
+  /** Whether `haBusy` is not expected to end by itself. */
+  readonly isHaStuck?: boolean
   /**
    * The hosts that HA is fencing. The `ha-transition` safety guard does not apply to these hosts, because HA is
    * expected to react to their failure.

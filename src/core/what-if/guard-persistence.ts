@@ -2,7 +2,7 @@ import { getUnmatchedReason } from '../cluster/host-matching.ts'
 import type { GuardCode } from '../codes.ts'
 import { describeLookalikeGuests, getDependencies, RUNS_IN_REMEDY } from '../dependencies/queries.ts'
 import { findSelfCutObstacle } from '../guards/own-host.ts'
-import { getRoundState } from '../state/initial.ts'
+import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 
@@ -34,7 +34,6 @@ const PERSISTENCE: Readonly<
   'network-rescue': BRIEF,
   'self-reset': BRIEF,
   rebooting: BRIEF,
-  'ha-transition': BRIEF,
   'cycle-in-flight': BRIEF,
   'former-leader': BRIEF,
 
@@ -83,6 +82,13 @@ const PERSISTENCE: Readonly<
   storm: lasting(
     'Bring back the hosts that are down, or put them into maintenance. Give hosts that fail together with another one a `cluster` of their own.',
   ),
+  'ha-transition': (state, { cluster }) =>
+    getClusterFeeds(state).peers[cluster]?.isHaStuck === true
+      ? {
+          ...lasting('Run ha-manager status on a node, and proxmox-watchdog proxmox check.'),
+          reason: 'the status of HA cannot be read, or HA cannot finish recovering a guest',
+        }
+      : BRIEF,
   'split-brain-risk': lasting('Check the cluster network, and run pvecm status on each node.'),
   'storage-hold': lasting('Repair the storage, or disable it if it is no longer used.'),
   alone: (state) =>

@@ -385,6 +385,17 @@ describe('the predicted power cycle', () => {
     ])
   })
 
+  test.each([
+    ['migrate', 'delayed', 0],
+    ['recovery', 'blocked', 1],
+  ])('an HA guest in the state %s leaves the power cycle of another node %s', (state, outcome, entries) => {
+    const site = siteWith([WEB])
+    site.edit = (path, data) =>
+      path.includes('/ha/status/') ? JSON.parse(JSON.stringify(data).replaceAll('"started"', `"${state}"`)) : data
+    expect(codesOf(site.predict('pve3'))).toEqual([outcome, 'ha-transition'])
+    expect(listUnprotected(site.input())).toHaveLength(entries)
+  })
+
   test('5,000 hosts that are not nodes share one assessment, while each node has its own', () => {
     const { state, now } = siteWith([DNS]).input()
     const [node] = state.policy.hosts
