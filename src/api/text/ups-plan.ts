@@ -13,14 +13,22 @@ export function formatForecastTitle(forecast: Forecast): string {
 }
 
 /** Describes a shutdown stage, such as `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
-export function describeShutdownStage(stage: StagePolicy): string {
+export function describeShutdownStage(stage: StagePolicy, stayingHosts: ReadonlySet<string> = new Set()): string {
   const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
   const conditions = [
     ...(afterMs === undefined ? [] : [`after ${formatDurationText(afterMs)}`]),
     ...(chargeBelowPercent === undefined ? [] : [`below ${chargeBelowPercent} % charge`]),
     ...(runtimeBelowMs === undefined ? [] : [`with less than ${formatDurationText(runtimeBelowMs)} left`]),
   ]
-  return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${describeShutdownTargets(stage)}.`
+  const { emptied = [], leaving = [] } = Object.groupBy(stage.hosts, (host) =>
+    stayingHosts.has(host) ? 'emptied' : 'leaving',
+  )
+  const hasTargets = emptied.length === 0 || leaving.length + stage.shedTags.length > 0
+  const actions = [
+    ...(hasTargets ? [describeShutdownTargets({ ...stage, hosts: leaving })] : []),
+    ...(emptied.length === 0 ? [] : [`the other guests on ${formatList(emptied)} shut down`]),
+  ]
+  return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${actions.join(', and ')}.`
 }
 
 export function describeShutdownTargets({ shedTags, hosts }: StagePolicy): string {

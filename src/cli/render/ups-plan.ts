@@ -107,11 +107,12 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
   return renderTable(titles, rows, canvas)
 }
 
-function powerOffTimeCell({ offAfterMs, lostPowerAfterMs }: ForecastHost) {
+function powerOffTimeCell({ offAfterMs, lostPowerAfterMs, staysUp }: ForecastHost) {
   if (lostPowerAfterMs !== undefined) {
     return { text: `${formatDurationText(lostPowerAfterMs)}, power lost`, style: 'red' as const }
   }
-  return offAfterMs === undefined ? '' : formatDurationText(offAfterMs)
+  if (offAfterMs === undefined) return staysUp ? 'low battery' : ''
+  return formatDurationText(offAfterMs)
 }
 
 function clusterLines(forecast: ForecastCluster, { paint, columns }: Canvas): string[] {

@@ -8,6 +8,7 @@ import { runsWatchdog } from '../../core/dependencies/queries.ts'
 import { formatDurationText, formatList } from '../../core/format.ts'
 import type { State } from '../../core/state/types.ts'
 import { explainOrder, withOrderedStages } from '../../core/ups/order.ts'
+import { findRemaining } from '../../core/ups/remaining.ts'
 import { estimateStayingHostsMs } from '../../core/ups/timing/budget.ts'
 import { StepSkippedError, splitList } from './dialogue.ts'
 import { OPTIONS_BY_OPTIONAL_STEP } from './options.ts'
@@ -102,7 +103,7 @@ function showStages(session: SetupSession, runningState: State | undefined): voi
   if (configured === undefined || configured.stages.length === 0) return
   const policy = state === undefined ? configured : withOrderedStages(state, configured)
   const stages = [
-    ...policy.stages.map(describeShutdownStage),
+    ...policy.stages.map((stage) => describeShutdownStage(stage, state && findRemaining(state)?.hosts)),
     ...(state === undefined ? explainStayingUp(session) : explainOrder(state, policy)),
   ]
   session.dialogue.print(
@@ -117,7 +118,9 @@ function showStages(session: SetupSession, runningState: State | undefined): voi
 function explainStayingUp(session: SetupSession): readonly string[] {
   if (session.configuration().ups?.policy.stayUp !== true) return []
   const host = findLocalHost(session) ?? 'a host that runs the watchdog'
-  return [`At its stage, ${host} only shuts down its other guests. It stays up until the battery is low.`]
+  return [
+    `At its stage, or before quorum is lost, ${host} only shuts down its other guests. It stays up until the battery is low.`,
+  ]
 }
 
 function describeUps({ description, variables }: DiscoveredUps): string {

@@ -89,15 +89,13 @@ function describeBattery({ state }: ProblemContext, stored: StoredUpsState): str
 }
 
 /** Says beforehand that the watchdog will stop too, because it cannot send a message once its own host goes down. */
-function describeOwnShutdown({ state }: ProblemContext, { hosts, dryRun }: PowerOutage): string | undefined {
+function describeOwnShutdown({ state }: ProblemContext, { hosts, dryRun, urgent }: PowerOutage): string | undefined {
   const stagedHosts = Object.values(hosts).flatMap(({ host, stage }) => (stage < 0 ? [] : [host]))
   const ownHost = stagedHosts.find((host) => runsWatchdog(state, host) === 'yes')
   if (ownHost === undefined || dryRun || getRoundState(state).pair !== undefined) return undefined
-  const condition =
-    findRemaining(state) === undefined
-      ? `If the watchdog has to stop with ${ownHost}`
-      : `${ownHost} will stay up until the battery is low. If the watchdog then has to stop`
-  return `${condition}, it cannot start anything again. Should ${formatNameList(stagedHosts)} then stay off after mains returns, press the power button.`
+  if (findRemaining(state) !== undefined && urgent === undefined)
+    return `${ownHost} will stay up without its other guests, and the watchdog will start everything again if mains returns before the battery is low. If the hosts stay off after a longer failure, press their power buttons.`
+  return `If the watchdog has to stop with ${ownHost}, it cannot start anything again. Should ${formatNameList(stagedHosts)} then stay off after mains returns, press the power button.`
 }
 
 function listHostsInSteps({ hosts }: PowerOutage, ...steps: readonly OutageHostStep[]): readonly string[] {

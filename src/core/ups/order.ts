@@ -80,7 +80,10 @@ export function explainOrder(state: State, { stages }: UpsPolicy): readonly stri
       listUnorderedUsers(state, hostsOff),
       'because guests cannot be stopped in order once quorum is lost. A guest may stay up if it shares a node with the guest that serves its storage, and has a higher startup order',
     )
-    explainUsers(listStrandedGuests(state, hostsOff), 'because the plan cannot stop guests once quorum is lost')
+    explainUsers(
+      listStrandedGuests(state, hostsOff),
+      'because the cluster no longer reports its guests once quorum is lost',
+    )
   }
   return sentences
 }
@@ -114,8 +117,8 @@ function explainStayingUp({ guests }: Remaining, host: string): string {
   const names = [...guests.values()].flatMap((provider) =>
     provider.host === host && provider.guest !== undefined ? [formatGuestName(provider.guest)] : [],
   )
-  const guestsText = names.length === 0 ? 'without its guests' : `with only ${formatList(names)}`
-  return `In that stage, ${host} only shuts down its guests. It stays up ${guestsText} until the battery is low.`
+  const guestsText = names.length === 0 ? 'without any guest' : `with only ${formatList(names)}`
+  return `${host} stays up ${guestsText} until the battery is low. Its other guests shut down in that stage, or before quorum is lost.`
 }
 
 function describeOtherRole(state: State, host: string): string {

@@ -12,7 +12,8 @@ import { estimateFinalShutdownMs } from './timing/budget.ts'
 export type ReturnOutlook = {
   /** False if there is a time at which mains power could return without everything being started. */
   readonly byItself: boolean
-  readonly sentences: readonly string[]
+  /** The first sentence is the verdict, and the others say when the site would not come back. */
+  readonly sentences: readonly [string, ...string[]]
 }
 
 /** Why the watchdog would stop before the battery is low, and whether `ups.stayUp` would prevent that. */
@@ -41,8 +42,8 @@ export function assessReturn(state: State): ReturnOutlook | undefined {
   const remaining = findRemaining(state)
   const how =
     remaining === undefined
-      ? 'The watchdog starts the hosts, provided that its own machine keeps running or boots when power returns.'
-      : `${formatList([...remaining.hosts])} will stay up until the battery is low. After that, it comes back only if NUT’s primary turns the UPS off and the firmware boots when power returns.`
+      ? 'For that, the watchdog’s own machine must keep running or boot when power returns.'
+      : `${formatList([...remaining.hosts])} will stay up until the battery is low. After that, NUT’s primary must turn the UPS off, and the firmware must boot when power returns.`
   return { byItself: true, sentences: ['The site comes back by itself after a power failure.', how] }
 }
 

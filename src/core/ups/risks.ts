@@ -142,7 +142,7 @@ function hostRisks(
     const when =
       finalMs === undefined
         ? 'last.'
-        : `last, when the battery is low. That takes ${formatDurationText(finalMs)}, so the primary upsmon needs a HOSTSYNC of at least ${Math.ceil(finalMs / 1_000)}, and the watchdog needs a \`login\` for it to wait.`
+        : `last, when the battery is low. That takes ${formatDurationText(finalMs)}, which the HOSTSYNC of the primary upsmon must cover.`
     const sentence = `${host} runs the watchdog, so it will shut down ${when} It can only restart automatically if its power is cut and restored. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
   } else if (restartMethod?.kind === 'nothing') {

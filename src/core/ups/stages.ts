@@ -164,7 +164,7 @@ function beginStage(
   const actions = [
     ...(shedTags.length === 0 ? [] : [`shutting down guests tagged ${formatList(shedTags)}`]),
     ...(names.length === 0 ? [] : [`shutting down ${formatList(names)}, guests first`]),
-    ...(emptied.length === 0 ? [] : [`shutting down the guests on ${formatList(emptied)}`]),
+    ...(emptied.length === 0 ? [] : [`keeping ${formatList(emptied)} up without other guests`]),
   ].join('; ')
   if (due.triggerCode === 'budget' && stage.plan.afterMs !== undefined) {
     edit.report(

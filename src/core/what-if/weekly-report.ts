@@ -77,6 +77,9 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     ['down', 'wedged'].includes(state.liveHosts[name]?.verdict ?? ''),
   )
   const awayHosts = downHosts.filter((host) => isExpectedAway(state, host, input.now))
+  const outlook = assessReturn(state)
+  // An owner who has set `stayUp: false` has made the choice, and is only reminded of it.
+  const needsAttention = outlook?.byItself === false && state.policy.ups?.stayUp !== false
   const concerns = [
     ...downHosts
       .filter((host) => !awayHosts.includes(host))
@@ -84,6 +87,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     ...firing.filter(({ muted }) => muted === undefined).map(toConcern),
     ...listPredictedConcerns(input.predictions.filter(({ host }) => !downHosts.some(({ name }) => name === host))),
     ...risks.flatMap(({ grave, sentence }) => (grave ? [{ severity: 'critical', sentence }] : [])),
+    ...(needsAttention ? [{ severity: 'warning', sentence: outlook.sentences[0] }] : []),
     ...findings.filter((finding) => !isUnwanted(finding)),
   ]
   const attention = toSentences(
@@ -101,7 +105,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
       awayHosts.length > 0 && `Off on purpose: ${formatTruncatedNames(awayHosts)}.`,
     ],
     [describeProofs(state), describeTimers(input), ...describeBatteries(state)],
-    assessReturn(state)?.sentences ?? [],
+    outlook?.sentences.slice(needsAttention ? 1 : 0) ?? [],
     [describeBackups(input), describeUpdates(input.nodes)],
     [`This week: ${describeEvents(input.events)}.`],
   ].flatMap((sentences) => sentences.filter(Boolean).join(' ') || [])

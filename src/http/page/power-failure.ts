@@ -5,6 +5,7 @@ import type { PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { withOrderedStages } from '../../core/ups/order.ts'
+import { findRemaining } from '../../core/ups/remaining.ts'
 import { upcomingStages } from '../../core/ups/timing/due.ts'
 import { mapDefined } from '../views/timestamps.ts'
 import { buildUpsStatus } from '../views/ups.ts'
@@ -20,7 +21,12 @@ export function buildUpsSection(state: State, now: Instant): OverviewSections['u
     tone: TONE_BY_POWER_SOURCE[unit.supply === 'mains' && !unit.heard ? 'unknown' : unit.supply],
     since: mapDefined(unit.since, (since) => toStableTimestamp(since, now)),
   }))
-  return { units, plan: withOrderedStages(state, ups).stages.map(describeShutdownStage) }
+  return {
+    units,
+    plan: withOrderedStages(state, ups).stages.map((stage) =>
+      describeShutdownStage(stage, findRemaining(state)?.hosts),
+    ),
+  }
 }
 
 export function buildPowerFailureSection(state: State, now: Instant): OverviewSections['powerFailure'] {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { forecastOutage } from '../../../src/core/plan/ups/forecast.ts'
 import { readUps } from '../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from './site.ts'
 import { playStory } from './sites/night.ts'
@@ -55,6 +56,17 @@ describe('if mains power returns before the battery is low', () => {
     expect(night.text).not.toContain('the machine of the watchdog stops')
     expect(night.stillDown).toEqual([])
     expect(night.warnings.join('\n')).not.toContain('everything stays off')
+  })
+
+  test('`ups plan` foresees that the site comes back, also when asked without quorum', async () => {
+    const forecasts: unknown[] = []
+    const ask = ({ watchdog: { daemon } }: Site) => {
+      const { comesBack, hosts, timeline } = (daemon && forecastOutage(daemon.state(), daemon.now())) ?? {}
+      forecasts.push([comesBack?.byItself, hosts?.[0]?.offAfterMs, timeline?.at(-1)?.sentence.split('. ').at(-1)])
+    }
+    await blackout({ ha: 'yes' }, 17, (site) => [-0.5, 16].map((minute) => atMinute(minute, ask)(site)))
+    const expected = [true, undefined, 'Everything that was running before is running again.']
+    expect(forecasts).toEqual([expected, expected])
   })
 
   test('the site comes back although the watchdog was restarted without quorum', async () => {

@@ -3,7 +3,7 @@ import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { HOUR_MS, type Instant } from '../../time.ts'
 import { computeUpsLoadShares, type UpsLoadShares } from '../../ups/battery/load.ts'
-import { ASSUMED_LOW_CHARGE_PERCENT, ASSUMED_LOW_RUNTIME_MS } from '../../ups/battery/runtime.ts'
+import { ASSUMED_LOW_MARK } from '../../ups/battery/runtime.ts'
 
 /** The assumed time to recharge an empty battery. Manufacturers state three to eight hours. */
 export const ASSUMED_CHARGING_MS = 5 * HOUR_MS
@@ -75,7 +75,7 @@ export class BatteryModel {
   }
 
   #isLow(chargePercent: number | undefined, runtimeMs: number | undefined): boolean {
-    const { lowChargePercent = ASSUMED_LOW_CHARGE_PERCENT, lowRuntimeMs = ASSUMED_LOW_RUNTIME_MS } =
+    const { lowChargePercent = ASSUMED_LOW_MARK.chargePercent, lowRuntimeMs = ASSUMED_LOW_MARK.runtimeMs } =
       this.#initialReading ?? {}
     const hasChargeReading = this.#initialReading?.chargePercent !== undefined && chargePercent !== undefined
     return (

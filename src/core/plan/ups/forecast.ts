@@ -10,6 +10,7 @@ import { DAY_MS, type Instant } from '../../time.ts'
 import { runningGuestsOfHost } from '../../ups/guests/progress.ts'
 import { countRemainingVotes } from '../../ups/ha/quorum.ts'
 import { explainOrder, withOrderedStages } from '../../ups/order.ts'
+import { findRemaining } from '../../ups/remaining.ts'
 import { assessReturn } from '../../ups/return-outlook.ts'
 import { estimateHostShutdown } from '../../ups/timing/budget.ts'
 import { bootDurationKey, guestDurationKey, longestRecentDurationMs } from '../../ups/timing/measured-durations.ts'
@@ -158,6 +159,7 @@ function buildHostForecast(state: State, policy: UpsPolicy, run: ForecastRun, ho
   return {
     ...estimateHostShutdown(state, policy, hostPolicy as NonNullable<typeof hostPolicy>),
     stage,
+    staysUp: findRemaining(state)?.hosts.has(host) || undefined,
     offAfterMs,
     lostPowerAfterMs: run.site.powerLostAtMs(host),
     backAfterMs,

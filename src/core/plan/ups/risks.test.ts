@@ -3,6 +3,7 @@ import type { NightOptions, PowerNight } from '../../../../test/sim/power/power-
 import { haTwo, night, three } from '../../../../test/sim/power/story.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
+import { assessReturn } from '../../ups/return-outlook.ts'
 import { listPlanRisks } from '../../ups/risks.ts'
 
 const risksOf = (site: PowerNight) => listPlanRisks(site.state, site.policy.ups as UpsPolicy)
@@ -83,5 +84,31 @@ describe('risks of the power failure plan', () => {
 
   it('a battery that is too small for the whole shutdown is reported as a risk', () => {
     expect(codes({ world: { ...three, batteryS: 600 } })).toEqual(['too-short rack'])
+  })
+})
+
+describe('whether the site comes back by itself', () => {
+  const outlookOf = (options: Partial<NightOptions>) => assessReturn(night(options).state)
+
+  it('a watchdog outside the site starts it, unless nothing can start a host', () => {
+    expect(outlookOf({})?.byItself).toBe(true)
+    expect(outlookOf({ fed: { pve2: { startBy: ['firmware'] } } })).toMatchObject({
+      byItself: false,
+      sentences: [expect.any(String), 'If mains power returns before the UPS cuts its output, nothing starts pve2.'],
+    })
+  })
+
+  it('a watchdog on a node starts it only with `stayUp`', () => {
+    expect(outlookOf({ runsHere: 'pve1' })?.sentences.join(' ')).toMatch(/may stay off.* With `ups.stayUp`/)
+    expect(outlookOf({ runsHere: 'pve1', ups: { stayUp: true } })).toMatchObject({
+      byItself: true,
+      sentences: [expect.any(String), expect.stringContaining('NUT’s primary must turn the UPS off')],
+    })
+  })
+
+  it('a node that needs longer than the low battery lasts cannot wait for it', () => {
+    const outlook = outlookOf({ runsHere: 'pve1', ups: { stayUp: true, nodeDownMs: 3_000_000 } })
+    expect(outlook?.byItself).toBe(false)
+    expect(outlook?.sentences[1]).toContain('`override.battery.runtime.low = 3000`')
   })
 })

@@ -1,10 +1,12 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
 import type { ActionResult, PlanAction } from '../../state/features/cluster-actions.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import type { ClusterPeerStatus, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { Instant } from '../../time.ts'
+import { guestKey } from '../../ups/guests/progress.ts'
 import {
   bootDurationKey,
   guestDurationKey,
@@ -58,10 +60,17 @@ export class SiteModel {
       this.#sites.set(site.cluster, site)
       this.#guests.set(
         site.cluster,
-        site.guests.map((guest) => ({ ...guest })),
+        site.guests.map((guest) => ({ ...guest, running: guest.running ?? this.#guessRunning(site, guest) })),
       )
       if (site.ha.quiet) this.#haReleasedAtMs.set(site.cluster, 0)
     }
+  }
+
+  /** A cluster without quorum does not report its guests, so the forecast relies on what the plan has recorded. */
+  #guessRunning({ cluster, trusted }: PowerPlanCluster, { guest }: PowerPlanGuest): boolean | undefined {
+    const progress = activePowerOutage(this.#state)?.guests[guestKey({ cluster, guest })]
+    if (trusted || progress === undefined) return undefined
+    return (progress.step === 'running' || progress.step === 'left') && this.isRunning(progress.host ?? '')
   }
 
   isRunning(host: string): boolean {
@@ -213,7 +222,8 @@ export class SiteModel {
     const quorum = site.quorum === undefined ? undefined : { ...site.quorum, present: site.quorum.present + voteDelta }
     const haReleasedAtMs = this.#haReleasedAtMs.get(site.cluster)
     const isHaReleased = haReleasedAtMs !== undefined && haReleasedAtMs <= nowMs
-    const trusted = quorum === undefined ? site.trusted : quorum.present >= quorum.needed
+    const trusted =
+      quorum === undefined ? site.trusted || nodes.every(({ online }) => online) : quorum.present >= quorum.needed
     return {
       ...site,
       at,

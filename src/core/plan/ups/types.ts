@@ -65,6 +65,8 @@ export type UpsForecast = {
 
 export type ForecastHost = ShutdownEstimate & {
   readonly stage?: string
+  /** Set if the host only shuts down its other guests in its stage, and stays up until the battery is low. */
+  readonly staysUp?: true
   readonly offAfterMs?: number
   /** The time at which the host lost power while still running. */
   readonly lostPowerAfterMs?: number

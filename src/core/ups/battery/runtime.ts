@@ -135,12 +135,15 @@ function computeUpsBattery(
 }
 
 /** These thresholds are assumed for a UPS that does not report when it calls its battery low. */
-export const ASSUMED_LOW_CHARGE_PERCENT = 20
-export const ASSUMED_LOW_RUNTIME_MS = 2 * 60_000
+export const ASSUMED_LOW_MARK = { chargePercent: 20, runtimeMs: 2 * 60_000 }
 
 /** Returns the charge at which the first of a host's UPSes will report a low battery. */
-export function lowMarkChargePercent(state: State, { units }: Pick<UpsHostPolicy, 'units'>): number {
-  return Math.max(...units.map((unit) => state.liveUps[unit]?.heard?.lowChargePercent ?? ASSUMED_LOW_CHARGE_PERCENT))
+export function lowMarkChargePercent(
+  state: State,
+  { units }: Pick<UpsHostPolicy, 'units'>,
+  assumed = ASSUMED_LOW_MARK,
+): number {
+  return Math.max(...units.map((unit) => state.liveUps[unit]?.heard?.lowChargePercent ?? assumed.chargePercent))
 }
 
 /** Returns the runtime that will be left at the current load when one of a host's UPSes reports a low battery. */
@@ -148,10 +151,11 @@ export function lowMarkRuntimeMs(
   state: State,
   host: Pick<UpsHostPolicy, 'units'>,
   { runtimeMs = 0, chargePercent }: Pick<BatteryStatus, 'runtimeMs' | 'chargePercent'>,
+  assumed = ASSUMED_LOW_MARK,
 ): number {
   return Math.max(
-    chargePercent ? (runtimeMs * lowMarkChargePercent(state, host)) / chargePercent : 0,
-    ...host.units.map((unit) => state.liveUps[unit]?.heard?.lowRuntimeMs ?? ASSUMED_LOW_RUNTIME_MS),
+    chargePercent ? (runtimeMs * lowMarkChargePercent(state, host, assumed)) / chargePercent : 0,
+    ...host.units.map((unit) => state.liveUps[unit]?.heard?.lowRuntimeMs ?? assumed.runtimeMs),
   )
 }
 

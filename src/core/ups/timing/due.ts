@@ -198,7 +198,7 @@ export function spareRuntimeMs(input: StageTimingInput, index: number): number {
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (battery?.runtimeMs === undefined) return 0
   const reservedMs =
-    lowMarkRuntimeMs(state, host.hostPlan, battery) +
+    lowMarkRuntimeMs(state, host.hostPlan, battery, { chargePercent: 0, runtimeMs: 0 }) +
     remainingShutdownMs(input, index) +
     remainingLrmWaitMs(input, index) +
     policy.marginMs

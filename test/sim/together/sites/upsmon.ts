@@ -108,6 +108,7 @@ class Primary {
     if (!site.network.reaches(this.#address)) return { ok: false, code: 'unreachable', sentence: 'No route.' }
     const close = () => this.#logins.delete(login)
     const sendCommand = async (command: string) => {
+      if (!['LOGIN', 'LOGOUT', 'GET'].includes(command)) site.fault(`the watchdog sent ${command} to upsd`)
       if (command === 'LOGIN') this.#logins.add(login)
       if (command === 'LOGOUT') close()
       return { ok: true, value: [] }
