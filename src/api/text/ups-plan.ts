@@ -13,28 +13,27 @@ export function formatForecastTitle(forecast: Forecast): string {
 }
 
 /** Describes a shutdown stage, such as `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
-export function describeShutdownStage(stage: StagePolicy, stayingHosts: ReadonlySet<string> = new Set()): string {
+export function describeShutdownStage(stage: StagePolicy, stayingHosts?: ReadonlySet<string>): string {
   const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
   const conditions = [
     ...(afterMs === undefined ? [] : [`after ${formatDurationText(afterMs)}`]),
     ...(chargeBelowPercent === undefined ? [] : [`below ${chargeBelowPercent} % charge`]),
     ...(runtimeBelowMs === undefined ? [] : [`with less than ${formatDurationText(runtimeBelowMs)} left`]),
   ]
-  const { emptied = [], leaving = [] } = Object.groupBy(stage.hosts, (host) =>
-    stayingHosts.has(host) ? 'emptied' : 'leaving',
-  )
-  const hasTargets = emptied.length === 0 || leaving.length + stage.shedTags.length > 0
-  const actions = [
-    ...(hasTargets ? [describeShutdownTargets({ ...stage, hosts: leaving })] : []),
-    ...(emptied.length === 0 ? [] : [`the other guests on ${formatList(emptied)} shut down`]),
-  ]
-  return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${actions.join(', and ')}.`
+  const targets = describeShutdownTargets(stage, stayingHosts)
+  return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${targets}.`
 }
 
-export function describeShutdownTargets({ shedTags, hosts }: StagePolicy): string {
-  const guests = shedTags.length === 0 ? [] : [`guests tagged ${formatList(shedTags)}`]
-  const targets = [...guests, ...(hosts.length > MAX_LISTED_HOSTS ? [`${hosts.length} hosts`] : hosts)]
-  return `${formatList(targets) || 'nothing'} ${guests.length === 0 && hosts.length <= 1 ? 'shuts' : 'shut'} down`
+/** Says what a stage shuts down. Of the `stayingHosts`, that is only their other guests. */
+export function describeShutdownTargets({ shedTags, hosts }: StagePolicy, stayingHosts?: ReadonlySet<string>): string {
+  const emptied = hosts.filter((host) => stayingHosts?.has(host))
+  const leaving = hosts.filter((host) => !emptied.includes(host))
+  const guests = [
+    ...(shedTags.length === 0 ? [] : [`guests tagged ${formatList(shedTags)}`]),
+    ...(emptied.length === 0 ? [] : [`the other guests on ${formatList(emptied)}`]),
+  ]
+  const targets = [...guests, ...(leaving.length > MAX_LISTED_HOSTS ? [`${leaving.length} hosts`] : leaving)]
+  return `${formatList(targets) || 'nothing'} ${guests.length === 0 && leaving.length <= 1 ? 'shuts' : 'shut'} down`
 }
 
 const MAX_LISTED_HOSTS = 8

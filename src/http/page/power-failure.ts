@@ -43,7 +43,7 @@ function describeNextStage(state: State, outage: PowerOutage, now: Instant): Cou
   if (next === undefined) return undefined
   const { stage, dueInMs } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
-  const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${describeShutdownTargets(stage.plan)}.`
+  const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${describeShutdownTargets(stage.plan, findRemaining(state)?.hosts)}.`
   // An overdue stage has no countdown, because it waits for the previous stage to finish.
   return { sentence, due: dueInMs > 0 && Number.isFinite(dueInMs) ? Math.round(now.wallMs + dueInMs) : undefined }
 }
