@@ -75,6 +75,17 @@ describe('if mains power returns before the battery is low', () => {
     expect(night.stillDown).toEqual([])
   })
 
+  test('the watchdog’s node is emptied and stays up although a hung node has cost the quorum', async () => {
+    const night = await blackout({ ha: 'yes', on: { watchdog: 'pve2' }, upsSetUp: 'later' }, 22, undefined, [
+      7,
+      'hang',
+      'pve1',
+    ])
+    expect(night.minuteOf('wiki (102) on pve2 has shut down')).toBeGreaterThan(7)
+    expect(night.text).not.toContain('the machine of the watchdog stops')
+    expect(night.stillDown).toEqual([])
+  })
+
   test('the guests of the watchdog’s node are started even if quorum returns hours later', async () => {
     const night = await blackout({ nodes: '2', firmware: 'stays off' }, 17, undefined, [90, 'button'])
     expect(night.stillDown).toEqual([])

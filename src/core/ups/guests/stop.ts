@@ -10,7 +10,7 @@ import { computeHostBattery, findUrgentShutdownReason, findUsableRuntimeMs, mayS
 import { releaseHaWatchdogs } from '../ha/release.ts'
 import { getBootTime } from '../hosts/verify-off.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { isLeftToNode } from '../remaining.ts'
+import { findRemaining, isLeftToNode } from '../remaining.ts'
 import {
   guestDurationKey,
   longestRecentDurationMs,
@@ -54,7 +54,7 @@ export function recordClusterGuests(editor: OutageEditor, name: string): void {
  * Records the running guests of a host that is about to shut down, so that they can be stopped now and restarted later.
  */
 export function markGuestsForShutdown(editor: OutageEditor, host: HostProgress): void {
-  skipGuestsInUnknownState(editor, host)
+  markGuestsInUnknownState(editor, host)
   const isRefused = editor.cluster(host.cluster).ha === 'refused'
   for (const { cluster, guest } of runningGuestsOfHost(editor.state, host.host)) {
     const key = guestKey({ cluster, guest: guest.guest })
@@ -79,13 +79,23 @@ function isStillToStop({ state }: OutageEditor, guest: GuestProgress | undefined
   return step === 'stopped' && boot !== undefined && stoppedAt !== undefined && elapsedMs(stoppedAt, boot.at) > 0
 }
 
-/** Skips guests whose state is unknown, such as on a node without quorum. They stop when their node shuts down. */
-function skipGuestsInUnknownState(editor: OutageEditor, host: HostProgress): void {
+/**
+ * Skips guests whose state is unknown, such as on a node without quorum. They stop when their node shuts down. A node
+ * that is to stay up has to be emptied all the same, and Proxmox shuts a guest down without quorum if HA leaves it alone.
+ */
+function markGuestsInUnknownState(editor: OutageEditor, host: HostProgress): void {
+  const { state, outage } = editor
   const clusterStatus = editor.getClusterState(host.cluster)
+  const mustEmpty =
+    findRemaining(state)?.hosts.has(host.host) === true &&
+    outage.urgent === undefined &&
+    editor.cluster(host.cluster).ha !== 'refused'
   for (const guest of editor.listHostGuests(host.host)) {
     if (guest.step !== 'running' || guest.shed) continue
     const guestStatus = clusterStatus?.guests.find((candidate) => candidate.guest === guest.guest)
-    if (guestStatus?.running === undefined) editor.setGuest(guestKey(guest), { ...guest, step: 'left' })
+    if (guestStatus?.running !== undefined) continue
+    const step = mustEmpty && guestStatus !== undefined && !isLeftToNode(state, guest) ? 'to-stop' : 'left'
+    editor.setGuest(guestKey(guest), { ...guest, step })
   }
 }
 

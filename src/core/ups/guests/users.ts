@@ -71,7 +71,7 @@ export function listUnorderedUsers(state: State, hosts: readonly string[]): read
 
 /**
  * Returns the running guests on the hosts that stay up, if their cluster would lose quorum together with `hosts`.
- * Nothing could stop them after that, until their node shuts down.
+ * After that, the cluster no longer says which of them are running or have stopped.
  */
 export function listStrandedGuests(state: State, hosts: readonly string[]): readonly HostedGuest[] {
   const stayingHosts = [...(findRemaining(state)?.hosts ?? [])]

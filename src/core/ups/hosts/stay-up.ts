@@ -66,8 +66,8 @@ export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): s
 }
 
 /**
- * Reports whether a host may be running guests that need not remain. The plan cannot stop a guest that is locked or
- * whose node has lost quorum, and leaves alone one that a person has started again.
+ * Reports whether a host may be running guests that need not remain. The plan cannot stop a guest that is locked, and
+ * leaves alone one that a person has started again.
  */
 function mayRunOtherGuests(editor: OutageEditor, { host, cluster, step, ready, staysUp }: HostProgress): boolean {
   // The plan is still stopping the guests, or has yet to begin.
@@ -91,6 +91,8 @@ function mayRunOtherGuests(editor: OutageEditor, { host, cluster, step, ready, s
 export function recordHostStayingUp(editor: OutageEditor, { host, staysUp }: HostProgress): void {
   editor.setHost(host, { step: 'running', since: editor.now, ready: undefined, staysUp: true })
   editor.set({ loggedOutAt: undefined })
+  for (const guest of editor.listHostGuests(host))
+    if (isLeftToNode(editor.state, guest)) editor.setGuest(guestKey(guest), { ...guest, step: 'running' })
   // The runtime that a UPS reports can rise again before the host has received its command.
   if (staysUp) return
   editor.report(

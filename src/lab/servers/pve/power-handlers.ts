@@ -52,15 +52,15 @@ export const startGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
 
 /**
  * Stops a guest. For an HA guest, the task only sends a request to HA and succeeds immediately (`hastop` in
- * PVE/API2/Qemu.pm). A locked guest is not stopped, even with `forceStop`.
+ * PVE/API2/Qemu.pm). Only that request needs quorum. A locked guest is not stopped, even with `forceStop`.
  */
 export const stopGuest = (type: 'qemu' | 'lxc', action: 'shutdown' | 'stop'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, delays } = call
     const { guest } = requireLocalGuest(call, type)
-    if (!node.quorate) throw noQuorumError(delays.lockMs)
     const taskType = `${type === 'qemu' ? 'qm' : 'vz'}${action}`
     if (isHaManaged(cluster, guest)) {
+      if (!node.quorate) throw noQuorumError(delays.lockMs)
       const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
       if (service !== undefined) service.requestedState = 'stopped'
       return startTask(call, 'hastop', `${guest.vmid}`, 0)
