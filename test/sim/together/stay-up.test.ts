@@ -104,10 +104,10 @@ describe('if the battery gets low', () => {
     ['on another machine', {}, ['dogbox']],
     ['on the watchdog’s node', { upsd: 'node', router: 'guest' }, ['dogbox']],
     ['on another node', { upsd: 'node', on: { upsd: 'pve2' } }, ['dogbox']],
-    ['in a guest', { upsd: 'guest' }, ['dogbox', 'nutsrv']],
+    ['in a guest', { upsd: 'guest', battery: 'small' }, ['dogbox', 'nutsrv']],
     ['on a node that cannot stay up alone', { upsd: 'node', ha: 'yes', version: '8.4', battery: 'small' }, ['dogbox']],
   ])('a primary %s turns the UPS off, and the firmware starts the site', async (_title, spec, remaining) => {
-    const night = await blackout({ ...spec, primary: 'upsmon' }, spec.battery === 'small' ? 18 : 42)
+    const night = await blackout({ ...spec, primary: 'upsmon' }, spec.battery === 'small' ? 22 : 42)
     expect(night.guestsAtLowMark).toEqual(remaining)
     expect(night.text).toContain('upsmon writes its power-down flag')
     expect(night.minuteOf('has turned its load off') - night.minuteOf('ups-low-battery')).toBeLessThanOrEqual(2)

@@ -9,10 +9,16 @@ import { groupByShutdownOrder, type RunningGuest, runningGuestsOfHost } from '..
 import { countRemainingVotes } from '../ha/quorum.ts'
 import { withOrderedStages } from '../order.ts'
 import { findRemaining, isLeftToNode } from '../remaining.ts'
-import { guestDurationKey, longestRecentDurationMs, nodeDurationKey } from './measured-durations.ts'
+import {
+  guestDurationKey,
+  longestGuestDurationMs,
+  longestRecentDurationMs,
+  nodeDurationKey,
+} from './measured-durations.ts'
 
 /** The time allowed for disarming HA and setting the Ceph flag. */
 export const HA_RELEASE_MS = 30_000
+const MIN_UNMEASURED_GUEST_MS = 60_000
 
 export type BatteryBudget = {
   /**
@@ -155,7 +161,10 @@ export function estimateFinalShutdownMs(
   const slowGuests = guests.filter(
     (entry) => isLeftToNode(state, { cluster: entry.cluster, guest: entry.guest.guest }) && !isOwnContainer(entry),
   )
-  const { guestsMs, nodeMs } = computeEstimate(state, policy, hostPlan, slowGuests)
+  // The plan never stops these guests, so it has not measured them. The slowest of the others stands in for them.
+  const standInMs = Math.max(MIN_UNMEASURED_GUEST_MS, longestGuestDurationMs(state) ?? policy.guestDownMs)
+  const guestDownMs = Math.min(policy.guestDownMs, standInMs)
+  const { guestsMs, nodeMs } = computeEstimate(state, { ...policy, guestDownMs }, hostPlan, slowGuests)
   return (hasOtherGuests ? policy.guestDeadlineMs : guestsMs) + nodeMs
 }
 

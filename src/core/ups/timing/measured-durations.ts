@@ -1,4 +1,5 @@
 import type { Draft } from '../../state/draft.ts'
+import { memoizeByCollection } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 
 const MAX_SAMPLES = 5
@@ -17,6 +18,16 @@ export function longestRecentDurationMs(state: State, key: string): number | und
   const took = state.learnedTimes[key]?.tookMs
   return took === undefined || took.length === 0 ? undefined : Math.max(...took)
 }
+
+/** Returns the longest shutdown that was recently measured for any guest, or undefined if there is none. */
+export function longestGuestDurationMs({ learnedTimes }: State): number | undefined {
+  return findLongestGuestDurationMs(learnedTimes)
+}
+
+const findLongestGuestDurationMs = memoizeByCollection((rows: State['learnedTimes']) => {
+  const took = Object.values(rows).flatMap(({ key, tookMs }) => (key.startsWith('guest:') ? tookMs : []))
+  return took.length === 0 ? undefined : took.reduce((a, b) => Math.max(a, b))
+})
 
 export const guestDurationKey = (cluster: string, guest: string): string => `guest:${cluster}/${guest}`
 export const nodeDurationKey = (host: string): string => `node:${host}`
