@@ -33,6 +33,17 @@ const pin = (rig: Rig, part: Partial<PinnedDeviceIdentity>) =>
 const guestHung = (rig: Rig, holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name: 'ProxmoxGuestHung', subject: 'home/qemu/100', holds, sentence })
 
+const UNPROTECTED_LABELS = { reason: 'may-run-here', hosts: 'pve2' }
+const unprotected = (rig: Rig, holds: boolean, sentence: string) =>
+  rig.change(undefined, {
+    kind: 'observed',
+    name: 'ProxmoxHostUnprotected',
+    subject: 'may-run-here/pve2',
+    labels: UNPROTECTED_LABELS,
+    holds,
+    sentence,
+  })
+
 const leftDisarmed = (rig: Rig, holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name: 'WatchdogNodeLeftDisarmed', subject: 'home/pve1', holds, sentence })
 
@@ -338,6 +349,14 @@ const EXAMPLES: readonly Example[] = [
     why: 'No channel answers.',
     end: (rig) => say(rig, 'WatchdogUplinkDown', false, ''),
     over: 'External channels can be reached again.',
+  },
+  {
+    name: 'ProxmoxHostUnprotected',
+    labels: UNPROTECTED_LABELS,
+    begin: (rig) => unprotected(rig, true, 'If pve2 hangs, it cannot be power-cycled.'),
+    why: 'If pve2 hangs, it cannot be power-cycled.',
+    end: (rig) => unprotected(rig, false, ''),
+    over: 'The recovery is no longer blocked.',
   },
   {
     name: 'ProxmoxGuestHung',

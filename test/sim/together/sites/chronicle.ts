@@ -34,6 +34,8 @@ export class Chronicle {
   readonly startedInMorning = new Set<string>()
   /** The times at which an episode began or ended, or the owner got up. */
   readonly episodeTimesMs: number[] = []
+  /** The nodes of which one boot was made to hang. */
+  readonly hungBoots = new Set<string>()
   pausedUntilMs = 0
   damagedAtMs: number | undefined
   mainsChangedAtMs = 0

@@ -34,6 +34,7 @@ export type Circumstance =
   | 'power failure'
   | 'no meter'
   | 'started by hand'
+  | 'boot hung'
   | 'firmware stays off'
   | 'Ceph error'
   | 'own node off'

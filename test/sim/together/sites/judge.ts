@@ -137,6 +137,7 @@ export class WorldJudge implements Observer {
       ),
       'power failure': !world.mainsOn || (chronicle.mainsChangedAtMs > 0 && sinceMainsMs < 30 * MINUTE_MS),
       'started by hand': chronicle.startedInMorning.has(subject),
+      'boot hung': chronicle.hungBoots.has(subject),
       'no meter': this.#spec.outlets === 'unmetered',
       'firmware stays off': this.#spec.firmware === 'stays off',
       'own node off': isOwnNode('standby'),

@@ -66,6 +66,9 @@ export class Owner {
         return site.world.mainsOn && this.#blackout(forMs)
       case 'board fails':
         return this.#act('fault', { kind: 'break-boot', host, bootCount: DEAD_BOARD_BOOTS })
+      case 'boot hangs':
+        this.#chronicle.hungBoots.add(host)
+        return this.#act('fault', { kind: 'break-boot', host, bootCount: 1 })
       case 'guest crashes':
         return this.#guestFault({ kind: 'guest-stop', guest }, forMs)
       case 'guest panics':

@@ -7,6 +7,7 @@ const EVENTS = {
   hang: [16, '$ hangs'],
   blackout: [24, 'the mains fail for # min'],
   'board fails': [4, 'the board of $ fails, so that it will not boot again'],
+  'boot hangs': [0, 'the next boot of $ hangs'],
   'guest crashes': [6, '$ crashes, and its owner starts it # min later'],
   'guest panics': [5, 'the kernel of $ panics, and its owner restarts it # min later'],
   'disk fails': [5, 'a disk of $ fails'],
