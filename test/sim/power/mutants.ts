@@ -68,7 +68,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a postponement runs into the low battery',
-    edits: edit('ups/timing/due.ts', 'Math.max(...lowThresholdsMs) +', ''),
+    edits: edit(
+      'ups/timing/due.ts',
+      'lowMarkRuntimeMs(state, host.hostPlan, battery, { chargePercent: 0, runtimeMs: 0 }) +',
+      '',
+    ),
     first: 'a postponed stage is finished before',
   },
   {
@@ -206,7 +210,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'shed guests stay down',
     edits: edit(
       'ups/guests/start.ts',
-      "return hostProgress === undefined || hostProgress.step === 'running' ? editor.outage.returningAt : undefined",
+      "return hostProgress === undefined || hostProgress.step === 'running' ? quorumBackSince(editor, cluster) : undefined",
       'return undefined',
     ),
     first: 'guests with a tag',
