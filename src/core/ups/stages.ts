@@ -12,7 +12,7 @@ import { clearLegacyCephFlags } from './ha/ceph-flags.ts'
 import { releaseHaWatchdogs } from './ha/release.ts'
 import { isBatteryStatusOutdated, lastBatteryReportAt, recheckShutdownDecision } from './hosts/after-blackout.ts'
 import { advanceHostShutdown, isBatteryTooLowToWait, isQuorumLossImminent, mustOvertake } from './hosts/shutdown.ts'
-import { isStayingUp } from './hosts/stay-up.ts'
+import { isStayingUp, retryOtherGuests } from './hosts/stay-up.ts'
 import type { OutageEditor } from './outage-editor.ts'
 import { findRemaining } from './remaining.ts'
 import { findStageStartReason, type StageStartReason } from './timing/due.ts'
@@ -184,6 +184,7 @@ function markHostPreparing(edit: OutageEditor, index: number, host: HostProgress
   const { ha } = edit.cluster(host.cluster)
   // If disarming HA failed in an earlier stage, try again in this stage.
   if (ha === 'refused') edit.setCluster(host.cluster, { ha: 'armed', haSince: edit.now })
+  retryOtherGuests(edit, host)
   edit.setHost(host.host, { step: 'preparing', since: edit.now })
   edit.setStage(index, { finishedAt: undefined })
 }

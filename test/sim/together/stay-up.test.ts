@@ -139,6 +139,21 @@ describe('if the battery gets low', () => {
     expect(night.stillDown).toEqual([])
   })
 
+  test('a guest that the owner starts again, or whose lock has ended, is stopped before the low mark', async () => {
+    const interfere = (site: Site) => {
+      const stages = [{ name: 'all', after: '1m', hosts: ['pve1'] }]
+      site.watchdog.sections = { ups: { ...site.surroundings.configure(site.watchdog.home).ups, stages } }
+      const wiki = site.cluster.guests.find(({ name }) => name === 'wiki') ?? {}
+      Object.assign(wiki, { lock: 'backup' })
+      atMinute(9, () => Object.assign(wiki, { lock: undefined }))(site)
+      atMinute(9, () => site.act({ kind: 'guest-start', guest: 'webshop' }))(site)
+    }
+    const night = await blackout({ nodes: '1', primary: 'upsmon' }, 22, interfere)
+    expect(night.minuteOf('power-node-staying-up')).toBeLessThan(9)
+    expect(night.guestsAtLowMark).toEqual(['dogbox'])
+    expect(night.stillDown).toEqual([])
+  })
+
   test('a node whose guest cannot be stopped shuts down before the low mark', async () => {
     const lockWebshop = (site: Site) => Object.assign(site.cluster.guests[0] ?? {}, { lock: 'backup' })
     const story = { site: RECOMMENDED, episodes: [[0, 'blackout', '', 30]] as Episode[] }

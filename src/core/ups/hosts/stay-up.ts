@@ -1,3 +1,4 @@
+import { INITIAL_ATTEMPT } from '../../actions/attempt.ts'
 import { formatDurationText } from '../../format.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
@@ -67,24 +68,42 @@ export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): s
 
 /**
  * Reports whether a host may be running guests that need not remain. The plan cannot stop a guest that is locked, and
- * leaves alone one that a person has started again.
+ * leaves one that a person has started running for as long as the battery allows.
  */
-function mayRunOtherGuests(editor: OutageEditor, { host, cluster, step, ready, staysUp }: HostProgress): boolean {
+function mayRunOtherGuests(editor: OutageEditor, progress: HostProgress): boolean {
+  const { host, cluster, step, ready, staysUp } = progress
   // The plan is still stopping the guests, or has yet to begin.
   if (step === 'running' ? staysUp !== true : ready !== true) return false
+  const site = editor.getClusterState(cluster)
+  const isCluster = site !== undefined || getClusterFeeds(editor.state).peersConfigured.includes(cluster)
+  const areGuestsKnown = site?.trusted || site?.lastRunning !== undefined || editor.listHostGuests(host).length > 0
+  return (isCluster && !areGuestsKnown) || listOtherGuestKeys(editor, progress).length > 0
+}
+
+/** Returns the guests that are running on a host and need not remain. Without quorum, the plan's record has to do. */
+function listOtherGuestKeys(editor: OutageEditor, { host, cluster }: HostProgress): readonly string[] {
   const { state, outage } = editor
   const site = editor.getClusterState(cluster)
-  const recordedGuests = editor.listHostGuests(host)
-  if (site?.trusted !== true) {
-    const isCluster = site !== undefined || getClusterFeeds(state).peersConfigured.includes(cluster)
-    if (isCluster && recordedGuests.length === 0 && site?.lastRunning === undefined) return true
-    return recordedGuests.some((guest) => guest.step !== 'stopped' && !isLeftToNode(state, guest))
+  const hasJustStopped = (key: string) => {
+    const stoppedAt = outage.guests[key]?.stoppedAt
+    return stoppedAt !== undefined && site !== undefined && elapsedMs(stoppedAt, site.at) < GUEST_STATUS_LAG_MS
   }
-  return runningGuestsOfHost(state, host).some(({ guest: { guest } }) => {
-    const stoppedAt = outage.guests[guestKey({ cluster, guest })]?.stoppedAt
-    const isOutdated = stoppedAt !== undefined && elapsedMs(stoppedAt, site.at) < GUEST_STATUS_LAG_MS
-    return !isOutdated && !isLeftToNode(state, { cluster, guest })
-  })
+  const guests = site?.trusted
+    ? runningGuestsOfHost(state, host)
+        .map(({ guest: { guest } }) => ({ cluster, guest }))
+        .filter((guest) => !hasJustStopped(guestKey(guest)))
+    : editor.listHostGuests(host).filter(({ step }) => step !== 'stopped')
+  return guests.filter((guest) => !isLeftToNode(state, guest)).map(guestKey)
+}
+
+/** Lets the plan try again to stop the other guests of a host that has stayed up. If that works, it stays up longer. */
+export function retryOtherGuests(editor: OutageEditor, host: HostProgress): void {
+  if (host.staysUp !== true || editor.outage.urgent !== undefined) return
+  for (const key of listOtherGuestKeys(editor, host)) {
+    const guest = editor.outage.guests[key]
+    const resetFields = { attempt: INITIAL_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
+    if (guest !== undefined) editor.setGuest(key, { ...guest, ...resetFields, step: 'running' })
+  }
 }
 
 /** Leaves an emptied host running. Its stage is due again once `mayStayUp` no longer holds. */
