@@ -6,7 +6,7 @@ import { computeUpsLoadShares } from './battery/load.ts'
 import { lowMarkRuntimeMs } from './battery/runtime.ts'
 import { assessStayingUp, findRemaining, findStagedOwnHost, type Remaining } from './remaining.ts'
 import { findRestartMethods, listEssentialRisks } from './risks.ts'
-import { estimateFinalShutdownMs } from './timing/budget.ts'
+import { computeBatteryBudget, estimateFinalShutdownMs } from './timing/budget.ts'
 
 /** Whether the site comes back without a person after a power failure, and when it would not. */
 export type ReturnOutlook = {
@@ -43,7 +43,7 @@ export function assessReturn(state: State): ReturnOutlook | undefined {
   const how =
     remaining === undefined
       ? 'For that, the watchdog’s own machine must keep running or boot when power returns.'
-      : `${formatList([...remaining.hosts])} will stay up until the battery is low. After that, NUT’s primary must turn the UPS off, and the firmware must boot when power returns.`
+      : `${formatList([...remaining.hosts])} will stay up until the battery is low. After that, NUT’s primary must turn ${ups.units.length === 1 ? 'the' : 'every'} UPS off, and the firmware must boot when power returns.`
   return { byItself: true, sentences: ['The site comes back by itself after a power failure.', how] }
 }
 
@@ -61,8 +61,18 @@ export function findEarlyStop(state: State): EarlyStop | undefined {
     const sentence = `${consequence} With \`ups.stayUp\`, it stays up until the battery is low.`
     return { sentence, isCuredByStayingUp: true }
   }
-  const lateMark = explainLateLowMark(state, ups, assessment)
-  return lateMark === undefined ? undefined : { sentence: `${consequence} ${lateMark}`, isCuredByStayingUp: false }
+  const reason = explainSlowHaRelease(state, ups, assessment) ?? explainLateLowMark(state, ups, assessment)
+  return reason === undefined ? undefined : { sentence: `${consequence} ${reason}`, isCuredByStayingUp: false }
+}
+
+/** Explains that the nodes on another UPS would have to go while HA still holds the watchdogs, and take the rest along. */
+function explainSlowHaRelease(state: State, ups: UpsPolicy, { hosts }: Remaining): string | undefined {
+  const ownUnits = ups.hosts.flatMap(({ host, units }) => (hosts.has(host) ? units : []))
+  const unit = ups.units.find(
+    ({ name }) => !ownUnits.includes(name) && computeBatteryBudget(state, ups, name)?.cannotWaitForHa,
+  )
+  if (unit === undefined) return undefined
+  return `It would fence itself if it stayed up, because UPS ${unit.name} does not last the ten minutes that this version of HA needs to release the node watchdogs. Update to pve-ha-manager 5.1.3 or newer.`
 }
 
 /** Explains that a UPS reports a low battery too late for the hosts that stay up, which then cannot wait for it. */

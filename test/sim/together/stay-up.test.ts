@@ -71,6 +71,8 @@ describe('if mains power returns before the battery is low', () => {
 
   test('the site comes back although the watchdog was restarted without quorum', async () => {
     const night = await blackout({}, 25, undefined, [10, 'restart'], [18, 'restart'])
+    // The guests of pve1 go with the first stage, which costs the quorum.
+    expect(night.minuteOf('webshop (100) on pve1 has shut down')).toBe(5)
     expect(night.text).not.toContain('the machine of the watchdog stops')
     expect(night.stillDown).toEqual([])
   })
@@ -188,6 +190,17 @@ describe('the watchdog’s node does not wait for a low battery', () => {
     )
     expect(diary.join('\n')).toMatch(
       /^20:\d\d .*It cannot stay up until the battery is low: UPS ups is not responding/m,
+    )
+  })
+
+  test('if the other nodes have to go while HA would fence it', async () => {
+    const night = await blackout(
+      { upses: 'two', battery: 'too small', ha: 'yes', version: '8.4', primary: 'upsmon' },
+      8,
+    )
+    expect(night.minuteOf('pve1 is shutting down')).toBe(night.minuteOf('pve2 is shutting down'))
+    expect(night.warnings.join('\n')).toContain(
+      'It would fence itself if it stayed up, because UPS second does not last',
     )
   })
 

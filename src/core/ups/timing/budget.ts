@@ -36,6 +36,8 @@ export type BatteryBudget = {
    * that the battery is too small.
    */
   readonly marginMs?: number
+  /** Set if the battery would not last until HA has released the node watchdogs, so the stages run together. */
+  readonly cannotWaitForHa?: true
 }
 
 /**
@@ -59,10 +61,16 @@ export function computeBatteryBudget(state: State, configured: UpsPolicy, unit: 
   requiredMs += HA_RELEASE_MS
   const runtimeMs = state.liveUps[unit]?.heard?.runtimeMs
   const waitMs = Math.max(0, ...findHostClusters(state, hostPlans).flatMap((site) => lrmWaitsByStage(site, policy)))
-  if (runtimeMs === undefined || runtimeMs >= requiredMs + waitMs + policy.marginMs) requiredMs += waitMs
+  const isWaitCovered = runtimeMs === undefined || runtimeMs >= requiredMs + waitMs + policy.marginMs
+  if (isWaitCovered) requiredMs += waitMs
   return runtimeMs === undefined
     ? { requiredMs }
-    : { requiredMs, runtimeMs, marginMs: runtimeMs - requiredMs - policy.marginMs }
+    : {
+        requiredMs,
+        runtimeMs,
+        marginMs: runtimeMs - requiredMs - policy.marginMs,
+        ...(waitMs > 0 && !isWaitCovered && { cannotWaitForHa: true }),
+      }
 }
 
 function findHostClusters({ powerSites }: State, hostPlans: readonly UpsHostPolicy[]): readonly PowerPlanCluster[] {
