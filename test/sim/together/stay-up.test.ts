@@ -71,6 +71,7 @@ describe('if mains power returns before the battery is low', () => {
 
   test('the site comes back although the watchdog was restarted without quorum', async () => {
     const night = await blackout({}, 25, undefined, [10, 'restart'], [18, 'restart'])
+    expect(night.text).not.toContain('The next stage will shut down the guests on pve1')
     // The guests of pve1 go with the first stage, which costs the quorum.
     expect(night.minuteOf('webshop (100) on pve1 has shut down')).toBe(5)
     expect(night.text).not.toContain('the machine of the watchdog stops')

@@ -12,7 +12,7 @@ import {
   lowMarkRuntimeMs,
   mayShutDown,
 } from '../battery/runtime.ts'
-import { findRemaining } from '../remaining.ts'
+import { findRemaining, isLeftToNode } from '../remaining.ts'
 import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
@@ -224,7 +224,7 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
     if (stage.begunAt !== undefined) return []
     const shedsGuests = stage.plan.shedTags.length > 0
     const hosts = Object.values(outage.hosts).filter((host) =>
-      shedsGuests ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
+      shedsGuests ? host.stage < 0 || host.stage >= index : host.stage === index && hasWorkLeft(state, outage, host),
     )
     // A stage becomes due at the same time for all hosts that share a cluster and UPSes. Evaluate one host per group.
     const hostByGroup = new Map(
@@ -239,6 +239,14 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
     const queries = due.map(({ question: input }) => input)
     return [{ index, stage, queries, dueInMs: Math.min(...due.map(({ inMs }) => inMs)) }]
   })
+}
+
+/** A host that stays up may have lost its other guests to an earlier stage, which leaves its own nothing to do. */
+function hasWorkLeft(state: State, { guests }: PowerOutage, { host, step }: HostProgress): boolean {
+  if (step !== 'running' || findRemaining(state)?.hosts.has(host) !== true) return step === 'running'
+  return Object.values(guests).some(
+    (guest) => guest.host === host && guest.step === 'running' && !isLeftToNode(state, guest),
+  )
 }
 
 /** Reports whether the shutdown cannot wait, because it is urgent or needs all the remaining battery runtime. */
