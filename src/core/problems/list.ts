@@ -53,8 +53,10 @@ export function isUrgentRole({ role }: Pick<ProblemMember, 'role'>): boolean {
 const NOTICE_TTL_MS = 10 * 60_000
 
 /** Reports whether an alert in a problem requires an immediate notification and is still current. */
-export function isCurrentlyUrgent(member: ProblemMember, nowMs: number): boolean {
-  const { status, startsMs } = member.alert
+export function isCurrentlyUrgent(member: ProblemMember, cause: Cause, nowMs: number): boolean {
+  const { name, status, startsMs } = member.alert
+  // The notice of a forced shutdown is outdated as soon as mains power is back.
+  if (name === 'UpsForcedShutdown' && cause.planned) return false
   return isUrgentRole(member) && (status === 'firing' || (status === 'notice' && nowMs - startsMs < NOTICE_TTL_MS))
 }
 
@@ -74,7 +76,7 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
   const { id, kind, doing, sinceMs, host, cluster, guest, storage, effects = [] } = cause
   const members = allMembers.filter(({ alert }) => alert.status !== 'resolved')
   const firing = members.filter(({ alert }) => alert.status === 'firing')
-  const urgentAlerts = members.filter((member) => isCurrentlyUrgent(member, nowMs)).map(({ alert }) => alert)
+  const urgentAlerts = members.filter((member) => isCurrentlyUrgent(member, cause, nowMs)).map(({ alert }) => alert)
   const operatorAlert = firing.findLast(({ role }) => role === 'person')?.alert
   const planned = cause.planned && urgentAlerts.length === 0
   const title = (cause.planned ? urgentAlerts.at(-1)?.summary : undefined) ?? cause.title

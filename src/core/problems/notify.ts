@@ -214,7 +214,8 @@ function buildProblemText(context: NotificationContext): ProblemText {
   const isHidden = isCauseHidden(context)
   const urgent = members.filter(
     (member) =>
-      isCurrentlyUrgent(member, nowMs) || (isHidden && member.role !== 'expected' && member.alert.status === 'firing'),
+      isCurrentlyUrgent(member, record.cause, nowMs) ||
+      (isHidden && member.role !== 'expected' && member.alert.status === 'firing'),
   )
   const latest = urgent.findLast(isUrgentRole)?.alert
   const isOneOfMany = record.cause.isGroup === true && urgent.length > 1

@@ -174,6 +174,8 @@ describe('the watchdog’s node does not wait for a low battery', () => {
       atMinute(18, (site) => site.act({ kind: 'ups-fsd', ups: 'ups' })),
     )
     expect(night.minuteOf('pve1 is shutting down')).toBe(18)
+    const afterwards = night.text.slice(night.text.indexOf('power-mains-back'))
+    expect(afterwards).not.toMatch(/DISCORD \w+: [^|]*forced shutdown/)
     expect(night.stillDown).toEqual([])
   })
 
