@@ -48,7 +48,7 @@ test('updates plan lists each host and guest, and fails if anything blocks the u
     guests: host.guests.map(({ handling, ...guest }) => ({ ...guest, way: handling })),
   }))
   expect(JSON.parse((await updates('plan', '--json')).text)).toEqual({ ...plan, hosts })
-  daemon.night.alerts = ['Disk\u001b[2JFull']
+  daemon.night.alerts = [{ name: 'Disk\u001b[2JFull' }]
   const against = await updates('plan', '--only', 'pve3', '--packages')
   expect(against).toEqual(says('no', /^1 problem is blocking.*Disk.* -> /s))
   expect(against.text).not.toContain('\u001b')
