@@ -28,7 +28,8 @@ export function findStagedOwnHost(state: State): string | undefined {
   return listStagedHosts(state).find((host) => runsWatchdog(state, host) === 'yes')
 }
 
-function listStagedHosts({ policy }: State): readonly string[] {
+/** Returns the hosts that the plan shuts down. */
+export function listStagedHosts({ policy }: State): readonly string[] {
   return policy.ups?.stages.flatMap(({ hosts }) => hosts) ?? []
 }
 

@@ -4,7 +4,7 @@ import type { State } from '../state/types.ts'
 import type { UpsPolicy } from '../state/ups-policy.ts'
 import { computeUpsLoadShares } from './battery/load.ts'
 import { lowMarkRuntimeMs } from './battery/runtime.ts'
-import { assessStayingUp, findRemaining, findStagedOwnHost, type Remaining } from './remaining.ts'
+import { assessStayingUp, findRemaining, findStagedOwnHost, listStagedHosts, type Remaining } from './remaining.ts'
 import { findRestartMethods, listEssentialRisks } from './risks.ts'
 import { computeBatteryBudget, estimateFinalShutdownMs } from './timing/budget.ts'
 
@@ -22,7 +22,7 @@ export type EarlyStop = { readonly sentence: string; readonly isCuredByStayingUp
 /** Returns undefined if the plan shuts no host down. */
 export function assessReturn(state: State): ReturnOutlook | undefined {
   const { ups } = state.policy
-  const stagedHosts = ups?.stages.flatMap(({ hosts }) => hosts) ?? []
+  const stagedHosts = listStagedHosts(state)
   if (ups === undefined || stagedHosts.length === 0) return undefined
   const unstartableHosts = [...findRestartMethods(state, ups)].flatMap(([host, { kind }]) =>
     kind === 'nothing' ? [host] : [],

@@ -9,7 +9,7 @@ import { formatTruncatedNames, type GuestPrediction } from './guests.ts'
 import { describeObstacle, type Obstacle } from './obstacles.ts'
 import type { PredictionLine, SimulatedFailure, WhatIfInput } from './types.ts'
 
-/** What a host takes down with it. */
+/** The nodes and services that fail together with a host. */
 export type ServiceLoss = Pick<SimulatedFailure, 'host' | 'fencedNodes' | 'interrupted' | 'lost' | 'watchdog'>
 
 /** How a node's failure spreads through its cluster. */

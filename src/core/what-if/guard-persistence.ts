@@ -11,7 +11,7 @@ import type { State } from '../state/types.ts'
  * - `brief`: it ends by itself within minutes, so it only delays the power cycle.
  * - `passing`: it prevents the power cycle, but ends by itself while the host stays healthy.
  * - `ordered`: the owner has asked for it.
- * - `lasting`: it stays until a person follows `remedy`, so the owner is told beforehand. `hasOwnAlert` is set if
+ * - `lasting`: it stays until a person follows `remedy`, so the owner is warned beforehand. `hasOwnAlert` is set if
  *   another alert does that already, and `reason` replaces the guard's usual clause.
  */
 export type GuardPersistence =
@@ -24,7 +24,7 @@ const ORDERED = { kind: 'ordered' } as const
 const lasting = (remedy: string, hasOwnAlert = false) => ({ kind: 'lasting', remedy, hasOwnAlert }) as const
 const lastingWithOwnAlert = (remedy: string) => lasting(remedy, true)
 
-/** If several lasting guards block a host, the owner is told about the first one that has no alert of its own. */
+/** If several lasting guards block a host, the warning names the first one that has no alert of its own. */
 const PERSISTENCE: Readonly<
   Record<GuardCode, GuardPersistence | ((state: State, host: HostPolicy) => GuardPersistence)>
 > = {

@@ -21,7 +21,7 @@ import { simulateHostFailure } from './what-if.ts'
 
 // This file finds the healthy hosts that would not be recovered, and says when to predict that again.
 
-/** What stands in the way of a host's recovery. */
+/** The obstacles to a host's recovery. */
 export type Assessment = {
   readonly obstacles: readonly Obstacle[]
   /** False if data is missing, so that there may be more obstacles. */

@@ -18,7 +18,7 @@ const TICK_MS = 5_000
 export type Night = {
   readonly findings: readonly Finding[]
   readonly diary: readonly string[]
-  /** What the owner was warned of in the evening. */
+  /** The warnings that the owner read in the evening. */
   readonly warnings: readonly string[]
   /** The nodes and guests that are down when the owner gets up. */
   readonly stillDown: readonly string[]
