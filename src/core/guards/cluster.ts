@@ -24,7 +24,7 @@ export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
  * because it only switches hosts that are confirmed to be off. The plan must be able to start those hosts even if the
  * cluster is degraded. The cluster cannot recover without them.
  */
-const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
+export const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
 
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
@@ -185,7 +185,7 @@ function checkPeersSeeHost({ words, members }: ClusterPeerStatus, { host }: Guar
 }
 
 /** Blocks a power cut if the watchdog, or a device that has to turn the power back on, is about to be reset by HA. */
-function checkPowerOnSurvives({ state, host }: GuardContext): string | undefined {
+export function checkPowerOnSurvives({ state, host }: Pick<GuardContext, 'state' | 'host'>): string | undefined {
   const fencing = Object.values(getClusterFeeds(state).peers).flatMap(({ selfFencing = [] }) => selfFencing)
   if (fencing.length === 0) return undefined
   const lost = listLostServices(getDependencies(state), (provider) => fencing.includes(provider.host ?? ''))

@@ -1,5 +1,6 @@
 import { formatDurationText } from '../format.ts'
-import { formatOutletSubject } from '../power/arbiter.ts'
+import { checkPowerOnSurvives, DISRUPTIVE_PURPOSES } from '../guards/cluster.ts'
+import { findHostPolicy, formatOutletSubject } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import { isRecoveryTestPowerCut, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { getRoundState } from '../state/initial.ts'
@@ -23,7 +24,7 @@ const RECOVERY_TEST_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPI
 export function advanceOffPeriod(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
   if (operation.kind === 'off') return finishPowerOffOperation(draft, operation)
-  const aborted = detectUnexpectedPowerOn(draft, operation)
+  const aborted = detectUnexpectedPowerOn(draft, operation) ?? detectImminentFence(draft, operation)
   if (aborted !== undefined) return abortAndRestorePower(draft, { ...operation, aborted })
   const reply = checkReplyWhileOff(draft, operation)
   if (reply === 'aborted') return abortAndRestorePower(draft, draft.state.operations[operation.id] as PowerOperation)
@@ -36,6 +37,14 @@ export function advanceOffPeriod(draft: Draft, operation: PowerOperation): void 
   // A completed power cycle would count as proof that these outlets power the host.
   const sentence = `${operation.target} has responded again, and the state of its outlet is not known.`
   abortAndRestorePower(draft, { ...operation, aborted: { code: 'host-alive', sentence } })
+}
+
+/** Returns a reason to end the off period early if HA is about to reset a node that the power-on needs. */
+function detectImminentFence({ state }: Draft, { target, purpose }: PowerOperation): PowerOperation['aborted'] {
+  const host = findHostPolicy(state, target)
+  if (host === undefined || !DISRUPTIVE_PURPOSES.includes(purpose)) return undefined
+  const sentence = checkPowerOnSurvives({ state, host })
+  return sentence === undefined ? undefined : { code: 'ha-transition', sentence }
 }
 
 function endOffPeriod(draft: Draft, operation: PowerOperation): void {

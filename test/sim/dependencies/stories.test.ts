@@ -242,6 +242,22 @@ describe('a watchdog that is a guest', () => {
     expect(site.diary.join()).toContain('pve2 has lost quorum and is about to reset itself')
   })
 
+  test('it turns an outlet on early if its own node is about to fence itself during the off period', async () => {
+    const { site, wait, cuts, hostOf } = home({ container: 'here', hasHa: true, sections: { recovery: {} } })
+    await wait(3)
+    site.act({ kind: 'hang', host: 'pve1' })
+    expect(await wait(6, () => cuts().length > 0)).toBe(true)
+    await wait(2)
+    expect(hostOf('pve1')?.state).toBe('off')
+    site.act({ kind: 'hang', host: 'pve2' })
+    await wait(1.5)
+    expect(site.diary.join()).toMatch(/cycle-cut-short: .*pve3 has lost quorum and is about to reset itself/)
+    expect(site.world.relayChanges.map(({ on, by }) => `${on ? 'on' : 'off'} by ${by}`)).toEqual([
+      'off by command',
+      'on by command',
+    ])
+  })
+
   test('a node that was ruled out before a restart is still recovered', async () => {
     const night = home({ container: 'elsewhere' })
     await night.wait(1.5)
