@@ -44,7 +44,7 @@ export type OutletReading = {
   readonly state: 'on' | 'off' | 'unknown'
   /** The power draw in watts. Undefined if the outlet has no meter. */
   readonly watts?: number
-  /** How long the outlet has had power without a break, if the device counts that. */
+  /** How long the outlet has had power without a break. A device that does not count that may report its uptime. */
   readonly onForMs?: number
   readonly alias?: string
   /** The outlet's faults, as detected from the device's status and settings. Undefined if there are none. */

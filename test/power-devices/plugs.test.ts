@@ -8,6 +8,7 @@ import {
   type SwitchServer,
 } from '../../src/lab/servers/switches/switch-server.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
+import { advanceTo } from '../../src/lab/world/index.ts'
 import { createSite, rigWith } from './rig.ts'
 import { LOGIN } from './subjects.ts'
 
@@ -23,6 +24,16 @@ describe.for([ShellyGen1Server, ShellyGen2Server, TasmotaServer].map((Kind) => [
           { alias: 'nas', state: 'off', watts: 0 },
         ],
       })
+    })
+
+    test('the uptime of the device is read, so that a blackout between two polls is noticed', async (context) => {
+      const { rig } = await rigWith<SwitchServer>(context, Kind)
+      await rig.pass(60_000)
+      await rig.act({ kind: 'mains-off' })
+      await rig.act({ kind: 'mains-on' })
+      advanceTo(rig.world, rig.world.nowMs + 40_000)
+      await rig.check()
+      expect(rig.state.liveDevices.strip?.readings[rig.emulator.outlet]?.onForMs).toBe(40_000)
     })
 
     test('if a device starts to require a login, the error says what to configure', async (context) => {

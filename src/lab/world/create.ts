@@ -49,6 +49,7 @@ function createStrip(world: World, spec: StripSpec): Strip {
     powered: true,
     rebooting: false,
     bootCount: 0,
+    bootedAtMs: 0,
   }
   for (let index = 0; index < (spec.outletCount ?? 6); index += 1) {
     strip.outlets.push({

@@ -49,6 +49,7 @@ export type Strip = {
   rebooting: boolean
   /** Incremented on each boot, so that volatile state such as sessions and timers can be dropped. */
   bootCount: number
+  bootedAtMs: number
 }
 
 export type Host = {

@@ -86,6 +86,7 @@ export function fireTimer(world: World, outlet: Outlet, timer: Outlet['timer']):
 /** Restarts the strip, which loses its timers and does not respond for a while. */
 export function restartStrip(world: World, strip: Strip): void {
   strip.bootCount += 1
+  strip.bootedAtMs = world.nowMs
   strip.rebooting = true
   for (const outlet of strip.outlets) {
     clearTimers(outlet)

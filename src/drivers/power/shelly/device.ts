@@ -94,13 +94,14 @@ class ShellyProtocol implements DeviceProtocol {
     if (relays.value.length === 0)
       return failed('refused', `the ${model} has no relay, or is in cover (roller shutter) mode`)
     const sharedName = relays.value.length === 1 ? this.#deviceConfig?.device : undefined
-    const outlets = relays.value.map(({ outlet, on, watts, errors }): OutletReading => {
+    const outlets = relays.value.map(({ outlet, on, watts, errors, uptimeMs }): OutletReading => {
       const settings = this.#deviceConfig?.relays.get(outlet)
       const faults = detectFaults(errors, settings)
       return {
         outlet,
         state: on ? 'on' : 'off',
         watts,
+        onForMs: on ? uptimeMs : undefined,
         alias: settings?.name ?? sharedName,
         faults,
         timer: 'part-of-off',

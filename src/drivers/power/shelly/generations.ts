@@ -11,6 +11,8 @@ export type ShellyRelay = {
   readonly on: boolean
   readonly watts?: number
   readonly hasTimer: boolean
+  /** The uptime of the whole device. */
+  readonly uptimeMs?: number
   /**
    * The protection errors that the device reports, such as `overtemp`. Gen 1 errors are converted to their Gen 2 names.
    */
@@ -35,6 +37,12 @@ export interface GenerationApi {
 }
 
 const wattsSchema = z.number().nonnegative().optional().catch(undefined)
+const uptimeSchema = z
+  .number()
+  .positive()
+  .transform((seconds) => seconds * 1000)
+  .optional()
+  .catch(undefined)
 const nameSchema = z.object({ name: z.string().nullish().transform(sanitizeDeviceText) })
 
 const optionalTextSchema = z.string().optional().catch(undefined)
@@ -50,16 +58,18 @@ const gen1StatusSchema = z
   .object({
     relays: z.array(gen1RelaySchema).default([]),
     overtemperature: flagSchema,
+    uptime: uptimeSchema,
     meters: z.array(z.object({ power: wattsSchema, is_valid: z.boolean().optional(), total: wattsSchema })).catch([]),
   })
-  .transform(({ relays, meters, overtemperature: isHot }) =>
+  .transform(({ relays, meters, overtemperature: isHot, uptime: uptimeMs }) =>
     relays.map(({ ison, has_timer, overpower, overtemperature }, index): ShellyRelay => {
       const meter = meters.length === relays.length ? meters[index] : undefined
       // A model without a power meter reports a constant power value and no energy total. If a constant 0 W were
       // treated as a real measurement, the host would appear to be shut down and the watchdog would not recover it.
       const hasMeter = meter?.total !== undefined && meter.is_valid !== false
       const errors = [...(isHot || overtemperature ? ['overtemp'] : []), ...(overpower ? ['overpower'] : [])]
-      return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: hasMeter ? meter.power : undefined }
+      const watts = hasMeter ? meter.power : undefined
+      return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts, uptimeMs }
     }),
   )
 const gen1RelaySettingsSchema = nameSchema
@@ -122,18 +132,20 @@ const switchStatusSchema = z.object({
 const switchSettingsSchema = nameSchema
   .extend({ initial_state: optionalTextSchema, auto_off: flagSchema })
   .transform(({ name, initial_state, auto_off }) => ({ name, initialState: initial_state, hasAutoOff: auto_off }))
+const systemStatusSchema = z.object({ uptime: uptimeSchema })
 const systemConfigSchema = z.object({ device: nameSchema })
 
 export const GEN_2_API: GenerationApi = {
   async relays(client, call) {
     const status = await callRpc(client, 'Shelly.GetStatus', call)
     if (!status.ok) return status
+    const uptimeMs = systemStatusSchema.safeParse(status.value.sys).data?.uptime
     const relays = parseSwitchComponents(status.value, switchStatusSchema).map(
       ([outlet, { output, apower, timer_duration, errors, source }]) => {
         // If the relay is off, treat `source` (the cause of its last state change) as a possible error too. The device
         // clears an `overtemp` error after cooling down, but `source` keeps that value.
         const causes = output || source === undefined ? errors : [...errors, source]
-        return { outlet, on: output, errors: causes, watts: apower, hasTimer: (timer_duration ?? 0) > 0 }
+        return { outlet, on: output, errors: causes, watts: apower, hasTimer: (timer_duration ?? 0) > 0, uptimeMs }
       },
     )
     return { ok: true, value: relays }

@@ -163,6 +163,8 @@ function toOutletReadings(
 ): OutletReading[] {
   const relays = Object.keys(StatusSTS).filter((key) => /^POWER(?:[1-9]\d?)?$/.test(key))
   const meters = [StatusSNS?.ENERGY.Power ?? []].flat()
+  const { UptimeSec } = StatusSTS
+  const uptimeMs = typeof UptimeSec === 'number' && UptimeSec > 0 ? UptimeSec * 1000 : undefined
   return relays.map((key) => {
     const index = Number(key.slice('POWER'.length) || 1) - 1
     const stateText = StatusSTS[key]
@@ -172,6 +174,7 @@ function toOutletReadings(
       state: isOn ? 'on' : 'off',
       // Report the power draw only if each outlet has its own meter. Some strips have one meter for all outlets.
       watts: meters.length === relays.length ? meters[index] : undefined,
+      onForMs: isOn ? uptimeMs : undefined,
       alias: sanitizeDeviceText(Status.FriendlyName[index]),
       faults: detectFaults(Status, pulses, index),
       timer: hasTimedPower(StatusFWR.Version) ? 'part-of-off' : undefined,

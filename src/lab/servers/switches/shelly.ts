@@ -80,6 +80,7 @@ export class ShellyGen1Server extends ShellyServer {
         mac,
         relays: outlets.map((outlet) => ({ ...toRelayStatus(outlet), overpower: this.error === 'overpower' })),
         meters,
+        uptime: this.uptimeSeconds,
         overtemperature: this.error === 'overtemp',
       },
     }
@@ -150,7 +151,8 @@ export class ShellyGen2Server extends ShellyServer {
           timer_duration: timerSeconds(outlet),
           errors: this.error && [this.error],
         }))
-        return { result: { 'input:0': { id: 0, state: false }, sys: { mac: this.mac }, ...switches } }
+        const sys = { mac: this.mac, uptime: this.uptimeSeconds }
+        return { result: { 'input:0': { id: 0, state: false }, sys, ...switches } }
       }
       case 'Switch.Set':
         return this.#handleSwitchSet(params)

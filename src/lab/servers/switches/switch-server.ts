@@ -91,6 +91,10 @@ export abstract class SwitchServer {
     return isStripReachable(this.environment.world, this.environment.strip)
   }
 
+  protected get uptimeSeconds(): number {
+    return Math.floor((this.environment.world.nowMs - this.environment.strip.bootedAtMs) / 1000)
+  }
+
   /**
    * Sends an ON or OFF command to a relay, applying the injected `SwitchFault` if there is one. Returns whether the
    * relay is now in the requested state.

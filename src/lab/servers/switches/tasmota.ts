@@ -98,7 +98,7 @@ export class TasmotaServer extends HttpSwitchServer {
       StatusFWR: { Version: this.hasOldFirmware ? '8.1.0(tasmota)' : '14.2.0(release-tasmota)' },
       StatusNET: { IPAddress: this.address, Mac: deviceId.slice(-12).match(/../g)?.join(':') },
       StatusSNS: { ENERGY: { Power: hasOneMeter ? watts.reduce((sum, item) => sum + item) : watts } },
-      StatusSTS: { UptimeSec: Math.floor(this.environment.world.nowMs / 1000), ...this.#relayStates(outlets) },
+      StatusSTS: { UptimeSec: this.uptimeSeconds, ...this.#relayStates(outlets) },
     }
   }
 }
