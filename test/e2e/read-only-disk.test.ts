@@ -35,3 +35,20 @@ test('a daemon that starts on a read-only disk shuts the nodes down on battery, 
   expect(site.lab.state().relayChanges).toEqual([])
   expect(await daemon.stop()).toEqual({ code: 0, signal: null })
 })
+
+test('known failure: a second daemon refuses to start on a read-only disk that the first one uses', async (context) => {
+  context.skip(!canMount, 'a folder cannot be made read-only in a namespace here')
+  const site = await openSite(context, { spec: homeLabWithUps(), timeScale: 20 })
+  const { upsd } = site.lab.state()
+  if (upsd === undefined) throw new Error('the lab has no upsd')
+  configurePower(site, { server: upsd.address, port: upsd.port, ...LAB_UPSD_USER }, '20m')
+  await (await site.startWatching()).stop()
+
+  const options = { wrapper: withReadOnly(site.stateDirectory), ownMounts: true }
+  const first = site.start(options)
+  await first.logs('The watchdog started')
+  const second = site.start(options)
+  await expect.poll(() => !second.running || second.output.includes('The watchdog started')).toBe(true)
+  expect(first.running).toBe(true)
+  expect(second.running, 'This story no longer fails. Turn it into an ordinary test.').toBe(true)
+})
