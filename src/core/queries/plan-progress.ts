@@ -18,6 +18,11 @@ export function isHeldByPlan(host: HostProgress): boolean {
   return !isIdle(host) && host.leftAlone !== true
 }
 
+/** Reports whether a host hung when the plan started it, and the plan is waiting for recovery to bring it up. */
+export function isLeftToRecovery({ step, leftAlone }: HostProgress): boolean {
+  return step === 'starting' && leftAlone === true
+}
+
 /** Reports whether the plan has stopped a guest, or is about to, and has yet to bring it back. */
 export function isGuestPending({ step }: GuestProgress): boolean {
   return step !== 'running' && step !== 'given-up'

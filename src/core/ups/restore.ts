@@ -178,7 +178,7 @@ function resetHostProgress(edit: OutageEditor, host: HostProgress): Partial<Host
   if (host.step === 'on')
     return { ...resetFields, step: 'running', shutdownAt: undefined, offAt: undefined, cycles: undefined }
   if (host.step !== 'starting') return {}
-  return { ...resetFields, step: 'off', offAt: host.offAt ?? edit.now, rounds: undefined }
+  return { ...resetFields, step: 'off', offAt: host.offAt ?? edit.now, rounds: undefined, leftAlone: undefined }
 }
 
 /**

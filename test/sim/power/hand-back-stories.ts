@@ -172,7 +172,7 @@ about('the plan', () => {
   story('leaves a node that hangs after its return to recovery, while another node stays down', () => {
     const hosts = ['pve1', 'pve2', 'pve3', 'pve4', 'pve5'].map((name) => ({ name }))
     const site = night({ world: { hosts } })
-    changePve3(site, { bootS: 24 * HOUR })
+    changePve3(site, { firmware: 'stay-off' })
     failMains(site)
     expect(site.until(() => site.has('power-return-stuck'), HOUR)).toBe(true)
     Object.assign(site.world.hosts.pve2 ?? {}, { state: 'hung' })
@@ -197,6 +197,113 @@ about('the plan', () => {
     expect(site.until(() => site.has('cycle-planned', 'pve1'), HOUR)).toBe(true)
     expect(site.when('cycle-planned', 'pve1') - site.when('power-returning')).toBeLessThan(10)
     expect(site.actions.filter((action) => action.do === 'wake')).toEqual([])
+  })
+
+  story('goes straight to the outlet if Proxmox has no MAC address for the node', () => {
+    const site = night({ world: { hosts: [{ name: 'pve1' }, { name: 'pve2', wakeable: false }] } })
+    failMains(site)
+    comesBack(site)
+    expect(site.when('cycle-planned', 'pve2') - site.when('power-node-starting', 'pve2')).toBeLessThan(MINUTE)
+    expect(site.actions.filter((action) => action.do === 'wake')).toEqual([])
+  })
+
+  story('does not cut a slow boot without a meter any sooner because it skips Wake-on-LAN', () => {
+    const hosts = three.hosts.map((host) => ({ ...host, bootS: 9 * MINUTE, wakeable: false }))
+    const site = night({ world: { hosts, batteryS: 2_400 }, standbyWatts: 0 })
+    site.world.mains(false)
+    site.run(5 * HOUR)
+    for (const unit of Object.values(site.world.units)) unit.chargeS = 3_000
+    comesBack(site)
+    expect(site.has('cycle-begun')).toBe(false)
+  })
+})
+
+about('a node whose boot hangs after the plan has started it', () => {
+  /** Returns at the moment at which the boot of pve3 hangs. Its peers report its shutdown until it is up. */
+  function hangBoot(): PowerNight {
+    const site = night()
+    failMains(site)
+    const stop = { kind: 'shut-down' as const, at: site.outage()?.hosts.pve3?.shutdownAt ?? site.now() }
+    site.peersSay = () => (site.world.hosts.pve3?.state === 'up' ? {} : { cleanStops: { pve3: stop } })
+    expect(site.until(() => site.world.hosts.pve3?.state === 'booting', HOUR)).toBe(true)
+    changePve3(site, { state: 'hung' })
+    return site
+  }
+
+  story('is recovered after its boot grace, and its guests are started', () => {
+    const site = hangBoot()
+    site.run(9 * MINUTE)
+    expect(countCycles(site)).toBe(1)
+    comesBack(site, 15 * MINUTE)
+    expect(countCycles(site)).toBe(2)
+  })
+
+  story('is recovered although the other nodes report its shutdown only later', () => {
+    const site = hangBoot()
+    expect(site.until(() => site.has('power-node-not-back', 'pve3'), HOUR)).toBe(true)
+    const stop = { kind: 'shut-down' as const, at: site.now() }
+    site.peersSay = () => (site.world.hosts.pve3?.state === 'up' ? {} : { cleanStops: { pve3: stop } })
+    comesBack(site, 30 * MINUTE)
+  })
+
+  story('keeps its power while a guard of recovery objects, and gets its guests back hours later', () => {
+    const site = hangBoot()
+    pause(site)
+    site.run(2 * HOUR)
+    expect(countCycles(site)).toBe(1)
+    changePve3(site, { state: 'booting' })
+    comesBack(site)
+  })
+
+  story('does not keep the plan running once its owner has put it into maintenance', () => {
+    const site = hangBoot()
+    pause(site)
+    site.run(15 * MINUTE)
+    startMaintenance(site)
+    expect(site.until(() => site.outage() === undefined, 5 * MINUTE)).toBe(true)
+  })
+
+  story('is started by the plan again after another power failure', () => {
+    const site = hangBoot()
+    expect(site.until(() => site.has('power-node-not-back', 'pve3'), HOUR)).toBe(true)
+    site.world.mains(false)
+    site.run(20 * MINUTE)
+    changePve3(site, { state: 'off' })
+    comesBack(site)
+  })
+})
+
+about('without upsd, the watchdog’s emptied node', () => {
+  function loseUpsd(): PowerNight {
+    const guests = [...(three.guests ?? []), { id: 'qemu/120', host: 'pve1', provides: 'watchdog' as const }]
+    const site = night({ world: { ...three, guests, lowChargePercent: 30 }, ups: { stayUp: true } })
+    site.world.mains(false)
+    expect(site.until(() => site.has('power-node-staying-up'), 20 * MINUTE)).toBe(true)
+    Object.assign(site.world.units.rack ?? {}, { heard: false })
+    return site
+  }
+
+  story('stays up for as long as the last runtime allows, and starts the site if upsd returns', () => {
+    const site = loseUpsd()
+    site.run(10 * MINUTE)
+    Object.assign(site.world.units.rack ?? {}, { heard: true })
+    comesBack(site)
+    expect(site.has('power-node-shutting-down', 'pve1')).toBe(false)
+  })
+
+  story('is off before the battery is low, which it would not hear of', () => {
+    const site = loseUpsd()
+    expect(site.until(() => site.world.hosts.pve1?.state === 'off', 3 * HOUR)).toBe(true)
+    expect(site.world.chargePercent('rack')).toBeGreaterThan(30)
+  })
+
+  story('goes at once if the UPS has reported no runtime', () => {
+    const site = loseUpsd()
+    Object.assign(site.world.units.rack ?? {}, { heard: true, hidesRuntime: true })
+    site.run(MINUTE)
+    expect(site.has('power-node-shutting-down', 'pve1')).toBe(false)
+    Object.assign(site.world.units.rack ?? {}, { heard: false })
+    expect(site.until(() => site.has('power-node-shutting-down', 'pve1'), MINUTE)).toBe(true)
   })
 })
 

@@ -240,9 +240,10 @@ export class PowerNight {
       at: this.now(),
       trusted: present >= needed,
       qdeviceNode: world.spec.guests?.find(({ provides }) => provides === 'qdevice')?.host,
-      nodes: world.nodes().map(({ name, state }) => ({
+      nodes: world.nodes().map(({ name, state, wakeable }) => ({
         node: name,
         host: name,
+        wakeable,
         online: state === 'up',
         votes: 1,
       })),

@@ -8,6 +8,8 @@ export type HostSpec = {
   readonly firmware?: 'on' | 'stay-off'
   /** Whether a magic packet starts it. */
   readonly wakes?: boolean
+  /** Whether Proxmox has the node's MAC address. By default, the watchdog does not know. */
+  readonly wakeable?: boolean
   readonly unit?: string
   /** Whether the host's API refuses shutdown requests. */
   readonly refuses?: boolean

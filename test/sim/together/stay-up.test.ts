@@ -185,14 +185,14 @@ describe('the watchdog’s node does not wait for a low battery', () => {
     expect(night.warnings.join('\n')).toContain('UPS ups reports neither its charge nor its runtime')
   })
 
-  test('once the UPS has stopped responding', async () => {
-    const story = { site: RECOMMENDED, episodes: [[0, 'blackout', '', 20]] as Episode[] }
+  test('if the UPS has stopped responding and its last runtime is nearly used up', async () => {
+    const story = { site: RECOMMENDED, episodes: [[0, 'blackout', '', 35]] as Episode[] }
     const { diary } = await playStory(
       story,
       atMinute(17, (site) => site.act({ kind: 'ups-silent', ups: 'ups' })),
     )
     expect(diary.join('\n')).toMatch(
-      /^20:\d\d .*It cannot stay up until the battery is low: UPS ups is not responding/m,
+      /^(?:2[2-9]|3\d):\d\d .*It cannot stay up until the battery is low: UPS ups is not responding/m,
     )
   })
 

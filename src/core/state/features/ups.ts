@@ -202,7 +202,8 @@ export type HostProgress = {
   readonly unseen?: true
   /**
    * Set if the host is down and the plan is not responsible for it, for example because it is in maintenance. Its step
-   * is then `off`, so that no other host waits for it.
+   * is then `off`, so that no other host waits for it. A host whose boot has hung stays at `starting`, and is left to
+   * recovery.
    */
   readonly leftAlone?: true
   /** True if the host has finished stopping its guests and is waiting for its turn to shut down. */

@@ -191,8 +191,8 @@ function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootPr
     return editor.stop('reboot-hung', `${overdueMessage}. To stop waiting for the host, abort with --force.`)
   // The power failure plan has told the owner that the watchdog will not start the host.
   const wasLeftOff = Object.values(draft.state.powerOutages).some(({ hosts }) => {
-    const { leftAlone, unseen, offAt } = hosts[host] ?? {}
-    return leftAlone && !unseen && offAt !== undefined && isReached(editor.host.since, offAt)
+    const { leftAlone, step, unseen, offAt } = hosts[host] ?? {}
+    return leftAlone && step === 'off' && !unseen && offAt !== undefined && isReached(editor.host.since, offAt)
   })
   if (wasLeftOff)
     return editor.stop('reboot-hung', `${host} was left off after the power failure. Press its power button.`)

@@ -4,7 +4,7 @@ import { formatGuestName, formatList } from '../../format.ts'
 import { findResponsible, findStop } from '../../power/absence.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../../power/outlets.ts'
-import { isHeldByPlan } from '../../queries/plan-progress.ts'
+import { isHeldByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import { addMs } from '../../time.ts'
@@ -23,9 +23,11 @@ export function trackHostPresence(editor: OutageEditor): void {
   }
   // HA may recover its guests from a host that is left off. If it has not done so by now, it will not.
   if (outage.notBackReported === true && !editor.hosts().some(isHeldByPlan)) {
-    for (const guest of Object.values(outage.guests))
-      if (outage.hosts[guest.host ?? '']?.leftAlone && guest.step !== 'given-up')
+    for (const guest of Object.values(outage.guests)) {
+      const host = outage.hosts[guest.host ?? '']
+      if (host?.leftAlone && !isLeftToRecovery(host) && guest.step !== 'given-up')
         setGuestStep(editor, guest, 'given-up')
+    }
   }
   if (outage.dryRun || outage.phase !== 'on-battery') return
   for (const host of editor.hosts()) {

@@ -1,10 +1,10 @@
 import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
 import { formatDurationText } from '../../format.ts'
-import { drawsRunningPower } from '../../power/absence.ts'
+import { drawsRunningPower, findStop } from '../../power/absence.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { createRequest, endRequest } from '../../power/requests.ts'
-import { isHeldByPlan, isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
+import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
 import type { PowerRequest } from '../../state/features/power.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
@@ -74,10 +74,10 @@ export function releaseHosts(editor: OutageEditor): void {
     if (isHostBackOnline(editor, host)) recordHostBackOnline(editor, host)
     else if (hasHungSinceItsReturn(editor, host))
       recordHostBackOnline(editor, host, 'came back, but has stopped responding since')
-    else if (host.leftAlone !== true && mustLeaveAlone(editor, host)) {
+    else if ((isHeldByPlan(host) || isLeftToRecovery(host)) && mustLeaveAlone(editor, host)) {
       endUpsCycleRequests(editor, host.host)
       leaveAlone(editor, host)
-    }
+    } else if (isLeftToRecovery(host)) recordShutdownAsReboot(editor, host)
   }
 }
 
@@ -160,12 +160,45 @@ function continueHostStart(editor: OutageEditor, host: HostProgress): void {
   const remainingMs = limitMs - elapsedMs(startMethodSince, editor.now)
   if (remainingMs <= 0) {
     // Let a Wake-on-LAN action that is in flight finish before trying the next start method.
-    if (!isInFlight(editor.draft, current.attempt)) tryNextStartMethod(editor, current)
-    return
+    if (isInFlight(editor.draft, current.attempt)) return
+    if (limitMs >= bootTimeoutMs(editor, current.host) && hasHungWhileBooting(editor, current))
+      return leaveToRecovery(editor, current)
+    return tryNextStartMethod(editor, current)
   }
   editor.draft.scheduleWakeIn(remainingMs)
   if (method === 'wake') wakeHost(editor, current)
   else if (method === 'outlet') startHostByPowerCycle(editor, current)
+}
+
+/**
+ * Reports whether a host that was off now draws power, but does not respond. Once the owner has been asked to start the
+ * host, they may be at its console.
+ */
+function hasHungWhileBooting({ state }: OutageEditor, { host, offAt, lateReported }: HostProgress): boolean {
+  const config = findHostPolicy(state, host)
+  if (config === undefined || offAt === undefined || lateReported === true) return false
+  return state.liveHosts[host]?.verdict === 'down' && drawsRunningPower(state, config)
+}
+
+/** The plan lacks the guards for cutting a host that draws power. It still starts the guests once the host is up. */
+function leaveToRecovery(editor: OutageEditor, host: HostProgress): void {
+  endUpsCycleRequests(editor, host.host)
+  editor.setHost(host.host, { leftAlone: true, attempt: INITIAL_ATTEMPT })
+  recordShutdownAsReboot(editor, host)
+  const sentence = `${host.host} is drawing power, but has not finished booting. The normal recovery rules now apply to it.`
+  editor.report('power-node-not-back', sentence, { host: host.host, severity: 'warning' })
+  editor.draft.scheduleWakeIn(0)
+}
+
+/**
+ * Recovery leaves a host off that was shut down, but one that has been started again is in the middle of a reboot. Nodes
+ * that come up later can report the shutdown anew.
+ */
+function recordShutdownAsReboot({ state, draft }: OutageEditor, { host }: HostProgress): void {
+  const config = findHostPolicy(state, host)
+  const stop = config && findStop(state, config)
+  if (stop?.kind === 'shut-down' && stop.by === 'plan')
+    draft.updateHostRecord(host, { stop: { ...stop, kind: 'rebooting', isGuess: undefined } })
 }
 
 function startMethodTimeoutMs(
@@ -181,18 +214,22 @@ function startMethodTimeoutMs(
   return bootTimeoutMs(editor, host)
 }
 
-/** Without a MAC address, only another node of the cluster can send the Wake-on-LAN packet, and it has to be up. */
+/**
+ * Without `mac`, only another node of the cluster can send the Wake-on-LAN packet. That node has to be up, and Proxmox
+ * has to know the address.
+ */
 function canBeWoken(editor: OutageEditor, { host, cluster, hostPlan }: HostProgress): boolean {
+  if (hostPlan.mac !== undefined) return true
+  const nodes = editor.getClusterState(cluster)?.nodes ?? []
+  if (nodes.some((node) => node.host === host && node.wakeable === false)) return false
   const mayBeUp = (name: string) => {
     const progress = editor.outage.hosts[name]
     return (progress === undefined || isIdle(progress)) && editor.state.liveHosts[name]?.verdict !== 'down'
   }
   return (
-    hostPlan.mac !== undefined ||
     editor.state.policy.hosts.some(
       (other) => other.cluster === cluster && other.name !== host && mayBeUp(other.name),
-    ) ||
-    editor.getClusterState(cluster)?.nodes.some((node) => node.host === undefined && node.online) === true
+    ) || nodes.some((node) => node.host === undefined && node.online)
   )
 }
 
@@ -204,7 +241,8 @@ function canBeWoken(editor: OutageEditor, { host, cluster, hostPlan }: HostProgr
 function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): number {
   if (hadUninterruptedPower(editor, host)) return 0
   const { firmwareWaitMs, bootPatienceMs } = editor.policy
-  const nextMethod = host.hostPlan.startBy[(host.startMethodIndex ?? 0) + 1]
+  const laterMethods = host.hostPlan.startBy.slice((host.startMethodIndex ?? 0) + 1)
+  const nextMethod = laterMethods.find((method) => method !== 'wake' || canBeWoken(editor, host)) ?? laterMethods[0]
   const isSeenOff =
     nextMethod !== 'outlet' || host.offAt === undefined || drawsOnlyStandbyPower(editor.state, host.host, editor.now)
   if (nextMethod !== undefined && isSeenOff) return firmwareWaitMs

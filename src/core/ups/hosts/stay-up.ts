@@ -3,7 +3,12 @@ import { formatDurationText } from '../../format.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import { addMs, elapsedMs } from '../../time.ts'
-import { computeHostBattery, findUrgentShutdownReason, lowMarkRuntimeMs } from '../battery/runtime.ts'
+import {
+  type BatteryStatus,
+  computeHostBattery,
+  findUrgentShutdownReason,
+  lowMarkRuntimeMs,
+} from '../battery/runtime.ts'
 import { guestKey, runningGuestsOfHost } from '../guests/progress.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { findRemaining, findStagedOwnHost, isLeftToNode, runsUpsd } from '../remaining.ts'
@@ -51,15 +56,21 @@ export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): s
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (battery === undefined) return undefined
   const silentUnit = host.hostPlan.units.find((unit) => state.liveUps[unit]?.reportedProblems.includes('silent'))
-  if (silentUnit !== undefined) return `UPS ${silentUnit} is not responding`
   const { runtimeMs, chargePercent = 0 } = battery
   const hasOtherGuests = mayRunOtherGuests(editor, host)
   const needMs = estimateFinalShutdownMs(state, policy, host.hostPlan, hasOtherGuests)
-  if (hasOtherGuests) {
-    // upsmon may cut the power at the low mark, so the node has to stop these guests before then.
-    const spareMs = (runtimeMs ?? 0) - lowMarkRuntimeMs(state, host.hostPlan, battery) - needMs - policy.marginMs
-    return spareMs > 0 ? undefined : `${host.host} has to stop its other guests before the battery is low`
+  // upsmon may cut the power at the low mark, so the node has to be off by then if it has other guests, or would not
+  // hear of it. The runtime of a UPS that is not responding counts down from its last reading.
+  const canFinishBeforeLowMark = (reading: Pick<BatteryStatus, 'runtimeMs' | 'chargePercent'>) =>
+    (runtimeMs ?? 0) > lowMarkRuntimeMs(state, host.hostPlan, reading) + needMs + policy.marginMs
+  if (silentUnit !== undefined) {
+    const lastReading = state.liveUps[silentUnit]?.heard
+    if (lastReading === undefined || !canFinishBeforeLowMark(lastReading)) return `UPS ${silentUnit} is not responding`
   }
+  if (hasOtherGuests)
+    return canFinishBeforeLowMark(battery)
+      ? undefined
+      : `${host.host} has to stop its other guests before the battery is low`
   if (runtimeMs === undefined)
     return chargePercent > LAST_CHARGE_PERCENT ? undefined : `${Math.round(chargePercent)} % charge left`
   if (runtimeMs >= needMs) return undefined

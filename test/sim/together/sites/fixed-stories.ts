@@ -377,4 +377,11 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [18, 'hang', 'pve1'],
     ],
   },
+  'a node whose boot hangs after the plan has started it is recovered': {
+    site: { upses: 'one' },
+    episodes: [
+      [0, 'blackout', '', 9],
+      [8, 'boot hangs', 'pve2'],
+    ],
+  },
 }
