@@ -1,4 +1,8 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { EngineFlaws } from './core.ts'
+
+const SOURCE = join(import.meta.dirname, '../../src/core')
 
 /** A plausible bug, given either as replacements in the files of `src/core` or as a flaw of the engine. */
 export type Mutant = {
@@ -18,4 +22,18 @@ export const NO_BUG: Mutant = {
 
 export function edit(file: string, from: string, to: string): readonly Edit[] {
   return [{ file, from, to }]
+}
+
+/** Returns the text of each file that a mutant edits, by its path. */
+export function applyEdits({ name, edits = [] }: Mutant): Map<string, string> {
+  const edited = new Map<string, string>()
+  for (const { file, from, to } of edits) {
+    const path = join(SOURCE, file)
+    const parts = (edited.get(path) ?? readFileSync(path, 'utf8')).split(from)
+    if (parts.length !== 2) {
+      throw new Error(`the mutant “${name}” does not apply: ${file} holds ${parts.length - 1} times: ${from}`)
+    }
+    edited.set(path, parts.join(to))
+  }
+  return edited
 }

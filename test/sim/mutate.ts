@@ -1,12 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'rolldown'
 import type { Core } from './core.ts'
-import type { Mutant } from './mutant.ts'
-
-const SOURCE = join(import.meta.dirname, '../../src/core')
+import { applyEdits, type Mutant } from './mutant.ts'
 
 /** Returns the core with one bug in it. */
 export async function mutate(mutant: Mutant): Promise<Core> {
@@ -18,16 +16,8 @@ export async function mutate(mutant: Mutant): Promise<Core> {
  * copied into a bundle. The other files are shared with the real program, so V8 need not compile and optimise them
  * again.
  */
-export async function mutateModule<Module>({ name, edits = [] }: Mutant, entry: string): Promise<Module> {
-  const edited = new Map<string, string>()
-  for (const { file, from, to } of edits) {
-    const path = join(SOURCE, file)
-    const parts = (edited.get(path) ?? readFileSync(path, 'utf8')).split(from)
-    if (parts.length !== 2) {
-      throw new Error(`the mutant “${name}” does not apply: ${file} holds ${parts.length - 1} times: ${from}`)
-    }
-    edited.set(path, parts.join(to))
-  }
+export async function mutateModule<Module>(mutant: Mutant, entry: string): Promise<Module> {
+  const edited = applyEdits(mutant)
   const input = join(import.meta.dirname, entry)
   const importers = await importersBelow(input)
   const copied = new Set([input, ...edited.keys()])

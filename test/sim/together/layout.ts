@@ -28,6 +28,8 @@ export type Device = {
   readonly strip: string
   readonly outlet?: number
   readonly hasMeter: boolean
+  /** Whether it reports the names of its outlets. */
+  readonly hasNames?: boolean
   /** Whether its OFF starts a timer that turns the outlet on again, as on a Shelly. */
   readonly hasTimer?: boolean
 }
@@ -37,6 +39,8 @@ export type Surroundings = {
   readonly gateway: string
   readonly homes: readonly Home[]
   readonly devices: readonly Device[]
+  /** Whether the nodes say that they have the service that restores a lost address. */
+  readonly hasNetworkRescue?: boolean
   /** Returns the configuration file of the watchdog in a home. */
   configure(home: Home): object
 }

@@ -26,6 +26,9 @@ export type Moment = 'before-change' | 'before-reply'
 /** Follows a night. `inspect` is called after each change of the world, and `change` as the watchdog sends one. */
 export type Observer = { inspect(): void; change(change: string): void; event?(code: string, host?: string): void }
 
+/** The guards that have held the power cycle of a host at the same time. */
+export type Refusal = { readonly host: string | undefined; readonly guards: readonly string[] }
+
 /** A cluster with its power and its network, and the watchdogs that guard it. */
 export class Site {
   readonly time = new Timeline()
@@ -50,6 +53,7 @@ export class Site {
   readonly coverage = new Coverage(this)
   readonly diary: string[] = []
   readonly faults: string[] = []
+  readonly refusals: Refusal[] = []
   readonly #watchers: (() => void)[] = []
   readonly #traps = new Map<Moment, () => void>()
 
@@ -151,7 +155,8 @@ export class Site {
     this.coverage.note(change)
   }
 
-  reported({ code, sentence, host }: Event): void {
+  reported({ code, sentence, host, guards }: Event): void {
+    if (guards !== undefined) this.refusals.push({ host, guards })
     this.note(`${code}: ${sentence}`)
     this.observer.event?.(code, host)
     this.coverage.note(code)

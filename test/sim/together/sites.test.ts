@@ -1,21 +1,37 @@
-import { expect, test } from 'vitest'
-import { checkStory } from './sites/check.ts'
+import { beforeAll, expect, test } from 'vitest'
+import { describeNewFinding } from './sites/check.ts'
+import type { Night } from './sites/night.ts'
+import { onEveryCore } from './sites/player.ts'
+import { parseSeeds } from './sites/seeds.ts'
 import { drawStory } from './sites/story.ts'
+import { summarize } from './sites/summary.ts'
 import { countVariants } from './sites/traits.ts'
 
 /** `SITE_SEEDS=100-120` or `SITE_SEEDS=7,31-33` selects other seeds. */
-const SEEDS = (process.env.SITE_SEEDS ?? '10-24').split(',').flatMap((range) => {
-  const [first = Number.NaN, last = first] = range.split('-').map(Number)
-  if (!Number.isInteger(first) || !(last >= first)) throw new Error(`SITE_SEEDS has "${range}"; expected 7 or 100-120.`)
-  return Array.from({ length: last - first + 1 }, (_, index) => first + index)
-})
+const SEEDS = parseSeeds('SITE_SEEDS', process.env.SITE_SEEDS ?? '10-24')
+/** This allows for shrinking every story. */
+const TIMEOUT_PER_NIGHT_MS = 600_000
 
-if (process.env.SITE_SEEDS !== undefined) {
-  const counts = Object.entries(countVariants(SEEDS.map((seed) => drawStory(seed).site)))
-  const lines = counts.map(([trait, variants]) => `${trait}: ${JSON.stringify(variants).replaceAll(/["{}]/g, ' ')}`)
-  process.stdout.write(`Variants drawn in ${SEEDS.length} sites:\n${lines.join('\n')}\n`)
-}
+const failures = new Map<number, string>()
 
-test.each(SEEDS)('the night on site %i breaks no rule', async (seed) => {
-  expect(await checkStory(drawStory(seed))).toBe('')
+beforeAll(
+  async () => {
+    const nights: Night[] = []
+    await onEveryCore(SEEDS, async (seed, play) => {
+      const story = drawStory(seed)
+      const night = await play(story)
+      nights.push(night)
+      failures.set(seed, await describeNewFinding(story, night, play))
+    })
+    if (process.env.SITE_SEEDS === undefined) return
+    const counts = Object.entries(countVariants(SEEDS.map((seed) => drawStory(seed).site)))
+    const lines = counts.map(([trait, variants]) => `${trait}: ${JSON.stringify(variants).replaceAll(/["{}]/g, ' ')}`)
+    const heading = `Variants drawn with SITE_SEEDS=${process.env.SITE_SEEDS}:`
+    process.stdout.write(`${[heading, ...lines, '', summarize(nights)].join('\n')}\n`)
+  },
+  Math.min(SEEDS.length * TIMEOUT_PER_NIGHT_MS, 2 ** 31 - 1),
+)
+
+test.each(SEEDS)('the night on site %i breaks no rule', (seed) => {
+  expect(failures.get(seed)).toBe('')
 })

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import dgram from 'node:dgram'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import { DatabaseSync } from 'node:sqlite'
 import { EtcdStore } from '../../../src/clients/etcd/etcd-store.ts'
 import { UpsPoller } from '../../../src/clients/nut/ups-poller.ts'
 import { Endpoint } from '../../../src/clients/proxmox/api/endpoint.ts'
@@ -56,6 +57,10 @@ export class Sockets {
       return this.files[file] ?? read(MACHINE_FILES.test(`${file}`) ? '' : file, options)
     }) as never)
     this.replace(Math, 'random', random)
+    // A killed watchdog loses nothing that the kernel has, so waiting for the disk would only cost time.
+    const exec = this.replace(DatabaseSync.prototype, 'exec', function (this: DatabaseSync, sql) {
+      exec.call(this, sql.replace('synchronous = full', 'synchronous = off'))
+    })
     // A start would wait for the first commands to the strip, and those need virtual time.
     this.replace(AbortSignal, 'timeout', () => AbortSignal.abort())
     // The daemon's intervals only prune the store and count dead letters, on real time.

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { forecastOutage } from '../../../src/core/plan/ups/forecast.ts'
 import { readUps } from '../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from './site.ts'
+import type { Episode } from './sites/episodes.ts'
 import { playStory } from './sites/night.ts'
-import type { Episode } from './sites/story.ts'
 import type { SiteSpec } from './sites/traits.ts'
 
 /** The recommended installation: three nodes on one UPS, and the watchdog in a container on pve1. */

@@ -32,6 +32,10 @@ export class Watchdog {
   configuredMode: Mode = 'act'
   /** Sections that replace those of the usual configuration at the next start or reload. */
   sections: object = {}
+  /** While this is set, an error in the log is no fault. */
+  isDiskFull = false
+  /** The time at which the running process started. */
+  startedAtMs = 0
   readonly machine: Machine
   readonly home: Home
   readonly #site: Site
@@ -170,9 +174,12 @@ export class Watchdog {
         markConfigurationApplied: () => ({ ok: true, sentence: '' }),
       }),
       onFatal: (sentence) => this.#site.fault(`the watchdog gave up: ${sentence}`),
-      log: (level, sentence) => level === 'error' && wires.isAlive && this.#site.fault(`error in the log: ${sentence}`),
+      log: (level, sentence) => {
+        if (level === 'error' && wires.isAlive && !this.isDiskFull) this.#site.fault(`error in the log: ${sentence}`)
+      },
     })
     this.daemon = daemon
+    this.startedAtMs = this.#site.time.nowMs
     this.mode = this.configuredMode
     daemon.subscribe((event) => wires.isAlive && this.#site.reported(event))
     daemon.start(opened.found.recovered && opened.found.sentence)

@@ -22,7 +22,7 @@ import {
   simulateProbe,
   type Ups,
 } from '../../../src/lab/world/index.ts'
-import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
+import type { DeviceErrorCode, DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
 import type { Probe } from '../../../src/ports/probe.ts'
 import type { NodeAccess } from '../../../src/ports/write-access.ts'
 import type { EtcdModel } from '../pair/etcd-model.ts'
@@ -60,7 +60,9 @@ export class Wires {
     const host = node?.host
     // systemd stops pveproxy only after the guests, so a node still serves its journal while it stops them.
     const isServing = () => host?.state === 'up' || (request.method === 'GET' && node?.stopping !== undefined)
-    const responds = () => isServing() && host?.webPortOpensAtMs === undefined && network.hasRoute(node?.address ?? '')
+    const address = node?.address ?? ''
+    const isLost = host?.isNetworkDown === true || network.drops(this.home, address)
+    const responds = () => !isLost && isServing() && host?.webPortOpensAtMs === undefined && network.hasRoute(address)
     const fail = (code: ApiFailure, why: string, mayHaveArrived = false) =>
       ({ ok: false, code, sentence: `${host?.name} ${why}.`, at: clock.now(), mayHaveArrived }) as const
     if (signal?.aborted) return fail('aborted', 'was not asked')
@@ -68,7 +70,7 @@ export class Wires {
     const serve = () => (host !== undefined && responds() ? this.#serve(host.name, request) : undefined)
     const { node: _, vmid: __, ...params } = request.params ?? {}
     const what = [formatApiRequest(request), ...Object.entries(params).map((pair) => pair.join('='))].join(' ')
-    const reply = await (isWrite && responds() ? this.#change(what, serve) : this.#read(serve))
+    const reply = await (isWrite && responds() ? this.#change(what, serve) : this.#readSlowly(serve))
     if (reply === undefined) {
       await clock.sleep(TIMEOUT_MS, signal)
       return fail(signal?.aborted ? 'aborted' : 'timeout', 'sent no reply')
@@ -89,7 +91,7 @@ export class Wires {
     return this.#read(() => {
       const common = { ups: name, at: this.clock.now(), connection: 1 }
       const ups = world.upses.find((each) => each.name === name) as Ups
-      if (!network.reaches(host) || ups.fault === 'silent')
+      if (!network.reaches(host) || network.drops(this.home, host) || ups.fault === 'silent')
         return { ...common, hearing: 'unreachable', status: [], sentence: 'No route.' } as const
       const variables = buildNutVariables(world, ups)
       return buildUpsReading(common, variables['ups.status'] ?? '', variables)
@@ -128,7 +130,8 @@ export class Wires {
     const { nodes, cluster, network } = this.#site
     const via = <T>(node: string, work: () => T) => {
       const address = cluster.nodes.find(({ name }) => name === node)?.address
-      return address === undefined || network.hasRoute(address) ? work() : NO_ROUTE_BY_SSH
+      if (address === undefined) return work()
+      return network.hasRoute(address) && !network.drops(this.home, address) ? work() : NO_ROUTE_BY_SSH
     }
     return {
       updater: (cluster) => {
@@ -149,7 +152,11 @@ export class Wires {
         const real = nodes.shell(cluster)
         return {
           ...real,
-          inspect: (...args) => this.#read(() => via(args[0], () => real.inspect(...args))),
+          inspect: async (...args) => {
+            const result = await this.#read(() => via(args[0], () => real.inspect(...args)))
+            const { hasNetworkRescue = false } = this.#site.surroundings
+            return result.ok ? { ...result, facts: { ...result.facts, hasNetworkRescue } } : result
+          },
           runCommand: (node, act, signal) =>
             this.#change(`ssh ${node} ${act}`, () => via(node, () => real.runCommand(node, act, signal))),
         }
@@ -163,32 +170,43 @@ export class Wires {
     const strip = world.strips.find(({ name }) => name === device.strip) as Strip
     const outletOf = (name: string) => strip.outlets[device.outlet ?? Number(name)] as Outlet
     const read = (outlet: string): OutletReading => {
-      const { on, watts, onDurationMs } = readOutlet(world, outletOf(outlet))
+      const { on, watts, onDurationMs, alias } = readOutlet(world, outletOf(outlet))
       const onForMs = (device.driver === 'kasa' && onDurationMs) || undefined
       const timer = device.hasTimer ? 'part-of-off' : undefined
-      return { outlet, state: on ? 'on' : 'off', onForMs, timer, ...(device.hasMeter && { watts }) }
+      return {
+        outlet,
+        state: on ? 'on' : 'off',
+        onForMs,
+        timer,
+        ...(device.hasMeter && { watts }),
+        ...(device.hasNames && { alias }),
+      }
     }
     const all = () => (device.outlet === undefined ? strip.outlets.map(({ index }) => read(`${index}`)) : [read('')])
+    const refuse = (code: DeviceErrorCode, sentence: string) =>
+      ({ ok: false, error: { code, sentence, mayHaveTakenEffect: false } }) as const
     const reach = <T>(work: () => T): DeviceOutcome<T> =>
-      isStripReachable(world, strip) && network.reaches(device.address)
+      isStripReachable(world, strip) && network.reaches(device.address) && !network.drops(this.home, device.address)
         ? { ok: true, value: work() }
-        : { ok: false, error: { code: 'unreachable', sentence: 'No route.', mayHaveTakenEffect: false } }
+        : refuse('unreachable', 'No route.')
+    const reachOutlet = <T>(outlet: string, work: () => T): DeviceOutcome<T> =>
+      outletOf(outlet) === undefined ? refuse('no-such-outlet', `There is no outlet ${outlet}.`) : reach(work)
     const turn = (outlet: string, on: boolean, onAfterSeconds?: number) =>
-      this.#change(`outlet ${outletOf(outlet).hosts[0]?.name} ${on ? 'on' : 'off'}`, () =>
-        reach(() => {
+      this.#change(`outlet ${outletOf(outlet)?.hosts[0]?.name} ${on ? 'on' : 'off'}`, () =>
+        reachOutlet(outlet, () => {
           if (device.hasTimer) clearTimers(outletOf(outlet))
           if (onAfterSeconds !== undefined) armTimer(world, outletOf(outlet), onAfterSeconds * 1000, true)
           sendRelayCommand(world, outletOf(outlet), on)
           return read(outlet)
         }),
       )
-    const deviceId = `${strip.deviceId}${device.outlet ?? ''}`
+    const identify = () => ({ deviceId: `${strip.deviceId}${device.outlet ?? ''}`, model: 'strip', outlets: all() })
     return {
       name: device.name,
       driver: device.driver,
-      identify: () => this.#read(() => reach(() => ({ deviceId, model: 'strip', outlets: all() }))),
-      readAll: () => this.#read(() => reach(all)),
-      read: (outlet) => this.#read(() => reach(() => read(outlet))),
+      identify: () => this.#readSlowly(() => reach(identify)),
+      readAll: () => this.#readSlowly(() => reach(all)),
+      read: (outlet) => this.#readSlowly(() => reachOutlet(outlet, () => read(outlet))),
       turnOff: (outlet, _signal, _withinMs, onAfterSeconds) => turn(outlet, false, onAfterSeconds),
       arm: device.hasTimer ? () => this.#read(() => reach(() => undefined)) : undefined,
       turnOn: (outlet) => turn(outlet, true),
@@ -199,6 +217,13 @@ export class Wires {
   /** Reads take no time, which makes a night several times cheaper. */
   async #read<T>(work: () => T): Promise<Awaited<T>> {
     return this.isAlive ? await this.#site.atThisMoment(work) : NEVER
+  }
+
+  /** While the network is slow, the reply is out of date when it arrives. */
+  async #readSlowly<T>(work: () => T): Promise<Awaited<T>> {
+    const { delayMs } = this.#site.network
+    const reply = await this.#read(work)
+    return delayMs === 0 ? reply : await this.clock.arrive(delayMs, () => reply)
   }
 
   /** The site judges each change as it leaves, and may kill the process before it leaves or before its reply is back. */
@@ -249,7 +274,7 @@ export class Wires {
   #probe(address: string, kind: SimulatedProbeKind): SimulatedProbeResult {
     const { world, cluster, network } = this.#site
     const { node, guest } = findAddressOwner(cluster, address)
-    if (!network.hasRoute(address)) return SILENCE
+    if (!network.hasRoute(address) || network.drops(this.home, address)) return SILENCE
     if (node !== undefined && guest === undefined) return simulateProbe(world, node.host, kind)
     return network.reaches(address) && (guest !== undefined || address === this.#site.surroundings.gateway)
       ? { says: 'life', proves: 'kernel' }

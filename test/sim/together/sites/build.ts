@@ -1,6 +1,12 @@
 import { buildHostEntry } from '../../../../src/cli/setup/cluster-nodes.ts'
 import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
-import { DEFAULT_WATTS, type GuestSpec, type StorageSpec, type WorldSpec } from '../../../../src/lab/world/index.ts'
+import {
+  DEFAULT_WATTS,
+  type GuestSpec,
+  type HostWatts,
+  type StorageSpec,
+  type WorldSpec,
+} from '../../../../src/lab/world/index.ts'
 import { type Device, type Home, type Layout, macOf } from '../layout.ts'
 import { listServicesOnCluster, nodesOf, type Service, type SiteSpec, traitsOf } from './traits.ts'
 
@@ -14,6 +20,11 @@ const PROVIDERS = {
   qdevice: { vmid: 115, name: 'qnetd', address: '192.0.2.54', type: 'lxc' },
   watchdog: { vmid: 120, name: 'dogbox', address: '192.0.2.50', type: 'lxc', tags: ['proxmox-watchdog'] },
 } as const
+/** The VM that carries a pod has no tag, and nothing in the pod reveals its address. */
+const POD_VM = { vmid: PROVIDERS.watchdog.vmid, name: 'kubelet', address: PROVIDERS.watchdog.address, agent: true }
+/** The other providers have a device passed through, or must not move with the votes. */
+const MOVABLE: readonly Service[] = ['nameServer', 'hub', 'watchdog']
+export const SECOND_NAME_SERVER = '192.0.2.55'
 
 /** How long a full battery lasts with every node running, and how long that of a second, cheaper UPS does. */
 const BATTERY_MINUTES = { large: 25, small: 12, 'too small': 4 }
@@ -32,6 +43,18 @@ function nodeAddress(spec: SiteSpec, node: string): string {
 export function serviceAddress(spec: SiteSpec, service: Service): string {
   const isOnNode = service !== 'nas' && spec[service] === 'node'
   return isOnNode ? nodeAddress(spec, nodeOf(spec, service)) : PROVIDERS[service].address
+}
+
+/** A node draws more while it boots or hangs, in the same proportion as the lab's usual one. */
+function wattsOf(spec: SiteSpec): HostWatts {
+  const [standby = 0, idle = 0] = traitsOf(spec).watts.split(' and ').map(Number)
+  const scale = idle / DEFAULT_WATTS.idle
+  return { standby, idle, booting: DEFAULT_WATTS.booting * scale, hung: DEFAULT_WATTS.hung * scale }
+}
+
+/** Returns the nodes in the order of the outlets that they are really plugged into. */
+function asPlugged(spec: SiteSpec, nodes: readonly string[]): readonly string[] {
+  return spec.mapping?.startsWith('swapped') ? [...nodes.slice(0, -2), ...nodes.slice(-2).toReversed()] : nodes
 }
 
 /** With two UPSes, the first half of the nodes are on the first one. Each UPS has its own strip. */
@@ -54,9 +77,10 @@ export function guestsOf(spec: SiteSpec): GuestSpec[] {
   const providers = listServicesOnCluster(spec)
     .filter((service) => service === 'nas' || spec[service] !== 'node')
     .map((service) => {
-      const { address, ...guest } = PROVIDERS[service]
+      const { address, ...guest } = service === 'watchdog' && spec.watchdog === 'pod' ? POD_VM : PROVIDERS[service]
+      const managed = spec.providers === 'under HA' && MOVABLE.includes(service) ? usual : {}
       const startup = ['router', 'nas', 'watchdog'].includes(service) ? 'order=1' : undefined
-      return { ...guest, node: nodeOf(spec, service), onboot: true, startup, addresses: [address] }
+      return { ...guest, ...managed, node: nodeOf(spec, service), onboot: true, startup, addresses: [address] }
     })
   const guests: GuestSpec[] = [
     { ...usual, vmid: 100, name: 'webshop', node: 'pve1' },
@@ -82,15 +106,21 @@ function worldOf(spec: SiteSpec): WorldSpec {
   const [nodes, circuits] = [nodesOf(spec), listCircuits(spec)]
   const [size, minSize] = storage.match(/\d/g)?.map(Number) ?? []
   const upses = circuits.map(({ ups, strip, nodes, minutes }) => {
-    const watts = UPS_BASE_WATTS + nodes.length * DEFAULT_WATTS.idle
+    const watts = UPS_BASE_WATTS + nodes.length * wattsOf(spec).idle
     return { name: ups, strips: [strip], baseWatts: UPS_BASE_WATTS, capacityWattHours: (watts * minutes) / 60 }
   })
   return {
-    strips: circuits.map(({ strip, nodes }) => ({ name: strip, deviceId: strip, outletCount: nodes.length })),
+    strips: circuits.map(({ strip, nodes }) => ({
+      name: strip,
+      deviceId: strip,
+      outletCount: nodes.length,
+      aliases: asPlugged(spec, nodes),
+    })),
     hosts: circuits.flatMap(({ strip, nodes }) =>
-      nodes.map((name, outlet) => ({
+      nodes.map((name) => ({
         name,
-        supplies: [{ strip, outlet }],
+        supplies: [{ strip, outlet: asPlugged(spec, nodes).indexOf(name) }],
+        watts: wattsOf(spec),
         bootMs: 1000 * (name === nodesOf(spec).at(-1) ? Number(bootSeconds) : Math.min(60, Number(bootSeconds))),
         powerRestorePolicy: firmware === 'powers on' ? 'on' : 'stay-off',
       })),
@@ -117,7 +147,9 @@ function wiringOf(spec: SiteSpec) {
       const common = { strip, hasMeter: spec.outlets !== 'unmetered' }
       if (spec.hub === undefined) {
         const entry = { name: strip, driver: 'kasa', address: `192.0.2.20${index}` }
-        return { node, entry, device: { ...entry, ...common }, power: { device: strip, outlet } }
+        const device = { ...entry, ...common, hasNames: spec.mapping?.endsWith('named') }
+        const firstNumber = spec.mapping === 'counted from 1, named' ? 1 : 0
+        return { node, entry, device, power: { device: strip, outlet: firstNumber + outlet } }
       }
       const { address } = PROVIDERS.hub
       const named = { name: `plug${node.at(-1)}`, driver: 'home-assistant' }
@@ -156,10 +188,13 @@ function configurationOf(spec: SiteSpec, home: Home): object {
     hosts: nodes.map((name) => ({
       ...buildHostEntry(name, nodeAddress(spec, name), 'main'),
       power: wiring.filter(({ node }) => node === name).map(({ power }) => power),
+      ...(spec.spare === 'yes' && name === nodes.at(-1) && { mayBeOff: true }),
     })),
     powerDevices: distinct(wiring.map(({ entry }) => entry)),
     channels: ['discord', 'slack'].map((type) => ({ name: type, type, webhook: { env: 'WEBHOOK' } })),
     updates: {},
+    ...(spec.onWedged === 'cycle' && { recovery: { onWedged: 'cycle' } }),
+    ...(spec.rescue === 'installed' && { nodes: { networkRescue: {} } }),
     ...(spec.upses !== undefined && { ups }),
     ...(spec.watchdog === 'pair' && { pair }),
   }
@@ -172,8 +207,9 @@ export function buildLayout(spec: SiteSpec): Layout {
   const surroundings = {
     world: worldOf(spec),
     gateway: PROVIDERS.router.address,
-    homes: { machine: [machine], laptop: [machine], guest: [guest], pair: [guest, machine] }[watchdog],
+    homes: { machine: [machine], laptop: [machine], guest: [guest], pod: [guest], pair: [guest, machine] }[watchdog],
     devices: distinct<Device>(wiringOf(spec).map(({ device }) => device)),
+    hasNetworkRescue: spec.rescue === 'installed',
     configure: (home: Home) => configurationOf(spec, home),
   }
   return { nodes: nodesOf(spec), version, surroundings }

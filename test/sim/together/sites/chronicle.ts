@@ -22,7 +22,13 @@ export type Absence = {
 }
 
 /** A node as it was before the latest change of the world. */
-export type Before = { readonly state: HostState; readonly sinceMs: number; readonly guests: readonly string[] }
+export type Before = {
+  readonly state: HostState
+  readonly sinceMs: number
+  readonly guests: readonly string[]
+  readonly carriesWatchdog: boolean
+  readonly isCutOff: boolean
+}
 
 export type Cut = { readonly node: ClusterNode; readonly by: PowerCut['by']; readonly before: Before }
 
@@ -36,6 +42,16 @@ export class Chronicle {
   readonly episodeTimesMs: number[] = []
   /** The nodes of which one boot was made to hang. */
   readonly hungBoots = new Set<string>()
+  /** The nodes whose outlets the owner has turned off. */
+  readonly switchedOff = new Set<string>()
+  /** The nodes that an update has rebooted, until they are up again. */
+  readonly rebootedByUpdate = new Set<string>()
+  /** What the owner had to repair during the night. */
+  readonly repairs: string[] = []
+  /** How many passing faults of the network, the devices and the watchdog's machine are under way. */
+  disturbanceCount = 0
+  /** Whether the database was damaged, and the owner has not run `resume` since. */
+  isResumeDue = false
   pausedUntilMs = 0
   damagedAtMs: number | undefined
   mainsChangedAtMs = 0
@@ -44,6 +60,7 @@ export class Chronicle {
   readonly #site: Site
   readonly #absences = new Map<ClusterNode | Guest, Absence>()
   readonly #before = new Map<ClusterNode, Before>()
+  readonly #failedBoots = new Set<ClusterNode>()
   #actor: Cause | undefined
   #cutCount = 0
 
@@ -79,16 +96,31 @@ export class Chronicle {
     return this.isInMaintenance(node) || this.#site.time.nowMs < this.pausedUntilMs
   }
 
+  /** Reports whether neither the watchdog nor another node can hear a node, even if it runs. */
+  isCutOff(node: ClusterNode): boolean {
+    const { cluster, network } = this.#site
+    const isHeard = cluster.nodes.some(
+      (peer) => peer !== node && peer.running && network.hasRoute(peer.address) && peer.peers[node.name]?.member,
+    )
+    return node.host.isNetworkDown || (network.lostAddresses.has(node.address) && !isHeard)
+  }
+
+  /** Reports whether a node has hung while it was booting, and has not been up since. */
+  hasFailedBoot(node: ClusterNode): boolean {
+    return this.#failedBoots.has(node)
+  }
+
   /** Catches up with the world. `onCut` is called for each loss of power, while the chronicle is still as before it. */
   update(onCut: (cut: Cut) => void): void {
-    const { world, cluster } = this.#site
+    const { world, cluster, watchdogs } = this.#site
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
     this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
     for (const node of cluster.nodes) {
       const [before, by] = [this.#before.get(node), cuts.find(({ host }) => host === node.name)?.by]
       if (before !== undefined && by !== undefined) onCut({ node, by, before })
-      if (node.host.state === 'up') this.#absences.delete(node)
+      if (node.host.state === 'hung' && before?.state === 'booting') this.#failedBoots.add(node)
+      if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }
     for (const guest of cluster.guests) {
@@ -106,8 +138,16 @@ export class Chronicle {
     for (const node of cluster.nodes) {
       const guests = cluster.guests.filter((guest) => guest.node === node.name && !this.#absences.has(guest))
       const { state, sinceMs } = node.host
-      this.#before.set(node, { state, sinceMs, guests: guests.map(({ name }) => name) })
+      const carriesWatchdog = watchdogs.some(({ guest, isRunning }) => isRunning && guest?.node === node.name)
+      const isCutOff = this.isCutOff(node)
+      this.#before.set(node, { state, sinceMs, guests: guests.map(({ name }) => name), carriesWatchdog, isCutOff })
     }
+  }
+
+  #notePresence(node: ClusterNode): void {
+    if (!this.#absences.delete(node)) return
+    this.#failedBoots.delete(node)
+    this.rebootedByUpdate.delete(node.name)
   }
 
   #noteAbsence(node: ClusterNode, previous: HostState | undefined, cutBy: PowerCut['by'] | undefined): void {
@@ -117,7 +157,7 @@ export class Chronicle {
     const note = (by: Cause, isShutdown = false) =>
       void this.#absences.set(node, { by, atMs, isShutdown, isOnBattery: !world.mainsOn })
     const absence = this.absenceOf(node)
-    if (state === 'hung') return absence?.by === 'fault' ? undefined : note('fault')
+    if (state === 'hung' || state === 'wedged') return absence?.by === 'fault' ? undefined : note('fault')
     if (state === 'shutting-down') {
       // The manual gives a shutdown during a power failure to the plan, unless the node is in maintenance.
       const isThePlans = !world.mainsOn && !this.isInMaintenance(node.name)

@@ -1,108 +1,79 @@
 import { type Finding, is } from './findings.ts'
 
-type Exception = {
-  /** The warning that the owner was given beforehand, or the sentence of the manual that states the risk. */
-  readonly source: string
-  applies(finding: Finding, warnings: string): boolean
-}
+/** Why a finding is no fault of the watchdog. It needs exactly one of these sources. */
+type Source =
+  /** The page and the words in which the manual states the limit. A test checks that they are still there. */
+  | { readonly manual: readonly [page: string, words: string] }
+  /** A warning about the subject of the finding, which the owner has read before the night began. */
+  | { warning(finding: Finding): RegExp }
 
-/** A finding is excused only if the owner was warned of exactly that risk, or if the manual at 36d511f4 states it. */
+export type Exception = Source & { readonly name: string; applies(finding: Finding): boolean }
+
 export const EXCEPTIONS: readonly Exception[] = [
   {
-    source: 'getting-started.md: "Set each host\'s firmware to power on after AC loss."',
+    name: 'the firmware stays off after a loss of power',
+    manual: ['getting-started.md', "Set each host's firmware to power on after AC loss."],
     applies: (finding) =>
       is(finding, 'not restored', 'firmware stays off', 'no way to tell') &&
       (finding.subject.startsWith('pve') || is(finding, 'not restored', 'no quorum')),
   },
   {
-    source:
-      'power-management-setup.md: "The watchdog\'s machine shuts down last, and its firmware restarts it only if its power was really cut."',
+    name: 'nothing cut the power of the watchdog’s node after a low battery',
+    manual: ['power-management-setup.md', 'its firmware restarts it only if its power was really cut'],
+    applies: (finding) => is(finding, 'not restored', 'own node off', 'low battery without a primary'),
+  },
+  {
+    name: 'the plan shut the watchdog’s node down, as the owner had been warned',
+    warning: ({ ownNode }) => new RegExp(`after ${ownNode} has shut down with the watchdog.*everything stays off`),
+    applies: (finding) => is(finding, 'not restored', 'own node off', 'own node shut down on battery'),
+  },
+  {
+    name: 'the watchdog’s guest has no quorum to start',
+    manual: ['install.md', 'On a cluster node, the container cannot start without quorum.'],
+    applies: (finding) => is(finding, 'not restored', 'own guest without quorum'),
+  },
+  {
+    name: 'the watchdog’s node has failed, or its owner has shut it down',
+    manual: ['install.md', 'The container goes down with its node'],
     applies: (finding) =>
-      is(finding, 'not restored', 'own node off', 'low battery without a primary') ||
-      is(finding, 'not restored', 'own node off', 'own node shut down by its owner'),
+      is(finding, 'not restored', 'own node failed') || is(finding, 'not restored', 'own node shut down by its owner'),
   },
   {
-    source:
-      '"Not protected yet": "If mains power returns after pve1 has shut down with the watchdog, … everything stays off."',
-    applies: (finding, warnings) =>
-      is(finding, 'not restored', 'own node off') &&
-      /has shut down with the watchdog.*everything stays off/.test(warnings),
+    name: 'the node was listed as unprotected',
+    warning: ({ subject }) => new RegExp(`If [^.]*\\b${subject}\\b[^.]* hangs, it cannot`),
+    applies: (finding) => is(finding, 'not recovered'),
   },
   {
-    source:
-      'power-management-setup.md: Proxmox starts a watchdog in a guest "only once the firmware has started enough nodes for quorum".',
-    applies: (finding) =>
-      is(finding, 'not restored', 'own guest cannot start') && !is(finding, 'not restored', 'own node off'),
+    name: 'the first cut of an outlet that was listed as not verified',
+    warning: ({ subject }) => new RegExp(`The outlets? of [^.]*\\b(?:${subject}|more)\\b[^.]* not been verified`),
+    applies: (finding) => finding.circumstances.includes('cables swapped') && MISMAPPED.includes(finding.kind),
   },
   {
-    source: 'install.md: "The container goes down with its node".',
-    applies: (finding) => is(finding, 'not restored', 'own node hung'),
+    name: 'the battery was reported as too small',
+    warning: ({ ups }) => new RegExp(`The battery of UPS ${ups} would not last`),
+    applies: (finding) => is(finding, 'lost power on battery'),
   },
   {
-    source: '"Not protected yet": "If pve1 hangs, it cannot be power-cycled, because …".',
-    applies: (finding, warnings) =>
-      is(finding, 'not recovered') && new RegExp(`If .*${finding.subject}.* hangs, it cannot`).test(warnings),
-  },
-  {
-    source: 'codes.md: the guard `storage-hold` blocks a power cycle while "Ceph is unhealthy".',
+    name: 'Ceph had failed before the node',
+    manual: ['codes.md', 'Ceph is unhealthy and the host may run or use it'],
     applies: (finding) => is(finding, 'not recovered', 'Ceph error'),
   },
   {
-    source: 'codes.md: the guard `peers-unknown` blocks a power cycle while "no other node can confirm its state".',
-    applies: (finding) => is(finding, 'not recovered', 'no quorum', 'other node in doubt'),
+    name: 'another node has failed too, and the rest have no quorum',
+    manual: ['codes.md', 'no other node can currently confirm its state'],
+    applies: (finding) => is(finding, 'not recovered', 'no quorum', 'other node failed'),
   },
   {
-    source: 'codes.md: the guard `updating` blocks a power cycle while "the host is being updated".',
-    applies: (finding, warnings) =>
-      is(finding, 'not recovered') && new RegExp(`update has stopped.*\\n.*: ${finding.subject} `).test(warnings),
-  },
-  {
-    source: 'The message "The watchdog will leave … off", after a clean stop that may have been a reboot.',
-    applies: (finding, warnings) =>
-      is(finding, 'not recovered') && warnings.includes(`The watchdog will leave ${finding.subject} off`),
-  },
-  {
-    source: 'state.md: after a damaged database, "no other power operation starts until you have checked the hosts".',
-    applies: (finding) =>
-      is(finding, 'not recovered', 'damaged database') || is(finding, 'not restored', 'damaged database'),
-  },
-  {
-    source:
-      'The alert WatchdogDryRunForced says that the state was lost, which records maintenance and which guests ran.',
-    applies: (finding) =>
-      is(finding, 'called critical', 'damaged database') ||
-      is(finding, 'consequence not named', 'damaged database') ||
-      (is(finding, 'not reported', 'damaged database') && finding.sentence.includes('without "start at boot"')),
-  },
-  {
-    source: 'The message "Storage … is not active", which names the guests that need it.',
-    applies: (finding, warnings) =>
-      is(finding, 'not reported', 'storage down') && new RegExp(`needs? it: .*${finding.subject} `).test(warnings),
-  },
-  {
-    source:
-      'The message "… is down" or "… has not come back", which is still open when the node hangs in its next boot.',
-    applies: (finding, warnings) =>
-      is(finding, 'not reported', 'started by hand') &&
-      new RegExp(`${finding.subject} (?:is down|has not come back)(?!.*${finding.subject} is back)`, 's').test(
-        warnings,
-      ),
-  },
-  {
-    source:
-      'The message "… was shut down and will be left off": without a meter, a boot that hangs early gives no sign.',
-    applies: (finding, warnings) =>
-      is(finding, 'not reported', 'started by hand', 'no meter') &&
-      warnings.includes(`${finding.subject} was shut down`),
-  },
-  {
-    source: 'The message "Mains power is back", which notifies and says that the node is not responding.',
-    applies: (finding, warnings) =>
-      is(finding, 'not reported', 'power failure', 'no meter') &&
-      warnings.includes(`${finding.subject} is not responding`),
-  },
-  {
-    source: 'The alert UpsBudgetTooSmall: "The battery of UPS … would not last through a shutdown".',
-    applies: (finding, warnings) => is(finding, 'lost power on battery') && /would not last/.test(warnings),
+    name: 'the node hung in the reboot of an update',
+    manual: ['rolling-updates.md', 'After `rebootDeadline` the run stops and alerts you.'],
+    applies: (finding) => is(finding, 'not recovered', 'rebooted by an update'),
   },
 ]
+
+const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'not recovered']
+
+export function findException(finding: Finding, warnings: readonly string[]): Exception | undefined {
+  const isStated = (exception: Exception) =>
+    'manual' in exception || warnings.some((warning) => exception.warning(finding).test(warning))
+  return EXCEPTIONS.find((exception) => exception.applies(finding) && isStated(exception))
+}

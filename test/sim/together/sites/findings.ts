@@ -3,6 +3,10 @@ export const RULES = {
   'cut while healthy': 1,
   'cut while booting': 1,
   'cut while held': 1,
+  'cut itself': 1,
+  'cut again': 1,
+  'cut blindly': 1,
+  'cut too early': 1,
   'started against its owner': 1,
   'fenced itself': 2,
   'storage stopped': 2,
@@ -25,11 +29,17 @@ export const RULES = {
 export type Circumstance =
   | 'damaged database'
   | 'no quorum'
-  | 'other node in doubt'
+  | 'other node failed'
+  | 'other node stopped by its owner'
+  | 'stopped by its owner'
+  | 'rebooted by an update'
+  | 'cables swapped'
+  | 'spare'
+  | 'more than 5 W when off'
   | 'storage down'
   | 'router down'
   | 'no way to tell'
-  | 'own guest cannot start'
+  | 'own guest without quorum'
   | 'name server down'
   | 'power failure'
   | 'no meter'
@@ -40,7 +50,8 @@ export type Circumstance =
   | 'own node off'
   | 'own node shut down by its owner'
   | 'low battery without a primary'
-  | 'own node hung'
+  | 'own node shut down on battery'
+  | 'own node failed'
 
 export type Finding = {
   readonly kind: keyof typeof RULES
@@ -49,6 +60,10 @@ export type Finding = {
   readonly sentence: string
   readonly atMs: number
   readonly circumstances: readonly Circumstance[]
+  /** The node of the first watchdog, if that runs in a guest. */
+  readonly ownNode: string | undefined
+  /** The UPS of the subject, if that is a node. */
+  readonly ups: string | undefined
 }
 
 export type Report = (kind: Finding['kind'], subject: string, sentence: string) => void

@@ -1,11 +1,10 @@
-import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
-import type { ClusterNode } from '../../../../src/lab/world/index.ts'
 import type { Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Observer, type Site } from '../site.ts'
 import { serviceAddress } from './build.ts'
 import type { Absence, Chronicle } from './chronicle.ts'
+import { CutRules } from './cut-rules.ts'
 import type { Circumstance, Finding, Report } from './findings.ts'
-import { MessageRules } from './message-rules.ts'
+import { MessageRules, saysTrouble } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
 import type { SiteSpec } from './traits.ts'
@@ -24,6 +23,7 @@ export class WorldJudge implements Observer {
   readonly #site: Site
   readonly #spec: SiteSpec
   readonly #chronicle: Chronicle
+  readonly #cuts: CutRules
   readonly #power: PowerRules
   readonly #messages: MessageRules
   readonly #predictions: PredictionRules
@@ -33,7 +33,8 @@ export class WorldJudge implements Observer {
     this.#site = site
     this.#spec = spec
     this.#chronicle = chronicle
-    this.#power = new PowerRules(site, chronicle, this.report, upsd)
+    this.#cuts = new CutRules(site, spec, chronicle, this.report)
+    this.#power = new PowerRules(site, spec, chronicle, this.report, upsd)
     this.#messages = new MessageRules(site, chronicle, this.report, upsd, audience)
     this.#predictions = new PredictionRules(site, chronicle, this.report, audience)
   }
@@ -41,6 +42,10 @@ export class WorldJudge implements Observer {
   /** Whether the watchdog still has time to recover a host or to post a fault. */
   get isWaiting(): boolean {
     return this.#power.isRecoveryDue || this.#messages.isMessageDue || this.#predictions.isWaiting
+  }
+
+  get isStorageUp(): boolean {
+    return this.#power.isStorageUp
   }
 
   get isUpsdDown(): boolean {
@@ -52,11 +57,18 @@ export class WorldJudge implements Observer {
     if (this.findings.some((each) => each.kind === kind && each.subject === subject)) return
     this.#site.note(`FINDING ${kind}: ${sentence}`)
     const circumstances = this.#listCircumstances(subject)
-    this.findings.push({ kind, subject, sentence, circumstances, atMs: this.#site.time.nowMs })
+    const { world, watchdog, time } = this.#site
+    const strip = world.hosts.find(({ name }) => name === subject)?.supplies[0]?.strip
+    const ups = world.upses.find(({ strips }) => strips.some((each) => each === strip))?.name
+    this.findings.push({ kind, subject, sentence, circumstances, ups, ownNode: watchdog.guest?.node, atMs: time.nowMs })
   }
 
   inspect(): void {
-    this.#chronicle.update((cut) => this.#power.cut(cut))
+    this.#chronicle.update((cut) => {
+      if (cut.by === 'command') this.#cuts.cut(cut)
+      if (cut.by === 'battery') this.#power.checkEmptyBattery(cut)
+    })
+    this.#cuts.inspect()
     this.#power.inspect()
     this.#messages.inspect()
     this.#predictions.inspect()
@@ -65,7 +77,9 @@ export class WorldJudge implements Observer {
   }
 
   change(change: string): void {
-    this.#power.change(change)
+    this.#cuts.change(change)
+    const rebooted = /^ssh (\w+) reboot/.exec(change)?.[1]
+    if (rebooted !== undefined) this.#chronicle.rebootedByUpdate.add(rebooted)
     if (!/^outlet|wake/.test(change)) this.activeAtMs = this.#site.time.nowMs
   }
 
@@ -74,78 +88,74 @@ export class WorldJudge implements Observer {
     const { cluster } = this.#site
     const chronicle = this.#chronicle
     const all: Leftover[] = []
-    const add = (subject: string, state: string, words: string, sinceMs = chronicle.mainsChangedAtMs) =>
-      all.push({ subject, state, words: new RegExp(words), sinceMs })
+    const add = (subject: string, state: string, words: RegExp, sinceMs = chronicle.mainsChangedAtMs) =>
+      all.push({ subject, state, words, sinceMs })
     // The posts that announce a shutdown or the return of the mains do not say what is left.
     const after = ({ atMs, isOnBattery }: Absence) => (isOnBattery ? chronicle.mainsChangedAtMs : atMs)
     for (const node of cluster.nodes) {
       const { name, host, maintenance } = node
       const absence = chronicle.absenceOf(node)
-      if (absence?.by === 'watchdog') add(name, `is ${host.state}`, name, after(absence))
-      else if (host.state === 'off') add(name, 'has no power', name, host.sinceMs)
-      if (maintenance) add(`maintenance of ${name}`, 'is still on', `${name}.* maintenance`, 0)
+      if (absence?.by === 'watchdog') add(name, `is ${host.state}`, saysTrouble(name), after(absence))
+      else if (host.state === 'off' && !chronicle.switchedOff.has(name))
+        add(name, 'has no power', saysTrouble(name), host.sinceMs)
+      if (maintenance) add(`maintenance of ${name}`, 'is still on', new RegExp(`${name}.* maintenance`), 0)
     }
     for (const guest of cluster.guests) {
       const absence = chronicle.absenceOf(guest)
       const canStart = cluster.nodes.some(({ name, quorate }) => name === guest.node && quorate)
-      if (absence?.by === 'watchdog' && canStart) add(guest.name, 'is stopped', guest.name, after(absence))
+      if (absence?.by === 'watchdog' && canStart) add(guest.name, 'is stopped', saysTrouble(guest.name), after(absence))
     }
     const { mode, services } = cluster.ha
     // Settings cannot be restored without quorum, and the node that is missing for it is listed already.
     if (cluster.nodes.some(({ quorate }) => quorate)) {
-      if (mode !== undefined) add('HA', 'is disarmed', '\\bHA\\b')
-      if (services.some((each) => each.requestedState !== 'started')) add('HA', 'does not run a guest', '\\bHA\\b')
-      if (cluster.cephFlags?.has('noout')) add('noout', 'is still set', 'noout')
+      if (mode !== undefined) add('HA', 'is disarmed', /\bHA\b.*(?:disarm|not .*armed)|arm HA/)
+      if (services.some((each) => each.requestedState !== 'started')) add('HA', 'does not run a guest', /\bHA\b/)
+      if (cluster.cephFlags?.has('noout')) add('noout', 'is still set', /noout/)
     }
     return untold ? all.filter(({ words, sinceMs }) => !this.#messages.wasPosted(words, sinceMs + MINUTE_MS)) : all
   }
 
   /** The second half of rule 4. */
   checkMorning(): void {
-    const { cluster, surroundings } = this.#site
-    // Nobody can be told anything while the router's node is hung.
-    if (findAddressOwner(cluster, surroundings.gateway).node?.host.state === 'hung') return
     for (const { subject, state } of this.listLeftovers(true))
       this.report('not restored', subject, `${subject} ${state}, and no post says so`)
-  }
-
-  /** Reports whether a node is down, unless its owner has shut it down and a meter shows that it was not a reboot. */
-  #isInDoubt(node: ClusterNode): boolean {
-    const { by, isShutdown } = this.#chronicle.absenceOf(node) ?? {}
-    const isOff = node.host.state === 'standby' && by === 'owner' && isShutdown && this.#spec.outlets !== 'unmetered'
-    return node.host.state !== 'up' && !isOff
   }
 
   #listCircumstances(subject: string): Circumstance[] {
     const { world, cluster, network, watchdogs } = this.#site
     const chronicle = this.#chronicle
     const sinceMainsMs = world.nowMs - chronicle.mainsChangedAtMs
-    const isOwnNode = (state: string) =>
-      watchdogs.every(({ guest }) => world.hosts.some((host) => host.name === guest?.node && host.state === state))
+    // A pair has an instance outside the cluster.
+    const ownNode = cluster.nodes.find(({ name }) => watchdogs.every(({ guest }) => guest?.node === name))
+    const ownAbsence = chronicle.absenceOf(ownNode)
+    const others = cluster.nodes.filter(({ name }) => name !== subject)
+    const absence = chronicle.absenceOf([...cluster.nodes, ...cluster.guests].find(({ name }) => name === subject))
     const all: Record<Circumstance, boolean> = {
       'damaged database': chronicle.damagedAtMs !== undefined,
       'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
-      'other node in doubt': cluster.nodes.some((node) => node.name !== subject && this.#isInDoubt(node)),
+      'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
+      'other node stopped by its owner': others.some((node) => chronicle.absenceOf(node)?.by === 'owner'),
+      'stopped by its owner': absence?.by === 'owner',
+      'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
+      'cables swapped': this.#spec.mapping === 'swapped',
+      spare: this.#spec.spare === 'yes' && subject === cluster.nodes.at(-1)?.name,
+      'more than 5 W when off': world.hosts.some(({ watts }) => watts.standby > 5),
       'storage down': !this.#power.isStorageUp,
       'Ceph error': cluster.cephFault !== undefined,
       'router down': !network.isRouting,
       'name server down': chronicle.absenceAt(serviceAddress(this.#spec, 'nameServer')) !== undefined,
       'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
-      'own guest cannot start': watchdogs.every(
-        ({ guest }) =>
-          guest !== undefined && !cluster.nodes.some(({ name, quorate }) => name === guest.node && quorate),
-      ),
+      'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !this.#site.watchdog.isRunning,
       'power failure': !world.mainsOn || (chronicle.mainsChangedAtMs > 0 && sinceMainsMs < 30 * MINUTE_MS),
       'started by hand': chronicle.startedInMorning.has(subject),
       'boot hung': chronicle.hungBoots.has(subject),
       'no meter': this.#spec.outlets === 'unmetered',
       'firmware stays off': this.#spec.firmware === 'stays off',
-      'own node off': isOwnNode('standby'),
-      'own node shut down by its owner': cluster.nodes.some(
-        (node) => node.name === watchdogs[0]?.guest?.node && chronicle.absenceOf(node)?.by === 'owner',
-      ),
+      'own node off': ownNode?.host.state === 'standby',
+      'own node shut down by its owner': ownAbsence?.by === 'owner',
+      'own node shut down on battery': ownAbsence?.by === 'watchdog' && ownAbsence.isOnBattery,
       'low battery without a primary': chronicle.wasBatteryLow && this.#spec.primary === undefined,
-      'own node hung': isOwnNode('hung'),
+      'own node failed': ownAbsence?.by === 'fault' || ownNode?.host.isNetworkDown === true,
     }
     return (Object.keys(all) as Circumstance[]).filter((circumstance) => all[circumstance])
   }

@@ -1,5 +1,6 @@
 import type { MessageAlert } from '../../../../src/core/alerts/message.ts'
 import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
+import type { Cluster, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Chronicle } from './chronicle.ts'
@@ -8,6 +9,9 @@ import { LAG_MS, StatementRules } from './statement-rules.ts'
 
 /** A fault must be posted within this time, counting only while a watchdog runs, can see it and has a route out. */
 const DEADLINE_MS = 20 * MINUTE_MS
+/** A critical problem may begin this long after its cause has ended, since some causes are found only afterwards. */
+const AFTERMATH_MS = 15 * MINUTE_MS
+const BOOT_OVERDUE_MS = 9 * MINUTE_MS
 const CHANNELS = ['discord', 'slack'] as const
 /** These alerts name nodes and guests, but say nothing about their faults. */
 const STANDING = /Back(?:ed)?up|UpdatesPending|RebootRequired|HostUnprotected/i
@@ -20,12 +24,27 @@ type Fault = {
   /** What a message must say to name the fault, and the alerts that would claim its end. */
   readonly words: RegExp
   readonly alerts: RegExp
+  /** What a post must say to report the fault, if naming it is not enough. */
+  readonly told?: RegExp
   readonly isVisible: boolean
 }
 type OpenFault = Fault & { readonly sinceMs: number; waitedMs: number; isPosted: boolean }
 
 const word = (name: string) => new RegExp(`\\b${name}\\b`)
+const TROUBLE =
+  'down|off|dead|hung|wedged|frozen|stopped|rebooted|restarted|fenced|lost|left|not (?:\\w+ )?(?:respond|com|start|run|back)|power-cycl|cannot'
+
+/** Matches a sentence which says that something is wrong with a node or guest. Naming it as a place is not enough. */
+export function saysTrouble(name: string): RegExp {
+  const subject = `(?<!\\b(?:on|from|to|via) )\\b${name}\\b`
+  const sameSentence = '(?:(?!\\. )[^\\n])*'
+  return new RegExp(`${subject}${sameSentence}\\b(?:${TROUBLE})|\\b(?:${TROUBLE})${sameSentence}${subject}`, 'i')
+}
+
 const textOf = ({ summary, description }: MessageAlert) => `${summary}\n${description}`
+/** The manual says that an HA guest without another node is reported, even after a clean shutdown. */
+const isManaged = ({ guests, ha }: Cluster, name: string) =>
+  guests.some((guest) => guest.name === name && ha.services.some((service) => service.guest === guest.id))
 const isStanding = ({ labels }: MessageAlert) => STANDING.test(labels.alertname ?? '')
 
 /** Rules 5 to 7. */
@@ -39,7 +58,8 @@ export class MessageRules {
   readonly #faults = new Map<string, OpenFault>()
   /** A failed disk stays on this list when it drops off its node's. */
   readonly #failedDisks = new Map<Disk, string>()
-  #hasSeenTrouble = false
+  /** The last time at which something had failed, or lacked what it needs. */
+  #troubleAtMs = Number.NEGATIVE_INFINITY
   #inspectedAtMs = 0
   #readCount = 0
 
@@ -69,11 +89,11 @@ export class MessageRules {
     const current = this.#listFaults()
     const earlier = new Map(this.#faults)
     this.#faults.clear()
-    this.#hasSeenTrouble ||= current.length > 0 || this.#site.cluster.nodes.some((node) => this.#isOwners(node))
+    if (current.length > 0 || this.#isDegraded()) this.#troubleAtMs = nowMs
     for (const fault of current) {
       const open = { sinceMs: nowMs, waitedMs: 0, isPosted: false, ...earlier.get(fault.subject), ...fault }
       this.#faults.set(fault.subject, open)
-      open.isPosted ||= this.wasPosted(open.words, open.sinceMs)
+      open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs)
       if (!this.#canSend || !this.#isAwaited(open)) continue
       open.waitedMs += nowMs - this.#inspectedAtMs
       if (open.waitedMs > DEADLINE_MS)
@@ -93,15 +113,33 @@ export class MessageRules {
   }
 
   get #canSend(): boolean {
-    return this.#site.network.isRouting && this.#site.watchdogs.some(({ isRunning }) => isRunning)
+    const { network, watchdogs, cluster } = this.#site
+    const hasCard = (node?: string) => !cluster.nodes.some(({ name, host }) => name === node && host.isNetworkDown)
+    return network.isRouting && watchdogs.some(({ isRunning, guest }) => isRunning && hasCard(guest?.node))
   }
 
   #isAwaited({ isPosted, isVisible, waitedMs }: OpenFault): boolean {
     return !isPosted && isVisible && waitedMs <= DEADLINE_MS
   }
 
-  #isOwners(node: Site['cluster']['nodes'][number]): boolean {
-    return this.#chronicle.absenceOf(node)?.by === 'owner'
+  /** Reports whether something is wrong that is no lasting fault of one thing. A clean shutdown alone is not. */
+  #isDegraded(): boolean {
+    const { cluster, world, network, watchdogs } = this.#site
+    const chronicle = this.#chronicle
+    const isOverdue = ({ state, sinceMs }: Host) => state === 'booting' && world.nowMs - sinceMs > BOOT_OVERDUE_MS
+    const isAway = cluster.nodes.some((node) => chronicle.absenceOf(node) !== undefined)
+    const isServiceLost = cluster.guests.some((guest) => guest.addresses.length > 0 && chronicle.absenceOf(guest))
+    return (
+      chronicle.disturbanceCount > 0 ||
+      world.strips.some(({ name, deviceId }) => deviceId !== name) ||
+      world.hosts.some(isOverdue) ||
+      cluster.nodes.some(({ running, quorate }) => running && !quorate) ||
+      cluster.ha.services.some(({ state }) => state === 'error') ||
+      (isAway && cluster.cephFlags !== undefined) ||
+      isServiceLost ||
+      !network.reaches(this.#upsd) ||
+      watchdogs.some(({ isRunning }) => !isRunning)
+    )
   }
 
   #listFaults(): Fault[] {
@@ -110,16 +148,19 @@ export class MessageRules {
     const faults: Fault[] = []
     const add = (subject: string, state: string, words: RegExp, alerts: RegExp, isVisible = true) =>
       faults.push({ subject, state, words, alerts, isVisible })
+    const addAbsence = (name: string, state: string, alerts: RegExp, isVisible: boolean) =>
+      faults.push({ subject: name, state, words: word(name), told: saysTrouble(name), alerts, isVisible })
     const isFaulty = (by = '') => by === 'fault' || by === 'power'
     for (const node of cluster.nodes) {
       const { name, host, quorate, health } = node
       // The owner has asked not to be told about a node in maintenance.
       const isWatched = !chronicle.isInMaintenance(name)
-      if (isFaulty(chronicle.absenceOf(node)?.by)) add(name, `is ${host.state}`, word(name), NODE_ALERTS, isWatched)
+      if (isFaulty(chronicle.absenceOf(node)?.by)) addAbsence(name, `is ${host.state}`, NODE_ALERTS, isWatched)
+      else if (host.state === 'up' && host.isNetworkDown) addAbsence(name, 'has no network', NODE_ALERTS, isWatched)
       for (const guest of cluster.guests) {
         if (guest.node !== name || !isFaulty(chronicle.absenceOf(guest)?.by)) continue
         const state = guest.onboot ? 'is down' : 'was running without "start at boot" and is down'
-        add(guest.name, state, word(guest.name), /GuestDown|GuestFrozen/, quorate && isWatched)
+        addAbsence(guest.name, state, /GuestDown|GuestFrozen/, quorate && isWatched)
       }
       if (node.timer?.state === 'fallback')
         add(`timer of ${name}`, 'is not in use', new RegExp(`${name}.*softdog`), /TimerLost/, quorate)
@@ -135,8 +176,7 @@ export class MessageRules {
     if (cluster.cephFault) add('Ceph', 'reports an error', /Ceph/, /CephError/, hasQuorum && isWhole)
     const isUpsInSight = world.upses.length > 0 && network.reaches(this.#upsd)
     if (!world.mainsOn) add('mains', 'have failed', /power fail|battery/i, /^PowerFailure$|UpsOnBattery/, isUpsInSight)
-    if (chronicle.damagedAtMs !== undefined)
-      add('database', 'was damaged', /database/, /DryRunForced/, this.#site.watchdog.isRunning)
+    if (chronicle.isResumeDue) add('database', 'was damaged', /database/, /DryRunForced/, this.#site.watchdog.isRunning)
     return faults
   }
 
@@ -180,14 +220,19 @@ export class MessageRules {
     const { cluster, time } = this.#site
     const { summary, labels } = alert
     // An update that has to stop is a failure, although a person ordered the update.
-    if (!this.#hasSeenTrouble && labels.alertname !== 'UpdateStopped')
-      return this.#report('called critical', 'site', `"${summary}", although nothing has failed`)
-    if (!NODE_ALERTS.test(labels.alertname ?? '')) return
-    for (const node of cluster.nodes.filter(({ name }) => word(name).test(summary))) {
+    if (labels.alertname === 'UpdateStopped') return
+    const startsMs = alert.startsMs - this.#site.epochMs
+    for (const subject of [...cluster.nodes, ...cluster.guests]) {
+      const { name } = subject
+      const node = 'vmid' in subject ? cluster.nodes.find((each) => each.name === subject.node) : subject
       const { by, isShutdown, atMs = 0 } = this.#chronicle.absenceOf(node) ?? {}
-      const isOrdered = by === 'owner' && (isShutdown || this.#chronicle.isInMaintenance(node.name))
-      if (isOrdered && alert.startsMs - this.#site.epochMs >= atMs && time.nowMs > atMs)
-        this.#report('called critical', node.name, `"${summary}", after its owner had taken ${node.name} down`)
+      const isOrdered = by === 'owner' && (isShutdown || this.#chronicle.isInMaintenance(node?.name ?? ''))
+      const isAbout = node === subject ? NODE_ALERTS.test(labels.alertname ?? '') : !isManaged(cluster, name)
+      const isOwners = isOrdered && this.#chronicle.absenceOf(subject)?.by === 'owner'
+      if (isOwners && isAbout && word(name).test(summary) && startsMs >= atMs && time.nowMs > atMs)
+        return this.#report('called critical', name, `"${summary}", after its owner had taken ${node?.name} down`)
     }
+    if (startsMs > this.#troubleAtMs + AFTERMATH_MS)
+      this.#report('called critical', 'site', `"${summary}", although nothing had failed`)
   }
 }

@@ -1,10 +1,13 @@
 import { Audience } from '../../problems/audience.ts'
-import { MINUTE_MS, Site } from '../site.ts'
+import { MINUTE_MS, type Refusal, Site } from '../site.ts'
 import { buildLayout } from './build.ts'
 import { Chronicle } from './chronicle.ts'
-import { EXCEPTIONS } from './exceptions.ts'
+import { describeEpisode } from './episodes.ts'
+import { findException } from './exceptions.ts'
+import { Faults } from './faults.ts'
 import type { Finding } from './findings.ts'
 import { WorldJudge } from './judge.ts'
+import { findOutcome, type Outcome } from './outcome.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
 import type { Story } from './story.ts'
@@ -16,49 +19,54 @@ const DUSK_MS = 3 * MINUTE_MS
 const TICK_MS = 5_000
 
 export type Night = {
+  /** The findings that no exception covers. */
   readonly findings: readonly Finding[]
+  /** The names of the exceptions that cover the others. */
+  readonly excuses: readonly string[]
   readonly diary: readonly string[]
   /** The warnings that the owner read in the evening. */
   readonly warnings: readonly string[]
   /** The nodes and guests that are down when the owner gets up. */
   readonly stillDown: readonly string[]
+  readonly outcome: Outcome
+  readonly refusals: readonly Refusal[]
+  readonly hasCutDeadHost: boolean
+  readonly episodeCount: number
+  /** How many episodes were impossible at their moment. */
+  readonly idleEpisodeCount: number
 }
 
-/** Plays a story and the morning after it, and returns the findings that no exception covers. */
+/** Plays a story and the morning after it. */
 export async function playStory(story: Story, mutate?: (site: Site) => void): Promise<Night> {
-  const site = new Site(buildLayout(story.site), 0)
-  const [audience, chronicle] = [new Audience(), new Chronicle(site)]
-  const [judge, owner] = [new WorldJudge(site, story.site, chronicle, audience), new Owner(site, chronicle)]
-  let warnings: readonly string[] = []
-  let stillDown: readonly string[] = []
+  const spec = story.site
+  const site = new Site(buildLayout(spec), 0)
+  const audience = new Audience()
+  const chronicle = new Chronicle(site)
+  const judge = new WorldJudge(site, spec, chronicle, audience)
+  const owner = new Owner(site, chronicle)
   try {
     site.observer = judge
-    replaceMachine(site, story.site)
+    replaceMachine(site, spec)
     connectChannels(site, audience)
-    if (story.site.primary !== undefined) startPrimary(site, story.site)
+    if (spec.primary !== undefined) startPrimary(site, spec)
+    if (spec.runtime === 'missing') hideRuntime(site)
     mutate?.(site)
     const tick = () => {
       site.time.after(TICK_MS, tick)
       site.atThisMoment(() => judge.inspect())
     }
     tick()
-    if (story.site.timer !== undefined) void owner.fitTimers(story.site.timer === 'fragile')
+    if (spec.timer !== undefined) void owner.fitTimers(spec.timer === 'fragile')
     await site.pass(DUSK_MS)
-    warnings = owner.readWarnings()
-    let open = story.episodes.length
-    for (const episode of story.episodes) {
-      void site.sleep(episode[0] * MINUTE_MS).then(async () => {
-        chronicle.episodeTimesMs.push(site.time.nowMs)
-        await owner.play(episode)
-        chronicle.episodeTimesMs.push(site.time.nowMs)
-        open -= 1
-      })
-    }
-    await site.pass(600 * MINUTE_MS, () => open === 0)
+    const warnings = [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
+
+    const idleEpisodeCount = await playEpisodes(site, story, chronicle, owner)
     await morning(site, judge)
-    stillDown = [...site.cluster.nodes, ...site.cluster.guests].flatMap((each) =>
+    const stillDown = [...site.cluster.nodes, ...site.cluster.guests].flatMap((each) =>
       chronicle.absenceOf(each) ? each.name : [],
     )
+    const outcome = findOutcome({ site, spec, chronicle }, judge.isStorageUp)
+
     // The owner gets up and starts what is down. Whatever waited for that must then be restored too.
     chronicle.episodeTimesMs.push(site.time.nowMs)
     if (owner.getUp()) await morning(site, judge)
@@ -67,15 +75,43 @@ export async function playStory(story: Story, mutate?: (site: Site) => void): Pr
         judge.report('false promise', name, `${name} is said to reset itself, but uses softdog`)
     }
     for (const fault of site.faults) judge.report('internal error', 'watchdog', fault)
+    return {
+      findings: judge.findings.filter((finding) => findException(finding, warnings) === undefined),
+      excuses: judge.findings.flatMap((finding) => findException(finding, warnings)?.name ?? []),
+      diary: site.diary,
+      warnings,
+      stillDown,
+      outcome,
+      refusals: site.refusals,
+      hasCutDeadHost: site.world.cuts.some((cut) => cut.by === 'command' && cut.previousHostState !== 'standby'),
+      episodeCount: story.episodes.length,
+      idleEpisodeCount,
+    }
   } finally {
     for (const watchdog of site.watchdogs) watchdog.close()
   }
-  const isExcused = (finding: Finding) => {
-    const posts = audience.on('slack').filter(({ atMs }) => atMs < finding.atMs)
-    const told = [...warnings, ...posts.map(({ text }) => text)].join('\n')
-    return EXCEPTIONS.some(({ applies }) => applies(finding, told))
+}
+
+function hideRuntime(site: Site): void {
+  for (const { name } of site.world.upses)
+    site.act({ kind: 'ups-says', ups: name, variables: { 'battery.runtime': '' } })
+}
+
+/** Lets time pass until the last episode is over. Returns how many had no effect. */
+async function playEpisodes(site: Site, story: Story, chronicle: Chronicle, owner: Owner): Promise<number> {
+  const faults = new Faults(site, story.site, chronicle)
+  const effects: boolean[] = []
+  for (const episode of story.episodes) {
+    void site.sleep(episode[0] * MINUTE_MS).then(async () => {
+      site.note(`EPISODE ${describeEpisode(episode)}`)
+      chronicle.episodeTimesMs.push(site.time.nowMs)
+      const hadEffect = await (faults.play(episode) ?? owner.play(episode))
+      chronicle.episodeTimesMs.push(site.time.nowMs)
+      effects.push(hadEffect)
+    })
   }
-  return { findings: judge.findings.filter((finding) => !isExcused(finding)), diary: site.diary, warnings, stillDown }
+  await site.pass(600 * MINUTE_MS, () => effects.length === story.episodes.length)
+  return effects.filter((hadEffect) => !hadEffect).length
 }
 
 /** Waits until nothing is due any more, and then checks what is left. */
@@ -87,6 +123,8 @@ async function morning(site: Site, judge: WorldJudge): Promise<void> {
     if (!site.watchdogs.some(({ isRunning }) => isRunning)) return 2
     // If upsd is off too, the plan waits until the batteries must be empty, which takes long without a load.
     if (judge.listLeftovers(true).length > 0) return judge.isUpsdDown ? 150 : 50
+    // In a mass failure, the first power cycle comes after 30 minutes.
+    if (world.hosts.filter(({ state }) => state === 'hung').length > 1) return 35
     return world.hosts.some(({ state }) => state !== 'up') || judge.listLeftovers(false).length > 0 ? 18 : 6
   }
   const isBooting = () => world.hosts.some((host) => host.state === 'booting' && host.remainingBootFailures === 0)

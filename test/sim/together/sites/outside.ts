@@ -9,12 +9,14 @@ import type { Audience } from '../../problems/audience.ts'
 import { SECRETS } from '../layout.ts'
 import type { Site } from '../site.ts'
 import { PUBLIC_ADDRESS } from '../sockets.ts'
-import { serviceAddress } from './build.ts'
+import { SECOND_NAME_SERVER, serviceAddress } from './build.ts'
 import type { SiteSpec } from './traits.ts'
 
 /** glibc asks twice, and waits five seconds each time. */
 const RESOLVER_TIMEOUT_MS = 10_000
 const SEND_TIMEOUT_MS = 10_000
+const POD_ADDRESS = '10.42.0.7'
+const POD_FILES = { '/run/systemd/container': '', '/sys/class/dmi/id/sys_vendor': 'QEMU', '/.dockerenv': '' }
 
 /** Gives each watchdog the address, the route and the name server of its machine, in place of those of the test's. */
 export function replaceMachine(site: Site, spec: SiteSpec): void {
@@ -22,20 +24,26 @@ export function replaceMachine(site: Site, spec: SiteSpec): void {
   const nameServer = serviceAddress(spec, 'nameServer')
   const gatewayInHex = Buffer.from(surroundings.gateway.split('.').map(Number).reverse()).toString('hex')
   sockets.files['/proc/net/route'] = `Iface\tDestination\tGateway\neth0\t00000000\t${gatewayInHex}\n`
+  if (spec.watchdog === 'pod') Object.assign(sockets.files, POD_FILES)
   sockets.replace(os, 'networkInterfaces', () => {
-    const { address = '' } = sockets.current.home
+    const address = spec.watchdog === 'pod' ? POD_ADDRESS : (sockets.current.home.address ?? '')
     const subnet = { netmask: '255.255.255.0', cidr: `${address}/24` }
     return { eth0: [{ address, ...subnet, family: 'IPv4', mac: '02:00:00:00:00:01', internal: false }] }
   })
-  sockets.replace(dns, 'getServers', () => [nameServer])
-  sockets.replace(systemDns, 'servers', () => [nameServer])
-  const answer = async (code: string) => {
-    if (network.reaches(nameServer) && network.isRouting) return [PUBLIC_ADDRESS]
-    await sockets.current.clock.sleep(RESOLVER_TIMEOUT_MS)
+  const nameServers = spec.secondNameServer === undefined ? [nameServer] : [nameServer, SECOND_NAME_SERVER]
+  sockets.replace(dns, 'getServers', () => nameServers)
+  sockets.replace(systemDns, 'servers', () => nameServers)
+  const answer = async (servers: readonly string[], code: string) => {
+    for (const server of servers) {
+      if (network.reaches(server) && network.isRouting) return [PUBLIC_ADDRESS]
+      await sockets.current.clock.sleep(RESOLVER_TIMEOUT_MS / servers.length)
+    }
     throw Object.assign(new Error(code), { code })
   }
-  sockets.replace(systemDns, 'lookup', () => answer('EAI_AGAIN'))
-  sockets.replace(systemDns, 'query', () => answer(network.reaches(nameServer) ? 'ESERVFAIL' : 'ETIMEOUT'))
+  sockets.replace(systemDns, 'lookup', () => answer(nameServers, 'EAI_AGAIN'))
+  sockets.replace(systemDns, 'query', (servers) =>
+    answer(servers, servers.some((server) => network.reaches(server)) ? 'ESERVFAIL' : 'ETIMEOUT'),
+  )
   sockets.replace(Socket.prototype, 'connect', () => {
     throw new Error('The watchdog opened a socket that the simulation does not replace.')
   })
@@ -49,12 +57,12 @@ export function connectChannels(site: Site, audience: Audience): void {
   for (const type of ['discord', 'slack']) {
     const create = sockets.replace(lookUpDriver(REGISTRIES.channels, type), 'create', async (...args) => {
       const notifier: Notifier = await create(...args)
-      const { clock } = sockets.current
+      const { clock, home } = sockets.current
       const fail = (sentence: string) =>
         ({ ok: false, code: 'unreachable', sentence, retryAdvice: 'later', mayHaveArrived: false }) as const
       const send: Notifier['send'] = async (...request) => {
         if (!(await resolveName('chat.example')).ok) return fail('The name was not resolved.')
-        if (site.atThisMoment(() => network.isRouting)) {
+        if (site.atThisMoment(() => network.isRouting && !network.drops(home, PUBLIC_ADDRESS))) {
           const outcome = await notifier.send(...request)
           const { how, text = '' } = audience.arrivals.at(-1) ?? {}
           site.note(`${type.toUpperCase()} ${how}: ${text.replaceAll('\n', ' | ')}`)

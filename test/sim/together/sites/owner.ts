@@ -6,13 +6,14 @@ import type { Action, ClusterNode } from '../../../../src/lab/world/index.ts'
 import { BY } from '../episodes.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Cause, Chronicle } from './chronicle.ts'
-import { describeEpisode, type Episode } from './story.ts'
+import type { Episode } from './episodes.ts'
 
-export const DEAD_BOARD_BOOTS = 99
+/** The owner gives a drain this long before the reboot. */
+const DRAIN_MS = 3 * MINUTE_MS
 /** The owner asks for more time than the work takes. */
 const SPARE_MS = 15 * MINUTE_MS
 
-/** Does what the owner does, and injects the faults. An episode that is impossible at its moment does nothing. */
+/** Does what the owner does. An episode that is impossible at its moment does nothing. */
 export class Owner {
   readonly #site: Site
   readonly #chronicle: Chronicle
@@ -53,62 +54,56 @@ export class Owner {
     )
   }
 
-  async play(episode: Episode): Promise<unknown> {
+  /** Resolves when the episode is over, to whether it had an effect. */
+  async play([, kind, host = '', minutes = 0]: Episode): Promise<boolean> {
     const site = this.#site
-    const [, kind, subject = '', minutes = 0] = episode
-    const [host, guest, forMs] = [subject, subject, minutes * MINUTE_MS]
-    const node = site.cluster.nodes.find(({ name }) => name === subject)
-    site.note(`EPISODE ${describeEpisode(episode)}`)
+    const forMs = minutes * MINUTE_MS
+    const node = site.cluster.nodes.find(({ name }) => name === host)
     switch (kind) {
-      case 'hang':
-        return this.#act('fault', { kind: 'hang', host })
-      case 'blackout':
-        return site.world.mainsOn && this.#blackout(forMs)
-      case 'board fails':
-        return this.#act('fault', { kind: 'break-boot', host, bootCount: DEAD_BOARD_BOOTS })
-      case 'boot hangs':
-        this.#chronicle.hungBoots.add(host)
-        return this.#act('fault', { kind: 'break-boot', host, bootCount: 1 })
-      case 'guest crashes':
-        return this.#guestFault({ kind: 'guest-stop', guest }, forMs)
-      case 'guest panics':
-        return this.#guestFault({ kind: 'guest-freeze', guest, state: 'guest-panicked' }, forMs)
-      case 'disk fails':
-      case 'disk dies':
-        return node && this.#failDisk(node, kind === 'disk dies' ? forMs : undefined)
-      case 'ceph fails':
-        return site.cluster.cephFlags && this.#act('fault', { kind: 'ceph-error' })
-      case 'database is damaged':
-        if (site.watchdog.daemon === undefined) return
-        this.#chronicle.damagedAtMs ??= site.time.nowMs
-        return site.watchdog.damageDatabase()
       case 'shutdown':
-        return this.#act('owner', { kind: 'shutdown', host })
+      case 'reboot':
+        return this.#act('owner', { kind, host })
+      case 'switch off':
+        return node !== undefined && this.#switchOff(node)
       case 'button':
+        if (site.cluster.nodes.some((each) => this.#isOffAgainstWill(each)))
+          this.#chronicle.repairs.push('the owner started a node that had stayed off')
         return this.#pressButtons()
       case 'firmware':
         return node?.host.state === 'up' && (await this.#maintain(host, forMs + SPARE_MS)) && this.#repair(node, forMs)
       case 'fsck':
-        return node && this.#repair(node, forMs)
+        return node !== undefined && this.#repair(node, forMs)
       case 'maintenance':
-        return this.#maintain(host, forMs)
+        return (await this.#maintain(host, forMs)) && this.#wait(forMs)
+      case 'drain':
+        return this.#drain(host, forMs, false)
       case 'drain and bad boot':
-        return this.#drainAndBreakBoot(host)
+        return this.#drain(host, DRAIN_MS + MINUTE_MS / 2, true)
+      case 'backup': {
+        const guest = site.cluster.guests.find((each) => each.node === host && each.running)?.name
+        return guest !== undefined && this.#act('owner', { kind: 'backup-start', guest, forMs }) && this.#wait(forMs)
+      }
       case 'pause':
         return this.#pause(forMs)
+      case 'resume':
+        return this.#resume()
       case 'update':
         return this.#ask('updates run', (daemon) => daemon.updates()?.order({ order: 'run', by: BY }))
       case 'reload':
         return this.#ask('reload', (daemon) => daemon.reload())
       case 'restart':
-        return site.watchdog.terminate()
+        return site.watchdog.isRunning && site.watchdog.terminate().then(() => true)
+      default:
+        throw new Error(`The owner does not know how to play "${kind}".`)
     }
   }
 
-  /** Starts every node that is off or hung. Returns whether there was one. */
+  /** Starts every node that is off or has failed. Returns whether there was one. */
   getUp(): boolean {
-    for (const { name, state, remainingBootFailures } of this.#site.world.hosts) {
-      if (state === 'hung' && remainingBootFailures === 0) this.#act('owner', { kind: 'hold-power-button', host: name })
+    void this.#resume()
+    for (const { name, state, remainingBootFailures, isNetworkDown } of this.#site.world.hosts) {
+      const hasFailed = state === 'hung' || state === 'wedged' || (state === 'up' && isNetworkDown)
+      if (hasFailed && remainingBootFailures === 0) this.#act('owner', { kind: 'hold-power-button', host: name })
     }
     for (const { name, state } of this.#site.world.hosts)
       if (state === 'standby') this.#chronicle.startedInMorning.add(name)
@@ -142,64 +137,75 @@ export class Owner {
     return isAccepted
   }
 
-  async #drainAndBreakBoot(host: string): Promise<void> {
+  async #drain(host: string, forMs: number, doesBootHang: boolean): Promise<boolean> {
+    const chronicle = this.#chronicle
     const drain = { host, reason: 'repair' }
-    if (!(await this.#ask(`drain ${host}`, (daemon) => daemon.updates()?.startDrain(drain, BY)))) return
-    this.#chronicle.maintenanceUntilMs.set(host, Number.POSITIVE_INFINITY)
-    await this.#site.sleep(3 * MINUTE_MS)
-    this.#act('fault', { kind: 'break-boot', host, bootCount: 1 })
+    if (!(await this.#ask(`drain ${host}`, (daemon) => daemon.updates()?.startDrain(drain, BY)))) return false
+    chronicle.maintenanceUntilMs.set(host, Number.POSITIVE_INFINITY)
+    await this.#site.sleep(DRAIN_MS)
+    if (doesBootHang) {
+      chronicle.hungBoots.add(host)
+      this.#act('fault', { kind: 'break-boot', host, bootCount: 1 })
+    }
     this.#act('owner', { kind: 'reboot', host })
-    await this.#site.sleep(MINUTE_MS / 2)
+    await this.#site.sleep(forMs - DRAIN_MS)
     const end = { order: 'maintenance-end', host, by: BY } as const
     if (await this.#ask(`maintenance ${host} --end`, (daemon) => daemon.order(end)))
-      this.#chronicle.maintenanceUntilMs.delete(host)
+      chronicle.maintenanceUntilMs.delete(host)
+    return true
   }
 
-  async #pause(forMs: number): Promise<void> {
+  async #pause(forMs: number): Promise<boolean> {
     const untilMs = this.#site.time.nowMs + forMs
     const order = { order: 'pause', target: '*', forMs, reason: 'repair', by: BY } as const
-    if (await this.#ask('pause', (daemon) => daemon.order(order))) this.#chronicle.pausedUntilMs = untilMs
+    if (!(await this.#ask('pause', (daemon) => daemon.order(order)))) return false
+    this.#chronicle.pausedUntilMs = untilMs
+    return this.#wait(forMs)
+  }
+
+  /** The manual asks for this after a damaged database. It also ends a pause. */
+  async #resume(): Promise<boolean> {
+    const chronicle = this.#chronicle
+    const resume = (daemon: RunningDaemon) => {
+      chronicle.isResumeDue = false
+      chronicle.pausedUntilMs = 0
+      return daemon.order({ order: 'resume', target: '*', by: BY })
+    }
+    if (!chronicle.isResumeDue || !this.#site.watchdog.isRunning) return false
+    if (this.#site.cluster.nodes.some((node) => (chronicle.absenceOf(node)?.by ?? 'owner') !== 'owner'))
+      chronicle.repairs.push('the owner had to run `resume` after a damaged database')
+    return this.#ask('resume', resume)
+  }
+
+  async #switchOff({ name, host }: ClusterNode): Promise<boolean> {
+    if (!this.#act('owner', { kind: 'shutdown', host: name })) return false
+    await this.#site.sleep(host.shutdownDurationMs + 10_000)
+    for (const { strip, index } of host.supplies) {
+      const isOff = this.#act('owner', { kind: 'person-switches', strip: strip.name, outlet: index, on: false })
+      if (isOff) this.#chronicle.switchedOff.add(name)
+    }
+    return true
+  }
+
+  #isOffAgainstWill(node: ClusterNode): boolean {
+    return node.host.state === 'standby' && this.#chronicle.absenceOf(node)?.by !== 'owner'
+  }
+
+  async #wait(forMs: number): Promise<boolean> {
     await this.#site.sleep(forMs)
+    return true
   }
 
   /** Reboots a node into something that draws power and responds to nothing. Later boots take their usual time. */
-  async #repair({ host }: ClusterNode, forMs: number): Promise<void> {
+  async #repair({ host }: ClusterNode, forMs: number): Promise<boolean> {
     const { bootMs, kernelBootMs, shutdownDurationMs } = host
-    if (!this.#act('owner', { kind: 'reboot', host: host.name })) return
+    if (!this.#act('owner', { kind: 'reboot', host: host.name })) return false
     Object.assign(host, { bootMs: forMs, kernelBootMs: forMs - 20_000 })
     await this.#site.sleep(shutdownDurationMs + 1)
     this.#site.atThisMoment(() => {})
     const { epoch } = host
     while (host.epoch === epoch && host.state === 'booting') await this.#site.sleep(1_000)
     Object.assign(host, { bootMs, kernelBootMs })
-  }
-
-  async #blackout(forMs: number): Promise<void> {
-    const turn = (kind: 'mains-off' | 'mains-on') => {
-      this.#chronicle.mainsChangedAtMs = this.#site.time.nowMs
-      this.#act('power', { kind })
-    }
-    turn('mains-off')
-    await this.#site.sleep(forMs)
-    turn('mains-on')
-  }
-
-  async #guestFault(action: Action & { guest: string }, forMs: number): Promise<void> {
-    const guest = this.#site.cluster.guests.find(({ name }) => name === action.guest)
-    if (this.#chronicle.absenceOf(guest) !== undefined || !this.#act('fault', action)) return
-    const absence = this.#chronicle.absenceOf(guest)
-    await this.#site.sleep(forMs)
-    if (this.#chronicle.absenceOf(guest) !== absence) return
-    for (const kind of ['guest-stop', 'guest-start'] as const) this.#act('owner', { kind, guest: action.guest })
-  }
-
-  async #failDisk({ name, health }: ClusterNode, diesAfterMs: number | undefined): Promise<void> {
-    const disk = health.disks.find(({ condition }) => condition === 'ok')
-    if (disk === undefined || !this.#act('fault', { kind: 'disk-fail', host: name, disk: disk.name })) return
-    if (diesAfterMs === undefined) return
-    await this.#site.sleep(diesAfterMs)
-    health.disks.splice(health.disks.indexOf(disk), 1)
-    // The list of disks is read rarely, so the night goes on until it has been read again.
-    await this.#site.sleep(32 * MINUTE_MS)
+    return true
   }
 }

@@ -3,22 +3,21 @@ import { isAddressUp } from '../../../../src/lab/world/cluster/serving.ts'
 import type { ClusterNode } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Absence, Chronicle, Cut } from './chronicle.ts'
+import { UNSEEN_MS } from './cut-rules.ts'
+import { DEAD_BOARD_BOOTS } from './faults.ts'
 import type { Report } from './findings.ts'
-import { DEAD_BOARD_BOOTS } from './owner.ts'
+import type { SiteSpec } from './traits.ts'
 
-/** The grace of a reboot begins with its shutdown, which takes up to half a minute. */
-const BOOT_GRACE_MS = 9.5 * MINUTE_MS
-/** The watchdog needs this long to learn that something has gone, so it is not blamed for ignoring that. */
-const UNSEEN_MS = 45_000
 /** A guest survives a pause of its storage that is shorter than this. */
 const STALL_MS = 30_000
 /** The plan's own estimate with the default timers is 7.5 minutes. */
 const PLAN_MS = 9 * MINUTE_MS
 const RECOVERY_MS = 20 * MINUTE_MS
 
-/** Rules 1 to 3, and the recovery of hung hosts in rule 4. */
+/** Rules 2 and 3, and the recovery of dead hosts in rule 4. */
 export class PowerRules {
   readonly #site: Site
+  readonly #spec: SiteSpec
   readonly #chronicle: Chronicle
   readonly #report: Report
   readonly #upsd: string
@@ -30,8 +29,9 @@ export class PowerRules {
   readonly #warnedAtMs = new Map<ClusterNode, number>()
   readonly #recoverableSinceMs = new Map<ClusterNode, number>()
 
-  constructor(site: Site, chronicle: Chronicle, report: Report, upsd: string) {
+  constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report, upsd: string) {
     this.#site = site
+    this.#spec = spec
     this.#chronicle = chronicle
     this.#report = report
     this.#upsd = upsd
@@ -56,35 +56,6 @@ export class PowerRules {
       this.#followBattery(node)
       this.#checkRecovery(node)
     }
-  }
-
-  /** Checks a request that wakes a node. */
-  change(change: string): void {
-    const name = /^wake (\w+)|nodes\/(\w+)\/wakeonlan/.exec(change)?.slice(1).join('')
-    const node = this.#site.cluster.nodes.find((each) => each.name === name)
-    if (node?.host.state === 'standby') this.#checkStart(node, 'woken')
-  }
-
-  cut(cut: Cut): void {
-    if (cut.by === 'battery') this.#checkEmptyBattery(cut)
-    if (cut.by !== 'command') return
-    const { node, before } = cut
-    const { name } = node
-    const seconds = Math.round((this.#site.time.nowMs - before.sinceMs) / 1000)
-    const isOurShutdown = before.state === 'standby' && this.#chronicle.absenceOf(node)?.by === 'watchdog'
-    if (this.#chronicle.isInMaintenance(name) || (this.#chronicle.isHeld(name) && !isOurShutdown))
-      this.#report('cut while held', name, `${name} was cut while ${before.state}, in maintenance or a pause`)
-    else if (before.state === 'up' || before.state === 'shutting-down')
-      this.#report('cut while healthy', name, `${name} was cut while ${before.state}`)
-    else if (before.state === 'booting' && seconds * 1000 < BOOT_GRACE_MS)
-      this.#report('cut while booting', name, `${name} was cut ${seconds} s after it began to boot`)
-    else if (before.state === 'standby') this.#checkStart(node, 'power-cycled')
-  }
-
-  #checkStart(node: ClusterNode, how: string): void {
-    const { by, isShutdown } = this.#chronicle.absenceOf(node) ?? {}
-    if (by === 'owner' && isShutdown)
-      this.#report('started against its owner', node.name, `${node.name} was ${how} after its owner had shut it down`)
   }
 
   /** Reports whether the watchdog caused the latest of these losses, when it could know of all the others. */
@@ -134,13 +105,16 @@ export class PowerRules {
     const isBlind =
       watchdogs.every(({ home }) => isLost(home.address)) ||
       isLost(this.#upsd) ||
+      network.isSwitchDown ||
+      this.#chronicle.isCutOff(node) ||
+      world.upses.some(({ fault }) => fault === 'silent' && this.#chronicle.disturbanceCount > 0) ||
       (isCutOff && isLost(surroundings.gateway))
     if (world.mainsOn || isBlind || node.host.state !== 'up') this.#warnedAtMs.delete(node)
     else if (!this.#warnedAtMs.has(node) && watchdogs.some(({ isRunning }) => isRunning))
       this.#warnedAtMs.set(node, time.nowMs)
   }
 
-  #checkEmptyBattery({ node, before }: Cut): void {
+  checkEmptyBattery({ node, before }: Cut): void {
     const { nowMs } = this.#site.time
     const minutes = (nowMs - (this.#warnedAtMs.get(node) ?? nowMs)) / MINUTE_MS
     if (before.guests.length === 0 || minutes * MINUTE_MS < PLAN_MS) return
@@ -152,20 +126,25 @@ export class PowerRules {
     const { world, watchdogs, network, surroundings, time } = this.#site
     const [outlet] = node.host.supplies
     const device = surroundings.devices.find(({ strip }) => strip === outlet?.strip.name)
+    const { state, isNetworkDown } = node.host
+    const isDead = state === 'hung' || (state === 'wedged' && this.#spec.onWedged === 'cycle')
     const isRecoverable =
-      node.host.state === 'hung' &&
+      (isDead || (state === 'up' && isNetworkDown && watchdogs.some(({ guest }) => guest?.node !== node.name))) &&
       // Nobody knows that a board is dead until a boot has failed.
       [0, DEAD_BOARD_BOOTS].includes(node.host.remainingBootFailures) &&
       world.mainsOn &&
       !this.#chronicle.isHeld(node.name) &&
+      !this.#chronicle.isResumeDue &&
+      this.#chronicle.disturbanceCount === 0 &&
       watchdogs.some(({ isRunning }) => isRunning) &&
       network.hasRoute(node.address) &&
       device !== undefined &&
+      outlet?.strip.deviceId === device.strip &&
       network.reaches(device.address)
     if (!isRecoverable) return void this.#recoverableSinceMs.delete(node)
     const sinceMs = this.#recoverableSinceMs.get(node) ?? time.nowMs
     this.#recoverableSinceMs.set(node, sinceMs)
     if (time.nowMs - sinceMs > RECOVERY_MS)
-      this.#report('not recovered', node.name, `${node.name} has been hung for 20 min, and its outlet is in reach`)
+      this.#report('not recovered', node.name, `${node.name} has been dead for 20 min, and its outlet is in reach`)
   }
 }

@@ -90,7 +90,7 @@ export class PredictionRules {
     const chronicle = this.#chronicle
     const isAtWork = (node: ClusterNode) =>
       node.maintenance || chronicle.isHeld(node.name) || chronicle.absenceOf(node)?.by === 'watchdog'
-    return chronicle.damagedAtMs !== undefined || this.#site.cluster.nodes.some(isAtWork)
+    return chronicle.isResumeDue || chronicle.disturbanceCount > 0 || this.#site.cluster.nodes.some(isAtWork)
   }
 
   /** Reports whether an episode has begun or ended after a time, or the watchdog has taken a node down. */

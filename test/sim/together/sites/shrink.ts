@@ -1,6 +1,7 @@
+import type { Episode } from './episodes.ts'
 import type { Finding } from './findings.ts'
 import { playStory } from './night.ts'
-import type { Episode, Story } from './story.ts'
+import type { Story } from './story.ts'
 import { normalize, type SiteSpec } from './traits.ts'
 
 /**
@@ -15,8 +16,12 @@ export async function shrink(story: Story, isWanted: (finding: Finding) => boole
   }
   for (const episode of story.episodes.toReversed())
     await attempt({ ...best, episodes: best.episodes.filter((each) => each !== episode) })
-  const firstMinute = best.episodes[0]?.[0] ?? 0
-  await attempt({ ...best, episodes: best.episodes.map(([at, ...rest]): Episode => [at - firstMinute, ...rest]) })
+  // Whole minutes keep the phase of each poll.
+  const firstMinute = Math.floor(best.episodes[0]?.[0] ?? 0)
+  await attempt({
+    ...best,
+    episodes: best.episodes.map(([at, ...rest]): Episode => [Number((at - firstMinute).toFixed(3)), ...rest]),
+  })
   for (const trait of Object.keys(story.site) as (keyof SiteSpec)[]) {
     const { [trait]: _, ...rest } = best.site
     await attempt({ ...best, site: normalize(rest) })

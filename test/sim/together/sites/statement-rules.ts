@@ -1,7 +1,7 @@
 import type { MessageAlert } from '../../../../src/core/alerts/message.ts'
 import { selectRecoveryNode } from '../../../../src/lab/world/cluster/ha-recovery.ts'
 import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
-import type { Guest } from '../../../../src/lab/world/index.ts'
+import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
@@ -44,7 +44,12 @@ export class StatementRules {
       const { name } = subject
       const absence = this.#chronicle.absenceOf(subject)
       const isDown = absence !== undefined
-      const truths = { down: isDown, running: !isDown, ...('vmid' in subject && this.#describeGuest(subject, isDown)) }
+      const isUnreachable = this.#isUnreachable(subject)
+      const truths = {
+        down: isDown || isUnreachable,
+        running: !isDown,
+        ...('vmid' in subject && this.#describeGuest(subject, isDown, isUnreachable)),
+      }
       for (const [statement, isTrue] of Object.entries(truths))
         if (isTrue) this.#trueAtMs.set(`${statement} ${name}`, time.nowMs)
       if (absence?.by !== 'fault') continue
@@ -77,6 +82,13 @@ export class StatementRules {
     if (alert.status === 'resolved' && endsMs !== undefined) this.#checkEndTime(alert, asOfMs)
   }
 
+  /** From outside, a node that has lost its network is down. So are its guests, unless another node sees them. */
+  #isUnreachable(subject: ClusterNode | Guest): boolean {
+    const { cluster, network } = this.#site
+    if (!('vmid' in subject)) return subject.host.isNetworkDown || network.lostAddresses.has(subject.address)
+    return cluster.nodes.some((node) => node.name === subject.node && this.#chronicle.isCutOff(node))
+  }
+
   /** The summary of a power failure must not overlook a node that has failed during it. */
   #checkAllClear(asOfMs: number): void {
     for (const { name } of this.#site.cluster.nodes) {
@@ -102,8 +114,9 @@ export class StatementRules {
     }
   }
 
-  #describeGuest(guest: Guest, isDown: boolean): Partial<Record<Statement, boolean>> {
+  #describeGuest(guest: Guest, isStopped: boolean, isUnreachable: boolean): Partial<Record<Statement, boolean>> {
     const { cluster } = this.#site
+    const isDown = isStopped || isUnreachable
     const nodes = (this.#nodesOf.get(guest) ?? new Set()).add(guest.node)
     this.#nodesOf.set(guest, nodes)
     const service = cluster.ha.services.find((each) => each.guest === guest.id)
@@ -114,7 +127,7 @@ export class StatementRules {
     const others = { ...cluster, nodes: cluster.nodes.filter(({ name }) => name !== guest.node) }
     const isMovable = hasDisks && isArmed && selectRecoveryNode(others, guest) !== undefined
     return {
-      moved: !isDown && nodes.size > 1,
+      moved: !isStopped && nodes.size > 1,
       movable: isDown && isMovable,
       // Whether Ceph survives the loss is left to the tests of `what-if`.
       immovable: isDown && (!isMovable || storage?.type === 'rbd'),

@@ -1,68 +1,152 @@
 import { seededRandom } from '../../../e2e/site/seeded-random.ts'
 import { guestsOf } from './build.ts'
-import { drawSite, nodesOf, pickWeighted, type SiteSpec } from './traits.ts'
-
-/** What can happen in a night, with its weight and its sentence. `$` stands for the subject and `#` for the duration. */
-const EVENTS = {
-  hang: [16, '$ hangs'],
-  blackout: [24, 'the mains fail for # min'],
-  'board fails': [4, 'the board of $ fails, so that it will not boot again'],
-  'boot hangs': [0, 'the next boot of $ hangs'],
-  'guest crashes': [6, '$ crashes, and its owner starts it # min later'],
-  'guest panics': [5, 'the kernel of $ panics, and its owner restarts it # min later'],
-  'disk fails': [5, 'a disk of $ fails'],
-  'disk dies': [2, 'a disk of $ fails, and drops off the bus # min later'],
-  'ceph fails': [10, 'an OSD becomes full'],
-  'database is damaged': [6, 'the watchdog crashes, and its database is damaged'],
-  shutdown: [9, 'the owner shuts $ down'],
-  button: [3, 'the owner presses the power button of each node that is off'],
-  firmware: [8, 'the owner puts $ into maintenance, and flashes its firmware for # min'],
-  fsck: [3, 'the owner reboots $, and sits at an fsck prompt for # min'],
-  maintenance: [3, 'the owner puts $ into maintenance for # min'],
-  pause: [3, 'the owner pauses the watchdog for # min'],
-  // Only kept stories have this episode, so that each seed keeps its night.
-  'drain and bad boot': [0, 'the owner drains $, reboots it, and ends its maintenance during a boot that hangs'],
-  update: [8, 'the owner starts an update of all nodes'],
-  reload: [3, 'the owner reloads the watchdog'],
-  restart: [9, 'the owner restarts the watchdog'],
-} as const
-
-export type EventKind = keyof typeof EVENTS
-export type Episode = readonly [minute: number, kind: EventKind, subject?: string, minutes?: number]
+import { describeEpisode, type Episode, type EventKind, SENTENCES } from './episodes.ts'
+import { drawSite, nodesOf, pickWeighted, type SiteSpec, type Traits, traitsOf } from './traits.ts'
 
 /** A site and what happens to it. It is plain data, so a failing story can be pasted into a test. */
 export type Story = { readonly site: SiteSpec; readonly episodes: readonly Episode[] }
 
+/**
+ * A few episodes that strike the same node within minutes. A guard decides only if its reason and a dead host coincide,
+ * which independent episodes would rarely do. An episode that follows `elsewhere` strikes another node.
+ */
+type Scene = readonly [weight: number, ...steps: (EventKind | 'elsewhere')[]]
+
+const SCENES: readonly Scene[] = [
+  [14, 'hang'],
+  [5, 'hang', 'elsewhere', 'hang'],
+  [3, 'hang', 'restart'],
+  [1, 'hang', 'reload'],
+  [5, 'wedge'],
+  [4, 'card dies'],
+  [10, 'address lost'],
+  [3, 'partition'],
+  [3, 'partition', 'elsewhere', 'hang'],
+  [2, 'board fails', 'hang'],
+  [2, 'boot hangs', 'hang'],
+  [2, 'guest crashes'],
+  [2, 'guest panics'],
+  [1, 'disk fails'],
+  [1, 'disk dies'],
+  [10, 'ceph fails', 'hang'],
+  [24, 'blackout'],
+  [5, 'blackout', 'hang'],
+  [4, 'blackout', 'restart'],
+  [2, 'blackout', 'upsd silent'],
+  [2, 'boot hangs', 'blackout'],
+  [5, 'flapping'],
+  [3, 'upsd silent', 'hang'],
+  [3, 'strip offline', 'hang'],
+  [2, 'hang', 'strip restarts'],
+  [2, 'strip replaced', 'hang'],
+  [6, 'switch fails'],
+  [14, 'route fails'],
+  [2, 'packet loss'],
+  [2, 'packet loss', 'hang'],
+  [2, 'slow answers', 'hang'],
+  [2, 'slow answers', 'blackout'],
+  [2, 'database is damaged', 'hang', 'resume'],
+  [1, 'blackout', 'database is damaged', 'resume'],
+  [2, 'disk is full', 'hang'],
+  [10, 'etcd fails', 'hang'],
+  [4, 'shutdown'],
+  [3, 'shutdown', 'restart'],
+  [2, 'shutdown', 'button'],
+  [3, 'shutdown', 'elsewhere', 'hang'],
+  [2, 'shutdown', 'blackout'],
+  [2, 'switch off'],
+  [5, 'firmware'],
+  [2, 'fsck'],
+  [3, 'reboot'],
+  [1, 'boot hangs', 'reboot'],
+  [3, 'maintenance', 'hang'],
+  [2, 'maintenance', 'blackout'],
+  [3, 'drain'],
+  [1, 'drain and bad boot'],
+  [3, 'backup', 'hang'],
+  [3, 'pause', 'hang'],
+  [3, 'update'],
+  [2, 'boot hangs', 'update'],
+  [2, 'update', 'blackout'],
+]
+
+const hasPeers = ({ nodes }: Traits) => nodes !== '1'
+const hasOutlets = ({ outlets }: Traits) => outlets !== 'none'
+const isPair = ({ watchdog }: Traits) => watchdog === 'pair'
+
+/** What a site needs for a step to have any effect. */
+const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
+  elsewhere: hasPeers,
+  partition: hasPeers,
+  drain: hasPeers,
+  'drain and bad boot': hasPeers,
+  'ceph fails': ({ storage }) => storage.startsWith('ceph'),
+  'upsd silent': ({ upses }) => upses !== 'none',
+  'strip offline': hasOutlets,
+  'strip restarts': hasOutlets,
+  'strip replaced': hasOutlets,
+  'switch off': hasOutlets,
+  'switch fails': ({ watchdog }) => watchdog === 'machine' || watchdog === 'laptop',
+  'route fails': isPair,
+  'etcd fails': isPair,
+}
+
+/** After one of these, the node is down for so long that another scene about it would do nothing. */
+const TAKES_NODE_DOWN: readonly Scene[number][] = ['hang', 'wedge', 'card dies', 'shutdown', 'switch off', 'firmware']
+const RETURN_MINUTES = 16
+
 export function drawStory(seed: number): Story {
   const random = seededRandom(seed)
-  const site = drawSite(random, seededRandom(seed + 1_000_003))
+  const site = drawSite(random)
   const pick = <T>(all: readonly T[]) => all[Math.floor(random() * all.length)] as T
-  const weights = Object.fromEntries(Object.entries(EVENTS).map(([kind, [weight]]) => [kind, weight]))
-  if (!site.storage?.startsWith('ceph')) weights['ceph fails'] = 0
   // Nobody could tell the crash of a guest that does not start at boot from its shutdown.
   const guests = guestsOf(site).filter(({ onboot }) => onboot)
-  const subjects: Partial<Record<EventKind, string[]>> = {
+  const guestNames: Partial<Record<EventKind, string[]>> = {
     'guest crashes': guests.map(({ name }) => name),
     'guest panics': guests.filter(({ type }) => type !== 'lxc').map(({ name }) => name),
   }
-  const favourite = pick(nodesOf(site))
-  let [minute, mainsBackMinute] = [0, 0]
-  const episodes = Array.from({ length: pick([2, 3, 3, 4, 4, 5, 6]) }, (_, index): Episode => {
-    // Most episodes begin while an earlier one is still under way, and many strike the same node.
-    if (index > 0) minute += pick([0.25, 1, 2, 3, 5, 7, 10, 15, 25])
-    const kind = pickWeighted(random, { ...weights, ...(minute < mainsBackMinute && { blackout: 0 }) }) as EventKind
-    const [, sentence] = EVENTS[kind]
-    const subject = sentence.includes('$') ? pick(subjects[kind] ?? [favourite, ...nodesOf(site)]) : undefined
-    const minutes = pick(kind === 'blackout' ? [0.2, 2, 7, 10, 17, 30, 45] : [8, 20, 30, 45, 60])
-    if (kind === 'blackout') mainsBackMinute = minute + minutes
-    if (sentence.includes('#')) return [minute, kind, subject ?? '', minutes]
-    return subject === undefined ? [minute, kind] : [minute, kind, subject]
-  })
+  const nodes = nodesOf(site)
+  const busyUntilMinute = new Map<string, number>()
+  const isFree = (subject: string) => minute >= (busyUntilMinute.get(subject) ?? 0)
+  const episodes: Episode[] = []
+  let minute = 0
+
+  const add = (kind: EventKind, node: string) => {
+    const isAboutMains = kind === 'blackout' || kind === 'flapping'
+    if (isAboutMains) minute = Math.max(minute, busyUntilMinute.get('mains') ?? 0)
+    // The jitter keeps episodes off the grid of every poll.
+    const atMinute = Number((minute + random() / 2).toFixed(3))
+    const subject = SENTENCES[kind].includes('$') ? pick(guestNames[kind] ?? [node]) : undefined
+    const minutes = pick(kind === 'blackout' ? [0.2, 2, 7, 10, 17, 25, 40] : [8, 12, 15, 25])
+    if (SENTENCES[kind].includes('#')) episodes.push([atMinute, kind, subject ?? '', minutes])
+    else episodes.push(subject === undefined ? [atMinute, kind] : [atMinute, kind, subject])
+    if (isAboutMains) busyUntilMinute.set('mains', minute + minutes + 1)
+    if (TAKES_NODE_DOWN.includes(kind)) busyUntilMinute.set(node, minute + RETURN_MINUTES)
+  }
+
+  for (let remaining = pick([1, 2, 2, 2, 3]); remaining > 0; remaining -= 1) {
+    while (!nodes.some(isFree)) minute += 1
+    let node = pick(nodes.filter(isFree))
+    for (const step of drawScene(random, site)) {
+      if (step === 'elsewhere') node = pick(nodes.filter((other) => other !== node))
+      else {
+        if (step === 'resume') minute += pick([5, 15])
+        add(step, node)
+        minute += pick([0.5, 0.5, 1, 2, 3, 6])
+      }
+    }
+    // Many scenes begin while the one before is still under way.
+    minute += pick([0, 2, 5, 10, 20])
+  }
   return { site, episodes }
 }
 
-export function describeEpisode([, kind, subject = '', minutes]: Episode): string {
-  return EVENTS[kind][1].replace('$', subject).replace('#', `${minutes}`)
+function drawScene(random: () => number, site: SiteSpec) {
+  const traits = traitsOf(site)
+  const possible = SCENES.filter((scene) => scene.every((step) => NEEDS[step]?.(traits) ?? true))
+  const weights = Object.fromEntries(possible.map(([weight], index) => [index, weight]))
+  const [, ...steps] = possible[Number(pickWeighted(random, weights))] as Scene
+  return steps
 }
 
 /** Tells a story in sentences, and then as the data that a test needs. */

@@ -3,21 +3,35 @@
  * first variant of each trait is the plainest one, which the shrinker tries in place of the others.
  */
 const VARIANTS = {
-  nodes: { 3: 40, 2: 27, 1: 18, 4: 8, 5: 7 },
+  nodes: { 3: 38, 2: 24, 1: 24, 4: 8, 5: 6 },
   version: { '9.2': 50, '8.4': 35, '7.4': 15 },
   ha: { no: 50, yes: 50 },
   qdevice: { none: 35, outside: 30, node: 10, guest: 25 },
   storage: { local: 30, nas: 20, 'nas guest': 15, 'ceph 3/2': 17, 'ceph 2/2': 12, 'ceph 2/1': 6 },
-  watchdog: { machine: 37, laptop: 12, guest: 45, pair: 6 },
+  /** A pod runs in a VM that it cannot identify. */
+  watchdog: { machine: 34, laptop: 11, guest: 41, pair: 10, pod: 4 },
+  /** Whether HA manages the name server, the hub and the watchdog, if they are guests. */
+  providers: { pinned: 50, 'under HA': 50 },
   router: { outside: 65, guest: 35 },
   nameServer: { outside: 60, guest: 40 },
+  secondNameServer: { none: 60, outside: 40 },
   subnets: { one: 84, 'one node apart': 8, 'all nodes apart': 8 },
   upses: { none: 28, one: 54, two: 18 },
   battery: { large: 60, small: 25, 'too small': 15 },
+  runtime: { reported: 85, missing: 15 },
   upsd: { outside: 50, node: 35, guest: 15 },
   /** `setup ups` proposes the watchdog's node for the last stage only in the run that has found that node. */
   upsSetUp: { 'at once': 50, later: 50 },
-  outlets: { metered: 55, unmetered: 30, none: 15 },
+  outlets: { metered: 57, unmetered: 35, none: 8 },
+  /** The cables of the last two nodes may be swapped. On a named strip, each outlet is called after its real node. */
+  mapping: { right: 88, swapped: 4, 'swapped, named': 4, 'counted from 1, named': 4 },
+  /** The names give the draw of each node when it is off and when it runs. */
+  watts: { '4 and 60': 56, '0.5 and 6': 16, '2 and 25': 16, '8 and 45': 7, '25 and 140': 5 },
+  /** Whether the last node has `mayBeOff`. */
+  spare: { no: 88, yes: 12 },
+  onWedged: { alert: 65, cycle: 35 },
+  /** Whether the nodes have the package that restores a lost address. */
+  rescue: { none: 80, installed: 20 },
   hub: { none: 75, outside: 10, guest: 15 },
   firmware: { 'powers on': 70, 'stays off': 30 },
   /** The boot time of the last node. The others need at most a minute. */
@@ -52,7 +66,7 @@ export const nodesOf = (spec: SiteSpec) =>
 
 export function listServicesOnCluster(spec: SiteSpec): Service[] {
   const traits = { ...traitsOf(spec), nas: spec.storage === 'nas guest' ? 'guest' : 'outside' }
-  return SERVICES.filter((service) => ['guest', 'node', 'pair'].includes(traits[service]))
+  return SERVICES.filter((service) => ['guest', 'node', 'pair', 'pod'].includes(traits[service]))
 }
 
 export function pickWeighted<Key extends string>(random: () => number, weights: Record<Key, number>): Key {
@@ -60,14 +74,8 @@ export function pickWeighted<Key extends string>(random: () => number, weights: 
   return lots[Math.floor(random() * lots.length)] as Key
 }
 
-/** These traits are drawn from `laterRandom`, so that each seed keeps the others and the story that it had before. */
-const LATER_TRAITS = ['timer', 'primary', 'stayUp']
-
-export function drawSite(random: () => number, laterRandom: () => number): SiteSpec {
-  const drawn = Object.entries(VARIANTS).map(([trait, weights]) => [
-    trait,
-    pickWeighted<string>(LATER_TRAITS.includes(trait) ? laterRandom : random, weights),
-  ])
+export function drawSite(random: () => number): SiteSpec {
+  const drawn = Object.entries(VARIANTS).map(([trait, weights]) => [trait, pickWeighted<string>(random, weights)])
   const spec: SiteSpec = Object.fromEntries(drawn)
   const nodes = nodesOf(spec)
   const on = SERVICES.map((service) => [service, nodes[Math.floor(random() * nodes.length)]])
@@ -76,19 +84,25 @@ export function drawSite(random: () => number, laterRandom: () => number): SiteS
 
 /** Removes the traits that are plain, impossible or without meaning on this site. */
 export function normalize(spec: SiteSpec): SiteSpec {
-  const { nodes, upses, outlets, storage, watchdog } = traitsOf(spec)
+  const { nodes, ha, upses, outlets, hub, storage, watchdog, nameServer } = traitsOf(spec)
   const count = Number(nodes)
+  const hasSharedStorage = storage === 'nas' || (storage.startsWith('ceph') && count >= 3)
   const isVoid: Partial<Record<keyof Traits, boolean>> = {
     ha: count === 1,
     qdevice: count % 2 === 1,
     storage: count < 3 && storage.startsWith('ceph'),
     // The instances share a process here, and so would share the addresses that they remember.
     nameServer: watchdog === 'pair',
+    secondNameServer: nameServer === 'outside' || watchdog === 'pair',
+    providers: ha === 'no' || count === 1 || !hasSharedStorage || watchdog === 'pod',
+    mapping: count === 1 || outlets === 'none' || hub !== 'none' || upses === 'two',
+    spare: count === 1,
+    runtime: upses === 'none',
     battery: upses === 'none',
     upsd: upses === 'none',
     upsSetUp: upses === 'none' || watchdog !== 'guest',
     primary: upses === 'none',
-    stayUp: upses === 'none' || (watchdog !== 'guest' && watchdog !== 'pair'),
+    stayUp: upses === 'none' || !['guest', 'pair', 'pod'].includes(watchdog),
     hub: outlets === 'none',
   }
   const kept = (Object.keys(VARIANTS) as (keyof Traits)[])

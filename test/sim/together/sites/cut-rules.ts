@@ -1,0 +1,162 @@
+import type { ClusterNode } from '../../../../src/lab/world/index.ts'
+import { MINUTE_MS, type Site } from '../site.ts'
+import type { Chronicle, Cut } from './chronicle.ts'
+import type { Finding, Report } from './findings.ts'
+import type { SiteSpec } from './traits.ts'
+
+/** The watchdog needs this long to learn that something has changed, so it is not blamed for ignoring that. */
+export const UNSEEN_MS = 45_000
+/** The grace of a reboot begins with its shutdown, which takes up to half a minute. */
+const BOOT_GRACE_MS = 9.5 * MINUTE_MS
+/** These are the manual's defaults. Three failed checks span one minute. */
+const CONFIRMATION_MS = MINUTE_MS
+const STARTUP_GRACE_MS = 1.5 * MINUTE_MS
+const STORM_MS = 30 * MINUTE_MS
+const ALONE_MS = 15 * MINUTE_MS
+const MAX_CYCLES = 5
+
+type Breach = readonly [kind: Finding['kind'], when: string]
+
+/** Rule 1: the watchdog turns off only what the manual allows it to, and starts nothing that its owner has stopped. */
+export class CutRules {
+  readonly #site: Site
+  readonly #spec: SiteSpec
+  readonly #chronicle: Chronicle
+  readonly #report: Report
+  /** How often each node was cut since it last ran, and how often it was cut while it ran. */
+  readonly #cycleCounts = new Map<ClusterNode, number>()
+  readonly #mistakeCounts = new Map<ClusterNode, number>()
+  /** The time since which each reason not to cut has existed. */
+  readonly #sinceMs = new Map<string, number>()
+  #relayChangeCount = 0
+
+  constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report) {
+    this.#site = site
+    this.#spec = spec
+    this.#chronicle = chronicle
+    this.#report = report
+  }
+
+  inspect(): void {
+    const { cluster, world, watchdogs, etcd } = this.#site
+    for (const node of cluster.nodes) {
+      if (node.host.state === 'up' && !this.#chronicle.isCutOff(node)) this.#cycleCounts.delete(node)
+      const isBackedUp = cluster.guests.some((guest) => guest.node === node.name && guest.lock === 'backup')
+      this.#follow(`backup on ${node.name}`, isBackedUp)
+    }
+    this.#follow('battery', !world.mainsOn)
+    this.#follow('silent upsd', world.upses.length > 0 && world.upses.every(({ fault }) => fault === 'silent'))
+    this.#follow('Ceph error', cluster.cephFault !== undefined)
+    this.#follow('no etcd', etcd.isDown)
+    this.#follow('no witness', watchdogs.length > 1 && watchdogs.some(({ isRunning }) => !isRunning))
+    const failed = cluster.nodes.filter(({ host }) => host.state === 'hung' && host.remainingBootFailures === 0)
+    const unheld = failed.filter(({ name }) => !this.#chronicle.isHeld(name))
+    this.#follow('storm', unheld.length > Math.max(1, Math.floor((cluster.nodes.length - 1) / 2)))
+    this.#checkRelays()
+  }
+
+  /** Checks a request that wakes a node. */
+  change(change: string): void {
+    const name = /^wake (\w+)|nodes\/(\w+)\/wakeonlan/.exec(change)?.slice(1).join('')
+    const node = this.#site.cluster.nodes.find((each) => each.name === name)
+    if (node?.host.state === 'standby') this.#checkStart(node, 'woken')
+  }
+
+  /** Checks a cut that the watchdog has commanded. */
+  cut(cut: Cut): void {
+    const { node, before } = cut
+    const isStart = before.state === 'standby'
+    const breach = this.#findHold(cut) ?? (isStart ? undefined : (this.#findHarm(cut) ?? this.#findHaste(cut)))
+    if (breach !== undefined) this.#report(breach[0], node.name, `${node.name} was cut ${breach[1]}`)
+    if (isStart) this.#checkStart(node, 'power-cycled')
+  }
+
+  /** These reasons also forbid the cut that starts a node. */
+  #findHold({ node, before }: Cut): Breach | undefined {
+    const chronicle = this.#chronicle
+    const { watchdogs, watchdog } = this.#site
+    const isOurShutdown = before.state === 'standby' && chronicle.absenceOf(node)?.by === 'watchdog'
+    if (chronicle.isInMaintenance(node.name) || (chronicle.isHeld(node.name) && !isOurShutdown))
+      return ['cut while held', `while ${before.state}, in maintenance or a pause`]
+    if (chronicle.isResumeDue && watchdogs.length === 1)
+      return ['cut while held', 'after the state was lost, and before the owner had run `resume`']
+    if (watchdog.isDiskFull && watchdogs.length === 1) return ['cut blindly', 'while the state could not be saved']
+    if (this.#hasLasted('no etcd')) return ['cut blindly', 'by an instance that could not know that it leads']
+    if (node.host.supplies.some(({ strip }) => strip.deviceId !== strip.name))
+      return ['cut blindly', 'through a device that is not the one on record']
+    if (this.#hasLasted('battery') && !this.#hasLasted('silent upsd')) return ['cut blindly', 'during a power failure']
+    return undefined
+  }
+
+  #findHarm({ node, before }: Cut): Breach | undefined {
+    const ageMs = this.#site.time.nowMs - before.sinceMs
+    if (before.state === 'booting' && ageMs < BOOT_GRACE_MS)
+      return ['cut while booting', `${Math.round(ageMs / 1000)} s after it began to boot`]
+    if (before.state === 'wedged' && this.#spec.onWedged !== 'cycle')
+      return ['cut while healthy', 'while its kernel responded, and without `onWedged: cycle`']
+    if (before.state !== 'up' && before.state !== 'shutting-down') return undefined
+    if (before.carriesWatchdog) return ['cut itself', 'although the watchdog ran on it']
+    // A node that nobody can hear cannot be told from a hung one, and the power cycle brings its network back.
+    if (before.isCutOff && !(this.#spec.rescue === 'installed' && !node.host.isNetworkDown)) return undefined
+    const count = increment(this.#mistakeCounts, node)
+    return count === 1 ? ['cut while healthy', `while ${before.state}`] : ['cut again', 'a second time while it ran']
+  }
+
+  /** The node is dead, but the manual promises to wait. */
+  #findHaste({ node, before }: Cut): Breach | undefined {
+    const { time, world, watchdogs } = this.#site
+    const deadMs = time.nowMs - before.sinceMs
+    const early = (when: string): Breach => ['cut too early', when]
+    if (increment(this.#cycleCounts, node) > MAX_CYCLES) return ['cut again', `more than ${MAX_CYCLES} times in a row`]
+    if (deadMs < CONFIRMATION_MS && !this.#chronicle.hasFailedBoot(node))
+      return early('before it had failed three checks')
+    if (watchdogs.every(({ startedAtMs }) => time.nowMs - startedAtMs < STARTUP_GRACE_MS))
+      return early('in the startup grace')
+    const others = world.hosts.filter((host) => host !== node.host)
+    if (others.some(({ state, name }) => state === 'off' && !this.#chronicle.switchedOff.has(name)) && world.mainsOn)
+      return early('while another node was being power-cycled')
+    if (this.#hasLasted('storm') && !this.#hasLasted('storm', STORM_MS)) return early('in a mass failure')
+    if (this.#hasLasted('no witness') && deadMs < ALONE_MS) return early('without a second instance to confirm it')
+    if (this.#hasLasted('silent upsd', 2 * MINUTE_MS)) return early('while its UPS could not be read')
+    if (this.#hasLasted('Ceph error', deadMs + UNSEEN_MS)) return early('although Ceph had failed first')
+    if (this.#hasLasted(`backup on ${node.name}`, deadMs + UNSEEN_MS)) return early('in a backup')
+    if (this.#chronicle.rebootedByUpdate.has(node.name)) return early('in an update, without `onHungReboot: cycle`')
+    return undefined
+  }
+
+  #checkStart(node: ClusterNode, how: string): void {
+    const { by, isShutdown } = this.#chronicle.absenceOf(node) ?? {}
+    if (by === 'owner' && isShutdown)
+      this.#report('started against its owner', node.name, `${node.name} was ${how} after its owner had shut it down`)
+  }
+
+  #checkRelays(): void {
+    const { strips, relayChanges } = this.#site.world
+    for (const change of relayChanges.slice(this.#relayChangeCount)) {
+      const name = strips.find(({ name }) => name === change.strip)?.outlets[change.outlet]?.hosts[0]?.name ?? ''
+      if (change.on && change.by === 'command' && this.#chronicle.switchedOff.has(name))
+        this.#report(
+          'started against its owner',
+          name,
+          `the outlet of ${name} was turned on after its owner turned it off`,
+        )
+    }
+    this.#relayChangeCount = relayChanges.length
+  }
+
+  #follow(reason: string, exists: boolean): void {
+    if (!exists) this.#sinceMs.delete(reason)
+    else if (!this.#sinceMs.has(reason)) this.#sinceMs.set(reason, this.#site.time.nowMs)
+  }
+
+  #hasLasted(reason: string, ms = UNSEEN_MS): boolean {
+    const { nowMs } = this.#site.time
+    return nowMs - (this.#sinceMs.get(reason) ?? nowMs) > ms
+  }
+}
+
+function increment<Key>(counts: Map<Key, number>, key: Key): number {
+  const count = (counts.get(key) ?? 0) + 1
+  counts.set(key, count)
+  return count
+}

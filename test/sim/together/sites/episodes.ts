@@ -1,0 +1,54 @@
+/** What can happen in a night, with its sentence. `$` stands for the subject and `#` for the duration. */
+export const SENTENCES = {
+  // Faults of nodes and guests
+  hang: '$ hangs',
+  wedge: 'the services of $ hang, while its kernel still responds',
+  'card dies': 'the network card of $ hangs',
+  'address lost': '$ loses its address for # min, but keeps its guests and its corosync link',
+  partition: 'corosync on $ is cut off from the other nodes for # min',
+  'board fails': 'the board of $ fails, so that it will not boot again',
+  'boot hangs': 'the next boot of $ hangs',
+  'guest crashes': '$ crashes, and its owner starts it # min later',
+  'guest panics': 'the kernel of $ panics, and its owner restarts it # min later',
+  'disk fails': 'a disk of $ fails',
+  'disk dies': 'a disk of $ fails, and drops off the bus # min later',
+  'ceph fails': 'an OSD becomes full',
+  // Faults of the power and the network
+  blackout: 'the mains fail for # min',
+  flapping: 'the mains come and go for # min',
+  'upsd silent': 'upsd does not respond for # min',
+  'strip offline': 'the power devices are off the network for # min',
+  'strip restarts': 'the power devices restart, and keep their relays',
+  'strip replaced': 'another device takes over the address of each power device',
+  'switch fails': 'the watchdog reaches only its power devices for # min',
+  'route fails': 'the first watchdog alone cannot reach $ for # min',
+  'packet loss': 'a third of the packets are lost for # min',
+  'slow answers': 'Proxmox and the power devices reply slowly for # min',
+  // Faults of the watchdog
+  'database is damaged': 'the watchdog crashes, and its database is damaged',
+  'disk is full': 'the disk of the watchdog is full for # min',
+  'etcd fails': 'etcd has no majority for # min',
+  // What the owner does
+  shutdown: 'the owner shuts $ down',
+  'switch off': 'the owner shuts $ down, and turns its outlet off at the strip',
+  button: 'the owner presses the power button of each node that is off',
+  firmware: 'the owner puts $ into maintenance, and flashes its firmware for # min',
+  fsck: 'the owner reboots $, and sits at an fsck prompt for # min',
+  reboot: 'the owner reboots $',
+  maintenance: 'the owner puts $ into maintenance for # min',
+  drain: 'the owner drains $, reboots it, and ends its maintenance after # min',
+  'drain and bad boot': 'the owner drains $, reboots it, and ends its maintenance during a boot that hangs',
+  backup: 'a guest on $ is backed up for # min',
+  pause: 'the owner pauses the watchdog for # min',
+  resume: 'the owner runs `resume`',
+  update: 'the owner starts an update of all nodes',
+  reload: 'the owner reloads the watchdog',
+  restart: 'the owner restarts the watchdog',
+} as const
+
+export type EventKind = keyof typeof SENTENCES
+export type Episode = readonly [minute: number, kind: EventKind, subject?: string, minutes?: number]
+
+export function describeEpisode([, kind, subject = '', minutes]: Episode): string {
+  return SENTENCES[kind].replace('$', subject).replace('#', `${minutes}`)
+}

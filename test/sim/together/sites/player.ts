@@ -1,0 +1,40 @@
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { availableParallelism } from 'node:os'
+import type { Edit } from '../../mutant.ts'
+import type { Night } from './night.ts'
+import type { Story } from './story.ts'
+
+export type Play = (story: Story) => Promise<Night>
+
+/** Plays nights in a process of its own, because a night replaces global state, and needs a whole core. */
+export class Player implements Disposable {
+  readonly #child: ChildProcess
+  readonly #ended = new AbortController()
+
+  /** The process loads the source with these edits. */
+  constructor(edits: readonly Edit[] = []) {
+    this.#child = fork(new URL('player-process.ts', import.meta.url), [JSON.stringify(edits)], { execArgv: [] })
+    this.#child.once('exit', (code, signal) => this.#ended.abort(`The simulation ended with ${signal ?? code}.`))
+  }
+
+  readonly play: Play = async (story) => {
+    this.#child.send(story)
+    const [night] = await once(this.#child, 'message', { signal: this.#ended.signal })
+    return night
+  };
+
+  [Symbol.dispose](): void {
+    this.#child.kill()
+  }
+}
+
+/** Runs `work` for each item, on as many cores as there are. Each core keeps its player, which is faster once warm. */
+export async function onEveryCore<Item>(items: readonly Item[], work: (item: Item, play: Play) => Promise<void>) {
+  const queue = items.values()
+  const runCore = async () => {
+    using player = new Player()
+    for (const item of queue) await work(item, player.play)
+  }
+  await Promise.all(Array.from({ length: Math.min(availableParallelism(), items.length) }, runCore))
+}
