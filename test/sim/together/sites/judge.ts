@@ -150,7 +150,9 @@ export class WorldJudge implements Observer {
       'started by hand': chronicle.startedInMorning.has(subject),
       'boot hung': chronicle.hungBoots.has(subject),
       'no meter': this.#spec.outlets === 'unmetered',
-      'firmware stays off': this.#spec.firmware === 'stays off',
+      'firmware stays off':
+        this.#spec.firmware === 'stays off' &&
+        world.hosts.some(({ name, state }) => state === 'standby' && world.cuts.some(({ host }) => host === name)),
       'own node off': ownNode?.host.state === 'standby',
       'own node shut down by its owner': ownAbsence?.by === 'owner',
       'own node shut down on battery': ownAbsence?.by === 'watchdog' && ownAbsence.isOnBattery,

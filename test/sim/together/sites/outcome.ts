@@ -54,13 +54,14 @@ function explainNode({ site, spec, chronicle }: Morning, node: ClusterNode): str
   if (spec.mapping !== undefined) return 'a node is mapped to the wrong outlet'
   if (state === 'wedged' && spec.onWedged !== 'cycle') return 'a node is wedged, and `onWedged` is `alert`'
   if (chronicle.absenceOf(node)?.by === 'watchdog') return 'the watchdog did not start a node that it had stopped'
-  if (state === 'standby') return 'a node stayed off when it got power'
+  if (state === 'standby') return 'the firmware stays off, and nothing woke the node'
   return `a failed node was held by ${site.refusals.findLast(({ host }) => host === node.name)?.guards.join(' and ')}`
 }
 
 function explainGuest({ site, chronicle }: Morning, guest: Guest): string {
   if (site.cluster.ha.services.some((each) => each.guest === guest.id && each.state === 'error'))
     return 'HA has given up on a guest'
-  if (chronicle.absenceOf(guest)?.by === 'watchdog') return 'the watchdog did not start a guest that it had stopped'
+  const { by, isWithNode, isOnBattery } = chronicle.absenceOf(guest) ?? {}
+  if (by === 'watchdog' && (isOnBattery || !isWithNode)) return 'the watchdog did not start a guest that it had stopped'
   return guest.onboot ? 'a guest missed its start at boot' : 'a guest without "start at boot" went down with its node'
 }

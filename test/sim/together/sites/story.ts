@@ -13,7 +13,7 @@ export type Story = { readonly site: SiteSpec; readonly episodes: readonly Episo
 type Scene = readonly [weight: number, ...steps: (EventKind | 'elsewhere')[]]
 
 const SCENES: readonly Scene[] = [
-  [14, 'hang'],
+  [50, 'hang'],
   [5, 'hang', 'elsewhere', 'hang'],
   [3, 'hang', 'restart'],
   [1, 'hang', 'reload'],
@@ -106,6 +106,7 @@ export function drawStory(seed: number): Story {
     'guest panics': guests.filter(({ type }) => type !== 'lxc').map(({ name }) => name),
   }
   const nodes = nodesOf(site)
+  const ownNode = site.watchdog === 'guest' ? (site.on?.watchdog ?? 'pve1') : undefined
   const busyUntilMinute = new Map<string, number>()
   const isFree = (subject: string) => minute >= (busyUntilMinute.get(subject) ?? 0)
   const episodes: Episode[] = []
@@ -126,8 +127,11 @@ export function drawStory(seed: number): Story {
 
   for (let remaining = pick([1, 2, 2, 2, 3]); remaining > 0; remaining -= 1) {
     while (!nodes.some(isFree)) minute += 1
+    const scene = drawScene(random, site)
     let node = pick(nodes.filter(isFree))
-    for (const step of drawScene(random, site)) {
+    // A watchdog that hangs with its node decides nothing, so that node is drawn again.
+    if (node === ownNode && scene.includes('hang')) node = pick(nodes.filter(isFree))
+    for (const step of scene) {
       if (step === 'elsewhere') node = pick(nodes.filter((other) => other !== node))
       else {
         if (step === 'resume') minute += pick([5, 15])

@@ -16,7 +16,7 @@ const VARIANTS = {
   nameServer: { outside: 60, guest: 40 },
   secondNameServer: { none: 60, outside: 40 },
   subnets: { one: 84, 'one node apart': 8, 'all nodes apart': 8 },
-  upses: { none: 28, one: 54, two: 18 },
+  upses: { none: 20, one: 60, two: 20 },
   battery: { large: 60, small: 25, 'too small': 15 },
   runtime: { reported: 85, missing: 15 },
   upsd: { outside: 50, node: 35, guest: 15 },
@@ -37,7 +37,7 @@ const VARIANTS = {
   /** The boot time of the last node. The others need at most a minute. */
   bootSeconds: { 60: 30, 30: 15, 120: 20, 240: 15, 360: 12, 590: 8 },
   /** The hardware timer of every node. A fragile one has passed its test, but its driver fails at the next boot. */
-  timer: { none: 75, proved: 18, fragile: 7 },
+  timer: { none: 82, proved: 12, fragile: 6 },
   /** Whether upsmon runs as the primary beside upsd, set up as the manual says. */
   primary: { none: 35, upsmon: 65 },
   /** `setup` writes `ups.stayUp`, but older configurations do not have it. */
