@@ -5,6 +5,7 @@ import { ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
 import { advanceTo } from '../../src/lab/world/index.ts'
 import { deviceFailure } from '../../src/ports/power-device.ts'
+import { FIXED } from '../sim/together/open-faults/known-failure.ts'
 import { HOLD_MS, Rig, rigWith } from './rig.ts'
 import { kasa, SUBJECTS } from './subjects.ts'
 
@@ -107,6 +108,16 @@ describe.concurrent('a host that may carry the watchdog', () => {
     await rig.until(() => rig.codes.includes('cycle-cut-short') || rig.relayChanges.length > 0)
     expect(rig.relayChanges).toEqual([])
     expect(rig.events.find(({ code }) => code === 'cycle-cut-short')?.sentence).toContain('is not armed')
+  })
+
+  test('known failure: attempts that could not arm the timer are not blamed on power cycles', async (context) => {
+    const rig = losePlace((await rigWith(context, TasmotaServer)).rig)
+    rig.device.arm = async () => deviceFailure({ code: 'timeout', sentence: 'No reply.', mayHaveTakenEffect: true })
+    await rig.act(HANG)
+    for (let count = 0; count < 9; count += 1) await rig.pass(LONG_MS)
+    const abort = rig.events.find(({ code }) => code === 'cycle-cut-short')
+    expect([rig.relayChanges, abort?.sentence]).toEqual([[], expect.stringContaining('is not armed')])
+    expect(rig.state.hosts.pve1?.lockout?.sentence, FIXED).toContain('did not come back after 5 power cycles')
   })
 
   test('an OFF that is so late that the timer may fire before it is refused', async (context) => {

@@ -1,5 +1,5 @@
 import os from 'node:os'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { mapDependencies } from '../../../../src/core/dependencies/detect.ts'
 import { runsWatchdog } from '../../../../src/core/dependencies/queries.ts'
 import { activePowerOutage } from '../../../../src/core/queries/supply.ts'
@@ -8,40 +8,14 @@ import { SqliteStore } from '../../../../src/store/store.ts'
 import { TimerBoard } from '../../../packages/node/timer-board.ts'
 import { realCore } from '../../core.ts'
 import { night as powerNight } from '../../power/story.ts'
-import { Audience } from '../../problems/audience.ts'
 import { ProofNight } from '../../proofs/proof-night.ts'
 import { operationOf, untilCut, site as watchedSite, withPolicy } from '../../scenarios/scenario.ts'
 import { MINUTE, SECOND } from '../../setup.ts'
 import { Simulation } from '../../simulation.ts'
-import { Site } from '../site.ts'
-import { buildLayout } from '../sites/build.ts'
-import { connectChannels, replaceMachine } from '../sites/outside.ts'
 import type { SiteSpec } from '../sites/traits.ts'
+import { FIXED, openSite } from './known-failure.ts'
 
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
-
-const FIXED = 'This story no longer fails. Turn it into an ordinary test.'
-
-/** Returns a site whose watchdog has read everything once. `prepare` runs before the watchdog starts. */
-async function openSite(spec: SiteSpec, prepare?: (site: Site) => void) {
-  const site = new Site(buildLayout(spec), 0)
-  onTestFinished(() => {
-    for (const watchdog of site.watchdogs) watchdog.close()
-  })
-  site.observer = { inspect() {}, change() {} }
-  replaceMachine(site, spec)
-  connectChannels(site, new Audience())
-  prepare?.(site)
-  const wait = (minutes: number, isOver?: () => boolean) => site.pass(minutes * MINUTE, isOver)
-  await wait(3)
-  return {
-    site,
-    wait,
-    cuts: () => site.world.cuts.filter(({ by }) => by === 'command').map(({ host }) => host),
-    stateOf: (host: string) => site.world.hosts.find(({ name }) => name === host)?.state,
-    refusals: (host: string) => site.watchdog.daemon?.state().liveHosts[host]?.refusals.map(({ code }) => code),
-  }
-}
 
 describe('recovery', () => {
   test('known failure: a host that a person turns on in its off period keeps its mapping, however fast it replies', () => {

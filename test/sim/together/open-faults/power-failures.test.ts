@@ -1,0 +1,140 @@
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { createNodeShell } from '../../../../src/clients/ssh/node-shell.ts'
+import type { DeviceRef } from '../../../../src/core/state/features/power.ts'
+import { FakeNode } from '../../../support/clients/ssh/fake-node.ts'
+import { realCore } from '../../core.ts'
+import { guardsOf, site as watchedSite, withPolicy } from '../../scenarios/scenario.ts'
+import { fullSite, host, MINUTE, ref } from '../../setup.ts'
+import type { Site } from '../site.ts'
+import { playStory } from '../sites/night.ts'
+import type { SiteSpec } from '../sites/traits.ts'
+import { FIXED, openSite } from './known-failure.ts'
+
+// Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
+
+/** The recommended installation: three nodes on one UPS, the watchdog in a container on pve1, and NUT's primary. */
+const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one', primary: 'upsmon' }
+const ALL_NODES = expect.arrayContaining(['pve1', 'pve2', 'pve3'])
+
+describe('the return from a power failure', () => {
+  test('known failure: the site comes back although a guest on the watchdog’s node stays locked', async () => {
+    const lockWebshop = (site: Site) => Object.assign(site.cluster.guests[0] ?? {}, { lock: 'backup' })
+    const { diary, stillDown } = await playStory(
+      { site: RECOMMENDED, episodes: [[0, 'blackout', '', 30]] },
+      lockWebshop,
+    )
+    const text = diary.join('\n')
+    expect(text).toMatch(/power-guest-held-up: webshop .* locked/)
+    // Mains returns before the battery is low, so the primary never turns the UPS off.
+    expect(text).not.toContain('has turned its load off')
+    expect(stillDown, FIXED).toEqual(ALL_NODES)
+  })
+
+  test('known failure: the site comes back although quorum was lost before HA could be disarmed', async () => {
+    const { diary, stillDown } = await playStory({
+      site: { ...RECOMMENDED, ha: 'yes', on: { watchdog: 'pve2' } },
+      // The hung nodes drain the battery. After 16 minutes it would be low, and the primary would restart the site.
+      episodes: [
+        [0, 'blackout', '', 14],
+        [1, 'hang', 'pve1'],
+        [1, 'hang', 'pve3'],
+      ],
+    })
+    const text = diary.join('\n')
+    expect(text).toMatch(/pve2 has lost quorum.*power-stage-begun/s)
+    // HA manages no guest on pve2, so that node keeps running without quorum.
+    expect(text).not.toContain('fences itself')
+    expect(text).not.toContain('has turned its load off')
+    expect(stillDown, FIXED).toEqual(ALL_NODES)
+  })
+
+  test('known failure: the owner is warned beforehand that no primary would turn the UPS off', async () => {
+    const site: SiteSpec = { watchdog: 'guest', upses: 'one', battery: 'small' }
+    const { diary, stillDown, warnings } = await playStory({ site, episodes: [[0, 'blackout', '', 20]] })
+    expect(diary.join('\n')).toMatch(/ups-low-battery.*pve1 is shutting down/s)
+    expect(stillDown).toEqual(ALL_NODES)
+    expect(warnings).toContainEqual(expect.stringContaining('No heartbeat is configured'))
+    expect(warnings.join('\n'), FIXED).not.toMatch(/upsmon|primary|stays? off/)
+  })
+
+  test('known failure: the nodes that the plan has shut down are started although the database was lost', async () => {
+    const { diary, stillDown } = await playStory({
+      site: { upses: 'one' },
+      episodes: [
+        [0, 'blackout', '', 10],
+        [7, 'database is damaged'],
+        [8, 'resume'],
+      ],
+    })
+    expect(diary.join('\n')).toMatch(/pve2 and pve3 are off.*store-corrupt.*has resumed.*power-mains-back/s)
+    expect(stillDown, FIXED).toEqual(['pve2', 'pve3', 'postgres', 'wiki', 'minecraft'])
+  })
+})
+
+describe('a hung node whose peer is off', () => {
+  test('known failure: the last node is recovered without a meter, even if its peer’s last journal lines were missed', async () => {
+    const { site, wait, cuts, stateOf, refusals } = await openSite({
+      nodes: '2',
+      qdevice: 'outside',
+      outlets: 'unmetered',
+    })
+    // At this moment of the journal poll, the node stops responding before the watchdog reads that it shuts down.
+    site.act({ kind: 'shutdown', host: 'pve2' })
+    await wait(12)
+    expect([stateOf('pve2'), refusals('pve2')]).toEqual(['standby', ['shut-down']])
+    expect(site.watchdog.daemon?.state().hosts.pve2?.stop).toMatchObject({ by: 'owner', isGuess: true })
+    site.act({ kind: 'hang', host: 'pve1' })
+    await wait(20, () => cuts().length > 0)
+    expect([cuts(), stateOf('pve1'), refusals('pve1')], FIXED).toEqual([[], 'hung', ['peers-unknown']])
+  })
+
+  test('known failure: a node that is in standby for no known reason does not count towards a mass failure', () => {
+    const sim = watchedSite({ core: realCore }, withPolicy({ standbyWatts: 8 }))
+    sim.applyAction({ kind: 'hold-power-button', host: 'pve2' })
+    sim.runFor(20 * MINUTE)
+    expect([sim.hostState('pve2'), guardsOf(sim, 'pve2')]).toEqual(['standby', ['shut-down']])
+    sim.applyAction({ kind: 'hang', host: 'pve1' })
+    const isCut = () => !sim.isOn('strip', 0)
+    expect([sim.runUntilTrue(isCut, 25 * MINUTE), guardsOf(sim, 'pve1')], FIXED).toEqual([false, ['storm']])
+    expect(sim.runUntilTrue(isCut, 10 * MINUTE)).toBe(true)
+  })
+})
+
+describe('the SSH login of a cluster', () => {
+  test('known failure: a `ForceCommand` that is not declared is run only once, as on a host’s own login', async () => {
+    const node = new FakeNode()
+    onTestFinished(() => node.remove())
+    // The login shows an unrestricted key, but every session runs the server's command instead of the script.
+    node.installSsh(`cat >/dev/null; echo poweroff >>${node.root}/commands`)
+    const files = { keyFile: join(node.root, 'key'), knownHostsFile: join(node.root, 'known_hosts') }
+    const settings = { user: 'root', port: 22, ...files, addresses: { pve1: '192.0.2.101' } }
+    const shell = createNodeShell('home', settings, { program: node.ssh })
+    expect(await shell.inspect('pve1')).toMatchObject({ ok: false, code: 'malformed-answer' })
+    expect(node.commands).toEqual(['poweroff'])
+    // `NetworkRescueReader` repeats this inspection for as long as the watchdog runs.
+    await shell.inspect('pve1')
+    expect(node.commands, FIXED).toEqual(['poweroff', 'poweroff'])
+  })
+})
+
+describe('a host that may carry the watchdog', () => {
+  /** Returns a site on which `fall` has hung. Its outlet has a timer that has passed its test, and its BMC has none. */
+  function hangWithLevels(...levels: DeviceRef[][]) {
+    const setup = fullSite({ acceptSelfCut: true })
+    const hosts = setup.policy.hosts.map((each) => (each.name === 'fall' ? host('fall', levels) : each))
+    const sim = watchedSite({ core: realCore }, { ...setup, policy: { ...setup.policy, hosts } })
+    const watchdog = { kind: 'watchdog', name: '', addresses: [], providers: [], unknownHosts: ['fall'] } as const
+    const value = { key: 'site', services: [watchdog], subnets: [], hostAddresses: {} } as const
+    sim.rewrite({ collection: 'dependencies', key: 'site', value })
+    sim.rewrite({ collection: 'pins', key: 'rack', value: { ...sim.state.pins.rack!, timerSurvivedOff: { 1: true } } })
+    sim.applyAction({ kind: 'hang', host: 'fall' })
+    return { isCut: sim.runUntilTrue(() => !sim.isOn('rack', 1), 20 * MINUTE), guards: guardsOf(sim, 'fall') }
+  }
+
+  test('known failure: it is cut by a fallback device that has a timer, if its primary device has none', () => {
+    const [outlet, bmc] = [[ref('rack', 1)], [ref('bmc', '')]]
+    expect(hangWithLevels(outlet, bmc).isCut).toBe(true)
+    expect(hangWithLevels(bmc, outlet), FIXED).toEqual({ isCut: false, guards: ['may-run-here'] })
+  })
+})
