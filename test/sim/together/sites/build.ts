@@ -1,12 +1,7 @@
 import { buildHostEntry } from '../../../../src/cli/setup/cluster-nodes.ts'
 import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
-import {
-  DEFAULT_WATTS,
-  type GuestSpec,
-  type HostWatts,
-  type StorageSpec,
-  type WorldSpec,
-} from '../../../../src/lab/world/index.ts'
+import { DEFAULT_WATTS, type GuestSpec, type StorageSpec, type WorldSpec } from '../../../../src/lab/world/index.ts'
+import type { HostWatts } from '../../../../src/lab/world/spec.ts'
 import { type Device, type Home, type Layout, macOf } from '../layout.ts'
 import { listServicesOnCluster, nodesOf, type Service, type SiteSpec, traitsOf } from './traits.ts'
 

@@ -6,7 +6,7 @@ import {
   type PowerCut,
   readUps,
 } from '../../../../src/lab/world/index.ts'
-import type { Site } from '../site.ts'
+import { MINUTE_MS, type Site } from '../site.ts'
 
 export type Cause = 'owner' | 'watchdog' | 'fault' | 'power'
 
@@ -36,8 +36,8 @@ export type Cut = { readonly node: ClusterNode; readonly by: PowerCut['by']; rea
 export class Chronicle {
   /** The time until which each node is in maintenance, and the time until which the watchdog is paused. */
   readonly maintenanceUntilMs = new Map<string, number>()
-  /** The nodes that the owner has started in the morning. */
-  readonly startedInMorning = new Set<string>()
+  /** The failed nodes that the owner has restarted in the morning, too quickly for a meter to see. */
+  readonly resetInMorning = new Set<string>()
   /** The times at which an episode began or ended, or the owner got up. */
   readonly episodeTimesMs: number[] = []
   /** The nodes of which one boot was made to hang. */
@@ -53,19 +53,24 @@ export class Chronicle {
   /** Whether the database was damaged, and the owner has not run `resume` since. */
   isResumeDue = false
   pausedUntilMs = 0
-  damagedAtMs: number | undefined
+  wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
   /** Whether a UPS has reported a low battery in this night. */
   wasBatteryLow = false
   readonly #site: Site
   readonly #absences = new Map<ClusterNode | Guest, Absence>()
   readonly #before = new Map<ClusterNode, Before>()
-  readonly #failedBoots = new Set<ClusterNode>()
   #actor: Cause | undefined
   #cutCount = 0
 
   constructor(site: Site) {
     this.#site = site
+  }
+
+  /** Whether the mains are off, or have come back so recently that the plan may still be starting the site. */
+  get isPowerFailure(): boolean {
+    const { mainsOn, nowMs } = this.#site.world
+    return !mainsOn || (this.mainsChangedAtMs > 0 && nowMs - this.mainsChangedAtMs < 30 * MINUTE_MS)
   }
 
   /** Attributes whatever `work` takes down to this cause. */
@@ -105,11 +110,6 @@ export class Chronicle {
     return node.host.isNetworkDown || (network.lostAddresses.has(node.address) && !isHeard)
   }
 
-  /** Reports whether a node has hung while it was booting, and has not been up since. */
-  hasFailedBoot(node: ClusterNode): boolean {
-    return this.#failedBoots.has(node)
-  }
-
   /** Catches up with the world. `onCut` is called for each loss of power, while the chronicle is still as before it. */
   update(onCut: (cut: Cut) => void): void {
     const { world, cluster, watchdogs } = this.#site
@@ -119,7 +119,6 @@ export class Chronicle {
     for (const node of cluster.nodes) {
       const [before, by] = [this.#before.get(node), cuts.find(({ host }) => host === node.name)?.by]
       if (before !== undefined && by !== undefined) onCut({ node, by, before })
-      if (node.host.state === 'hung' && before?.state === 'booting') this.#failedBoots.add(node)
       if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }
@@ -145,9 +144,7 @@ export class Chronicle {
   }
 
   #notePresence(node: ClusterNode): void {
-    if (!this.#absences.delete(node)) return
-    this.#failedBoots.delete(node)
-    this.rebootedByUpdate.delete(node.name)
+    if (this.#absences.delete(node)) this.rebootedByUpdate.delete(node.name)
   }
 
   #noteAbsence(node: ClusterNode, previous: HostState | undefined, cutBy: PowerCut['by'] | undefined): void {
@@ -157,6 +154,7 @@ export class Chronicle {
     const note = (by: Cause, isShutdown = false) =>
       void this.#absences.set(node, { by, atMs, isShutdown, isOnBattery: !world.mainsOn })
     const absence = this.absenceOf(node)
+    if (state === 'off' && this.#actor === 'owner') return note('owner', true)
     if (state === 'hung' || state === 'wedged') return absence?.by === 'fault' ? undefined : note('fault')
     if (state === 'shutting-down') {
       // The manual gives a shutdown during a power failure to the plan, unless the node is in maintenance.

@@ -6,11 +6,14 @@ import type { SiteSpec } from './traits.ts'
 
 /** The watchdog needs this long to learn that something has changed, so it is not blamed for ignoring that. */
 export const UNSEEN_MS = 45_000
+/** The last probe before a cut takes less than this. */
+const PROBE_MS = 10_000
 /** The grace of a reboot begins with its shutdown, which takes up to half a minute. */
 const BOOT_GRACE_MS = 9.5 * MINUTE_MS
 /** These are the manual's defaults. Three failed checks span one minute. */
 const CONFIRMATION_MS = MINUTE_MS
 const STARTUP_GRACE_MS = 1.5 * MINUTE_MS
+const RESCUE_WAIT_MS = 3 * MINUTE_MS
 const STORM_MS = 30 * MINUTE_MS
 const ALONE_MS = 15 * MINUTE_MS
 const MAX_CYCLES = 5
@@ -43,6 +46,7 @@ export class CutRules {
       if (node.host.state === 'up' && !this.#chronicle.isCutOff(node)) this.#cycleCounts.delete(node)
       const isBackedUp = cluster.guests.some((guest) => guest.node === node.name && guest.lock === 'backup')
       this.#follow(`backup on ${node.name}`, isBackedUp)
+      this.#follow(`silence of ${node.name}`, node.host.state !== 'up' || this.#chronicle.isCutOff(node))
     }
     this.#follow('battery', !world.mainsOn)
     this.#follow('silent upsd', world.upses.length > 0 && world.upses.every(({ fault }) => fault === 'silent'))
@@ -90,7 +94,9 @@ export class CutRules {
 
   #findHarm({ node, before }: Cut): Breach | undefined {
     const ageMs = this.#site.time.nowMs - before.sinceMs
-    if (before.state === 'booting' && ageMs < BOOT_GRACE_MS)
+    // A node that had failed may reset itself just before the cut, when nothing shows that yet.
+    const isUnseen = this.#chronicle.absenceOf(node)?.by === 'fault' && ageMs < PROBE_MS
+    if (before.state === 'booting' && ageMs < BOOT_GRACE_MS && !isUnseen)
       return ['cut while booting', `${Math.round(ageMs / 1000)} s after it began to boot`]
     if (before.state === 'wedged' && this.#spec.onWedged !== 'cycle')
       return ['cut while healthy', 'while its kernel responded, and without `onWedged: cycle`']
@@ -105,11 +111,12 @@ export class CutRules {
   /** The node is dead, but the manual promises to wait. */
   #findHaste({ node, before }: Cut): Breach | undefined {
     const { time, world, watchdogs } = this.#site
-    const deadMs = time.nowMs - before.sinceMs
+    const deadMs = time.nowMs - (this.#sinceMs.get(`silence of ${node.name}`) ?? time.nowMs)
     const early = (when: string): Breach => ['cut too early', when]
     if (increment(this.#cycleCounts, node) > MAX_CYCLES) return ['cut again', `more than ${MAX_CYCLES} times in a row`]
-    if (deadMs < CONFIRMATION_MS && !this.#chronicle.hasFailedBoot(node))
-      return early('before it had failed three checks')
+    if (deadMs < CONFIRMATION_MS) return early('before it had failed three checks')
+    if (this.#spec.rescue === 'installed' && deadMs < RESCUE_WAIT_MS && before.state !== 'wedged')
+      return early('while its network rescue still had time')
     if (watchdogs.every(({ startedAtMs }) => time.nowMs - startedAtMs < STARTUP_GRACE_MS))
       return early('in the startup grace')
     const others = world.hosts.filter((host) => host !== node.host)

@@ -30,7 +30,7 @@ export const SENTENCES = {
   'etcd fails': 'etcd has no majority for # min',
   // What the owner does
   shutdown: 'the owner shuts $ down',
-  'switch off': 'the owner shuts $ down, and turns its outlet off at the strip',
+  'switch off': 'the owner shuts $ down if it runs, and turns its outlet off at the strip',
   button: 'the owner presses the power button of each node that is off',
   firmware: 'the owner puts $ into maintenance, and flashes its firmware for # min',
   fsck: 'the owner reboots $, and sits at an fsck prompt for # min',

@@ -68,6 +68,25 @@ export const EXCEPTIONS: readonly Exception[] = [
     manual: ['rolling-updates.md', 'After `rebootDeadline` the run stops and alerts you.'],
     applies: (finding) => is(finding, 'not recovered', 'rebooted by an update'),
   },
+  {
+    name: 'upsd went down on battery, so nothing showed that the mains were back',
+    manual: [
+      'runbook.md',
+      'If the UPS was last seen on battery, recovery waits until the battery is assumed to be empty.',
+    ],
+    applies: (finding) => is(finding, 'not recovered', 'upsd lost on battery'),
+  },
+  {
+    name: 'the owner restarted a failed node, which had not replied yet',
+    manual: ['power-cycling.md', 'A hung host that you restart can therefore be power-cycled before its first ping.'],
+    applies: (finding) => is(finding, 'cut while booting', 'reset by hand'),
+  },
+  {
+    name: 'the path to a single node with the only reference target failed',
+    manual: ['dependencies.md', 'a broken path to it cannot be told from a hang, and the host is power-cycled'],
+    applies: (finding) =>
+      is(finding, 'cut while healthy', 'single node', 'router is a guest', 'only its power devices in reach'),
+  },
 ]
 
 const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'not recovered']

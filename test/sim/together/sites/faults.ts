@@ -146,7 +146,7 @@ export class Faults {
   }
 
   #damageDatabase(): boolean {
-    this.#chronicle.damagedAtMs ??= this.#site.time.nowMs
+    this.#chronicle.wasDamagedInPowerFailure ||= this.#chronicle.isPowerFailure
     this.#chronicle.isResumeDue = true
     this.#site.watchdog.damageDatabase()
     return true
@@ -155,10 +155,14 @@ export class Faults {
   #fillDisk(forMs: number): Promise<boolean> {
     const site = this.#site
     const { watchdog, sockets } = site
-    const checkWritable = sockets.replace(Writer.prototype, 'checkWritable', function (this: Writer, context) {
-      if (!watchdog.isDiskFull || sockets.current.home !== watchdog.home) return checkWritable.call(this, context)
-      return { ok: false, code: 'full', sentence: `${context}: the disk is full.` }
-    })
+    const checkWritable: Writer['checkWritable'] = sockets.replace(
+      Writer.prototype,
+      'checkWritable',
+      function (this: Writer, context) {
+        if (!watchdog.isDiskFull || sockets.current.home !== watchdog.home) return checkWritable.call(this, context)
+        return { ok: false, code: 'full', sentence: `${context}: the disk is full.` }
+      },
+    )
     return this.#disturb(forMs, (isOn) => (watchdog.isDiskFull = isOn))
   }
 

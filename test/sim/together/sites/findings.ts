@@ -27,7 +27,9 @@ export const RULES = {
 
 /** What was also so in the world when a rule was broken. Exceptions and known failures are recognised by these. */
 export type Circumstance =
-  | 'damaged database'
+  | 'database damaged in a power failure'
+  | 'no outlets'
+  | 'router on another node'
   | 'no quorum'
   | 'other node failed'
   | 'other node stopped by its owner'
@@ -43,7 +45,12 @@ export type Circumstance =
   | 'name server down'
   | 'power failure'
   | 'no meter'
-  | 'started by hand'
+  | 'reset by hand'
+  | 'upsd lost on battery'
+  | 'only its power devices in reach'
+  | 'several subnets'
+  | 'single node'
+  | 'router is a guest'
   | 'boot hung'
   | 'firmware stays off'
   | 'Ceph error'

@@ -124,14 +124,17 @@ export class WorldJudge implements Observer {
   #listCircumstances(subject: string): Circumstance[] {
     const { world, cluster, network, watchdogs } = this.#site
     const chronicle = this.#chronicle
-    const sinceMainsMs = world.nowMs - chronicle.mainsChangedAtMs
     // A pair has an instance outside the cluster.
     const ownNode = cluster.nodes.find(({ name }) => watchdogs.every(({ guest }) => guest?.node === name))
     const ownAbsence = chronicle.absenceOf(ownNode)
     const others = cluster.nodes.filter(({ name }) => name !== subject)
     const absence = chronicle.absenceOf([...cluster.nodes, ...cluster.guests].find(({ name }) => name === subject))
     const all: Record<Circumstance, boolean> = {
-      'damaged database': chronicle.damagedAtMs !== undefined,
+      'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
+      'no outlets': this.#spec.outlets === 'none',
+      'router on another node': this.#spec.router === 'guest' && (this.#spec.on?.router ?? 'pve1') !== subject,
+      'single node': cluster.nodes.length === 1,
+      'router is a guest': this.#spec.router === 'guest',
       'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
       'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
       'other node stopped by its owner': others.some((node) => chronicle.absenceOf(node)?.by === 'owner'),
@@ -146,8 +149,11 @@ export class WorldJudge implements Observer {
       'name server down': chronicle.absenceAt(serviceAddress(this.#spec, 'nameServer')) !== undefined,
       'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
       'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !this.#site.watchdog.isRunning,
-      'power failure': !world.mainsOn || (chronicle.mainsChangedAtMs > 0 && sinceMainsMs < 30 * MINUTE_MS),
-      'started by hand': chronicle.startedInMorning.has(subject),
+      'power failure': chronicle.isPowerFailure,
+      'reset by hand': chronicle.resetInMorning.has(subject),
+      'upsd lost on battery': chronicle.absenceAt(serviceAddress(this.#spec, 'upsd'))?.isOnBattery === true,
+      'only its power devices in reach': network.isSwitchDown,
+      'several subnets': this.#spec.subnets !== undefined,
       'boot hung': chronicle.hungBoots.has(subject),
       'no meter': this.#spec.outlets === 'unmetered',
       'firmware stays off':

@@ -1,4 +1,4 @@
-import type { Finding } from './findings.ts'
+import { type Finding, is } from './findings.ts'
 import type { Story } from './story.ts'
 
 export type KnownFailure = {
@@ -9,4 +9,67 @@ export type KnownFailure = {
 }
 
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
-export const KNOWN_FAILURES: readonly KnownFailure[] = []
+export const KNOWN_FAILURES: readonly KnownFailure[] = [
+  {
+    title: 'a node that its owner has shut down, or a guest on it, is called critical',
+    story: {
+      site: { nodes: '2', qdevice: 'outside' },
+      episodes: [
+        [0, 'shutdown', 'pve2'],
+        [7, 'hang', 'pve1'],
+      ],
+    },
+    matches: (finding) => is(finding, 'called critical', 'stopped by its owner'),
+  },
+  {
+    title: 'a spare that hangs is taken for one that is off, although its meter shows its usual draw',
+    story: { site: { spare: 'yes', watts: '0.5 and 6' }, episodes: [[0, 'hang', 'pve3']] },
+    matches: (finding) =>
+      (['not recovered', 'not reported', 'blocked in silence'] as const).some((kind) => is(finding, kind, 'spare')),
+  },
+  {
+    title: 'a hung node is not recovered while the router’s node stays down, although its peers report it lost',
+    story: {
+      site: { nodes: '5', router: 'guest' },
+      episodes: [
+        [0, 'shutdown', 'pve1'],
+        [5, 'hang', 'pve2'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not recovered', 'router down', 'router on another node'),
+  },
+  {
+    title:
+      'a node that draws more than 5 W when off is left to its owner if it hangs in its boot after a power failure',
+    story: {
+      site: { upses: 'one', watts: '8 and 45' },
+      episodes: [
+        [0, 'boot hangs', 'pve2'],
+        [0, 'blackout', '', 10],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'not recovered', 'more than 5 W when off', 'boot hung') ||
+      is(finding, 'not restored', 'more than 5 W when off', 'other node failed', 'no way to tell'),
+  },
+  {
+    title: 'without outlets, nothing warns that Wake-on-LAN cannot reach nodes behind a router that is their own guest',
+    story: {
+      site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', outlets: 'none' },
+      episodes: [[0, 'blackout', '', 17]],
+    },
+    matches: (finding) => is(finding, 'not restored', 'several subnets', 'router down', 'no outlets'),
+  },
+  {
+    title: 'a database that is lost during the plan loses what to restore',
+    story: {
+      site: { version: '7.4', ha: 'yes', storage: 'nas', upses: 'one' },
+      episodes: [
+        [0, 'blackout', '', 10],
+        [7, 'database is damaged'],
+        [15, 'resume'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not restored', 'database damaged in a power failure'),
+  },
+]

@@ -16,6 +16,8 @@ const CHANNELS = ['discord', 'slack'] as const
 /** These alerts name nodes and guests, but say nothing about their faults. */
 const STANDING = /Back(?:ed)?up|UpdatesPending|RebootRequired|HostUnprotected/i
 const IMPERATIVE = /[:.,] (?:or )?(?:check|continue|fix|press|repair|restart|run|shut|turn) /i
+/** An older post is edited to say only this, and the newer one has the details. */
+const SUPERSEDED = 'There is a newer message'
 const NODE_ALERTS = /HostDown|HostWedged|NodeOffline|RecoveryHeld|Storm|HostNotBack/
 
 type Fault = {
@@ -32,7 +34,7 @@ type OpenFault = Fault & { readonly sinceMs: number; waitedMs: number; isPosted:
 
 const word = (name: string) => new RegExp(`\\b${name}\\b`)
 const TROUBLE =
-  'down|off|dead|hung|wedged|frozen|stopped|rebooted|restarted|fenced|lost|left|not (?:\\w+ )?(?:respond|com|start|run|back)|power-cycl|cannot'
+  'down|off|dead|hung|wedged|frozen|stopped|rebooted|restarted|fenced|lost|left|not (?:\\w+ )?(?:respond|com|start|run|back)|power-cycl|cannot|given up'
 
 /** Matches a sentence which says that something is wrong with a node or guest. Naming it as a place is not enough. */
 export function saysTrouble(name: string): RegExp {
@@ -56,6 +58,7 @@ export class MessageRules {
   readonly #upsd: string
   readonly #statements: StatementRules
   readonly #faults = new Map<string, OpenFault>()
+  readonly #ranAtMs = new Map<string, number>()
   /** A failed disk stays on this list when it drops off its node's. */
   readonly #failedDisks = new Map<Disk, string>()
   /** The last time at which something had failed, or lacked what it needs. */
@@ -86,6 +89,7 @@ export class MessageRules {
 
   inspect(): void {
     const { nowMs } = this.#site.time
+    for (const { name, state } of this.#site.world.hosts) if (state === 'up') this.#ranAtMs.set(name, nowMs)
     const current = this.#listFaults()
     const earlier = new Map(this.#faults)
     this.#faults.clear()
@@ -93,7 +97,7 @@ export class MessageRules {
     for (const fault of current) {
       const open = { sinceMs: nowMs, waitedMs: 0, isPosted: false, ...earlier.get(fault.subject), ...fault }
       this.#faults.set(fault.subject, open)
-      open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs)
+      open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs) || this.#isOwnerCalledTo(open.subject)
       if (!this.#canSend || !this.#isAwaited(open)) continue
       open.waitedMs += nowMs - this.#inspectedAtMs
       if (open.waitedMs > DEADLINE_MS)
@@ -110,6 +114,12 @@ export class MessageRules {
       }
     }
     this.#readCount = this.#audience.arrivals.length
+  }
+
+  /** Reports whether a post has said, since a node last ran, that it does not start and needs its owner. */
+  #isOwnerCalledTo(name: string): boolean {
+    const ranAtMs = this.#ranAtMs.get(name)
+    return ranAtMs !== undefined && this.wasPosted(new RegExp(`Action required: ${name} has not come back`), ranAtMs)
   }
 
   get #canSend(): boolean {
@@ -192,6 +202,7 @@ export class MessageRules {
       /now (?:stopped|in maintenance)/.test(alert.summary) || words.test(stillOpen)
     for (const { subject, state } of lasting.filter((fault) => isAbout(fault) && !namesWhatRemains(fault)))
       this.#report('resolved too early', subject, `"${alert.summary}" was resolved, but ${subject} ${state}`)
+    if (alert.description.includes(SUPERSEDED)) return
     const node = cluster.nodes.find(({ name }) => isAbout({ alerts: NODE_ALERTS, words: word(name) }))
     for (const guest of cluster.guests) {
       const absence = this.#chronicle.absenceOf(guest)

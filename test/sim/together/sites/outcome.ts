@@ -55,7 +55,10 @@ function explainNode({ site, spec, chronicle }: Morning, node: ClusterNode): str
   if (state === 'wedged' && spec.onWedged !== 'cycle') return 'a node is wedged, and `onWedged` is `alert`'
   if (chronicle.absenceOf(node)?.by === 'watchdog') return 'the watchdog did not start a node that it had stopped'
   if (state === 'standby') return 'the firmware stays off, and nothing woke the node'
-  return `a failed node was held by ${site.refusals.findLast(({ host }) => host === node.name)?.guards.join(' and ')}`
+  const guards = site.refusals.findLast(({ host }) => host === node.name)?.guards
+  return guards === undefined
+    ? 'a failed node was left to a plan or an update'
+    : `a failed node was held by ${guards.join(' and ')}`
 }
 
 function explainGuest({ site, chronicle }: Morning, guest: Guest): string {

@@ -103,10 +103,10 @@ export class Owner {
     void this.#resume()
     for (const { name, state, remainingBootFailures, isNetworkDown } of this.#site.world.hosts) {
       const hasFailed = state === 'hung' || state === 'wedged' || (state === 'up' && isNetworkDown)
-      if (hasFailed && remainingBootFailures === 0) this.#act('owner', { kind: 'hold-power-button', host: name })
+      if (!hasFailed || remainingBootFailures > 0) continue
+      this.#chronicle.resetInMorning.add(name)
+      this.#act('owner', { kind: 'hold-power-button', host: name })
     }
-    for (const { name, state } of this.#site.world.hosts)
-      if (state === 'standby') this.#chronicle.startedInMorning.add(name)
     return this.#pressButtons()
   }
 
@@ -178,13 +178,12 @@ export class Owner {
   }
 
   async #switchOff({ name, host }: ClusterNode): Promise<boolean> {
-    if (!this.#act('owner', { kind: 'shutdown', host: name })) return false
-    await this.#site.sleep(host.shutdownDurationMs + 10_000)
+    if (this.#act('owner', { kind: 'shutdown', host: name })) await this.#site.sleep(host.shutdownDurationMs + 10_000)
     for (const { strip, index } of host.supplies) {
       const isOff = this.#act('owner', { kind: 'person-switches', strip: strip.name, outlet: index, on: false })
       if (isOff) this.#chronicle.switchedOff.add(name)
     }
-    return true
+    return this.#chronicle.switchedOff.has(name)
   }
 
   #isOffAgainstWill(node: ClusterNode): boolean {

@@ -15,7 +15,7 @@ type Scene = readonly [weight: number, ...steps: (EventKind | 'elsewhere')[]]
 const SCENES: readonly Scene[] = [
   [50, 'hang'],
   [5, 'hang', 'elsewhere', 'hang'],
-  [3, 'hang', 'restart'],
+  [5, 'hang', 'restart'],
   [1, 'hang', 'reload'],
   [5, 'wedge'],
   [4, 'card dies'],
@@ -55,6 +55,7 @@ const SCENES: readonly Scene[] = [
   [3, 'shutdown', 'elsewhere', 'hang'],
   [2, 'shutdown', 'blackout'],
   [2, 'switch off'],
+  [2, 'hang', 'switch off'],
   [5, 'firmware'],
   [2, 'fsck'],
   [3, 'reboot'],
@@ -91,9 +92,8 @@ const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
   'etcd fails': isPair,
 }
 
-/** After one of these, the node is down for so long that another scene about it would do nothing. */
-const TAKES_NODE_DOWN: readonly Scene[number][] = ['hang', 'wedge', 'card dies', 'shutdown', 'switch off', 'firmware']
-const RETURN_MINUTES = 16
+const FOR_GOOD = Number.POSITIVE_INFINITY
+const RECOVERY_MINUTES = 14
 
 export function drawStory(seed: number): Story {
   const random = seededRandom(seed)
@@ -105,8 +105,9 @@ export function drawStory(seed: number): Story {
     'guest crashes': guests.map(({ name }) => name),
     'guest panics': guests.filter(({ type }) => type !== 'lxc').map(({ name }) => name),
   }
+  const traits = traitsOf(site)
   const nodes = nodesOf(site)
-  const ownNode = site.watchdog === 'guest' ? (site.on?.watchdog ?? 'pve1') : undefined
+  const ownNode = site.watchdog === 'guest' || site.watchdog === 'pod' ? (site.on?.watchdog ?? 'pve1') : undefined
   const busyUntilMinute = new Map<string, number>()
   const isFree = (subject: string) => minute >= (busyUntilMinute.get(subject) ?? 0)
   const episodes: Episode[] = []
@@ -122,15 +123,22 @@ export function drawStory(seed: number): Story {
     if (SENTENCES[kind].includes('#')) episodes.push([atMinute, kind, subject ?? '', minutes])
     else episodes.push(subject === undefined ? [atMinute, kind] : [atMinute, kind, subject])
     if (isAboutMains) busyUntilMinute.set('mains', minute + minutes + 1)
-    if (TAKES_NODE_DOWN.includes(kind)) busyUntilMinute.set(node, minute + RETURN_MINUTES)
+    for (const each of nodes) {
+      const downMinutes = estimateDownMinutes(traits, kind, minutes, each === node)
+      if (downMinutes > 0) busyUntilMinute.set(each, Math.max(minute + downMinutes, busyUntilMinute.get(each) ?? 0))
+    }
   }
 
   for (let remaining = pick([1, 2, 2, 2, 3]); remaining > 0; remaining -= 1) {
-    while (!nodes.some(isFree)) minute += 1
-    const scene = drawScene(random, site)
+    minute = Math.max(minute, Math.min(...nodes.map((each) => busyUntilMinute.get(each) ?? 0)))
+    if (minute === FOR_GOOD) break
+    let scene = drawScene(random, traits)
     let node = pick(nodes.filter(isFree))
-    // A watchdog that hangs with its node decides nothing, so that node is drawn again.
-    if (node === ownNode && scene.includes('hang')) node = pick(nodes.filter(isFree))
+    // A hang leaves nothing to decide without outlets, or on the node of the watchdog, so it gets two more draws.
+    for (let draws = 0; draws < 2 && scene.includes('hang') && (node === ownNode || !hasOutlets(traits)); draws += 1) {
+      scene = drawScene(random, traits)
+      node = pick(nodes.filter(isFree))
+    }
     for (const step of scene) {
       if (step === 'elsewhere') node = pick(nodes.filter((other) => other !== node))
       else {
@@ -139,14 +147,29 @@ export function drawStory(seed: number): Story {
         minute += pick([0.5, 0.5, 1, 2, 3, 6])
       }
     }
+    if (node === ownNode && scene.includes('hang')) break
     // Many scenes begin while the one before is still under way.
     minute += pick([0, 2, 5, 10, 20])
   }
   return { site, episodes }
 }
 
-function drawScene(random: () => number, site: SiteSpec) {
-  const traits = traitsOf(site)
+/** Estimates how long an episode keeps a node down. Another scene about that node would do nothing meanwhile. */
+function estimateDownMinutes(traits: Traits, kind: EventKind, minutes: number, isSubject: boolean): number {
+  const bootMinutes = Number(traits.bootSeconds) / 60
+  if (kind === 'blackout' || kind === 'flapping') {
+    if (traits.upses !== 'none') return minutes < 7 ? 0 : minutes + RECOVERY_MINUTES
+    return traits.firmware === 'stays off' ? FOR_GOOD : minutes + bootMinutes + 1
+  }
+  if (!isSubject) return 0
+  if (kind === 'firmware' || kind === 'fsck') return minutes + 1
+  if (kind === 'shutdown' || kind === 'switch off') return FOR_GOOD
+  if (kind === 'wedge' && traits.onWedged === 'alert') return FOR_GOOD
+  if (kind !== 'hang' && kind !== 'wedge' && kind !== 'card dies') return 0
+  return hasOutlets(traits) && traits.firmware === 'powers on' ? RECOVERY_MINUTES + bootMinutes : FOR_GOOD
+}
+
+function drawScene(random: () => number, traits: Traits) {
   const possible = SCENES.filter((scene) => scene.every((step) => NEEDS[step]?.(traits) ?? true))
   const weights = Object.fromEntries(possible.map(([weight], index) => [index, weight]))
   const [, ...steps] = possible[Number(pickWeighted(random, weights))] as Scene
