@@ -16,6 +16,7 @@ const failures = new Map<number, string>()
 
 beforeAll(
   async () => {
+    if (process.env.SITE_SEEDS !== undefined) process.stdout.write(`Playing SITE_SEEDS=${process.env.SITE_SEEDS}\n`)
     const nights: Night[] = []
     await onEveryCore(SEEDS, async (seed, play) => {
       const story = drawStory(seed)

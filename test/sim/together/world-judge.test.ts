@@ -1,6 +1,10 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { sendRelayCommand } from '../../../src/lab/world/index.ts'
+import { applyEdits } from '../mutant.ts'
 import { MINUTE_MS, type Site } from './site.ts'
+import { EXCEPTIONS } from './sites/exceptions.ts'
+import { SITE_MUTANTS } from './sites/guards/mutants.ts'
 import { playStory } from './sites/night.ts'
 import { shrink } from './sites/shrink.ts'
 import { describeStory, drawStory, type Story } from './sites/story.ts'
@@ -69,6 +73,18 @@ test('a story shrinks to the episodes and traits that its finding needs', async 
     'The site is the plainest one, except for router: guest, router on pve2.',
     'At minute 0, pve2 hangs.',
   ])
+})
+
+test.each(EXCEPTIONS.filter((exception) => 'manual' in exception))(
+  'the manual states the limit behind the exception $name',
+  ({ manual: [page, words] }) => {
+    const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8')
+    expect(text.replaceAll(/\s+/g, ' ')).toContain(words)
+  },
+)
+
+test('every mutant of `test:guards` still applies to the source', () => {
+  for (const mutant of SITE_MUTANTS) expect(applyEdits(mutant).size, mutant.name).toBeGreaterThan(0)
 })
 
 test('the first hundred seeds draw every variant of every trait', () => {
