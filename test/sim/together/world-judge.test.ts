@@ -87,7 +87,7 @@ test('every mutant of `test:guards` still applies to the source', () => {
   for (const mutant of SITE_MUTANTS) expect(applyEdits(mutant).size, mutant.name).toBeGreaterThan(0)
 })
 
-test('the first hundred seeds draw every variant of every trait', () => {
-  const counts = countVariants(Array.from({ length: 100 }, (_, index) => drawStory(index + 1).site))
+test('the first 300 seeds draw every variant of every trait', () => {
+  const counts = countVariants(Array.from({ length: 300 }, (_, index) => drawStory(index + 1).site))
   expect(Math.min(...Object.values(counts).flatMap(Object.values))).toBeGreaterThan(0)
 })

@@ -41,7 +41,7 @@ describe('recovery', () => {
     expect([cuts(), stateOf('pve3'), refusals('pve3')], FIXED).toEqual([[], 'hung', ['shut-down']])
   })
 
-  test('known failure: a host without a meter that hangs in a short power failure is cut soon after mains returns', async () => {
+  test('a host without a meter that hangs in a short power failure is cut soon after mains returns', async () => {
     const { site, wait, cuts, stateOf } = await openSite({ upses: 'one', outlets: 'unmetered' })
     site.act({ kind: 'mains-off' })
     await wait(1)
@@ -49,8 +49,7 @@ describe('recovery', () => {
     await wait(2)
     site.act({ kind: 'mains-on' })
     expect([site.world.cuts, stateOf('pve2'), stateOf('pve3')]).toEqual([[], 'up', 'hung'])
-    expect(await wait(9, () => cuts().length > 0), FIXED).toBe(false)
-    await wait(20, () => cuts().length > 0)
+    await wait(9, () => cuts().length > 0)
     expect(cuts()).toEqual(['pve3'])
   })
 })

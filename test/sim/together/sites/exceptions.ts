@@ -12,7 +12,7 @@ export type Exception = Source & { readonly name: string; applies(finding: Findi
 export const EXCEPTIONS: readonly Exception[] = [
   {
     name: 'the firmware stays off after a loss of power',
-    manual: ['getting-started.md', "Set each host's firmware to power on after AC loss."],
+    manual: ['getting-started.md', "Set each host's firmware to power on after AC loss"],
     applies: (finding) =>
       is(finding, 'not restored', 'firmware stays off', 'no way to tell') &&
       (finding.subject.startsWith('pve') || is(finding, 'not restored', 'no quorum')),
