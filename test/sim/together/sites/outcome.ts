@@ -26,8 +26,13 @@ export function findOutcome(morning: Morning, isStorageUp: boolean): Outcome {
       (guest.storage === 'shared' && !isStorageUp))
   const guests = site.cluster.guests.filter((guest) => isMissing(guest) && !isOwnersDoing(guest))
   const guest = guests.find(({ onboot }) => onboot) ?? guests[0]
-  const reason = guest === undefined ? chronicle.repairs[0] : explainGuest(morning, guest)
+  const reason = guest === undefined ? (chronicle.repairs[0] ?? findSettingLeft(morning)) : explainGuest(morning, guest)
   return reason === undefined ? { kind: 'whole' } : { kind: 'broken', reason }
+}
+
+function findSettingLeft({ site: { cluster } }: Morning): string | undefined {
+  if (cluster.ha.mode !== undefined) return 'HA is still disarmed'
+  return cluster.cephFlags?.has('noout') ? 'the flag noout is still set' : undefined
 }
 
 function findPhysicalObstacle({ site, spec, chronicle }: Morning, node: ClusterNode): string | undefined {

@@ -25,13 +25,19 @@ function listTrials({ name, mayMatter }: SiteMutant): number[] {
   return [kept[name] ?? [], ...found.take(Number(options.trials))].flat()
 }
 
-/** Returns the first night that breaks a rule with the mutant, and none without it. */
+/** Returns the first night that the mutant makes worse: it breaks a rule, or no longer ends whole. */
 async function findNotice(mutant: SiteMutant, seeds: readonly number[], playUnchanged: Play) {
   using player = new Player(mutant.edits)
   for (const seed of seeds) {
     const story = drawStory(seed)
-    const finding = (await player.play(story)).findings.find(isNew)
-    if (finding !== undefined && !(await playUnchanged(story)).findings.some(isNew)) return { seed, finding }
+    const { findings, outcome } = await player.play(story)
+    const finding = findings.find(isNew)
+    if (finding === undefined && outcome.kind === 'whole') continue
+    const unchanged = await playUnchanged(story)
+    if (finding !== undefined && !unchanged.findings.some(isNew))
+      return { seed, harm: `${finding.kind}: ${finding.sentence}` }
+    if (outcome.kind !== 'whole' && unchanged.outcome.kind === 'whole')
+      return { seed, harm: `not whole: ${outcome.reason}` }
   }
   return undefined
 }
@@ -47,7 +53,7 @@ await onEveryCore(mutants, async (mutant, playUnchanged) => {
     print(`SURVIVES  ${mutant.name}: ${seeds.length === 0 ? 'no seed is kept' : `tried ${seeds.join(', ')}`}`)
     return
   }
-  print(`noticed   ${mutant.name}: seed ${notice.seed}, ${notice.finding.kind}: ${notice.finding.sentence}`)
+  print(`noticed   ${mutant.name}: seed ${notice.seed}, ${notice.harm}`)
   if (kept[mutant.name] === notice.seed) return
   kept[mutant.name] = notice.seed
   const sorted = SITE_MUTANTS.map(({ name }) => [name, kept[name]])
