@@ -36,6 +36,8 @@ const strikesLastNode: Filter = ({ site, episodes }) => episodes[0]?.[2] === `pv
 const strikesOwnNode: Filter = ({ site, episodes }) => episodes[0]?.[2] === (site.on?.watchdog ?? 'pve1')
 const hasPeers: Filter = ({ site }) => traitsOf(site).nodes !== '1'
 const hasCeph: Filter = ({ site }) => traitsOf(site).storage.startsWith('ceph')
+/** A second fault would often leave the site broken with or without the mutant. */
+const isUndisturbed: Filter = ({ site, episodes }) => episodes.length === 1 && site.firmware === undefined
 const hasNoTimer = { timer: 'none', rescue: 'none' } as const
 const lone = { nodes: '1', router: 'outside', ...hasNoTimer } as const
 const three = { nodes: '3', router: 'outside', ...hasNoTimer } as const
@@ -110,7 +112,11 @@ const forget = (statement: string) =>
   edit('../store/entities.ts', '    const key = String(row.key)\n', `    const key = String(row.key)\n${statement}\n`)
 
 const onBattery = (wanted: Partial<Traits>, also: Filter = hasPeers) =>
-  begins(['blackout'], { upses: 'one', upsd: 'outside', battery: 'large', ...wanted }, all(lasts(17), also))
+  begins(
+    ['blackout'],
+    { upses: 'one', upsd: 'outside', battery: 'large', ...wanted },
+    all(lasts(17), isUndisturbed, also),
+  )
 
 const PLAN_MUTANTS: readonly SiteMutant[] = [
   {
