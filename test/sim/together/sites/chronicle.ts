@@ -46,7 +46,7 @@ export class Chronicle {
   readonly switchedOff = new Set<string>()
   /** The nodes that an update has rebooted, until they are up again. */
   readonly rebootedByUpdate = new Set<string>()
-  /** What the owner had to repair during the night. */
+  /** The repairs that the owner had to make during the night. */
   readonly repairs: string[] = []
   /** How many passing faults of the network, the devices and the watchdog's machine are under way. */
   disturbanceCount = 0

@@ -1,4 +1,4 @@
-/** What can happen in a night, with its sentence. `$` stands for the subject and `#` for the duration. */
+/** The kinds of episode, each with its sentence. `$` stands for the subject and `#` for the duration. */
 export const SENTENCES = {
   // Faults of nodes and guests
   hang: '$ hangs',
@@ -28,7 +28,7 @@ export const SENTENCES = {
   'database is damaged': 'the watchdog crashes, and its database is damaged',
   'disk is full': 'the disk of the watchdog is full for # min',
   'etcd fails': 'etcd has no majority for # min',
-  // What the owner does
+  // Actions of the owner
   shutdown: 'the owner shuts $ down',
   'switch off': 'the owner shuts $ down if it runs, and turns its outlet off at the strip',
   button: 'the owner presses the power button of each node that is off',

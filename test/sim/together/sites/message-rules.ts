@@ -26,7 +26,7 @@ type Fault = {
   /** What a message must say to name the fault, and the alerts that would claim its end. */
   readonly words: RegExp
   readonly alerts: RegExp
-  /** What a post must say to report the fault, if naming it is not enough. */
+  /** The words that a post needs to report the fault, if naming it is not enough. */
   readonly told?: RegExp
   readonly isVisible: boolean
 }

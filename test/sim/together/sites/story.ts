@@ -75,7 +75,7 @@ const hasPeers = ({ nodes }: Traits) => nodes !== '1'
 const hasOutlets = ({ outlets }: Traits) => outlets !== 'none'
 const isPair = ({ watchdog }: Traits) => watchdog === 'pair'
 
-/** What a site needs for a step to have any effect. */
+/** These steps have an effect only on a site with certain traits. */
 const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
   elsewhere: hasPeers,
   partition: hasPeers,
