@@ -5,7 +5,7 @@ import { formatGuestName, formatList } from '../format.ts'
 import { predictCephAfterNodeLoss } from './ceph.ts'
 import { buildFailoverContext, type FailoverContext, type FailoverFacts, occupiesNode } from './failover-context.ts'
 import { acceptsGuests, availableMemoryBytes, describeMemoryShortage, type PlacementNode } from './fit.ts'
-import { getAllowedNodes, type HaConstraints, NO_CONSTRAINTS, selectPreferredNodes } from './ha-rules.ts'
+import { getNodeLimits, type HaConstraints, NO_CONSTRAINTS, selectPreferredNodes } from './ha-rules.ts'
 import {
   findReplicaJob,
   listCommonObstacles,
@@ -96,6 +96,8 @@ class HaRecoverySimulation {
   readonly #guestBytes: Map<string, number>
   /** The node chosen for each recovered resource. This is only a guess unless HA uses the basic scheduler. */
   readonly #placements = new Map<string, string>()
+  /** Whether HA's choice of node can be computed. That ends once a resource has gone to an unknown node. */
+  #isExact: boolean
 
   constructor(site: FailoverContext, failedNode: string) {
     this.#site = site
@@ -105,15 +107,20 @@ class HaRecoverySimulation {
     )
     this.#onlineNodes = others.map(({ node }) => node).sort()
     this.#lostStorages = findLostStorages(site, failedNode)
+    this.#isExact = site.settings?.scheduler === 'basic'
     this.#loads = new Map(site.guestCounts)
     this.#guestBytes = new Map(site.guestMemoryByNode)
   }
 
   recover(guest: GuestModel): Failover {
     const constraints = this.#getConstraints(guest)
+    if (constraints.unknownRuleReason !== undefined) {
+      this.#isExact = false
+      return { guest, outcome: 'unread', reason: constraints.unknownRuleReason }
+    }
     const preferredCandidates = selectPreferredNodes(constraints, this.#onlineNodes)
     const candidates = this.#applyAffinity(constraints, preferredCandidates)
-    const isExact = this.#site.settings?.scheduler === 'basic'
+    const isExact = this.#isExact
     const score = (node: string) => (isExact ? (this.#loads.get(node) ?? 0) : -this.#freeBytes(node))
     if (candidates.length === 0) {
       const reason = this.#explainNoEligibleNode(constraints, preferredCandidates)
@@ -185,7 +192,9 @@ class HaRecoverySimulation {
     if (this.#onlineNodes.length === 0) return 'no other node is in service'
     if (preferredCandidates.length > 0)
       return `an HA rule prevents it from sharing a node with guests on ${formatList(preferredCandidates)}`
-    const allowedNodes = getAllowedNodes(constraints) ?? []
+    const { haAllowedNodes: allowedNodes = [], haForbiddenNodes } = getNodeLimits(constraints)
+    if (haForbiddenNodes !== undefined)
+      return `an HA rule keeps it off ${formatList(haForbiddenNodes)}, and no other node is in service`
     const others = allowedNodes.filter((node) => node !== this.#failedNode)
     const suffix =
       others.length === 0 ? '' : `, and ${formatList(others)} ${others.length === 1 ? 'is' : 'are'} not in service`

@@ -7,6 +7,7 @@ import {
   describeMemoryShortage,
   describeStorageShortage,
 } from '../placement/fit.ts'
+import { isNodeAllowed } from '../placement/ha-rules.ts'
 import type { GuestForUpdate, MigrationConstraints, NodeForUpdate } from '../state/features/update-observation.ts'
 import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
 import { groupByShutdownOrder } from '../ups/guests/progress.ts'
@@ -48,9 +49,13 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
     (a, b) => byRank(a, b) || Number(b.ha) - Number(a.ha) || b.memoryBytes - a.memoryBytes,
   )) {
     const constraints = context.migrationConstraints[guest.guest]
-    if (constraints?.ok !== true) {
+    if (constraints?.ok !== true || constraints.value.haUnknownRuleReason !== undefined) {
       const reason =
-        constraints === undefined ? 'Proxmox did not list it as running' : stripFinalPeriod(constraints.sentence)
+        constraints === undefined
+          ? 'Proxmox did not list it as running'
+          : constraints.ok
+            ? constraints.value.haUnknownRuleReason
+            : stripFinalPeriod(constraints.sentence)
       objections.push({
         code: 'guest-unknown',
         sentence: `The migration targets of ${guest.name} could not be determined: ${reason}.`,
@@ -77,7 +82,7 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
     }
     // HA's default scheduler only counts services, and ignores memory, storage and replication. So let HA choose the
     // target only if all allowed nodes are suitable.
-    const allowedNodes = otherNodes.filter((other) => constraints.value.haAllowedNodes?.includes(other.node) !== false)
+    const allowedNodes = otherNodes.filter((other) => isNodeAllowed(constraints.value, other.node))
     const isSafeHaTarget = (other: NodeForUpdate) =>
       findRejection(other) === undefined && (initialFreeBytes.get(other) ?? 0) >= haBytes
     const byHa = guest.ha && allowedNodes.every(isSafeHaTarget)
@@ -151,7 +156,7 @@ function findMigrationTargetProblem(
 ): string | undefined {
   const { replicatedTo, memoryBytes } = guest
   if (!acceptsGuests(target)) return 'is not in service'
-  if (guest.ha && constraints.haAllowedNodes?.includes(target.node) === false) return 'is excluded by an HA rule'
+  if (guest.ha && !isNodeAllowed(constraints, target.node)) return 'is excluded by an HA rule'
   if (replicatedTo.length > 0 && !replicatedTo.includes(target.node))
     return 'is not a replication target for this guest'
   // A VM with replication jobs can migrate only to the target of one of those jobs. Proxmox enforces this even if the

@@ -161,6 +161,14 @@ export const checkStories: Stories = {
   'a guest that an HA rule confines to its node is refused': refuses('guest-unmovable', {
     guests: [{ vmid: 100, name: 'web', node: 'pve1', ha: 'started', haNodes: ['pve1'] }],
   }),
+  'a guest that an HA rule keeps off all other nodes is refused': refuses('guest-unmovable', {
+    guests: [{ vmid: 100, name: 'web', node: 'pve1', ha: 'started' }],
+    cluster: { haRules: [{ vmids: [100], nodes: { pve2: 0, pve3: 0 }, strict: true, affinity: 'negative' }] },
+  }),
+  'a guest with an HA rule that is not understood is refused': refuses('guest-unknown', {
+    guests: [{ vmid: 100, name: 'web', node: 'pve1', ha: 'started' }],
+    cluster: { haRules: [{ vmids: [100], nodes: { pve1: 0, pve2: 0 }, affinity: 'spread' as never }] },
+  }),
 
   'two nodes with a QDevice are updated, and it is asked again before each reboot'(open) {
     const night = open({ nodes: 2, cluster: QDEVICE }).order('run').installs('pve2')

@@ -11,7 +11,7 @@ import type { ClusterModel } from '../../../src/core/cluster/model-types.ts'
 import { extractFailureReason } from '../../../src/core/cluster/task-log.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
 import { mapDependencies } from '../../../src/core/dependencies/detect.ts'
-import { compileHaRules, getAllowedNodes } from '../../../src/core/placement/ha-rules.ts'
+import { compileHaRules, getNodeLimits } from '../../../src/core/placement/ha-rules.ts'
 import { failure } from '../../../src/core/result.ts'
 import type { ActionResult, ClusterAction } from '../../../src/core/state/features/cluster-actions.ts'
 import type { ServiceIdentity } from '../../../src/core/state/features/dependencies.ts'
@@ -127,10 +127,10 @@ export class ProxmoxSide {
       const [config, precheck] = [get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)]
       const mobility = readMigrationConstraints(config, precheck) as MigrationConstraints
       const volumes = readVolumes(type, [config], type === 'lxc' ? snapshots.map(() => config) : [], precheck)
-      const haAllowedNodes = getAllowedNodes(
+      const limits = getNodeLimits(
         compileHaRules({ rules: get('/cluster/ha/rules') }).get(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`),
       )
-      return { ok: true, value: { ...mobility, volumes, haAllowedNodes } }
+      return { ok: true, value: { ...mobility, volumes, ...limits } }
     } catch (error) {
       return failure('rejected', messageOf(error))
     }

@@ -66,7 +66,14 @@ export function randomScenario(seed: number): Scenario {
     if (!chance(0.4) || (partner !== undefined && affinity === 'negative')) continue
     // Proxmox allows different priorities only for guests without a resource affinity.
     const priorities = some(node).map((name) => [name, name === node || partner !== undefined ? 2 : pick([0, 1, 2])])
-    haRules.push({ vmids: [vmid], nodes: Object.fromEntries(priorities), strict: chance(0.6) })
+    const [nodes, strict] = [Object.fromEntries(priorities), chance(0.6)]
+    const avoided = othersThan(node).filter((name) => nodes[name] === undefined)
+    // A negative rule lists the other nodes instead.
+    haRules.push(
+      version !== '8.4' && avoided.length > 0 && vmid % 2 === 0
+        ? { vmids: [vmid], nodes: Object.fromEntries(avoided.map((name) => [name, 0])), strict, affinity: 'negative' }
+        : { vmids: [vmid], nodes, strict },
+    )
   }
   const replications = guests.flatMap(({ vmid, node, storage }) =>
     othersThan(node).flatMap((target, index) =>

@@ -92,6 +92,25 @@ describe('what-if', () => {
     )
   })
 
+  test('a guest is not restarted on a node that a negative HA rule forbids', () => {
+    const avoiding = (nodes: Record<string, number>) =>
+      siteWith([WEB], { haRules: [{ vmids: [100], nodes, strict: true, affinity: 'negative' }] }).predict('pve2')
+    expect(avoiding({ pve1: 0 }).guests[0]).toMatchObject({ outcome: 'restarts', target: 'pve3' })
+    expect(textOf(avoiding({ pve1: 0, pve3: 0 }))).toContain('an HA rule keeps it off pve1 and pve3')
+  })
+
+  test('an HA rule that is not understood makes the prediction unknown, and the nodes of later guests too', () => {
+    const site = siteWith([
+      { ...WEB, haNodes: ['pve2', 'pve3'] },
+      { ...WEB, vmid: 101, name: 'web2' },
+    ])
+    site.edit = (path, data) =>
+      path === '/cluster/ha/rules' ? (data as object[]).map((rule) => ({ ...rule, invert: 1 })) : data
+    const [first, second] = site.predict('pve2').guests
+    expect(first).toMatchObject({ outcome: 'uncertain', reason: expect.stringContaining('"invert: 1" in the HA rule') })
+    expect([second?.outcome, second?.target]).toEqual(['restarts', undefined])
+  })
+
   test('a replica whose job fails is reported with its age', () => {
     const replications = [{ id: '101-0', target: 'pve1' }]
     const site = siteWith([{ ...DB, storage: 'tank', haNodes: ['pve1', 'pve2'] }], { replications }, [

@@ -1,5 +1,10 @@
 import { asRow, asRows, asText } from '../../../core/lenient-parse.ts'
-import { compileHaRules, getAllowedNodes, type HaConfiguration } from '../../../core/placement/ha-rules.ts'
+import {
+  areGroupsMigrated,
+  compileHaRules,
+  getNodeLimits,
+  type HaNodeLimits,
+} from '../../../core/placement/ha-rules.ts'
 import { failure } from '../../../core/result.ts'
 import type { MigrationConstraints } from '../../../core/state/features/update-observation.ts'
 import type { ApiOutcome } from '../../../ports/cluster.ts'
@@ -41,10 +46,8 @@ export async function fetchMigrationConstraints(
   const { pending, snapshots } = extraConfigs.value
   const volumes = readVolumes(type, [config.value.data, pending], snapshots, precheck.ok ? precheck.value.data : {})
   const storages = [...new Set([...constraints.storages, ...volumes.map(({ storage }) => storage)])]
-  const allowedNodes = await fetchAllowedNodes(withBatchCache(batch, get), `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
-  return allowedNodes.ok
-    ? { ok: true, value: { ...constraints, storages, volumes, haAllowedNodes: allowedNodes.value } }
-    : allowedNodes
+  const limits = await fetchHaNodeLimits(withBatchCache(batch, get), `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
+  return limits.ok ? { ok: true, value: { ...constraints, storages, volumes, ...limits.value } } : limits
 }
 
 type PendingAndSnapshotConfigs = ApiOutcome<{ readonly pending?: unknown; readonly snapshots: readonly unknown[] }>
@@ -93,13 +96,16 @@ function withBatchCache(batch: object, get: ApiGetter): ApiGetter {
   }
 }
 
-async function fetchAllowedNodes(get: ApiGetter, sid: string): Promise<ApiOutcome<readonly string[] | undefined>> {
-  const toAllowedNodes = (configuration: HaConfiguration) =>
-    ({ ok: true, value: getAllowedNodes(compileHaRules(configuration).get(sid)) }) as const
+/** Proxmox VE 9 has rules, but keeps applying HA groups until all nodes are upgraded. */
+async function fetchHaNodeLimits(get: ApiGetter, sid: string): Promise<ApiOutcome<HaNodeLimits>> {
   const rules = await get('/cluster/ha/rules')
-  if (rules.ok) return toAllowedNodes({ rules: rules.value.data })
-  if (rules.code !== 'not-supported') return rules
-  const [resources, groups] = await Promise.all([get('/cluster/ha/resources'), get('/cluster/ha/groups')])
+  if (!rules.ok && rules.code !== 'not-supported') return rules
+  const resources = await get('/cluster/ha/resources')
   if (!resources.ok) return resources
-  return groups.ok ? toAllowedNodes({ resources: resources.value.data, groups: groups.value.data }) : groups
+  const isInGroup = asRows(resources.value.data)?.some(({ group }) => group !== undefined) === true
+  const groups = isInGroup ? await get('/cluster/ha/groups') : undefined
+  const configuration = { resources: resources.value.data, rules: rules.ok ? rules.value.data : undefined }
+  if (groups?.ok === false && !areGroupsMigrated(configuration.rules, groups.code)) return groups
+  const constraints = compileHaRules({ ...configuration, groups: groups?.ok && groups.value.data })
+  return { ok: true, value: getNodeLimits(constraints.get(sid)) }
 }

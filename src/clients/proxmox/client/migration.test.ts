@@ -131,3 +131,15 @@ test('the volumes of a container include those of its snapshots and pending chan
     },
   })
 })
+
+test('a restricted HA group still confines a guest while a cluster is being upgraded to HA rules', async () => {
+  const responses: Record<string, unknown> = {
+    '/cluster/ha/rules': [],
+    '/cluster/ha/resources': [{ sid: 'vm:100', group: 'front' }],
+    '/cluster/ha/groups': [{ group: 'front', nodes: 'pve1,pve2', restricted: 1 }],
+  }
+  const { ask } = cluster(({ path }) => ({ data: responses[path] ?? {} }))
+  expect(await fetchMigrationConstraints(ask, 'qemu/100', 'pve1')).toMatchObject({
+    value: { haAllowedNodes: ['pve1', 'pve2'] },
+  })
+})

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { compileHaRules, getAllowedNodes } from '../../../core/placement/ha-rules.ts'
 import { readMigrationConstraints } from './migration-constraints.ts'
 
 test('a local CD, a host disk and a mapped device prevent a VM from migrating, but cloud-init and a migratable device do not', () => {
@@ -36,12 +35,4 @@ test('devices and bind mounts prevent a container from migrating, unless every n
     'bind mount mp0',
     'a mount from its host (lxc.mount.entry)',
   ])
-})
-
-test('only an active strict HA rule restricts a guest, and rules of unknown types are ignored', () => {
-  const rule = { type: 'node-affinity', resources: 'vm:100,vm:1000', nodes: 'pve1:2,pve2', strict: 1 }
-  const others = [{ type: 'new' }, { ...rule, strict: 0 }, { ...rule, disable: 1 }, { ...rule, errors: {} }]
-  const allowedBy = (rules: unknown) => getAllowedNodes(compileHaRules({ rules }).get('vm:100'))
-  expect(allowedBy(others)).toBeUndefined()
-  expect(allowedBy([...others, rule])).toEqual(['pve1', 'pve2'])
 })

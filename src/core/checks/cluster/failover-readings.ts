@@ -4,7 +4,7 @@ import { mapDependencies } from '../../dependencies/detect.ts'
 import { listServices } from '../../dependencies/queries.ts'
 import { asBoolean, asRow, asRows, asText, maybeText, parsePropertyString, type Row } from '../../lenient-parse.ts'
 import type { ClusterSettings, FailoverFacts } from '../../placement/failover-context.ts'
-import { compileHaRules } from '../../placement/ha-rules.ts'
+import { areGroupsMigrated, compileHaRules } from '../../placement/ha-rules.ts'
 import type { DependencyMap } from '../../state/features/dependencies.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import { type ClusterContext, MINUTE } from '../frame/check.ts'
@@ -28,14 +28,11 @@ export const clusterSettingsReading: Reading<ClusterSettings> = {
     if (resources === undefined) return undefined
     const rules = resources.length === 0 ? undefined : yield* tryGet('/cluster/ha/rules')
     if (rules?.ok === false && rules.code !== 'not-supported') return yield* fail(rules)
-    // Proxmox VE 9 keeps HA groups until all nodes are upgraded. It then migrates them to HA rules and rejects this
-    // request, which is not treated as a failure.
     const groups = resources.some(({ group }) => group !== undefined) ? yield* tryGet('/cluster/ha/groups') : undefined
-    const areGroupsMigrated = rules?.ok === true && (asRows(rules.value)?.length ?? 0) > 0
     if (
       groups?.ok === false &&
       groups.code !== 'not-supported' &&
-      !(areGroupsMigrated && groups.code === 'server-error')
+      !areGroupsMigrated(rules?.ok && rules.value, groups.code)
     )
       return yield* fail(groups)
     const { crs } = asRow(yield* get('/cluster/options')) ?? {}

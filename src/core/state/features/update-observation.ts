@@ -1,3 +1,4 @@
+import type { HaNodeLimits } from '../../placement/ha-rules.ts'
 import type { Result } from '../../result.ts'
 import type { Instant } from '../../time.ts'
 import type { HaRequestedState } from './cluster-actions.ts'
@@ -49,7 +50,7 @@ export type HostObservation = {
 }
 
 /** The constraints that Proxmox reports for migrating a guest. */
-export type MigrationConstraints = {
+export type MigrationConstraints = HaNodeLimits & {
   /** The resources that tie the guest to its node, such as passthrough, a bind mount or a local CD image. */
   readonly localResources: readonly string[]
   /** The storages that hold the guest's disks. */
@@ -58,8 +59,6 @@ export type MigrationConstraints = {
   readonly volumes?: readonly Volume[]
   /** The nodes that the guest cannot migrate to, with the reason for each. */
   readonly exclusionReasons: Readonly<Record<string, string>>
-  /** The nodes that the guest may run on, if a strict HA rule or a restricted HA group applies to it. */
-  readonly haAllowedNodes?: readonly string[]
 }
 
 export type Volume = {

@@ -214,7 +214,7 @@ function normalizeHaRules({ cluster }: ApiCall) {
     nodes:
       nodes &&
       Object.entries(nodes)
-        .map((entry) => entry.join(':'))
+        .map(([node, priority]) => (affinity === 'negative' ? node : `${node}:${priority}`))
         .join(),
     strict: toFlag(strict === true),
     affinity,
@@ -225,8 +225,8 @@ function normalizeHaRules({ cluster }: ApiCall) {
 export const listHaRules: RouteHandler = (call) => {
   if (!isVersion9(call)) throw new PveHttpError(501, "Method 'GET /cluster/ha/rules' not implemented")
   return normalizeHaRules(call).map(({ name, sids, nodes, strict, affinity }) => ({
-    ...{ rule: name, resources: sids.join() },
-    ...(nodes === undefined ? { type: 'resource-affinity', affinity } : { type: 'node-affinity', nodes, strict }),
+    ...{ rule: name, resources: sids.join(), affinity },
+    ...(nodes === undefined ? { type: 'resource-affinity' } : { type: 'node-affinity', nodes, strict }),
   }))
 }
 export const listHaGroups: RouteHandler = (call) => {

@@ -1,4 +1,5 @@
 import { guestLockedMessage, isHaManaged } from '../../world/cluster/guests.ts'
+import { isAllowedByRules } from '../../world/cluster/ha-recovery.ts'
 import { MIGRATION_DURATION_MS } from '../../world/cluster/migration.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
 import type { Guest } from '../../world/index.ts'
@@ -20,7 +21,7 @@ export const migrationCheckHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
     const { guest } = requireLocalGuest(call, type)
     if (guest.lock !== undefined) throw new PveHttpError(500, guestLockedMessage(guest))
     const otherNodes = cluster.nodes.map(({ name }) => name).filter((name) => name !== node.name)
-    const allowedNodes = otherNodes.filter((name) => !isVersion9(call) || guest.haNodes?.includes(name) !== false)
+    const allowedNodes = otherNodes.filter((name) => !isVersion9(call) || isAllowedByRules(cluster, guest, name))
     const sid = `${type === 'qemu' ? 'vm' : 'ct'}:${guest.vmid}`
     const rule = { 'blocking-ha-resources': [{ sid, cause: 'node-affinity' }] }
     const blockedNodes = Object.fromEntries(

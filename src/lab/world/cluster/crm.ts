@@ -1,6 +1,6 @@
 import type { World } from '../types.ts'
 import { canRunGuests } from './guests.ts'
-import { moveFencedGuest, selectRecoveryNode } from './ha-recovery.ts'
+import { isAllowedByRules, moveFencedGuest, selectRecoveryNode } from './ha-recovery.ts'
 import { appendJournal } from './journal.ts'
 import { AGENT_LOCK_TIMEOUT_MS } from './lrm.ts'
 import { findMigrationError, moveGuest } from './migration.ts'
@@ -153,7 +153,7 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
   if ((requestedNode === undefined && !isDrained) || guest.lock !== undefined) return
   const target = findLeastLoadedNode(
     cluster,
-    (name) => name === (requestedNode ?? name) && guest.haNodes?.includes(name) !== false,
+    (name) => name === (requestedNode ?? name) && isAllowedByRules(cluster, guest, name),
   )
   const nextLoopAtMs =
     Math.ceil(Math.max(world.nowMs, service.sinceMs + 1) / CRM_LOOP_INTERVAL_MS) * CRM_LOOP_INTERVAL_MS

@@ -14,8 +14,9 @@ import type { Cluster, Guest, Node, Service } from './types.ts'
 function findAffinityGroup({ haRules }: Cluster, vmid: number): Set<number> {
   const found = new Set([vmid])
   for (const member of found) {
-    for (const { affinity, vmids } of haRules) {
-      if (affinity === 'positive' && vmids.includes(member)) for (const other of vmids) found.add(other)
+    for (const { affinity, vmids, nodes } of haRules) {
+      if (nodes === undefined && affinity === 'positive' && vmids.includes(member))
+        for (const other of vmids) found.add(other)
     }
   }
   return found
@@ -27,7 +28,14 @@ function getNodePriority(cluster: Cluster, vmids: ReadonlySet<number>, node: str
     (candidate) => candidate.nodes !== undefined && candidate.vmids.some((vmid) => vmids.has(vmid)),
   )
   if (rule === undefined) return 0
-  return rule.nodes?.[node] ?? (rule.strict === true ? undefined : -1)
+  const priority = rule.nodes?.[node]
+  const isWanted = (priority === undefined) === (rule.affinity === 'negative')
+  return isWanted ? (priority ?? 0) : rule.strict === true ? undefined : -1
+}
+
+/** Reports whether the strict rules let a guest run on a node. */
+export function isAllowedByRules(cluster: Cluster, { vmid }: Guest, node: string): boolean {
+  return getNodePriority(cluster, findAffinityGroup(cluster, vmid), node) !== undefined
 }
 
 function findActiveServiceNode({ ha }: Cluster, guest: Guest): string | undefined {
@@ -67,6 +75,7 @@ export function selectRecoveryNode(cluster: Cluster, guest: Guest, tried: readon
     bestPriority = priority
   }
   const antiAffinityVmids = cluster.haRules
+    .filter(({ nodes }) => nodes === undefined)
     .filter(({ affinity, vmids }) => affinity === 'negative' && vmids.some((vmid) => affinityGroup.has(vmid)))
     .flatMap(({ vmids }) => vmids.filter((vmid) => !affinityGroup.has(vmid)))
     .flatMap((vmid) => [...findAffinityGroup(cluster, vmid)])

@@ -43,8 +43,8 @@ export type GuestSpec = {
 }
 
 /**
- * An HA rule. A node affinity rule assigns priorities to nodes. A resource affinity rule keeps guests together or
- * apart, and requires Proxmox VE 9.
+ * An HA rule. A node affinity rule assigns priorities to `nodes`, or avoids them if it is negative. A resource affinity
+ * rule keeps guests together or apart. `affinity` requires Proxmox VE 9.
  */
 export type HaRuleSpec = {
   readonly vmids: readonly number[]
