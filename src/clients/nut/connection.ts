@@ -2,16 +2,21 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { failure } from '../../core/result.ts'
+import { reportExchange } from '../../io/device-exchanges.ts'
 import { lookup } from '../../io/dns/address-book.ts'
 import { loadPin } from '../../io/tls/pinning.ts'
 import { formatCommandLine, LineSplitter, type NutOutcome, parseErrorResponse, splitWords } from './protocol.ts'
 import { formatUpsdAddress, type NutUpsSettings } from './settings.ts'
 
 const MAX_ROWS = 10_000
+/** These commands carry no credentials, so they can be reported for a recording. */
+const REPORTED_COMMANDS = ['GET', 'LIST', 'LOGIN']
 
 type PendingRequest = {
   readonly isList: boolean
   readonly rows: (readonly string[])[]
+  /** The lines of the response as they were received. */
+  readonly lines: string[]
   readonly resolve: (outcome: NutOutcome<readonly (readonly string[])[]>) => void
 }
 
@@ -84,12 +89,14 @@ export class NutConnection {
       const timer = setTimeout(() => {
         this.#closeWith(failure('timeout', `upsd at ${this.server} did not respond to ${words[0]} in time.`))
       }, this.#timeoutMs)
+      const lines: string[] = []
       const end: PendingRequest['resolve'] = (outcome) => {
         clearTimeout(timer)
+        if (REPORTED_COMMANDS.includes(words[0] ?? '')) reportExchange(() => ({ kind: 'nut', words, lines }))
         this.#pendingRequest = undefined
         resolve(outcome)
       }
-      this.#pendingRequest = { isList, rows: [], resolve: end }
+      this.#pendingRequest = { isList, rows: [], lines, resolve: end }
       this.#socket.write(formatCommandLine(words))
     })
   }
@@ -159,6 +166,7 @@ export class NutConnection {
   #onLine(line: string): void {
     const request = this.#pendingRequest
     if (line === '' || request === undefined) return
+    if (request.lines.length < MAX_ROWS) request.lines.push(line)
     const words = splitWords(line)
     if (words === undefined || words.length === 0) return this.#failProtocol()
     if (words[0] === 'ERR') return request.resolve(parseErrorResponse(this.server, words))

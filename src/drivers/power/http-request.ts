@@ -1,6 +1,7 @@
 import { isIPv6 } from 'node:net'
 import type { z } from 'zod'
 import { parseJson } from '../../core/json.ts'
+import { type DeviceExchange, reportExchange } from '../../io/device-exchanges.ts'
 import { type HttpCall, type HttpResponse, httpCall } from '../../io/http-client/call.ts'
 import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { type DeviceCall, failed } from './verified-device.ts'
@@ -19,9 +20,19 @@ export function basicAuthorization(username: string, password: string): string {
  */
 export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<DeviceOutcome<HttpResponse>> {
   const response = await httpCall({ ...request, ...call })
-  if (response.ok) return { ok: true, value: response }
+  if (response.ok) {
+    reportExchange(() => describeExchange(request, response))
+    return { ok: true, value: response }
+  }
   const code = response.code === 'tls' ? 'unreachable' : response.code
   return failed(code, response.sentence, response.mayHaveArrived && call.canSend !== undefined)
+}
+
+function describeExchange({ url, body }: HttpCall, { status, headers, text }: HttpResponse): DeviceExchange {
+  const target = new URL(url)
+  for (const login of ['user', 'password']) target.searchParams.delete(login)
+  const location = headers.location?.toString()
+  return { kind: 'http', path: target.pathname + target.search, body: body?.toString(), status, location, text }
 }
 
 /** Returns the port that a response redirects to, or undefined if it is not a redirect to HTTPS. */

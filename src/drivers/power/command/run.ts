@@ -1,5 +1,6 @@
 import { MissingSecretError, Secret } from '../../../config/secret.ts'
 import { formatDurationText } from '../../../core/format.ts'
+import { reportExchange } from '../../../io/device-exchanges.ts'
 import { secretArguments } from '../../../io/process/command-secrets.ts'
 import { lastOutputLine } from '../../../io/process/last-output-line.ts'
 import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
@@ -53,10 +54,9 @@ export async function runCommand(
     signal,
     env: { ...env, WATCHDOG_ACTION: action, WATCHDOG_OUTLET: outlet, WATCHDOG_DEVICE: device },
   })
-  return classifyRun(outcome, action, [
-    ...secrets,
-    ...secretArguments(configuredArgv(settings.command, action).slice(1)),
-  ])
+  secrets.push(...secretArguments(configuredArgv(settings.command, action).slice(1)))
+  reportExchange(() => ({ kind: 'program', program: 'command', action, outlet, outcome, secrets }))
+  return classifyRun(outcome, action, secrets)
 }
 
 function buildArgv(command: CommandSettings['command'], action: CommandAction, outlet: string): readonly string[] {

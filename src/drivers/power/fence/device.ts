@@ -1,4 +1,5 @@
 import { basename } from 'node:path'
+import { reportExchange } from '../../../io/device-exchanges.ts'
 import { chooseProgramAddress, getProgramAddress } from '../../../io/dns/address-book.ts'
 import { addressWithoutSecrets } from '../../../io/process/command-secrets.ts'
 import { runChild } from '../../../io/process/run-child.ts'
@@ -214,6 +215,7 @@ export class FenceDevice implements PowerDevice {
       // Agents are installed in sbin, which is not in an ordinary user's PATH.
       env: { PATH: [process.env.PATH ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':') },
     })
+    reportExchange(() => ({ kind: 'program', program: 'agent', action, outlet, outcome, secrets: input.secrets }))
     const switchesPower = action === 'on' || action === 'off'
     if (outlet !== '' && parseUnknownOptions(outcome.stderr).includes(plugOption)) {
       const sentence = `${basename(agent)} does not recognize the option ${plugOption}, so no outlet can be selected: set plugOption`

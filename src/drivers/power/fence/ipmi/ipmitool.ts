@@ -1,3 +1,4 @@
+import { reportExchange } from '../../../../io/device-exchanges.ts'
 import { chooseProgramAddress } from '../../../../io/dns/address-book.ts'
 import { lastOutputLine } from '../../../../io/process/last-output-line.ts'
 import { runChild } from '../../../../io/process/run-child.ts'
@@ -122,6 +123,15 @@ export class Ipmitool {
       timeoutMs: timeout,
       signal,
     })
+    const action = command.join(' ')
+    reportExchange(() => ({
+      kind: 'program',
+      program: 'ipmitool',
+      action,
+      outlet: '',
+      outcome: run,
+      secrets: [password],
+    }))
     if (run.aborted) return failed('aborted', 'the operation was cancelled')
     if (run.timedOut) return failed('timeout', 'timed out waiting for a response')
     if (run.termination.kind === 'not-started') {

@@ -1,4 +1,5 @@
 import { parseJsonObject } from '../../../../core/json.ts'
+import { reportExchange } from '../../../../io/device-exchanges.ts'
 import {
   alwaysSend,
   COMPATIBILITY_HINT,
@@ -134,6 +135,7 @@ async function exchangeJson(
 ): Promise<DetectedReply | ExchangeFailure> {
   const result = await transport.exchange(payload, signal, canSend)
   if (!result.ok) return result
+  reportExchange(() => ({ kind: 'kasa', payload, text: result.text }))
   const reply = parseJsonObject(result.text)
   if (reply !== undefined) return { ok: true, reply, transport: result.transport, kind: transport.kind }
   transport.discardSession()
