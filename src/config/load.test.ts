@@ -41,7 +41,6 @@ describe('loadConfiguration', () => {
         cycleSpacingMs: 60_000,
         onWedged: 'alert',
         heldAlertAfterMs: 900_000,
-        standbyWatts: 5,
         stormCanaryAfterMs: 1_800_000,
       },
       deviceCheckMs: 60_000,

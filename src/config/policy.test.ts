@@ -31,7 +31,7 @@ const hashOf = (text: string) => policyOf(text).hosts[0]?.mappingHash
 describe('toPolicy', () => {
   it('the policy has what the core needs and no secret', () => {
     const policy = policyOf(TEXT)
-    expect(policy).toMatchObject({ mode: 'dry-run', intervalMs: 30_000, standbyWatts: 5, deviceCheckMs: 60_000 })
+    expect(policy).toMatchObject({ mode: 'dry-run', intervalMs: 30_000, deviceCheckMs: 60_000 })
     expect(policy.references).toEqual([{ name: 'gateway', address: '10.0.0.254', channels: ['icmp'] }])
     expect(policy.devices).toEqual([
       {

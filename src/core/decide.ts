@@ -11,6 +11,7 @@ import { applyProbesToOperations } from './operations/mapping.ts'
 import { handleCommandResult } from './operations/results.ts'
 import { handleOperatorRequest } from './orders/handle-order.ts'
 import { arbitratePowerRequests } from './power/arbiter.ts'
+import { learnPowerDraws } from './power/learn-draw.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
 import { expireRequests } from './power/requests.ts'
@@ -44,6 +45,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   if (input.kind !== 'started') discardEvidenceAfterStall(draft)
   recordInput(draft, input)
   recordAbsences(draft, state)
+  if (input.kind === 'round') learnPowerDraws(draft)
   if (!getRoundState(draft.state).stopping) stepPowerFailurePlan(draft, input)
   stepUpdates?.(draft, input)
   expireRequests(draft)

@@ -13,6 +13,8 @@ const failureSchema = z.looseObject({ code: z.string(), sentence: z.string() })
 const outletRefSchema = z.looseObject({ device: z.string(), outlet: z.string() })
 const readingSchema = z.looseObject({ state: z.enum(['on', 'off', 'unknown']), at: timestampSchema })
 
+const drawSchema = z.looseObject({ watts: z.number(), at: timestampSchema })
+
 const hostRowSchema = z.looseObject({
   host: z.string(),
   outage: z
@@ -33,6 +35,7 @@ const hostRowSchema = z.looseObject({
   cycleTimes: z.array(timestampSchema).readonly(),
   stop: z.looseObject({ kind: z.string(), by: z.string(), at: timestampSchema }).optional(),
   standbySince: timestampSchema.optional(),
+  draw: z.looseObject({ mappingHash: z.string(), running: drawSchema, off: drawSchema.optional() }).optional(),
   startingSince: timestampSchema.optional(),
   bootGraceUntil: timestampSchema.optional(),
   backAt: timestampSchema.optional(),

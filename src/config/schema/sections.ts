@@ -118,9 +118,9 @@ export const recoverySchema = section({
     .number()
     .min(0)
     .max(1000)
-    .default(5)
+    .optional()
     .describe(
-      'A host that is not responding and draws this many watts or fewer is assumed to be shut down rather than hung. It is reported, but not power-cycled. 0 disables this check.',
+      'A host that is not responding and draws this many watts or fewer is assumed to be shut down rather than hung. It is reported, but not power-cycled. 0 disables this check. Default: what the host drew after its last shutdown, and 5 until that is known.',
     ),
   stormCanaryAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')

@@ -1,7 +1,7 @@
 import { formatDurationText, formatList } from '../format.ts'
+import { readMeter } from '../power/meter.ts'
 import { describeRequest, describeRequester, getRequestExpiry, requestsForTarget } from '../power/requests.ts'
 import { activeUpdateRun, findUpdateInstallingPackages } from '../queries/active-update.ts'
-import { isMeteredOff } from '../queries/host-watts.ts'
 import { hasHandedBack, isHeldByPlan, mustKeepHaDisarmed } from '../queries/plan-progress.ts'
 import {
   activePowerOutage,
@@ -145,7 +145,8 @@ export const pausedUnlessOffRule: HoldRule<'paused'> = {
   conditionText: 'The host is paused, and no meter shows that it is off.',
   check(state, target, now) {
     const host = getPolicyIndex(state.policy).host(target.host ?? '')
-    const pause = host !== undefined && isMeteredOff(state, host) ? undefined : pausedRule.check(state, target, now)
+    const isOff = host !== undefined && readMeter(state, host).shows === 'off'
+    const pause = isOff ? undefined : pausedRule.check(state, target, now)
     return pause && `${pause} No meter shows that the host is off.`
   },
 }

@@ -1,4 +1,5 @@
-import { drawsRunningPower, findStop, getPoweredWatts, getStandbyLimitWatts } from '../power/absence.ts'
+import { findStop } from '../power/absence.ts'
+import { readMeter } from '../power/meter.ts'
 import { isHeldByPlan } from '../queries/plan-progress.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -26,7 +27,7 @@ export function isLastNode(context: GuardContext): boolean {
   const others = listOtherNodes(state, host)
   if (others === undefined || liveHostState?.verdict === 'up') return false
   if (!others.every((other) => isConfirmedOff(state, other, now))) return false
-  return drawsRunningPower(state, host) || !wentSilentWithOtherNode(context, JOINT_SHUTDOWN_MS)
+  return readMeter(state, host).shows === 'running' || !wentSilentWithOtherNode(context, JOINT_SHUTDOWN_MS)
 }
 
 /** Returns when the last node stopped responding, if it may have fenced itself because another node had just left. */
@@ -51,30 +52,17 @@ function isConfirmedOff(state: State, host: HostPolicy, now: Instant): boolean {
   if (verdict !== 'down' || failures === 0) return false
   const { bootGraceUntil, startingSince, mappingSuspect } = getHostRecord(state, host.name)
   if (bootGraceUntil !== undefined && !isReached(bootGraceUntil, now)) return false
-  if (mappingSuspect === undefined && isReadAsOff(state, host)) return true
+  const isReadAsOff = host.levels.some((outlets) => readMeter(state, host, outlets).shows === 'off')
+  if (mappingSuspect === undefined && isReadAsOff) return true
   // Without such a reading, a shutdown counts only until the first sign of a start or the first attempt at one.
-  const watts = getPoweredWatts(state, host) ?? 0
-  if (watts > getStandbyLimitWatts(state, host) || (bootGraceUntil ?? startingSince) !== undefined) return false
+  const { couldBeOff, couldBeRunning } = readMeter(state, host)
+  if ((couldBeRunning && !couldBeOff) || (bootGraceUntil ?? startingSince) !== undefined) return false
   const progress = activePowerOutage(state)?.hosts[host.name]
   if (progress !== undefined && isHeldByPlan(progress)) return progress.step === 'off' && progress.offAt !== undefined
   const stop = findStop(state, host)
   if (stop?.kind !== 'shut-down' || stop.isGuess || stop.by !== 'owner') return false
   // Some shutdown policies of HA record a reboot as a shutdown.
   return stop.isFromJournal === true || elapsedSinceMs(state, stop.at, now) >= host.bootGraceMs
-}
-
-/** Reports whether the current readings of one set of the host's outlets show that it has no more than standby power. */
-function isReadAsOff(state: State, host: HostPolicy): boolean {
-  return host.levels.some((outlets) => {
-    const watts = outlets.map(({ device, outlet }) => {
-      const { reachable, identityOk, readings } = state.liveDevices[device] ?? {}
-      const reading = reachable === true && identityOk !== false ? readings?.[outlet] : undefined
-      if (reading?.state === 'off') return 0
-      return reading?.state === 'on' && state.policy.standbyWatts > 0 ? reading.watts : undefined
-    })
-    const total = watts.reduce<number>((sum, each) => sum + (each ?? Number.POSITIVE_INFINITY), 0)
-    return outlets.length > 0 && total <= getStandbyLimitWatts(state, host)
-  })
 }
 
 function wentSilentWithOtherNode({ state, host }: GuardContext, withinMs: number): boolean {

@@ -1,7 +1,7 @@
 import { describeLookalikeGuests, getDependencies, runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount, formatDurationText } from '../format.ts'
-import { getPoweredWatts } from '../power/absence.ts'
 import { findOutletConflictAtLevel, listReachableOutletLevels } from '../power/level.ts'
+import { readMeter } from '../power/meter.ts'
 import type { OutletConflict } from '../power/outlet-conflicts.ts'
 import { describeTurnOffCause } from '../power/outlet-faults.ts'
 import { findOutletPolicy } from '../power/outlets.ts'
@@ -57,15 +57,11 @@ export const powerGuards: readonly Guard[] = [
  * was confirmed off and now draws more than standby power.
  */
 function checkAlreadyBooting({ state, host }: GuardContext): string | undefined {
-  if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0)
-    return undefined
-  const watts = (host.levels[0] ?? []).map(
-    ({ device, outlet }) => state.liveDevices[device]?.readings[outlet]?.watts ?? 0,
-  )
-  const sum = watts.reduce((total, outletWatts) => total + outletWatts, 0)
-  return sum > state.policy.standbyWatts
-    ? `${host.name} is drawing ${sum.toFixed(0)} W, so it appears to be booting.`
-    : undefined
+  if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined) return undefined
+  const { shows, watts, couldBeRunning } = readMeter(state, host)
+  if (!couldBeRunning) return undefined
+  const draw = watts === undefined ? 'more than standby power' : `${watts.toFixed(0)} W`
+  return `${host.name} is drawing ${draw}, so it ${shows === 'running' ? 'appears to be' : 'may be'} booting.`
 }
 
 function checkHasPowerDevice({ host }: GuardContext): string | undefined {
@@ -209,11 +205,13 @@ function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
  * Blocks if the host draws only standby power, which means that it was shut down. A hung host draws its usual power.
  */
 function checkStandbyPowerDraw({ state, host, record }: GuardContext): string | undefined {
-  const watts = getPoweredWatts(state, host)
+  const { watts, isPowered, couldBeOff } = readMeter(state, host)
   // Without a reading, the last one still counts. After a restart, only a fallback device may be reachable.
-  if (watts === undefined)
-    return record.standbySince && `${host.name} drew only standby power when it was last metered.`
-  if (watts > state.policy.standbyWatts) return undefined
+  if (watts === undefined || !isPowered) {
+    const wasInStandby = record.standbySince !== undefined || (isPowered && couldBeOff)
+    return wasInStandby ? `${host.name} drew only standby power when it was last metered.` : undefined
+  }
+  if (!couldBeOff) return undefined
   if (hasStayedOff(state, host.name)) return describeFailedStart(state, host.name)
   return `${host.name} is drawing only ${watts.toFixed(1)} W, so it was shut down or its power supply has failed.`
 }

@@ -10,6 +10,7 @@ import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { findTargetOperation } from './arbiter.ts'
 import { isManagedElsewhere } from './managed-elsewhere.ts'
+import { readMeter } from './meter.ts'
 import { isKeptOffOnRequest } from './outlets.ts'
 import { requestsForTarget } from './requests.ts'
 
@@ -151,9 +152,10 @@ export function isLeftOff(state: State, host: HostPolicy, now: Instant): boolean
   const liveHost = state.liveHosts[host.name]
   if (liveHost?.verdict === 'wedged') return elapsedMs(liveHost.verdictSince, now) < host.bootGraceMs
   const { bootGraceUntil: graceUntil, startingSince, standbySince } = state.hosts[host.name] ?? {}
-  const wasStartedUnmetered =
-    startingSince && !standbySince && getPoweredWatts(state, host) === undefined && !isTurnedOffManually(state, host)
-  if (!drawsRunningPower(state, host) && !wasStartedUnmetered) return true
+  const { shows, isPowered } = readMeter(state, host)
+  const isMetered = shows !== 'unknown' && isPowered
+  const wasStartedUnmetered = startingSince && !standbySince && !isMetered && !isTurnedOffManually(state, host)
+  if (shows !== 'running' && !wasStartedUnmetered) return true
   if (graceUntil !== undefined) return !isReached(graceUntil, now)
   return !stop.isGuess || elapsedSinceMs(state, stop.at, now) < host.bootGraceMs
 }
@@ -181,35 +183,8 @@ export function showsFailure(state: State, host: HostPolicy, now: Instant): bool
   const graceUntil = state.hosts[host.name]?.bootGraceUntil
   if (findStop(state, host)?.kind === 'shut-down' || (graceUntil && !isReached(graceUntil, now))) return false
   if (getClusterFeeds(state).peers[host.cluster]?.crashedHosts?.includes(host.name)) return true
-  return drawsRunningPower(state, host) && (verdict === 'wedged' || elapsedMs(verdictSince, now) >= METER_SETTLE_MS)
-}
-
-export function drawsRunningPower(state: State, host: HostPolicy): boolean {
-  const isCurrent = (host.levels[0] ?? []).every(({ device }) => state.liveDevices[device]?.reachable === true)
-  return isCurrent && (getPoweredWatts(state, host) ?? 0) > getStandbyLimitWatts(state, host)
-}
-
-/** Returns the most that the host draws while it is off. A host that is expected to be off may also be asleep. */
-export function getStandbyLimitWatts(state: State, host: HostPolicy): number {
-  return (host.mayBeOff || findStop(state, host)?.kind === 'shut-down' ? 2 : 1) * state.policy.standbyWatts
-}
-
-/**
- * Returns the last known power draw of the host's primary outlets. Returns undefined unless all of them are on and
- * metered, and standby detection is enabled.
- */
-export function getPoweredWatts(
-  { policy, liveDevices }: State,
-  { levels: [outlets = []] }: HostPolicy,
-): number | undefined {
-  if (policy.standbyWatts <= 0 || outlets.length === 0) return undefined
-  let total = 0
-  for (const { device, outlet } of outlets) {
-    const reading = liveDevices[device]?.readings[outlet]
-    if (reading?.watts === undefined || reading.state !== 'on') return undefined
-    total += reading.watts
-  }
-  return total
+  const isSettled = verdict === 'wedged' || elapsedMs(verdictSince, now) >= METER_SETTLE_MS
+  return isSettled && readMeter(state, host).shows === 'running'
 }
 
 function isResponding(state: State, host: string): boolean {

@@ -10,6 +10,7 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import { listOperations } from '../state/rows.ts'
 import type { Input, LiveDeviceState, OutletRecord, PinnedDeviceIdentity, State } from '../state/types.ts'
 import { addMs, elapsedMs } from '../time.ts'
+import { NO_LOAD_WATTS } from './meter.ts'
 import { matchHostsByAlias, reportOutletConflicts } from './outlet-conflicts.ts'
 import { describeTurnOffCause, getTripCause, observeFaults } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
@@ -21,8 +22,6 @@ const HIGH_POWER_AFTER_MS = 300_000
  * once.
  */
 const REPORT_AFTER_FAILURES = 2
-/** Power readings below this value are treated as zero, because meters show a few tenths of a watt without a load. */
-const NO_LOAD_WATTS = 1
 /** The maximum assumed age of a meter reading. Meters give no timestamp, and some refresh only every few minutes. */
 const METER_LAG_MS = 15 * 60_000
 
@@ -367,7 +366,7 @@ function detectWrongOutletMapping(
  * This delay is safe even if the outlet really is wrong. The outlet draws no power, so switching it would not affect
  * another machine.
  */
-function isMeterPossiblyStale({ state, now }: Draft, { name }: HostPolicy): boolean {
+export function isMeterPossiblyStale({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)
   const liveHost = state.liveHosts[name]
   if (bootGraceUntil !== undefined || liveHost?.verdict === 'down') return true

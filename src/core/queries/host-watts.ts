@@ -15,12 +15,3 @@ export function hostWatts({ liveDevices }: State, { levels }: HostPolicy): numbe
   }
   return undefined
 }
-
-/** Reports whether the readings of all of a host's primary outlets show that it draws no more than standby power. */
-export function isMeteredOff({ liveDevices, policy }: State, { levels: [outlets = []] }: HostPolicy): boolean {
-  const watts = outlets.map(({ device, outlet }) => {
-    const reading = liveDevices[device]?.reachable === true ? liveDevices[device].readings[outlet] : undefined
-    return reading?.state === 'off' ? 0 : (reading?.watts ?? Number.NaN)
-  })
-  return watts.length > 0 && policy.standbyWatts > 0 && watts.reduce((sum, each) => sum + each) <= policy.standbyWatts
-}

@@ -1,9 +1,10 @@
 import { formatDurationText, formatShortList } from '../format.ts'
 import { isAlive } from '../guards/storm.ts'
 import { UTC } from '../history/calendar.ts'
-import { findStop, getPoweredWatts, getStandbyLimitWatts, isDuringPowerFailure, isLeftOff } from '../power/absence.ts'
+import { findStop, isDuringPowerFailure, isLeftOff } from '../power/absence.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
+import { readMeter } from '../power/meter.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { HostStop } from '../state/features/evidence.ts'
@@ -42,7 +43,7 @@ export function recordAbsences(draft: Draft, before: State): void {
       if (record?.standbySince ?? record?.startingSince)
         draft.updateHostRecord(name, { standbySince: undefined, startingSince: undefined })
     } else if (findTargetOperation(draft.state, name) === undefined) {
-      trackPowerDraw(draft, host)
+      trackPowerDraw(draft, host, before)
       if (stop?.kind !== 'shut-down') detectBlackoutEnd(draft, host, before)
       const hasKernelStarted =
         liveHost?.verdict === 'down' && liveHost.bootingSince && !before.liveHosts[name]?.bootingSince
@@ -60,15 +61,21 @@ function hasPlanRunSince({ powerOutages }: State, { at }: HostStop): boolean {
   return Object.values(powerOutages).some(({ endedAt }) => endedAt === undefined || isReached(at, endedAt))
 }
 
-function trackPowerDraw(draft: Draft, host: HostPolicy): void {
+function trackPowerDraw(draft: Draft, host: HostPolicy, before: State): void {
   const { state, now } = draft
   const standbySince = state.hosts[host.name]?.standbySince
-  const watts = getPoweredWatts(state, host)
-  if (watts === undefined || watts <= getStandbyLimitWatts(state, host) === (standbySince !== undefined)) return
-  if (standbySince === undefined) return draft.updateHostRecord(host.name, { standbySince: now })
-  const wasOff = elapsedSinceMs(state, standbySince, now) >= LASTING_STANDBY_MS
-  draft.updateHostRecord(host.name, { standbySince: undefined, ...(wasOff && { startingSince: undefined }) })
-  extendBootGrace(draft, host, `its power draw has risen from standby to ${watts.toFixed(0)} W`)
+  const { shows, watts, isPowered, couldBeOff } = readMeter(state, host)
+  if (watts === undefined || !isPowered) return
+  if (couldBeOff) return standbySince ? undefined : draft.updateHostRecord(host.name, { standbySince: now })
+  if (standbySince !== undefined) {
+    const wasOff = elapsedSinceMs(state, standbySince, now) >= LASTING_STANDBY_MS
+    draft.updateHostRecord(host.name, { standbySince: undefined, ...(wasOff && { startingSince: undefined }) })
+    return extendBootGrace(draft, host, `its power draw has risen from standby to ${watts.toFixed(0)} W`)
+  }
+  // An unclear reading may have been standby power that has not been learned yet.
+  const earlier = readMeter(before, host)
+  if (shows === 'running' && earlier.shows === 'unknown' && earlier.watts !== undefined && earlier.watts < watts)
+    extendBootGrace(draft, host, `its power draw has risen to ${watts.toFixed(0)} W`)
 }
 
 /**
@@ -107,7 +114,8 @@ function detectRestartsByHand(draft: Draft, before: State): void {
   if (returned.size === 0) return
   for (const host of policy.hosts) {
     const [other, { holdReported, failures = 0 } = {}] = [returned.get(host.cluster), liveHosts[host.name]]
-    const isUnseen = failures > 0 && getPoweredWatts(draft.state, host) === undefined
+    const { shows, isPowered } = readMeter(draft.state, host)
+    const isUnseen = failures > 0 && (shows === 'unknown' || !isPowered)
     if (other !== undefined && holdReported && isUnseen && findTargetOperation(draft.state, host.name) === undefined)
       extendBootGrace(draft, host, `${other} is responding again, so somebody may have restarted both`)
   }

@@ -27,9 +27,9 @@ export type Policy = {
   readonly heldAlertAfterMs: number
   /**
    * An unresponsive host that draws at most this many watts is treated as shut down rather than hung. A value of 0
-   * disables this check.
+   * disables this check. If it is undefined, the limit is learned for each host.
    */
-  readonly standbyWatts: number
+  readonly standbyWatts?: number
   /**
    * During a mass outage (too many hosts of a cluster down at once), the watchdog suspends power cycles. After this
    * much time, it power-cycles one host as a test. It does so only if the reference targets, such as the gateway,

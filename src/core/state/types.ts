@@ -13,6 +13,7 @@ import type { InheritedPowerOn, MultiInstanceStatus } from './features/pair.ts'
 import type {
   Command,
   CommandResult,
+  LearnedDraw,
   OutletFault,
   PlannedCycle,
   PowerOperation,
@@ -43,6 +44,7 @@ export type HostRecord = {
   readonly stop?: HostStop
   /** The time since which the host has been drawing only standby power. It is cleared when the power draw rises. */
   readonly standbySince?: Instant
+  readonly draw?: LearnedDraw
   /** The first of a series of signs that the host is starting. It limits how long these signs can delay recovery. */
   readonly startingSince?: Instant
   readonly bootGraceUntil?: Instant

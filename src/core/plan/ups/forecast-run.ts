@@ -1,5 +1,6 @@
 import { decide } from '../../decide.ts'
 import { runsWatchdog } from '../../dependencies/queries.ts'
+import { DEFAULT_STANDBY_WATTS } from '../../power/meter.ts'
 import { toDurableSnapshot } from '../../state/apply.ts'
 import type { Evidence } from '../../state/features/evidence.ts'
 import type { Command, CommandResult, TimedOutletReading } from '../../state/features/power.ts'
@@ -255,7 +256,7 @@ export class ForecastRun {
     if (host === undefined) return { ...(initialReading ?? { state: 'unknown' }), at }
     const isOn = this.site.isOutletOn(host)
     if (initialReading?.watts === undefined) return { state: isOn ? 'on' : 'off', at }
-    const runningWatts = Math.max(initialReading.watts, this.state.policy.standbyWatts + 1)
+    const runningWatts = Math.max(initialReading.watts, (this.state.policy.standbyWatts ?? DEFAULT_STANDBY_WATTS) + 1)
     return { state: isOn ? 'on' : 'off', watts: this.site.isRunning(host) ? runningWatts : 0, at }
   }
 

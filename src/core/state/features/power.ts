@@ -91,6 +91,16 @@ export type TimedOutletReading = {
   readonly at: Instant
 }
 
+/** What a host was seen to draw from its primary outlets, and when. */
+export type LearnedDraw = {
+  /** Identifies the outlets that were metered. */
+  readonly mappingHash: string
+  /** The lowest recent draw while the host responded. */
+  readonly running: { readonly watts: number; readonly at: Instant }
+  /** The draw after the host's last shutdown. */
+  readonly off?: { readonly watts: number; readonly at: Instant }
+}
+
 export type OutletStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'
 
 /** The progress of one outlet in a power operation. */

@@ -2,9 +2,9 @@ import { formatDurationText, formatList, stripFinalPeriod } from '../../format.t
 import { updateOperation } from '../../operations/command.ts'
 import { resolveWakeOnLan } from '../../operations/wake-on-lan.ts'
 import { findHostPolicy, findTargetOperation } from '../../power/arbiter.ts'
+import { readMeter } from '../../power/meter.ts'
 import { isKeptOffOnRequest, markMappingSuspect } from '../../power/outlets.ts'
 import { requestsForTarget } from '../../power/requests.ts'
-import { hostWatts } from '../../queries/host-watts.ts'
 import { measureElapsedMs, storeRecoveryProof } from '../../recovery/verification.ts'
 import { isRecoveryTestPowerCut, type PowerOperation } from '../../state/features/power.ts'
 import type { RecoveryTestPowerCut } from '../../state/features/proofs.ts'
@@ -18,8 +18,6 @@ import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-editor.ts'
 import { isDrained } from '../steps/drain.ts'
 import { findRejoinBlocker, hasRejoined } from '../steps/reboot.ts'
 
-/** The maximum expected power draw of a server that is off. Its management controller still draws some power. */
-const MAX_STANDBY_WATTS = 20
 const FIRMWARE_ADVICE =
   'Its firmware is probably set to stay off when power returns: set "Restore on AC Power Loss" (or "AC Recovery") to "Power On".'
 
@@ -165,8 +163,9 @@ function describeMissingHost(editor: UpdateRunEditor, host: HostPolicy, sshError
   const guestsNote = 'The migrated guests are still running on the other nodes.'
   if (sshError !== undefined)
     return `${name} has started, but does not respond to SSH: ${stripFinalPeriod(sshError)}. Check its console. ${guestsNote}`
-  const watts = hostWatts(state, host)
-  if (watts !== undefined && watts > Math.max(state.policy.standbyWatts, MAX_STANDBY_WATTS))
+  const { watts } =
+    host.levels.map((outlets) => readMeter(state, host, outlets)).find(({ shows }) => shows === 'running') ?? {}
+  if (watts !== undefined)
     return `${name} is drawing ${Math.round(watts)} W, so it is powered on, but it has not finished booting. Check its console. ${guestsNote}`
   const error = editor.run.lastAction?.lastError
   const wakeResult =

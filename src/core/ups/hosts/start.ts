@@ -1,8 +1,9 @@
 import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
 import { formatDurationText } from '../../format.ts'
-import { drawsRunningPower, findStop } from '../../power/absence.ts'
+import { findStop } from '../../power/absence.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
+import { readMeter } from '../../power/meter.ts'
 import { createRequest, endRequest } from '../../power/requests.ts'
 import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
@@ -177,7 +178,7 @@ function continueHostStart(editor: OutageEditor, host: HostProgress): void {
 function hasHungWhileBooting({ state }: OutageEditor, { host, offAt, lateReported }: HostProgress): boolean {
   const config = findHostPolicy(state, host)
   if (config === undefined || offAt === undefined || lateReported === true) return false
-  return state.liveHosts[host]?.verdict === 'down' && drawsRunningPower(state, config)
+  return state.liveHosts[host]?.verdict === 'down' && readMeter(state, config).shows === 'running'
 }
 
 /** The plan lacks the guards for cutting a host that draws power. It still starts the guests once the host is up. */
@@ -285,7 +286,7 @@ function isNode(editor: OutageEditor, { host, cluster }: HostProgress): boolean 
 function hasHungSinceItsReturn({ state }: OutageEditor, { host, step, offAt }: HostProgress): boolean {
   const [config, { verdict, returnedAt } = {}] = [findHostPolicy(state, host), state.liveHosts[host]]
   const hasReturned = step === 'off' && offAt !== undefined && returnedAt !== undefined && isReached(offAt, returnedAt)
-  return hasReturned && verdict !== 'up' && config !== undefined && drawsRunningPower(state, config)
+  return hasReturned && verdict !== 'up' && config !== undefined && readMeter(state, config).shows === 'running'
 }
 
 function recordHostBackOnline(editor: OutageEditor, host: HostProgress, news = 'is back online'): void {

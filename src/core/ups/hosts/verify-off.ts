@@ -1,7 +1,8 @@
 import { findReferenceCarrier, provesOwnNetwork } from '../../evidence/own-network.ts'
 import { findStop } from '../../power/absence.ts'
+import { readMeter } from '../../power/meter.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
-import { type DeviceRef, outletKey, type TimedOutletReading } from '../../state/features/power.ts'
+import type { DeviceRef } from '../../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { ClusterPeerStatus, State } from '../../state/types.ts'
@@ -55,14 +56,12 @@ export function hasRepliedSince(state: State, host: string, since: Instant): boo
 export function isVerifiedOff(state: State, host: string, now: Instant): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
   if (policy === undefined) return true
-  const refs = listPrimaryOutlets(policy)
-  const readings = listOutletReadings(state, refs)
-  const allOutletsOff = readings.length === refs.length && readings.every(({ state: outlet }) => outlet === 'off')
-  if (refs.length > 0 && allOutletsOff) return true
+  const refs = policy.levels[0] ?? []
+  if (refs.length > 0 && refs.every((ref) => isOutletOff(state, ref))) return true
   if (isStillClusterMember(state, host, now) || isRebooting(state, policy, now)) return false
   if (isWaitingForFirstReading(state, host, refs, now)) return false
   const probes = policy.channels.filter(({ proves }) => proves !== 'none')
-  const powerDraw = classifyPowerDraw(state, policy.name, readings, now)
+  const powerDraw = classifyPowerDraw(state, policy, now)
   if (probes.length === 0) return powerDraw === 'idle'
   if (powerDraw !== 'idle' && !couldHear(state, policy, now)) return false
   return isNotResponding(state, policy, probes, now) && powerDraw !== 'draws' && powerDraw !== 'wait'
@@ -104,10 +103,7 @@ function isRebooting(state: State, host: HostPolicy, now: Instant): boolean {
 /** Reports whether the host's meters show only standby power. Returns false if it has no meter. */
 export function drawsOnlyStandbyPower(state: State, host: string, now: Instant): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
-  return (
-    policy !== undefined &&
-    classifyPowerDraw(state, host, listOutletReadings(state, listPrimaryOutlets(policy)), now) === 'idle'
-  )
+  return policy !== undefined && classifyPowerDraw(state, policy, now) === 'idle'
 }
 
 /**
@@ -146,45 +142,19 @@ function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['c
 type PowerDraw = 'idle' | 'draws' | 'wait' | 'unknown'
 
 /** Classifies the host's power draw since its last reply. Returns `wait` if a newer reading is still expected. */
-function classifyPowerDraw(
-  state: State,
-  host: string,
-  readings: readonly TimedOutletReading[],
-  now: Instant,
-): PowerDraw {
-  const metered = readings.filter(({ watts }) => watts !== undefined)
-  if (metered.length === 0 || state.policy.standbyWatts === 0) return 'unknown'
-  const repliedAt = lastReplyAt(state, host)
-  const fresh = metered.filter(({ at }) => repliedAt === undefined || elapsedMs(repliedAt, at) > MIN_UNRESPONSIVE_MS)
-  if (fresh.length < metered.length) {
-    return repliedAt !== undefined && elapsedMs(repliedAt, now) < METER_WAIT_MS ? 'wait' : 'unknown'
-  }
-  const sum = fresh.reduce((total, { watts, state: outlet }) => total + (outlet === 'off' ? 0 : (watts ?? 0)), 0)
-  return sum <= state.policy.standbyWatts ? 'idle' : 'draws'
+function classifyPowerDraw(state: State, host: HostPolicy, now: Instant): PowerDraw {
+  const { shows, watts, at, couldBeRunning } = readMeter(state, host)
+  if (at === undefined) return 'unknown'
+  const repliedAt = lastReplyAt(state, host.name)
+  if (repliedAt !== undefined && elapsedMs(repliedAt, at) <= MIN_UNRESPONSIVE_MS)
+    return elapsedMs(repliedAt, now) < METER_WAIT_MS ? 'wait' : 'unknown'
+  if (shows === 'off') return 'idle'
+  // If only some outlets have a meter, their draw can still show that the host runs.
+  return shows === 'running' || (watts === undefined && couldBeRunning) ? 'draws' : 'unknown'
 }
 
-function listOutletReadings(state: State, refs: readonly DeviceRef[]): readonly TimedOutletReading[] {
-  const readings: TimedOutletReading[] = []
-  for (const ref of refs) {
-    const device = state.liveDevices[ref.device]
-    const reading = device?.reachable === true ? device.readings[ref.outlet] : undefined
-    if (reading !== undefined) readings.push(reading)
-  }
-  return readings
-}
-
-/**
- * Returns the host's primary outlets. Fallback devices are omitted, because they are only another way to switch the
- * same power supply.
- */
-function listPrimaryOutlets(policy: HostPolicy): readonly DeviceRef[] {
-  const seenKeys = new Set<string>()
-  return (policy.levels[0] ?? []).filter((ref) => {
-    const key = outletKey(ref)
-    if (seenKeys.has(key)) return false
-    seenKeys.add(key)
-    return true
-  })
+function isOutletOff({ liveDevices }: State, { device, outlet }: DeviceRef): boolean {
+  return liveDevices[device]?.reachable === true && liveDevices[device].readings[outlet]?.state === 'off'
 }
 
 /** Probes the host between the regular probe rounds, so that detecting a shutdown does not take three rounds. */
