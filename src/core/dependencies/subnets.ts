@@ -13,7 +13,10 @@ const toNumber = (address: string) => address.split('.').reduce((sum, byte) => s
  * Returns the subnet of this machine that contains one of the addresses, or `ROUTED` if none does. Returns undefined if
  * that is unknown, as it is without an IPv4 address.
  */
-export function findSubnet({ subnets }: DependencyMap, addresses: readonly string[]): string | undefined {
+export function findSubnet(
+  { subnets }: Pick<DependencyMap, 'subnets'>,
+  addresses: readonly string[],
+): string | undefined {
   const candidates = addresses.filter((address) => IPV4_ADDRESS.test(address))
   if (subnets.length === 0 || candidates.length === 0) return undefined
   for (const subnet of subnets) {

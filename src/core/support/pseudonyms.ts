@@ -1,0 +1,220 @@
+import { findSubnet } from '../dependencies/subnets.ts'
+import { VOCABULARY } from './vocabulary.ts'
+
+/** What a replaced value is. Its pseudonym begins with this word, as in `host-2`. */
+export type NameKind =
+  | 'host'
+  | 'cluster'
+  | 'guest'
+  | 'storage'
+  | 'device'
+  | 'outlet'
+  | 'ups'
+  | 'channel'
+  | 'user'
+  | 'serial'
+  | 'id'
+  | 'name'
+
+const OWN_WORDS: ReadonlySet<string> = new Set(VOCABULARY.trim().split('\n'))
+
+const LETTER = '[\\p{L}\\p{N}\\p{M}\\p{So}]'
+const WORD = new RegExp(`${LETTER}+`, 'u')
+const STARTS_WITH_LETTER = new RegExp(`^${LETTER}`, 'u')
+/** A short number, with a unit or as part of a timestamp. A longer number may be a serial or telephone number. */
+const QUANTITY = /^(?:\d{1,5}(?:ms|[smhdwvxz]|[kmgt]i?b)?|\d\dt\d\d)$/i
+/** A guest's ID can have nine digits, and has to match the number in other fields. */
+const ENDS_BEFORE_GUEST_ID = /(?:qemu\/|lxc\/|vm:|ct:|VM |CT |container )$/
+const UNSPECIFIC_ADDRESSES: ReadonlySet<string> = new Set(['0.0.0.0', '127.0.0.1', '255.255.255.255'])
+
+/** The forms that are recognized without being registered, in the order in which they are tried. */
+const FORMS = {
+  url: /[a-z][a-z0-9+.-]{0,30}:\/\/[^\s"<>`]*[^\s"'<>`.,;:)]/iy,
+  email: /[\p{L}\p{N}._%+-]{1,64}@[\p{L}\p{N}-]+(?:\.[\p{L}\p{N}-]+)*/uy,
+  uuid: /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/iy,
+  fingerprint: /[\da-f]{2}(?::[\da-f]{2}){8,}\b/iy,
+  mac: /[\da-f]{2}([:-])[\da-f]{2}(?:\1[\da-f]{2}){4}\b(?!:[\da-f])/iy,
+  ipv4: /\d{1,3}(?:\.\d{1,3}){3}(?!\d)/y,
+  ipv6: /(?:[\da-f]{1,4}(?::[\da-f]{1,4}){7}|[\da-f]{1,4}(?::[\da-f]{1,4}){0,6}::(?:[\da-f]{1,4}(?::[\da-f]{1,4}){0,6})?)(?!\w)/iy,
+  domain: /(?:[\p{L}\p{N}][\p{L}\p{N}_-]{0,62}\.){1,12}\p{L}{2,}(?![\p{L}\p{N}])/uy,
+} as const
+
+type Form = keyof typeof FORMS | 'word'
+type Match = { readonly length: number; readonly replacement: () => string }
+
+const FORM_PATTERNS = Object.entries(FORMS) as [Form, RegExp][]
+
+/**
+ * Replaces names, addresses, serial numbers and URLs, so that a file can be posted in public. The same value always gets
+ * the same pseudonym, and different values get different ones. Pseudonyms are counted and not hashed, so the original
+ * cannot be found by guessing.
+ */
+export class Pseudonyms {
+  readonly #names = new Map<string, string>()
+  readonly #namesInLowerCase = new Map<string, string>()
+  /** The registered names by their first word, as the position of that word in the name and the name's length. */
+  readonly #shapes = new Map<string, { offset: number; length: number }[]>()
+  readonly #recognized = new Map<string, string>()
+  readonly #counts = new Map<string, number>()
+  readonly #keptNames = new Set<string>()
+  readonly #subnets: string[] = []
+
+  /** The registered names that are not replaced, because the watchdog's own messages use the same word. */
+  get keptNames(): readonly string[] {
+    return [...this.#keptNames].sort()
+  }
+
+  /**
+   * Registers names, so that each is replaced as a whole and its pseudonym says what it is. Register all names before
+   * replacing any text. Names of one call keep their alphabetical order, because decisions use it to break ties.
+   */
+  register(kind: NameKind, names: Iterable<string>): void {
+    const newNames = [...new Set(names)].filter((name) => this.#needsPseudonym(name)).sort()
+    const width = String((this.#counts.get(kind) ?? 0) + newNames.length).length
+    for (const name of newNames) {
+      const pseudonym = `${kind}-${String(this.#count(kind)).padStart(width, '0')}`
+      this.#names.set(name, pseudonym)
+      this.#namesInLowerCase.set(name.toLowerCase(), pseudonym)
+      const { 0: word, index: offset } = WORD.exec(name) as RegExpExecArray
+      const shapes = this.#shapes.get(word.toLowerCase()) ?? []
+      if (shapes.some((shape) => shape.offset === offset && shape.length === name.length)) continue
+      const longestFirst = [...shapes, { offset, length: name.length }].sort((a, b) => b.length - a.length)
+      this.#shapes.set(word.toLowerCase(), longestFirst)
+    }
+  }
+
+  /**
+   * Replaces the registered names, everything that looks like an address or a URL, and every other word that the
+   * watchdog's own messages do not use. A name that nothing has registered is therefore replaced too.
+   */
+  replace(text: string): string {
+    return this.#replace(text, (word, before) => {
+      if (isOrdinary(word) || (/^\d{1,9}$/.test(word) && ENDS_BEFORE_GUEST_ID.test(before))) return word
+      return this.#pseudonymOf('word', word)
+    })
+  }
+
+  /**
+   * Like `replace`, but keeps unknown words. It is meant for text that another program wrote, such as a journal, which
+   * would otherwise be unreadable. The result may contain names that were not registered.
+   */
+  replaceKnown(text: string): string {
+    return this.#replace(text, (word) => word)
+  }
+
+  /**
+   * Returns the pseudonym of an IPv4 subnet such as `192.168.1.5/24`. Addresses in it that are replaced afterwards stay
+   * in it, because some guards ask whether a host is reached through the gateway.
+   */
+  replaceSubnet(subnet: string): string {
+    if (!this.#subnets.includes(subnet)) this.#subnets.push(subnet)
+    return `${formatNetwork(this.#subnets.indexOf(subnet))}.0.0/16`
+  }
+
+  #needsPseudonym(name: string): boolean {
+    if (this.#names.has(name) || !WORD.test(name) || QUANTITY.test(name)) return false
+    // An address keeps its form, so that code which parses it still can.
+    if (findForm(name, 0)?.text === name) return false
+    if (!OWN_WORDS.has(name.toLowerCase())) return true
+    this.#keptNames.add(name)
+    return false
+  }
+
+  #replace(text: string, replaceWord: (word: string, before: string) => string): string {
+    const words = new RegExp(WORD, 'gu')
+    let result = ''
+    let position = 0
+    for (let found = words.exec(text); found !== null; found = words.exec(text)) {
+      const { 0: word, index } = found
+      const name = this.#matchName(text, word, index, position)
+      const form = this.#matchForm(text, index)
+      const isName = name !== undefined && name.length - name.offset >= (form?.length ?? 0)
+      const start = isName ? index - name.offset : index
+      const match = isName ? name : form
+      result += text.slice(position, start)
+      result += match?.replacement() ?? replaceWord(word, text.slice(Math.max(0, index - 10), index))
+      position = start + (match?.length ?? word.length)
+      words.lastIndex = position
+    }
+    return result + text.slice(position)
+  }
+
+  #matchName(text: string, word: string, index: number, position: number): (Match & { offset: number }) | undefined {
+    for (const { offset, length } of this.#shapes.get(word.toLowerCase()) ?? []) {
+      const [start, end] = [index - offset, index - offset + length]
+      if (start < position || end > text.length || STARTS_WITH_LETTER.test(text.slice(end, end + 2))) continue
+      const candidate = text.slice(start, end)
+      const pseudonym = this.#names.get(candidate) ?? this.#namesInLowerCase.get(candidate.toLowerCase())
+      if (pseudonym !== undefined) return { offset, length, replacement: () => pseudonym }
+    }
+    return undefined
+  }
+
+  #matchForm(text: string, index: number): Match | undefined {
+    const found = findForm(text, index)
+    if (found === undefined) return undefined
+    const value = found.form === 'url' ? found.text : found.text.toLowerCase()
+    const replacement = () => {
+      if (UNSPECIFIC_ADDRESSES.has(value) || OWN_WORDS.has(value)) return found.text
+      return this.#pseudonymOf(found.form, found.form === 'mac' ? value.replaceAll('-', ':') : value)
+    }
+    return { length: found.text.length, replacement }
+  }
+
+  #pseudonymOf(form: Form, value: string): string {
+    const pseudonym = this.#recognized.get(value) ?? this.#createPseudonym(form, value)
+    this.#recognized.set(value, pseudonym)
+    return pseudonym
+  }
+
+  #createPseudonym(form: Form, value: string): string {
+    const count = this.#count(form)
+    const index = this.#subnets.indexOf(findSubnet({ subnets: this.#subnets }, [value]) ?? '')
+    return index < 0 ? formatPseudonym(form, count) : `${formatNetwork(index)}.${count >> 8}.${count & 255}`
+  }
+
+  #count(kind: string): number {
+    const count = (this.#counts.get(kind) ?? 0) + 1
+    this.#counts.set(kind, count)
+    return count
+  }
+}
+
+function isOrdinary(word: string): boolean {
+  const lowerCase = word.toLowerCase()
+  // Messages build many plurals from the singular.
+  return QUANTITY.test(word) || OWN_WORDS.has(lowerCase) || OWN_WORDS.has(lowerCase.replace(/s$/, ''))
+}
+
+function findForm(text: string, index: number): { form: Form; text: string } | undefined {
+  for (const [form, pattern] of FORM_PATTERNS) {
+    pattern.lastIndex = index
+    const found = pattern.exec(text)
+    if (found !== null) return { form, text: found[0] }
+  }
+  return undefined
+}
+
+/** Subnets come from the shared address space of RFC 6598. */
+const formatNetwork = (index: number) => `100.${64 + index}`
+
+/** Addresses come from ranges that are reserved for tests and documentation (RFC 2544, RFC 3849 and RFC 2606). */
+function formatPseudonym(form: Form, count: number): string {
+  const bytes = [count >> 16, (count >> 8) & 255, count & 255] as const
+  switch (form) {
+    case 'ipv4':
+      return `198.${18 + bytes[0]}.${bytes[1]}.${bytes[2]}`
+    case 'ipv6':
+      return `2001:db8::${(count >> 16).toString(16)}:${(count & 0xffff).toString(16)}`
+    case 'mac':
+      return `02:00:00:${bytes.map((byte) => byte.toString(16).padStart(2, '0')).join(':')}`
+    case 'url':
+      return `https://url-${count}.invalid`
+    case 'email':
+      return `user-${count}@mail.invalid`
+    case 'domain':
+      return `domain-${count}.invalid`
+    default:
+      return `${form}-${count}`
+  }
+}
