@@ -190,7 +190,11 @@ export type ProblemRow = Pick<
   readonly remedy?: Action
 }
 
-export type TimelineRow = StatusMessage & { readonly at: string }
+export type TimelineRow = StatusMessage & {
+  readonly at: string
+  /** The earlier rows that this one replaces, oldest first. The page shows them on request. */
+  readonly folded?: readonly TimelineRow[]
+}
 
 /** The history of a problem. Its `tone`, `title` and `lines` are shown if the overview no longer lists it. */
 export type ProblemReport = Pick<ProblemRow, 'tone' | 'title' | 'link'> & {

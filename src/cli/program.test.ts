@@ -15,3 +15,16 @@ test('--help lists the commands in groups of at most ten, and docs/cli.md has th
     listed.flatMap(({ title, names }) => [`## ${title}`, ...names.map((name) => `### ${name}`)]),
   )
 })
+
+test('--help begins with the three commands that an owner needs', () => {
+  const help: string[] = []
+  buildProgram(NULL_CLI)
+    .configureOutput({ writeOut: (text) => help.push(text) })
+    .outputHelp()
+  expect(
+    help
+      .join('')
+      .split('Usage:')[0]
+      ?.match(/(?<=^ {2})\w+/gm),
+  ).toEqual(['setup', 'status', 'events'])
+})

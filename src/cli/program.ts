@@ -89,6 +89,12 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]
   ],
 }
 
+const INTRODUCTION = `Most owners need only three commands. The others are for particular tasks.
+  setup    sets the watchdog up, and \`setup act\` lets it act
+  status   shows whether everything is fine, and what to do if it is not
+  events   shows what has happened, and why
+`
+
 const EPILOGUE = `
 Most commands talk to the running watchdog over the socket in its state directory. Exit codes: docs/exit-codes.md.`
 
@@ -103,6 +109,7 @@ export function buildProgram(cli: Cli): Command {
     .option('--state-directory <directory>', 'the watchdog’s state directory; overrides the configuration')
     .option('--lab <number>', 'which lab to use, if you are running several', createIntegerParser(1, 9))
     .version(VERSION, '-V, --version')
+    .addHelpText('before', INTRODUCTION)
     .addHelpText('after', EPILOGUE)
     .showHelpAfterError('(use --help for usage)')
   for (const [title, commands] of Object.entries(COMMAND_GROUPS)) {

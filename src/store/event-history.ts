@@ -58,6 +58,11 @@ export function readEvents(database: DatabaseSync, query: EventQuery): StoredEve
   return isFollowing ? events.toReversed() : events
 }
 
+export function readEventHosts(database: DatabaseSync): string[] {
+  const rows = database.prepare('select distinct host from event where host is not null').all()
+  return rows.map(({ host }) => host as string)
+}
+
 function rowToEvent(row: Record<string, SQLOutputValue>): StoredEvent {
   const event = {
     id: row.id as number,

@@ -5,7 +5,7 @@ import { failure } from '../core/result.ts'
 import type { Snapshot } from '../core/state/types.ts'
 import { type BackupOutcome, backUpDatabase } from './backup.ts'
 import { readSnapshot } from './entities.ts'
-import { type EventQuery, readEvents } from './event-history.ts'
+import { type EventQuery, readEventHosts, readEvents } from './event-history.ts'
 import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
 import { checkSchemaSupported, loadBundledMigrations, type Migration, readSchemaVersion } from './migrate.ts'
 import { stateFilePath } from './state-directory.ts'
@@ -15,6 +15,8 @@ import type { EventsOutcome } from './store.ts'
 export type OfflineState = {
   load(): StoreResult<{ snapshot: Snapshot }>
   events(query: EventQuery): EventsOutcome
+  /** Returns the names of the hosts that have events. */
+  eventHosts(): StoreResult<{ hosts: readonly string[] }>
   backup(file: string): Promise<BackupOutcome>
   close(): void
 }
@@ -102,6 +104,7 @@ function createOfflineState(database: DatabaseSync, context: string): OfflineSta
   return {
     load: () => tryRead(() => ({ ok: true, snapshot: readSnapshot(database).snapshot })),
     events: (query) => tryRead(() => ({ ok: true, events: readEvents(database, query) })),
+    eventHosts: () => tryRead(() => ({ ok: true, hosts: readEventHosts(database) })),
     backup: (target) => backUpDatabase(database, target),
     close: () => database.close(),
   }

@@ -133,3 +133,31 @@ test('an alert about a guest shows that guest, and who acknowledged it', async (
   expect((await open(id)).guests).toMatchObject([{ name: 'app3' }])
   expect(await story(id)).toEqual(expect.arrayContaining(['app3 was killed', 'Acknowledged by anna']))
 })
+
+test('the refusals before a power cycle are folded into the latest, and those after it stand apart', async () => {
+  const { id } = await hang()
+  for (const [code, sentence] of [
+    ['refused', 'HA has not fenced it.'],
+    ['recovery-held', 'Still blocked.'],
+    ['refused', 'HA is moving guests.'],
+    ['refused', 'A backup is running.'],
+    ['cycle-begun', 'Power is cut again.'],
+    ['refused', 'It is booting.'],
+  ] as const) {
+    log(code, sentence, 'pve2')
+    await bench.advance(1_000)
+  }
+  const rows = (await open(id)).timeline.slice(STORY.length)
+  expect(rows.map(({ sentence, folded }) => [sentence, folded?.map((row) => row.sentence)])).toEqual([
+    ['Still blocked.', undefined],
+    ['A backup is running.', ['HA has not fenced it.', 'HA is moving guests.']],
+    ['Power is cut again.', undefined],
+    ['It is booting.', undefined],
+  ])
+})
+
+test('a finding about the host that is not part of its problem stays out of the story', async () => {
+  const { id } = await hang()
+  log('trouble-observed', 'Disk sdb is failing.', 'pve2')
+  expect(await story(id)).toEqual(STORY)
+})

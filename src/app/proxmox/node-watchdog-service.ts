@@ -1,6 +1,7 @@
 import type { EventCode } from '../../core/codes.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import { disarmKey } from '../../core/state/features/disarm.ts'
+import { findEventHost } from '../../core/state/node-hosts.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { createDisarmStore, DisarmService } from '../../engine/node-watchdog/disarm-service.ts'
 import type { Actions } from '../../ports/actions.ts'
@@ -42,7 +43,10 @@ export class NodeWatchdogService {
       shells: deps.shells,
       actions: deps.actions,
       state: deps.state,
-      report: (_row, sentence, kind) => deps.dispatch({ kind: 'noted', code: DISARM_EVENT_CODES[kind], sentence }),
+      report: ({ cluster, node }, sentence, kind) => {
+        const host = findEventHost(deps.state(), cluster, node)
+        deps.dispatch({ kind: 'noted', code: DISARM_EVENT_CODES[kind], sentence, host })
+      },
       reportRearmOverdue: (row, sentence) => this.#reportLeftDisarmed(row, sentence),
     })
   }

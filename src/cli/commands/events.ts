@@ -1,8 +1,8 @@
 import { Command } from 'commander'
-import type { Event } from '../../api/events.ts'
+import type { Event, EventsResponse } from '../../api/events.ts'
 import { createIntegerParser } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Client } from '../client.ts'
+import type { Client, CliFailure, Reply } from '../client.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = {
@@ -19,8 +19,8 @@ const RETRY_MS = 1_000
 
 export function eventsCommand(cli: Cli): Command {
   return new Command('events')
-    .description('show the event history')
-    .option('--host <host>', 'only for this host')
+    .description('show the event history, even while the watchdog is stopped')
+    .option('--host <host>', 'only for this host, including the disks, pools and cluster membership of its node')
     .option('--code <code>', 'only events with this code, such as cycle-begun (see docs/codes.md)')
     .option(
       '--since <time>',
@@ -46,12 +46,36 @@ async function showEvents(cli: Cli, options: Options): Promise<ExitStatus> {
   const { code, limit } = options
   const { canonicalName } = await import('../names.ts')
   const host = await canonicalName(found.client, 'host', options.host)
-  const reply = await found.client.call('events', { query: { host, code, limit, since: since.at } })
+  const query = { host, code, limit, since: since.at }
+  const live = await found.client.call('events', { query })
+  const reply = live.ok ? live : await readStoredEvents(cli, found.client, live, query)
   if (!reply.ok) return fail(cli, reply)
   for (const event of reply.value.events) printEvent(event)
   return options.follow === true
     ? followEvents(cli, found.client, { ...options, host }, reply.value.events.at(-1)?.id, printEvent)
     : 'ok'
+}
+
+/** Reads the events from the state file, for when the watchdog is stopped. */
+async function readStoredEvents(
+  cli: Cli,
+  client: Client,
+  requestFailure: CliFailure,
+  query: Pick<Options, 'host' | 'code' | 'since' | 'limit'>,
+): Promise<Reply<EventsResponse>> {
+  const { readStoppedWatchdog } = await import('../stored-state.ts')
+  const { toEventQuery, toEventsView } = await import('../../http/views/events.ts')
+  const { findName } = await import('../../core/find-name.ts')
+  const stored = readStoppedWatchdog(client, requestFailure, (state) => {
+    const known = state.eventHosts()
+    if (!known.ok) return known
+    return state.events(
+      toEventQuery({ ...query, host: query.host && (findName(known.hosts, query.host) ?? query.host) }),
+    )
+  })
+  if (!stored.ok) return stored
+  cli.terminal.err('The watchdog is not running, so the events are read from its state file.')
+  return { ok: true, value: toEventsView(stored.events) }
 }
 
 async function loadEventPrinter(cli: Cli, options: Options): Promise<(event: Event) => void> {

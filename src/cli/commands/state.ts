@@ -62,7 +62,8 @@ async function exportState(cli: Cli, file: string | undefined): Promise<ExitStat
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const reply = await found.client.call('export')
+  const live = await found.client.call('export')
+  const reply = live.ok ? live : await (await import('../stored-export.ts')).exportStoredState(cli, found.client, live)
   if (!reply.ok) return fail(cli, reply)
   const text = JSON.stringify(reply.value, null, 2)
   if (file === undefined) {

@@ -9,6 +9,7 @@ import { getDependencies } from '../dependencies/queries.ts'
 import { OUTLET_PREFIX } from '../power/arbiter.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import { getClusterFeeds } from '../state/initial.ts'
+import { nodeToHostName } from '../state/node-hosts.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import type { ProblemContext } from './types.ts'
 
@@ -25,11 +26,6 @@ export function findCheckContext(site: ProblemContext, cluster: string | undefin
 
 export function hostToNodeName({ state }: ProblemContext, cluster: string, host: string): string {
   return getClusterFeeds(state).peers[cluster]?.nodeNames?.[host] ?? host
-}
-
-function nodeToHostName({ state }: ProblemContext, cluster: string | undefined, node: string): string {
-  const names = getClusterFeeds(state).peers[cluster ?? '']?.nodeNames ?? {}
-  return Object.keys(names).find((host) => names[host] === node) ?? node
 }
 
 export function findAlertGuest(site: ProblemContext, { cluster, guest }: Labels): GuestModel | undefined {
@@ -56,7 +52,7 @@ export function listAlertHosts(site: ProblemContext, labels: Labels): readonly s
   const formerHosts = Object.entries(site.previousGuestsByCause ?? {}).flatMap(([id, guests]) =>
     id.startsWith('host/') && guests.includes(`${cluster}/${labels.guest}`) ? [id.slice('host/'.length)] : [],
   )
-  return [...listAlertNodes(site, labels).map((node) => nodeToHostName(site, cluster, node)), ...formerHosts]
+  return [...listAlertNodes(site, labels).map((node) => nodeToHostName(site.state, cluster, node)), ...formerHosts]
 }
 
 /** Returns the hosts and guests that run the service whose failure an alert reports. */

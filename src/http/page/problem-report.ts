@@ -9,7 +9,8 @@ import type { Cause, ProblemAlert, ProblemContext } from '../../core/problems/ty
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { currentClusters } from '../views/cluster-models.ts'
 import { toIsoTimestamp } from '../views/timestamps.ts'
-import { buildGuestList, listGuestEvents, MAX_SEARCHED_EVENTS, toTimelineRow } from './guests.ts'
+import { foldRefusals } from './fold-refusals.ts'
+import { buildGuestList, listGuestEvents, MAX_SEARCHED_EVENTS } from './guests.ts'
 import { buildProblemLink } from './problems.ts'
 
 const MAX_TIMELINE_ROWS = 200
@@ -45,8 +46,10 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     Math.min(...starts) - SLACK_MS,
     Math.max(state.ended ?? site.now.wallMs, ...starts) + SLACK_MS,
   ]
-  const events = await daemon.events({ sinceWallMs: fromMs, untilWallMs: toMs, limit: MAX_SEARCHED_EVENTS })
-  const unlisted = events.filter(({ code, host }) => !code.startsWith('trouble-') && host !== (cause.host ?? ''))
+  const stored = await daemon.events({ sinceWallMs: fromMs, untilWallMs: toMs, limit: MAX_SEARCHED_EVENTS })
+  // These events repeat alerts, and the problem's own alerts are listed anyway.
+  const events = stored.filter(({ code }) => !code.startsWith('trouble-'))
+  const unlisted = events.filter(({ host }) => host !== (cause.host ?? ''))
   const guestEvents = listGuestEvents(daemon, `${cause.cluster}/${cause.guest}`, unlisted)
   const guestIds = listGuestIds(
     history,
@@ -121,5 +124,5 @@ function listChanges({ site, causes, incidents }: History, all: readonly StoredE
     ] as const
     return rows.flatMap(([ms, tone, sentence]) => (ms === undefined ? [] : { at: toIsoTimestamp(ms), tone, sentence }))
   })
-  return [...events.map(toTimelineRow), ...changes]
+  return [...foldRefusals(events), ...changes]
 }

@@ -37,7 +37,25 @@ export function DatedTimeline({ entries }: { entries: readonly (Entry & { readon
 }
 
 export function SentenceTimeline({ rows }: { rows: readonly TimelineRow[] }) {
-  return <DatedTimeline entries={rows.map((row) => ({ ...row, text: <InlineText text={row.sentence} /> }))} />
+  return <DatedTimeline entries={rows.map((row) => ({ ...row, text: <RowText {...row} /> }))} />
+}
+
+function RowText({ sentence, folded }: TimelineRow) {
+  return (
+    <>
+      <InlineText text={sentence} />
+      {folded && (
+        <details>
+          <summary class="dim">Earlier reasons ({folded.length})</summary>
+          {folded.map((row, index) => (
+            <p key={index}>
+              <span class="dim">{formatClockTime(row.at)}</span> <InlineText text={row.sentence} />
+            </p>
+          ))}
+        </details>
+      )}
+    </>
+  )
 }
 
 /** Removes the probe results in parentheses from an event's message. The Events screen shows the full message. */

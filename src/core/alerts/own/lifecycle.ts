@@ -2,6 +2,7 @@ import type { AlertFacts, AlertRecord } from '../../alert-catalog/built-in-types
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { formatDurationText } from '../../format.ts'
 import { isHostTargeted } from '../../power/managed-elsewhere.ts'
+import { findEventHost } from '../../state/node-hosts.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listRequests } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
@@ -178,7 +179,16 @@ function fireAlertWhenDue(
   transitions.fired.push(buildFiringUpdate(fired, flapping ? `${description} ${FLAPPING_NOTE}` : description))
   const { kind, severity } = registered.alert
   if (kind !== 'observed') return
-  context.draft.report('trouble-observed', description, { severity: severity === 'emergency' ? 'critical' : severity })
+  context.draft.report('trouble-observed', description, {
+    severity: severity === 'emergency' ? 'critical' : severity,
+    ...toEventSubject(context, labels),
+  })
+}
+
+/** Returns the host of the node that an alert names, so that the alert's events are part of that host's history. */
+function toEventSubject(context: AlertContext, { host, cluster, node }: Labels): { readonly host?: string } {
+  const name = host ?? (node && findEventHost(context.state, cluster, node))
+  return name ? { host: name } : {}
 }
 
 const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(FLAP_COOLDOWN_MS)}.`
@@ -225,7 +235,8 @@ function resolveAlert(
   description: string,
   transitions: AlertTransitions,
 ): void {
-  if (registered.alert.kind === 'observed' && description !== '') context.draft.report('trouble-over', description)
+  if (registered.alert.kind === 'observed' && description !== '')
+    context.draft.report('trouble-over', description, toEventSubject(context, record.fired?.labels ?? {}))
   if (record.fired !== undefined) {
     transitions.ended.push(
       buildResolvedUpdate(record.fired, description, record.overSince?.wallMs ?? context.now.wallMs),

@@ -24,6 +24,25 @@ describe('observed alerts', () => {
     expect([more.all, more.events]).toEqual([[], []])
   })
 
+  test.for([
+    ['a disk', 'PveDiskFailing', 'home/pve2/sdb', 'pve2'],
+    ['a pool', 'PveZfsPoolDegraded', 'home/pve2/rpool', 'pve2'],
+    ['membership', 'PveNodeOffline', 'home/pve2', 'pve2'],
+    ['a namesake in another cluster', 'PveNodeOffline', 'office/pve2', undefined],
+    ['a whole cluster', 'PveMarginZero', 'home', undefined],
+  ] as const)('the events of an alert about %s name the right host', ([, name, subject, host]) => {
+    const rig = new Rig()
+    const events = [true, false].flatMap((holds) => {
+      const { events } = rig.change(undefined, { kind: 'observed', name, subject, holds, sentence: 'x' })
+      rig.pass(HOUR)
+      return [...events, ...rig.change().events]
+    })
+    expect(events.map((event) => [event.code, event.host])).toEqual([
+      ['trouble-observed', host],
+      ['trouble-over', host],
+    ])
+  })
+
   const stale = (rig: Rig, holds: boolean) =>
     rig.change(undefined, { kind: 'observed', name: 'PveViewStale', subject: 'home/pve2', holds, sentence: 'x' })
 
