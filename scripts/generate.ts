@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { renderGeneratedFiles } from '../src/app/configuration/render.ts'
 import { generatedDocuments } from '../src/cli/documents.ts'
 import { generateClusterRules } from './cluster-rules.ts'
+import { generateDeviceTable } from './device-table.ts'
 import { generateDashboardFiles } from './grafana/files.ts'
 import { generateHoldsDoc } from './holds-page.ts'
 import { generatePrometheusRule } from './prometheus-rule.ts'
@@ -18,6 +19,7 @@ for (const [path, content] of Object.entries({
   ...generatedDocuments(),
   ...generateDashboardFiles(),
   ...generateHoldsDoc(),
+  ...generateDeviceTable(),
   ...generateClusterRules(),
   ...generatePrometheusRule(),
 })) {

@@ -85,10 +85,12 @@ export class Pseudonyms {
 
   /**
    * Replaces the registered names, everything that looks like an address or a URL, and every other word that the
-   * watchdog's own messages do not use. A name that nothing has registered is therefore replaced too.
+   * watchdog's own messages do not use. A name that nothing has registered is therefore replaced too. `toolWords` are
+   * further words to keep, in lower case.
    */
-  replace(text: string): string {
+  replace(text: string, toolWords?: ReadonlySet<string>): string {
     return this.#replace(text, (word, before) => {
+      if (toolWords?.has(word.toLowerCase())) return word
       if (isOrdinary(word) || (/^\d{1,9}$/.test(word) && ENDS_BEFORE_GUEST_ID.test(before))) return word
       return this.#pseudonymOf('word', word)
     })
