@@ -31,6 +31,10 @@ jobs:
         run: |
           mkdir packages
           npm pack --pack-destination packages
+      - name: Take the release notes from the changelog
+        run: |
+          files="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME"
+          bin/node scripts/release-notes.ts "${GITHUB_REF_NAME#v}" "$files" > "$RUNNER_TEMP/notes.md"
       - name: Debian
         env:
           DEBFULLNAME: ${{ github.repository_owner }}
@@ -52,7 +56,7 @@ jobs:
           GH_TOKEN: ${{ secrets.GITHUB_TOKEN }}
         run: |
           (cd packages && sha256sum -- * > SHA256SUMS)
-          gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes packages/*
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" packages/*
 
   image:
     needs: tests
