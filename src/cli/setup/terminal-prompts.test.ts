@@ -1,5 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
+import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { createTerminalPrompts } from './terminal-prompts.ts'
 
@@ -21,4 +22,24 @@ test.each([
     await setImmediate()
   }
   expect(await answers).toEqual([expected, 'secret'])
+})
+
+test.each([
+  [[], [], 'Nothing is selected.'],
+  [[' '], ['3'], 'Selected: Outlet 3.'],
+  [['\x1b[B', ' '], ['4'], 'Selected: Outlet 4.'],
+])('the row under the cursor is not ticked, and %j selects %j and says so', async (keys, expected, summary) => {
+  const [input, output] = [new PassThrough(), new PassThrough()]
+  const choices = ['3', '4'].map((value) => ({ value, label: `Outlet ${value}` }))
+  const answer = createTerminalPrompts(input, output).multiselect('Which outlets?', choices, [])
+  const readScreen = () => stripVTControlCharacters(String(output.read()))
+  expect(readScreen()).toMatch(/> \[ \] Outlet 3\n.* {3}\[ \] Outlet 4\n.*Nothing is selected\./)
+  for (const key of keys) {
+    input.write(key)
+    await setImmediate()
+  }
+  output.read()
+  input.write('\r')
+  expect(await answer).toEqual(expected)
+  expect(readScreen()).toContain(summary)
 })

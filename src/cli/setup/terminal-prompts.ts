@@ -1,5 +1,7 @@
 import type { Readable, Writable } from 'node:stream'
+import { MultiSelectPrompt } from '@clack/core'
 import * as clack from '@clack/prompts'
+import { formatList } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
 import { sanitizeForTerminal, sanitizeLine } from '../text/paint.ts'
 import type { Choice, MessageStyle, Prompts } from './dialogue.ts'
@@ -52,9 +54,7 @@ export function createTerminalPrompts(
     select: (message, choices, initialValue) =>
       awaitAnswer(clack.select({ ...commonOptions(message), options: options(choices), initialValue })),
     multiselect: (message, choices, initialValues) =>
-      awaitAnswer(
-        clack.multiselect({ ...commonOptions(message), options: options(choices), initialValues, required: false }),
-      ),
+      awaitAnswer(askCheckboxes({ ...commonOptions(message), options: options(choices), initialValues })),
     print(tone, text) {
       if (tone === 'copy') return void output.write(`\n${sanitizeForTerminal(text)}\n\n`)
       const lines = text
@@ -63,4 +63,52 @@ export function createTerminalPrompts(
       printers[tone](sanitizeForTerminal(lines.join('\n')), { output })
     },
   }
+}
+
+type CheckboxQuestion = {
+  readonly input: Readable
+  readonly output: Writable & { columns?: number }
+  readonly message: string
+  readonly options: Choice[]
+  readonly initialValues: readonly string[]
+}
+
+/**
+ * Asks for any number of choices. `clack.multiselect` marks the cursor inside the checkbox, where it looks like a tick
+ * if TERM is `linux`. Here the cursor has its own column, and the selection is also stated in words.
+ */
+function askCheckboxes({ input, output, message, options, initialValues }: CheckboxQuestion) {
+  const wrapLines = (text: string) => wrap(text, (output.columns ?? 0) - GUTTER_WIDTH, '').split('\n')
+  return new MultiSelectPrompt({
+    input,
+    output,
+    options,
+    initialValues: [...initialValues],
+    render() {
+      const selected = options.filter(({ value }) => this.value?.includes(value))
+      const [firstLine, ...question] = wrapLines(message)
+      const summary = wrapLines(
+        selected.length === 0 ? 'Nothing is selected.' : `Selected: ${formatList(selected.map(({ label }) => label))}.`,
+      )
+      const frame = (lines: readonly string[]) =>
+        [
+          clack.S_BAR,
+          `${clack.symbol(this.state)}  ${firstLine}`,
+          ...[...question, ...lines].map((line) => `${clack.S_BAR}  ${line}`),
+        ].join('\n')
+      if (this.state === 'submit') return frame(summary)
+      if (this.state === 'cancel') return frame([])
+      const footer = [...summary, ...wrapLines('Up and Down move, Space selects or clears, Enter continues.')]
+      const rows = clack.limitOptions({
+        output,
+        options,
+        cursor: this.cursor,
+        columnPadding: GUTTER_WIDTH,
+        rowPadding: frame(footer).split('\n').length + 1,
+        style: (option, hasCursor) =>
+          `${hasCursor ? '>' : ' '} [${selected.includes(option) ? 'x' : ' '}] ${option.label}${option.hint ? ` (${option.hint})` : ''}`,
+      })
+      return `${frame([...rows, ...footer])}\n`
+    },
+  }).prompt()
 }
