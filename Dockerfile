@@ -17,12 +17,14 @@ RUN bin/node scripts/build.ts \
   && chmod 755 /program/bin/node-here
 
 FROM ${BASE}
-# Additional packages to install, such as `fence-agents-ipmilan git`.
+# Additional packages to install, such as `fence-agents-ipmilan git`. CA certificates are added with them, because
+# unlike Node, they have none of their own.
 ARG PACKAGES=""
 # fping has a file capability. ping has none, so that it still runs if the container drops NET_RAW. The setuid and
 # setgid bits are removed so that no program can switch users. ssh requires the user to have an entry in /etc/passwd.
 RUN apt-get update \
-  && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin openssh-client ${PACKAGES} \
+  && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin openssh-client \
+    ${PACKAGES:+ca-certificates} ${PACKAGES} \
   && find / -xdev -type f -perm /6000 -exec chmod a-s {} + \
   && { setcap -r /usr/bin/ping 2>/dev/null || true; } \
   && setcap cap_net_raw+ep /usr/bin/fping \
@@ -41,6 +43,8 @@ LABEL org.opencontainers.image.title="proxmox-watchdog" \
   org.opencontainers.image.version="${VERSION}" \
   org.opencontainers.image.revision="${COMMIT}"
 
+# The image runs in UTC unless TZ is set. This variable lets the watchdog warn of that.
+ENV container=oci
 USER 10001:10001
 VOLUME /var/lib/proxmox-watchdog
 EXPOSE 8000

@@ -1,7 +1,11 @@
 # Run `docker compose run --rm --build watchdog setup`, then `docker compose up --detach`. See docs/install.md#container.
 services:
   watchdog:
-    build: .
+    build:
+      context: .
+      args:
+        # More Debian packages, such as `git` for `images.repositories`.
+        PACKAGES: ${PACKAGES:-}
     image: proxmox-watchdog
     restart: unless-stopped
     # The watchdog turns outlets back on before it exits, which can take a while.
@@ -11,10 +15,14 @@ services:
     network_mode: host
     init: true
     read_only: true
+    # Image checks clone Git repositories here.
+    tmpfs: [/tmp]
     cap_drop: [ALL]
     cap_add: [NET_RAW]
     # These variables configure the watchdog if you do not use `setup`. See docs/configuration.md#environment.
     environment:
+      # Update windows, quiet hours and the report use UTC unless you put a line such as TZ=Europe/Berlin into `.env`.
+      TZ:
       MODE: dry-run
       KASA_PASSWORD: ${KASA_PASSWORD:-}
       # If Docker runs in a VM or an LXC container: that guest's ID, or `none` if it is on none of the hosts. See

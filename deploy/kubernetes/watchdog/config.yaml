@@ -5,6 +5,8 @@ metadata:
 data:
   # `dry-run` only reports what the watchdog would do; `act` lets it switch power.
   MODE: dry-run
+  # Update windows, quiet hours and the report use UTC unless you set a time zone.
+  # TZ: Europe/Berlin
   # A comma-separated list of NAME=ADDRESS@OUTLET, such as pve1=192.168.1.105@0,pve2=192.168.1.106@1,nas=192.168.30.10
   HOSTS: REPLACE-ME
   KASA_IP: REPLACE-ME

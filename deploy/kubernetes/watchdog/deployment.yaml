@@ -53,6 +53,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.hostIP
+          # The pod runs in UTC unless this ConfigMap sets TZ.
           envFrom:
             - configMapRef:
                 name: watchdog-config
@@ -92,7 +93,12 @@ spec:
           volumeMounts:
             - name: state
               mountPath: /var/lib/proxmox-watchdog
+            - name: tmp
+              mountPath: /tmp
       volumes:
         # The state is lost when the pod is deleted. Use overlays/watchdog-volume to keep it.
         - name: state
+          emptyDir: {}
+        # Image checks clone Git repositories here.
+        - name: tmp
           emptyDir: {}

@@ -2,6 +2,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import type { MachineFacts } from '../../config/risks/risk.ts'
+import { localTimeZone } from '../alerting/local-time.ts'
 import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
 import { defaultGateway } from '../default-gateway.ts'
 import { checkEnvironmentFile, serviceUserCanRead } from './systemd-service.ts'
@@ -19,6 +20,7 @@ export function inspectMachine(): MachineFacts {
     ownAddresses: listLocalAddresses(),
     hostName: hostname(),
     guest: detectGuestType(),
+    lacksTimeZone: process.env.container === 'oci' && !process.env.TZ && localTimeZone() === undefined,
     gateway: defaultGateway() ?? 'none',
     getFileMode: fileMode,
     isMissing,

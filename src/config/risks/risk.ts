@@ -52,6 +52,7 @@ export const RISK_CODES = [
   'file-missing',
   'state-out-of-reach',
   'environment-passed-over',
+  'time-zone-unset',
 ] as const
 export type RiskCode = (typeof RISK_CODES)[number]
 
@@ -62,6 +63,8 @@ export type MachineFacts = {
   readonly hostName?: string
   /** Whether this machine is a container or a VM. Undefined if it appears to be a physical machine. */
   readonly guest?: 'container' | 'virtual machine'
+  /** Whether this is the container image, running in UTC because nothing has set its time zone. */
+  readonly lacksTimeZone?: boolean
   /** The guest from `runsIn`, if the watchdog has looked for it in its clusters and not found it. */
   readonly unmatchedRunsIn?: string
   /** The address of the default gateway, or `none` if there is no gateway. */

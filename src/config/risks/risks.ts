@@ -32,6 +32,7 @@ import {
   worldWritableConfigRisk,
 } from './security.ts'
 import { ignoredEnvironmentLinesRisk, missingFileRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
+import { unsetTimeZoneRisk } from './time-zone.ts'
 import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionTimeRisk, shortPowerOffTimeRisk } from './timing.ts'
 import { noShutdownMethodRisk, noStartMethodRisk, ownShutdownRisk, upsWithoutHostsRisk } from './ups.ts'
 
@@ -68,6 +69,7 @@ const RULES: readonly RiskRule[] = [
   shortBootGraceRisk,
   shortPowerOffTimeRisk,
   dailyLimitTooLowRisk,
+  unsetTimeZoneRisk,
   missingSecretRisk,
   malformedSecretRisk,
   unverifiedTlsRisk,
