@@ -1,7 +1,25 @@
+import type { ClusterModel } from '../../cluster/model-types.ts'
 import { formatList } from '../../format.ts'
 import { PERSISTENT_FAILURES } from '../frame/blind-spots.ts'
 import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
 import { findNodeByName } from '../frame/subjects.ts'
+
+/** Returns the endpoints whose status request was refused because Proxmox does not accept the credentials. */
+function listRejectingEndpoints({ nodes, unreachableEndpointErrors }: ClusterModel): string[] {
+  const errors = [
+    ...Object.entries(unreachableEndpointErrors),
+    ...nodes.map(({ endpoint = '', errors }) => [endpoint, errors.status] as const),
+  ]
+  return [...new Set(errors.filter(([, error]) => error?.code === 'unauthorized').map(([endpoint]) => endpoint))]
+}
+
+const hasCurrentView = ({ viewQuality }: ClusterModel['nodes'][number]) =>
+  viewQuality === 'fresh' || viewQuality === 'no-quorum'
+
+/** A token belongs to the whole cluster. If some node still accepts it, the fault is in the nodes that do not. */
+export const isRejectedEverywhere = (model: ClusterModel) =>
+  listRejectingEndpoints(model).length > 0 &&
+  !model.nodes.some((node) => hasCurrentView(node) && node.errors.status === undefined)
 
 const apiUnreadableAlert: CheckAlert = {
   severity: 'warning',
@@ -12,7 +30,12 @@ const apiUnreadableAlert: CheckAlert = {
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
   summary: (subjectName) => `Some API requests to ${subjectName} are failing`,
-  findProblems({ model }) {
+  findProblems({ model, source }) {
+    if (isRejectedEverywhere(model)) {
+      const sentence = `Proxmox rejects the watchdog’s credentials for cluster ${source}: the API token or its user was deleted, is disabled or has expired. Power cycles, shutdowns through the API and all checks are blocked until you run: proxmox-watchdog setup proxmox --replace-token`
+      const series = listRejectingEndpoints(model).map((endpoint) => ({ endpoint, code: 'unauthorized' }))
+      return [{ subject: '', sentence, series }]
+    }
     const endpoints = Object.entries(model.unreachableEndpointErrors)
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       .map(([endpoint, { code, sentence }]) => ({
@@ -31,12 +54,14 @@ const apiUnreadableAlert: CheckAlert = {
     return [...endpoints, ...nodes]
   },
   isKnown({ model }, subject) {
+    if (isRejectedEverywhere(model)) return false
+    if (subject === '') return model.nodes.some(hasCurrentView)
     const node = findNodeByName(model, subject)
     if (node === undefined) return model.unreachableEndpointErrors[subject] === undefined
     // Resolve the alert only if the node is responding, because an unreachable node might still deny access.
-    return node.viewQuality === 'fresh' || node.viewQuality === 'no-quorum'
+    return hasCurrentView(node)
   },
-  describeResolution: (subject) => `API access to ${subject} is working again.`,
+  describeResolution: (subject, { source }) => `API access to ${subject || `cluster ${source}`} is working again.`,
 }
 
 export const apiAccess: Check = {
