@@ -47,7 +47,7 @@ export async function runNodePackageCommand(
   const { configuration } = selection
   if (subcommand !== 'remove' && configuration.nodes === undefined) {
     const sentence =
-      'The configuration has no `nodes` section. Add `nodes: {}` for the defaults; see docs/node-package.md for the settings.'
+      'The node package is not configured. Run `proxmox-watchdog setup updates` and select it; see docs/node-package.md for its settings.'
     return fail(cli, { exit: 'configuration', sentence })
   }
   const canvas = createCanvas(cli.terminal)

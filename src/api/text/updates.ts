@@ -5,7 +5,7 @@ import { formatDurationText } from './format.ts'
 
 type Tone = Exclude<PageTone, 'info'>
 
-export const UPDATES_NOT_CONFIGURED_MESSAGE = 'Host updates are not configured: add `updates: {}` to the configuration.'
+export const UPDATES_NOT_CONFIGURED_MESSAGE = 'Host updates are not configured: run `proxmox-watchdog setup updates`.'
 
 export const RUN_STATE_TONES: Record<UpdateRunResponse['state'], Tone> = {
   running: 'ok',

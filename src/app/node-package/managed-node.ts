@@ -107,7 +107,7 @@ export class ManagedNode {
   async #inspect(): Promise<Result<{ remote: RemotePackage; installed: InstalledPackage }, NodeFailure>> {
     const ssh = this.#configuredCluster()?.ssh
     if (ssh === undefined) {
-      const sentence = `SSH is not configured for ${this.name}: add \`ssh: { keyFile: PATH }\` to its cluster under \`proxmox\`.`
+      const sentence = `SSH is not configured for ${this.name}: run \`proxmox-watchdog setup updates\`.`
       return { ok: false, code: 'not-configured', sentence }
     }
     const remote = new RemotePackage(ssh, this.name)

@@ -62,7 +62,8 @@ export function createUpdateRun(
   now: Instant,
 ): Result<{ run: UpdateRun; policy: UpdatesPolicy }, CodedFailure> {
   const policy = state.policy.updates
-  if (policy === undefined) return failure('not-configured', 'Updates are not configured: add `updates: {}`.')
+  if (policy === undefined)
+    return failure('not-configured', 'Updates are not configured: run `proxmox-watchdog setup updates`.')
   const activeRun = activeUpdateRun(state)
   if (activeRun !== undefined) {
     const runLabel = activeRun.isProof ? `A ${getRunDisplayName(activeRun)}` : 'An update'
