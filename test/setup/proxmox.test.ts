@@ -215,7 +215,7 @@ describe('a second run', () => {
     const site = await SetupSite.open()
     await site.setup('proxmox', site.asRoot())
     const [files, tokens] = [site.files(), structuredClone(tokensOf(site))]
-    expect((await site.setup('proxmox', { ...site.asRoot(), replaceToken: true })).exit).toBe('ok')
+    expect((await site.setup('proxmox', site.asRoot())).exit).toBe('ok')
     expect((await site.setup('proxmox', {}, [AS_BEFORE])).output).toContain('No node has joined or left.')
     expect([site.files(), tokensOf(site)]).toEqual([files, tokens])
   })

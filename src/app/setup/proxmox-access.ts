@@ -8,6 +8,7 @@ import { asBoolean, asRow, asRows, asText, maybeText, type Row } from '../../cor
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
 const ACCOUNT_COMMENT = 'proxmox-watchdog'
+const TOKEN_PATH = '/access/users/{userid}/token/{tokenid}'
 const WATCHDOG_ROLE_PATTERN = /^ProxmoxWatchdog(?:View|Nodes|Guests|Storages|Ha)$/
 
 /** The users, roles and ACL entries of a cluster, as an administrator sees them. */
@@ -44,22 +45,47 @@ export async function createToken(
   replace: boolean,
 ): Promise<Result<{ secret: string }, CodedFailure>> {
   const [userid = '', tokenid = ''] = id.split('!')
-  const path = '/access/users/{userid}/token/{tokenid}'
   const setupRequests: ApiRequest[] = []
   if (!state.users.some((user) => user.userid === userid)) {
     setupRequests.push({ method: 'POST', path: '/access/users', params: { userid, comment: ACCOUNT_COMMENT } })
   }
-  if (replace) setupRequests.push({ method: 'DELETE', path, params: { userid, tokenid } })
+  if (replace) setupRequests.push({ method: 'DELETE', path: TOKEN_PATH, params: { userid, tokenid } })
   const prepared = await sendAllRequests(admin, setupRequests)
   if (!prepared.ok) return prepared
   const created = await admin({
     method: 'POST',
-    path,
+    path: TOKEN_PATH,
     params: { userid, tokenid, privsep: true, comment: ACCOUNT_COMMENT },
   })
   if (!created.ok) return created
   const secret = maybeText(asRow(created.data)?.value)
   return secret ? { ok: true, secret } : failure('malformed-answer', `Proxmox returned no secret for the token ${id}.`)
+}
+
+/** Deletes an API token, if it exists. */
+export async function deleteToken(admin: ApiCaller, id: string): Promise<Result<unknown, CodedFailure>> {
+  const result = await readAccessState(admin)
+  if (!result.ok || !hasToken(result.state, id)) return result
+  const [userid = '', tokenid = ''] = id.split('!')
+  return admin({ method: 'DELETE', path: TOKEN_PATH, params: { userid, tokenid } })
+}
+
+/** Gives the token `to` the ACL entries of the token `from`, and returns how many there are. */
+export async function copyTokenRoles(
+  admin: ApiCaller,
+  from: string,
+  to: string,
+): Promise<Result<{ count: number }, CodedFailure>> {
+  const result = await readAccessState(admin)
+  if (!result.ok) return result
+  const requests = result.state.acl
+    .filter(({ ugid }) => ugid === from)
+    .map(({ path, roleid, propagate }): ApiRequest => {
+      const params = { path: asText(path), roles: asText(roleid), tokens: to, propagate: asBoolean(propagate) }
+      return { method: 'PUT', path: '/access/acl', params }
+    })
+  const sent = await sendAllRequests(admin, requests)
+  return sent.ok ? { ok: true, count: requests.length } : sent
 }
 
 export async function sendAllRequests(

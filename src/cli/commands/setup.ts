@@ -10,6 +10,8 @@ Without options, setup asks for everything it needs. In a script, use the option
 Examples:
   sudo proxmox-watchdog setup
   sudo proxmox-watchdog setup power
+  sudo proxmox-watchdog setup power --replace strip
+  sudo proxmox-watchdog setup notifications --remove discord
   sudo proxmox-watchdog setup thresholds --limit storageFull --for storage=local-zfs --value 95
   sudo proxmox-watchdog setup --address 192.168.1.105 --fingerprint AB:CD:... --token-file token --channel-file webhook --skip page --yes`
 
@@ -23,6 +25,8 @@ export function setupCommand(cli: Cli): Command {
     .option('--skip <steps>', 'the steps to skip, separated by commas')
     .option('-y, --yes', 'write the changes without asking, and accept outlets that are named after their hosts')
     .option('--no-start', 'do not start or reload the watchdog')
+    .option('--remove <name>', 'remove a node, channel, heartbeat, power device or UPS; name its step too')
+    .option('--replace <name>', 'put what the step adds in the place of this node, channel, power device or UPS')
     .optionsGroup('Proxmox (up to --token-id also for `setup pbs`):')
     .option('--address <address>', 'the address of one node, including the port if it is not 8006')
     .option('--fingerprint <sha256>', 'the certificate fingerprint of the node at --address')
@@ -31,13 +35,16 @@ export function setupCommand(cli: Cli): Command {
     .option('--otp-file <file>', 'the administrator’s one-time code or recovery key')
     .option('--token-file <file>', 'an existing token: its secret, or the output of `pveum user token add`')
     .option('--token-id <user@realm!name>', 'the token to create or use; watchdog@pve!watchdog by default')
-    .option('--replace-token', 'recreate the token if it already exists and its secret is unknown')
+    .option('--replace-token', 'create a new token, switch the watchdog to it, and then delete the old one')
     .option('--revoke-privileges', 'allow revoking privileges that no feature needs')
     .option(
       '--grant-later',
       'continue even if the token lacks privileges; `proxmox role` prints the commands that grant them',
     )
-    .option('--cluster <name>', 'the name to give a new cluster in the configuration; defaults to its Proxmox name')
+    .option(
+      '--cluster <name>',
+      'the name of a new cluster, by default its Proxmox name; or the cluster for --replace-token',
+    )
     .option('--match-by-name', 'match hosts to nodes by name, even if their addresses differ')
     .option('--no-match-by-name', 'treat a host and a node with different addresses as different machines')
     .option('--remove-nodes', 'remove the nodes that have left the cluster')

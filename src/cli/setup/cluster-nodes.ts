@@ -296,6 +296,8 @@ async function offerToRemoveNode(
   currentHosts: ReadonlySet<string>,
 ): Promise<void> {
   const { dialogue, draft, options } = session
+  // `--replace` needs the entries of the old node, and removes them itself.
+  if (options.replace !== undefined) return
   const departureNotice = `${node} is no longer in cluster ${cluster}.`
   if (
     !(
@@ -319,17 +321,23 @@ async function offerToRemoveNode(
 export function removeHost(draft: ConfigurationDraft, name: string): void {
   const isHost = (entry: unknown) => entry === name
   draft.removeListEntries(['hosts'], (entry) => isRecord(entry) && entry.name === name)
-  draft.removeListEntries(['ups', 'hosts'], (entry) => isRecord(entry) && entry.host === name)
-  draft.removeListEntries(['ups', 'primary'], isHost)
-  for (const key of ['stages', 'phases']) {
-    for (const index of draft.entries(['ups', key]).keys())
-      draft.removeListEntries(['ups', key, index, 'hosts'], isHost)
-  }
+  removeFromPlan(draft, name)
   if (draft.get(['updates', 'canary', 'host']) === name) draft.remove(['updates', 'canary'])
   for (const section of ['updates', 'nodes']) {
     // When the last listed host is removed, remove the whole section, because a section without a host list would apply
     // to all hosts.
     if (isDeepStrictEqual(draft.get([section, 'hosts']), [name])) draft.remove([section])
     else draft.removeListEntries([section, 'hosts'], isHost)
+  }
+}
+
+/** Removes a host from the power failure plan. */
+export function removeFromPlan(draft: ConfigurationDraft, name: string): void {
+  const isHost = (entry: unknown) => entry === name
+  draft.removeListEntries(['ups', 'hosts'], (entry) => isRecord(entry) && entry.host === name)
+  draft.removeListEntries(['ups', 'primary'], isHost)
+  for (const key of ['stages', 'phases']) {
+    for (const index of draft.entries(['ups', key]).keys())
+      draft.removeListEntries(['ups', key, index, 'hosts'], isHost)
   }
 }

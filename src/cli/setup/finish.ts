@@ -8,9 +8,17 @@ import { decodeConfigurationFile } from '../../config/text-encoding.ts'
 import { formatList } from '../../core/format.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { SetupAbortedError } from './dialogue.ts'
-import { reconcilePrivileges } from './privileges.ts'
-import { applyConfiguration, createSessionClient, reloadAfterRollback, showInitialStatus } from './running-watchdog.ts'
+import { reconcilePrivileges, showPrivileges } from './privileges.ts'
+import { retireReplacedToken } from './retire-token.ts'
+import {
+  applyConfiguration,
+  createSessionClient,
+  reloadAfterRollback,
+  showInitialPlan,
+  showInitialStatus,
+} from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
+import { refuseToAbandonWork } from './unfinished-work.ts'
 import { buildWebUiUrl } from './web-ui.ts'
 
 /**
@@ -49,8 +57,10 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   const wasRunning = (await createSessionClient(session).call('health')).ok
   // The service may have been stopped on purpose, so ask before starting it even if there are no changes to save.
   const willStart = installation.kind === 'service' && options.start !== false && !wasRunning
+  await refuseToAbandonWork(session, finishOptions.previousConfiguration)
   if (isChanged || session.login !== undefined) showChanges(session, finishOptions.previousConfiguration)
   else dialogue.print('plain', 'The configuration is unchanged.')
+  await showPrivileges(session, finishOptions.previousConfiguration)
   if (isChanged || session.login !== undefined || willStart) {
     const startPhrase = `start the watchdog in ${session.configuration().mode} mode`
     const question =
@@ -64,6 +74,8 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
       throw new SetupAbortedError('no', 'Nothing was written.')
   }
   const revocations = await reconcilePrivileges(session, finishOptions.previousConfiguration)
+  // The watchdog may have turned an outlet off while setup waited for an answer.
+  await refuseToAbandonWork(session, finishOptions.previousConfiguration)
   if (installation.hasChanged()) {
     throw new SetupAbortedError(
       'cannotCreate',
@@ -76,6 +88,7 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   if (writeResult.exit !== 'ok') return writeResult.exit
   removePendingToken(installation, session.configuration())
   for (const revoke of revocations) await revoke()
+  const isOldTokenGone = await retireReplacedToken(session, writeResult.usesOldConfiguration === true)
 
   const configuration = session.configuration()
   if (isChanged && configuration.pair !== undefined) {
@@ -91,9 +104,11 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   )
   const hasNewUps =
     JSON.stringify(configuration.ups?.policy) !== JSON.stringify(finishOptions.previousConfiguration.ups?.policy)
-  if (finishOptions.showStatus && writeResult.isRunning && options.start !== false)
-    await showInitialStatus(session, hasNewUps)
-  return 'ok'
+  if (writeResult.isRunning && options.start !== false) {
+    if (finishOptions.showStatus) await showInitialStatus(session, hasNewUps)
+    else if (hasNewUps && configuration.ups !== undefined) await showInitialPlan(session)
+  }
+  return isOldTokenGone ? 'ok' : 'no'
 }
 
 function showChanges(session: SetupSession, before: Configuration): void {
@@ -146,7 +161,7 @@ async function writeAndApply(
   session: SetupSession,
   text: string | undefined,
   wasRunning: boolean,
-): Promise<{ exit: ExitStatus; isRunning?: boolean }> {
+): Promise<{ exit: ExitStatus; isRunning?: boolean; usesOldConfiguration?: boolean }> {
   const { dialogue, installation, options } = session
   const backup = text === undefined ? undefined : installation.commit(text)
   if (text !== undefined) {
@@ -156,7 +171,9 @@ async function writeAndApply(
     )
   }
   const shouldApply = options.start !== false && (text !== undefined || !wasRunning)
-  const applyResult = shouldApply ? await applyConfiguration(session) : ({ ok: true, isRunning: wasRunning } as const)
+  const applyResult = shouldApply
+    ? await applyConfiguration(session)
+    : ({ ok: true, isRunning: wasRunning, usesOldConfiguration: wasRunning } as const)
   if (!applyResult.ok && backup !== undefined) {
     installation.restore(backup)
     await reloadAfterRollback(session, wasRunning)
@@ -166,7 +183,11 @@ async function writeAndApply(
   const hasLogin = await createLogin(session)
   if (!applyResult.ok) dialogue.print('error', applyResult.sentence)
   return applyResult.ok
-    ? { exit: hasLogin ? 'ok' : 'state', isRunning: applyResult.isRunning }
+    ? {
+        exit: hasLogin ? 'ok' : 'state',
+        isRunning: applyResult.isRunning,
+        usesOldConfiguration: applyResult.usesOldConfiguration || (wasRunning && !applyResult.isRunning),
+      }
     : { exit: 'unavailable' }
 }
 

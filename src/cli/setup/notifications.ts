@@ -8,7 +8,8 @@ import { findUnusedName } from '../../app/setup/draft.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { composeTestMessage } from '../../core/alerts/delivery/compose.ts'
 import { formatList, stripFinalPeriod } from '../../core/format.ts'
-import type { Dialogue } from './dialogue.ts'
+import { type Dialogue, SetupAbortedError } from './dialogue.ts'
+import { removeNamedEntry, replaceInList, requireConfigured } from './removal.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 import { findLoneNode } from './updates.ts'
 
@@ -20,8 +21,11 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   const { dialogue } = session
   const { channels, heartbeats } = session.configuration().alerting
   const names = [...channels, ...heartbeats].map(({ name }) => name)
+  if (session.options.replace !== undefined)
+    return replaceChannel(session, requireConfigured('--replace', session.options.replace, names))
   if (names.length > 0)
     dialogue.print('plain', `Already set up: ${formatList(names)}. Anything you enter now will be added.`)
+  session.suggestReplacing('notifications', names)
   // A non-interactive run must provide a channel or a heartbeat, unless a channel is already configured. To set up
   // neither, a script must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
@@ -42,7 +46,52 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   await session.attempt(() => addHeartbeat(session))
 }
 
-async function addChannel(session: SetupSession, isOptional: boolean): Promise<SetupResult> {
+/** Adds and tests a channel or heartbeat, and only then removes the one that it replaces. */
+async function replaceChannel(session: SetupSession, name: string): Promise<void> {
+  const isChannel = session.configuration().alerting.channels.some((channel) => channel.name === name)
+  const added = await session.attempt(() => (isChannel ? addChannel(session, false) : addHeartbeat(session)))
+  if (added.name === undefined || added.name === name)
+    throw new SetupAbortedError('no', `No new address was entered, so ${name} was not replaced.`)
+  removeChannel(session, name, added.name)
+}
+
+/** Removes a channel or heartbeat. A `successor` takes the channel's place in the receivers and for the report. */
+export function removeChannel(session: SetupSession, name: string, successor?: string): void {
+  const { draft, dialogue } = session
+  const { channels, heartbeats } = session.configuration().alerting
+  requireConfigured(
+    '--remove',
+    name,
+    [...channels, ...heartbeats].map((entry) => entry.name),
+  )
+  const isChannel = channels.some((channel) => channel.name === name)
+  removeNamedEntry(draft, [isChannel ? 'channels' : 'heartbeats'], name)
+  if (isChannel) replaceChannelReferences(session, name, successor)
+  dialogue.print('good', successor === undefined ? `Removed ${name}.` : `${successor} replaces ${name}.`)
+  if (successor !== undefined) return
+  if (!isChannel) dialogue.print('plain', 'Pause its check at the service too, which will otherwise report a failure.')
+  else if (channels.length === 1) dialogue.print('warning', 'No channel is left, so nobody will be notified.')
+}
+
+function replaceChannelReferences(session: SetupSession, name: string, successor: string | undefined): void {
+  const { draft } = session
+  for (const [index, receiver] of draft.entries(['alerts', 'receivers']).entries()) {
+    const path = ['alerts', 'receivers', index, 'chain']
+    const readChain = () => draft.get(path) as readonly unknown[]
+    const replacement = readChain().flat().includes(successor) ? undefined : successor
+    for (const step of readChain().keys()) replaceInList(draft, [...path, step], name, replacement)
+    replaceInList(draft, path, name, replacement)
+    draft.removeListEntries(path, (step) => Array.isArray(step) && step.length === 0)
+    if (readChain().length > 0) continue
+    const remedy = `Run \`${session.command(`setup notifications --replace ${name}`)}\`, or change the receiver in the file.`
+    throw new SetupAbortedError('no', `${name} is the only channel of the receiver ${receiver.name}. ${remedy}`)
+  }
+  if (draft.get(['report', 'channel']) !== name) return
+  if (successor === undefined) draft.remove(['report', 'channel'])
+  else draft.set(['report', 'channel'], successor)
+}
+
+async function addChannel(session: SetupSession, isOptional: boolean): Promise<SetupResult<{ name?: string }>> {
   const { dialogue } = session
   const message = 'Discord webhook, Slack webhook or ntfy topic URL (Enter for other channels)'
   const input = await dialogue.secret(message, {
@@ -78,7 +127,7 @@ async function addChannel(session: SetupSession, isOptional: boolean): Promise<S
     unattendedDefault: true,
   })
   return hasArrived
-    ? { ok: true }
+    ? { ok: true, name }
     : setupFailure('The message may have gone to a different channel. Check it, or try another channel.')
 }
 
@@ -184,7 +233,7 @@ export function guessHeartbeatType({ hostname, pathname }: URL): 'healthchecks' 
     : 'url'
 }
 
-async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
+async function addHeartbeat(session: SetupSession): Promise<SetupResult<{ name?: string }>> {
   const { dialogue } = session
   const message = 'Heartbeat ping URL (Enter to skip)'
   const address = (await dialogue.secret(message, { option: 'heartbeatFile', unattendedDefault: '' })).trim()
@@ -211,7 +260,7 @@ async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
       'unavailable',
     )
   dialogue.print('good', 'The first heartbeat was accepted. Set the service to expect one every minute.')
-  return { ok: true }
+  return { ok: true, name }
 }
 
 /** Adds a named entry to a list, unless an identical entry exists from an earlier run. Returns the entry's name. */

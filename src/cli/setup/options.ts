@@ -8,6 +8,8 @@ export type SetupOptions = DeviceOptions & {
   readonly skip?: string
   readonly yes?: boolean
   readonly start?: boolean
+  readonly remove?: string
+  readonly replace?: string
 
   readonly address?: string
   readonly fingerprint?: string

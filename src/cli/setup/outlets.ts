@@ -6,6 +6,7 @@ import type { InitialDevice, InitialOutlet } from '../../config/initial.ts'
 import { sanitizeLine } from '../../core/escape.ts'
 import { formatList } from '../../core/format.ts'
 import { isRecord } from '../../core/json.ts'
+import { loadStoredState } from '../stored-state.ts'
 import { createPainter } from '../text/paint.ts'
 import { renderTable } from '../text/table.ts'
 import { type Choice, SetupAbortedError } from './dialogue.ts'
@@ -19,7 +20,7 @@ import {
 import type { SetupSession } from './session.ts'
 
 const NO_OUTLET = '(none)'
-const OUTLET_LEVELS = ['power', 'fallback'] as const
+export const OUTLET_LEVELS = ['power', 'fallback'] as const
 
 /**
  * An outlet of the discovered device that is already assigned to a host. `ref` is the host's reference to the outlet.
@@ -37,11 +38,14 @@ export async function assignOutlets(session: SetupSession, found: IdentifiedDevi
   const outlets = await askForMapping(session, found, existingAssignments)
   const assignedCount = outlets.filter(({ host }) => host !== undefined).length
   if (assignedCount + existingAssignments.length === 0) return 0
+  // The state remembers the identity and the verified outlets of a removed device by its name, so that is not reused.
+  const formerNames = Object.keys((await loadStoredState(before.stateDirectory)).pins)
   const writtenDevices = buildDeviceEntries(found, outlets).map((device) => ({
     device,
-    ...writeDevice(session, before, device, isSaved),
+    ...writeDevice(session, before, device, isSaved, formerNames),
   }))
   for (const { device, name } of writtenDevices) {
+    session.assignedDevices.add(name)
     for (const { host, outlet } of device.outlets) if (host !== undefined) await addOutlet(session, host, name, outlet)
   }
   for (const { name, outlet, ref } of existingAssignments) {
@@ -185,6 +189,7 @@ function writeDevice(
   before: Configuration,
   device: InitialDevice,
   isSaved: boolean,
+  formerNames: readonly string[],
 ): { name: string; index: number } {
   const index = indexOfDevice(before, device)
   const existingName = before.powerDevices[index]?.name
@@ -194,7 +199,10 @@ function writeDevice(
     return { name: existingName, index }
   }
   const devices = draft.entries(['powerDevices'])
-  const name = findUnusedName(device.name, (candidate) => devices.some((other) => other.name === candidate))
+  const name = findUnusedName(
+    device.name,
+    (candidate) => formerNames.includes(candidate) || devices.some((other) => other.name === candidate),
+  )
   draft.append(['powerDevices'], { name, driver: device.driver, ...toDeviceSettings(device) })
   return { name, index: devices.length }
 }
@@ -220,6 +228,12 @@ async function addOutlet(session: SetupSession, host: string, device: string, ou
     draft.entries(levelPath(level)).some((entry) => entry.device === device),
   )
   if (existingLevel !== undefined) return draft.append(levelPath(existingLevel), ref)
+  const isReplaced = (entry: unknown) => isRecord(entry) && entry.device === options.replace
+  const replacedLevel = OUTLET_LEVELS.find((level) => draft.entries(levelPath(level)).some(isReplaced))
+  if (replacedLevel !== undefined) {
+    const path = levelPath(replacedLevel)
+    return draft.set(path, [...draft.entries(path).filter((entry) => !isReplaced(entry)), ref])
+  }
   const question = `${host} is already powered by ${formatList([...new Set(primaryDevices)])}. What is the role of ${device}?`
   const flagRole = OUTLET_ROLE_CHOICES.find(({ value }) => value === options.outletRole)?.value
   const role =
@@ -262,6 +276,9 @@ async function protectOutlets(
     initialValue: inUse,
     unattendedDefault: inUse,
   })
+  const switchable = candidates.filter(({ outlet }) => !selectedIds.includes(outlet) && !isProtected(outlet))
+  if (switchable.length > 0)
+    dialogue.print('plain', `Not protected: ${formatList(switchable.map((outlet) => toOutletChoice(outlet).label))}.`)
   for (const { outlet, alias } of candidates.filter((candidate) => selectedIds.includes(candidate.outlet))) {
     const label = sanitizeLine(alias?.trim() ?? '').slice(0, 64) || undefined
     if (findEntryIndex(outlet) < 0) draft.append(path, { outlet: toOutletConfigValue(outlet), label, protected: true })

@@ -1,6 +1,9 @@
 import { REGISTRIES } from '../../app/registry.ts'
 import { parseAddress } from '../../app/setup/certificates.ts'
-import type { PowerDeviceConfiguration } from '../../config/configuration.ts'
+import type { Configuration, PowerDeviceConfiguration } from '../../config/configuration.ts'
+import { formatList } from '../../core/format.ts'
+import { isRecord } from '../../core/json.ts'
+import { outletKey } from '../../core/state/features/power.ts'
 import {
   type DeviceDiscoveryResult,
   type DeviceOptions,
@@ -9,8 +12,10 @@ import {
   loadDriver,
 } from '../discover-device.ts'
 import { discoverNetwork } from '../discover-network.ts'
+import { SetupAbortedError } from './dialogue.ts'
 import { OPTIONS_BY_OPTIONAL_STEP } from './options.ts'
-import { assignOutlets } from './outlets.ts'
+import { assignOutlets, OUTLET_LEVELS } from './outlets.ts'
+import { removeNamedEntry, requireConfigured } from './removal.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const DRIVER_LABELS: Readonly<Record<string, string>> = {
@@ -27,6 +32,10 @@ const DRIVER_LABELS: Readonly<Record<string, string>> = {
 /** Adds power devices and assigns their outlets to hosts. It only reads the devices and switches nothing. */
 export async function setUpPower(session: SetupSession): Promise<void> {
   const { dialogue } = session
+  const { replace } = session.options
+  const before = session.configuration()
+  if (replace !== undefined) requireConfigured('--replace', replace, listDeviceNames(before))
+  session.suggestReplacing('power', listDeviceNames(before))
   let mappedCount = 0
   for (;;) {
     const { hosts } = await session.attempt(() => addDevice(session))
@@ -35,7 +44,10 @@ export async function setUpPower(session: SetupSession): Promise<void> {
     if (hosts === 0 || isComplete || !dialogue.canPrompt || session.options.device !== undefined) break
     if (!(await dialogue.confirm('Some hosts have no outlet. Add another power device?', false))) break
   }
+  if (mappedCount === 0 && replace !== undefined)
+    throw new SetupAbortedError('usage', '--replace needs the address of the new device. Pass it with --device.')
   if (mappedCount === 0) return
+  removeReplacedDevices(session, before)
   dialogue.print(
     'warning',
     'Set the firmware (BIOS or UEFI) of each host to power on after AC loss. Otherwise the host will stay off when its outlet is turned back on.',
@@ -46,6 +58,64 @@ export async function setUpPower(session: SetupSession): Promise<void> {
       'The watchdog is in act mode, so it will use these outlets as soon as you save the changes.',
     )
   }
+}
+
+const listDeviceNames = ({ powerDevices }: Configuration) => powerDevices.map(({ name }) => name)
+const listOutlets = ({ hosts }: Configuration, host?: string) =>
+  hosts.filter(({ name }) => (host ?? name) === name).flatMap(({ levels }) => levels.flat())
+
+/** Removes the device named by `--replace`, and any device whose hosts have all moved to another one. */
+function removeReplacedDevices(session: SetupSession, before: Configuration): void {
+  const { dialogue, options, suggestedCommands } = session
+  const after = session.configuration()
+  const hasHosts = (configuration: Configuration, name: string) =>
+    listOutlets(configuration).some(({ device }) => device === name)
+  for (const name of listDeviceNames(before)) {
+    if (session.assignedDevices.has(name)) {
+      if (name !== options.replace) continue
+      dialogue.print('plain', `The new device has the address of ${name}, so its entry stays.`)
+      suggestedCommands.set(`devices accept ${name}`, 'accepts the new device, whose outlets must then be verified')
+    } else if (name === options.replace || (hasHosts(before, name) && !hasHosts(after, name))) {
+      removePowerDevice(session, name)
+    }
+  }
+  for (const { name } of before.hosts) {
+    const [oldKeys = [], newKeys = []] = [before, after].map((each) => listOutlets(each, name).map(outletKey))
+    if (oldKeys.some((key) => !newKeys.includes(key)) && newKeys.some((key) => !oldKeys.includes(key)))
+      suggestedCommands.set(`outlets verify ${name}`, 'tests the new outlet, which counts as not verified')
+  }
+}
+
+/** Removes a device and takes its outlets from their hosts. A host that loses its only outlet keeps its fallback. */
+export function removePowerDevice(session: SetupSession, name: string): void {
+  const { draft, dialogue } = session
+  requireConfigured('--remove', name, listDeviceNames(session.configuration()))
+  removeNamedEntry(draft, ['powerDevices'], name)
+  dialogue.print('good', `Removed ${name}.`)
+  const hostsWithoutOutlet: string[] = []
+  for (const [index, host] of draft.entries(['hosts']).entries()) {
+    const [power, fallback] = [
+      ['hosts', index, 'power'],
+      ['hosts', index, 'fallback'],
+    ]
+    const wasPrimary = draft.entries(power).some(({ device }) => device === name)
+    if (!wasPrimary && !draft.entries(fallback).some(({ device }) => device === name)) continue
+    for (const level of OUTLET_LEVELS) {
+      draft.removeListEntries(['hosts', index, level], (entry) => isRecord(entry) && entry.device === name)
+      if (draft.entries(['hosts', index, level]).length === 0) draft.remove(['hosts', index, level])
+    }
+    if (draft.get(power) !== undefined) {
+      if (wasPrimary)
+        dialogue.print('warning', `A power cycle will not stop ${host.name} while ${name} still feeds it.`)
+    } else if (draft.get(fallback) === undefined) {
+      hostsWithoutOutlet.push(String(host.name))
+    } else {
+      draft.set(power, draft.get(fallback))
+      draft.remove(fallback)
+    }
+  }
+  if (hostsWithoutOutlet.length > 0)
+    dialogue.print('warning', `${formatList(hostsWithoutOutlet)} can no longer be power-cycled.`)
 }
 
 type DeviceTarget = { readonly address: string; readonly driver: string; readonly port?: number }
@@ -70,6 +140,7 @@ async function addDevice(session: SetupSession): Promise<SetupResult<{ hosts: nu
 async function chooseSavedDevice(session: SetupSession): Promise<PowerDeviceConfiguration | undefined> {
   const { dialogue, options } = session
   const devices = session.configuration().powerDevices.filter(({ driver }) => REGISTRIES.drivers[driver]?.setup)
+  if (options.replace !== undefined && !dialogue.has('device')) return undefined
   if (devices.length === 0 || dialogue.hasAnyOption('username', 'devicePasswordFile', 'set', 'port', 'legacyPort'))
     return undefined
   if (dialogue.has('device')) {

@@ -51,14 +51,38 @@ export async function reconcilePrivileges(
   before: Configuration,
 ): Promise<(() => Promise<void>)[]> {
   const revocations: (() => Promise<void>)[] = []
-  for (const cluster of configuredClusters(session.configuration())) {
-    const name = cluster.settings.cluster
-    const previous = configuredClusters(before).find(({ settings }) => settings.cluster === name)
-    if (!session.visitedClusters.has(name) && isDeepStrictEqual(previous?.features, cluster.features)) continue
+  for (const cluster of listClustersToReconcile(session, before)) {
     const revoke = await reconcileClusterPrivileges(session, cluster)
     if (revoke !== undefined) revocations.push(revoke)
   }
   return revocations
+}
+
+function listClustersToReconcile(session: SetupSession, before: Configuration): ConfiguredCluster[] {
+  return configuredClusters(session.configuration()).filter(({ settings: { cluster: name }, features }) => {
+    const previous = configuredClusters(before).find(({ settings }) => settings.cluster === name)
+    return session.visitedClusters.has(name) || !isDeepStrictEqual(previous?.features, features)
+  })
+}
+
+/** Lists every privilege of the roles that `reconcilePrivileges` may grant. */
+export async function showPrivileges(session: SetupSession, before: Configuration): Promise<void> {
+  for (const cluster of listClustersToReconcile(session, before)) {
+    const node = await findReachableNode(session, cluster)
+    if (node === undefined) continue
+    const { auth, cluster: name } = cluster.settings
+    const roles = buildRoles({ features: cluster.features, major: node.major })
+    const lines = [
+      `The roles for ${auth.kind === 'token' ? auth.id : auth.username} in cluster ${name} grant these privileges:`,
+      ...roles.map(
+        ({ path, privileges, propagate }) => `  ${path}${propagate ? '' : ' only'}: ${privileges.join(', ')}`,
+      ),
+      ...(roles.some(({ privileges }) => privileges.includes('Sys.Console'))
+        ? ['Proxmox requires Sys.Console for changes to HA. It is a powerful privilege, so keep the secret safe.']
+        : []),
+    ]
+    session.dialogue.print('plain', lines.join('\n'))
+  }
 }
 
 /** A cluster's API token or user, and the details needed to check and change its privileges. */

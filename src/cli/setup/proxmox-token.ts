@@ -9,7 +9,7 @@ import {
 } from '../../app/setup/cluster-discovery.ts'
 import { findUnusedName } from '../../app/setup/draft.ts'
 import { readPendingToken, savePendingToken } from '../../app/setup/pending-token.ts'
-import { createToken, hasToken, parseToken, readAccessState } from '../../app/setup/proxmox-access.ts'
+import { copyTokenRoles, createToken, hasToken, parseToken, readAccessState } from '../../app/setup/proxmox-access.ts'
 import type { ProxmoxAuth } from '../../clients/proxmox/settings.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
@@ -20,6 +20,7 @@ import { type ConfirmedNode, DEFAULT_ADMINISTRATOR, logIn } from './proxmox-logi
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const DEFAULT_TOKEN_ID = 'watchdog@pve!watchdog'
+const NUMBER_SUFFIX = /-(\d+)$/
 
 type Token = { readonly id: string; readonly secret: string }
 
@@ -61,7 +62,7 @@ export async function obtainAccess(session: SetupSession, node: ConfirmedNode): 
   if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
     throw new SetupAbortedError('usage', `--token-id: expected an ID such as ${DEFAULT_TOKEN_ID}.`)
   }
-  const existingAccess = dialogue.hasAnyOption('tokenFile', 'passwordFile')
+  const existingAccess = dialogue.hasAnyOption('tokenFile', 'passwordFile', 'replaceToken')
     ? undefined
     : await tryExistingCredentials(session, node)
   if (existingAccess !== undefined) return existingAccess
@@ -71,7 +72,7 @@ export async function obtainAccess(session: SetupSession, node: ConfirmedNode): 
     showsMenu ||= password === ''
     const method = password ? 'root' : await chooseTokenMethod(session)
     if (method === 'skip') throw new StepSkippedError()
-    if (method === 'commands') await printTokenCommands(session)
+    if (method === 'commands') await printTokenCommands(session, suggestTokenId(session, node))
     if (method === 'commands' || method === 'token') return usePastedToken(session, node)
     const name =
       method === 'root'
@@ -129,16 +130,23 @@ async function tryExistingCredentials(session: SetupSession, node: ConfirmedNode
   return undefined
 }
 
-async function printTokenCommands({ dialogue, options }: SetupSession): Promise<void> {
+/** Returns the ID for a token that the user creates. A replacement needs a new name, because both exist for a while. */
+function suggestTokenId(session: SetupSession, node: ConfirmedNode): string {
+  const { tokenId, replaceToken } = session.options
+  const auth = findConfiguredCluster(session, node)?.settings.auth
+  if (replaceToken !== true || auth?.kind !== 'token' || (tokenId ?? auth.id) !== auth.id)
+    return tokenId ?? DEFAULT_TOKEN_ID
+  const [, number = 1] = NUMBER_SUFFIX.exec(auth.id) ?? []
+  return `${auth.id.replace(NUMBER_SUFFIX, '')}-${Number(number) + 1}`
+}
+
+async function printTokenCommands({ dialogue }: SetupSession, id: string): Promise<void> {
   const major = await dialogue.select('Which version of Proxmox VE do the nodes run?', [
     { value: '9', label: '9' },
     { value: '8', label: '8 or 7' },
   ])
   dialogue.print('plain', 'Run these commands as root on a node. The token secret is shown as "value" in the output.')
-  dialogue.print(
-    'copy',
-    buildAdditiveRoleCommands(options.tokenId ?? DEFAULT_TOKEN_ID, getDefaultFeatures(), Number(major)),
-  )
+  dialogue.print('copy', buildAdditiveRoleCommands(id, getDefaultFeatures(), Number(major)))
 }
 
 async function usePastedToken(session: SetupSession, node: ConfirmedNode): Promise<SetupResult<ClusterAccess>> {
@@ -149,7 +157,7 @@ async function usePastedToken(session: SetupSession, node: ConfirmedNode): Promi
     return setupFailure('That is not a valid token secret. A secret looks like 01234567-89ab-cdef-0123-456789abcdef.')
   const knownId = parsed.id ?? options.tokenId ?? (isFromFile ? DEFAULT_TOKEN_ID : undefined)
   const token = {
-    id: knownId ?? (await dialogue.text('Token ID', { initialValue: DEFAULT_TOKEN_ID })),
+    id: knownId ?? (await dialogue.text('Token ID', { initialValue: suggestTokenId(session, node) })),
     secret: parsed.secret,
   }
   if (!isTokenId(token.id)) return setupFailure(`A token ID looks like ${DEFAULT_TOKEN_ID}.`)
@@ -187,28 +195,43 @@ async function obtainTokenAsAdmin(
   const { survey } = result
   const isAccepted = async (auth: ProxmoxAuth) =>
     (await createApiCaller(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
-  const { tokenId } = session.options
+  const { tokenId, replaceToken = false } = session.options
   // Reuse a working token instead of replacing it, so that the existing configuration keeps working if the user cancels
   // setup later.
   const matchesRequestedId = (id: string | undefined) => tokenId === undefined || tokenId === id
   const configuredAuth = findConfiguredCluster(session, node, survey)?.settings.auth
   const configuredId = configuredAuth?.kind === 'token' ? configuredAuth.id : undefined
-  if (configuredAuth !== undefined && matchesRequestedId(configuredId) && (await isAccepted(configuredAuth))) {
+  if (
+    !replaceToken &&
+    configuredAuth !== undefined &&
+    matchesRequestedId(configuredId) &&
+    (await isAccepted(configuredAuth))
+  ) {
     return { ok: true, survey, auth: configuredAuth, admin }
   }
+  const replacedId = replaceToken ? configuredId : undefined
+  // The watchdog keeps its token until it has loaded the new one, so the two cannot have the same name.
+  const needsNewName = replacedId !== undefined && matchesRequestedId(replacedId)
   const pendingToken = readPendingToken(session.installation)
   const isUsable =
     pendingToken?.cluster === survey.name &&
-    matchesRequestedId(pendingToken.id) &&
+    pendingToken.id !== replacedId &&
+    (needsNewName || matchesRequestedId(pendingToken.id)) &&
     (await isAccepted(toTokenAuth(pendingToken)))
   if (isUsable) session.dialogue.print('good', `Continuing with the token ${pendingToken.id} from the previous run.`)
   const tokenResult = isUsable
     ? { ok: true as const, token: pendingToken }
-    : await createOrReplaceToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID)
+    : await createOrReplaceToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID, needsNewName)
   if (!tokenResult.ok) return tokenResult
   const { token } = tokenResult
   savePendingToken(session.installation, { ...token, cluster: survey.name, fingerprint: node.fingerprint })
-  const grantResult = await grantAsAdministrator(session, admin, token.id, getDefaultFeatures(), survey.major)
+  // The old token may have roles that its owner chose. The new token of the same user gets those instead of ours.
+  const isSameUser = replacedId !== undefined && replacedId.split('!')[0] === token.id.split('!')[0]
+  const copied = isSameUser ? await copyTokenRoles(admin.call, replacedId, token.id) : ({ ok: true, count: 0 } as const)
+  const grantResult =
+    copied.ok && copied.count === 0
+      ? await grantAsAdministrator(session, admin, token.id, getDefaultFeatures(), survey.major)
+      : copied
   if (!grantResult.ok) return adminErrorToSetupFailure(admin, grantResult)
   const accessResult = await tryToken(session, node, token)
   return accessResult.ok ? { ...accessResult, admin } : accessResult
@@ -218,13 +241,16 @@ async function createOrReplaceToken(
   session: SetupSession,
   admin: AdminSession,
   requestedId: string,
+  needsNewName: boolean,
 ): Promise<SetupResult<{ token: Token }>> {
   const { dialogue } = session
   const result = await readAccessState(admin.call)
   if (!result.ok) return adminErrorToSetupFailure(admin, result)
-  const freeId = findUnusedName(requestedId, (id) => hasToken(result.state, id))
+  const freeId = findUnusedName(needsNewName ? requestedId.replace(NUMBER_SUFFIX, '') : requestedId, (id) =>
+    hasToken(result.state, id),
+  )
   const existsMessage = `The token ${requestedId} already exists, and Proxmox cannot show its secret again.`
-  let method = freeId === requestedId ? 'new' : dialogue.consumeOption('replaceToken') ? 'replace' : undefined
+  let method = needsNewName || freeId === requestedId ? 'new' : dialogue.has('replaceToken') ? 'replace' : undefined
   if (method === undefined && !dialogue.canPrompt) {
     const remedy = `Pass the secret with --token-file, create another token with --token-id '${freeId}', or pass --replace-token.`
     throw new SetupAbortedError('usage', `${existsMessage} ${remedy}`)

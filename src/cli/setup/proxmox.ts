@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured-clusters.ts'
+import { fetchCertificate } from '../../app/setup/certificates.ts'
 import {
   createApiCaller,
   type DiscoveredCluster,
@@ -12,19 +13,49 @@ import { entryName, isNetworkAddress } from '../../config/values.ts'
 import { formatCount, formatList } from '../../core/format.ts'
 import { buildHostEntry, type ConnectedCluster, synchronizeNodes } from './cluster-nodes.ts'
 import { SetupAbortedError, splitList } from './dialogue.ts'
-import { confirmNode } from './proxmox-login.ts'
+import { type ConfirmedNode, confirmNode } from './proxmox-login.ts'
 import { findConfiguredCluster, obtainAccess } from './proxmox-token.ts'
 import { type SetupSession, setupFailure } from './session.ts'
+
+const VERSION_REQUEST = { method: 'GET', path: '/version' } as const
 
 /** Connects to a new cluster, or updates the node lists of the clusters that are already configured. */
 export async function setUpProxmox(session: SetupSession): Promise<void> {
   const { dialogue } = session
   const clusters = dialogue.has('address') ? [] : configuredClusters(session.configuration())
+  if (clusters.length > 0 && dialogue.has('replaceToken'))
+    return importCluster(session, await connect(session, await findTrustedNode(await chooseCluster(session, clusters))))
   for (const cluster of clusters) {
     await importCluster(session, (await reconnect(session, cluster)) ?? (await connect(session)))
   }
   if (clusters.length === 0) await importCluster(session, await connect(session))
   else dialogue.print('plain', `To add another cluster, run: ${session.command('setup proxmox --address ADDRESS')}`)
+}
+
+async function chooseCluster({ dialogue }: SetupSession, clusters: readonly ConfiguredCluster[]) {
+  if (clusters.length === 1 && !dialogue.has('cluster')) return clusters[0]
+  const choices = clusters.map(({ settings }) => ({ value: settings.cluster, label: settings.cluster }))
+  const name = await dialogue.select('Which cluster needs a new token?', choices, { option: 'cluster' })
+  return clusters.find(({ settings }) => settings.cluster === name)
+}
+
+/** Returns a node that the configured TLS settings trust. A node that rejects the token has passed that check too. */
+async function findTrustedNode(cluster: ConfiguredCluster | undefined): Promise<ConfirmedNode | undefined> {
+  if (cluster === undefined) return undefined
+  const { settings } = cluster
+  const results = await Promise.all(
+    settings.endpoints.map(async ({ url, tls = settings.tls }) => {
+      const read = await discoverCluster(createApiCaller({ url, tls }, settings.auth))
+      // Prefer the node that sees the most members, because one that has left the cluster may still respond.
+      const rank = read.ok ? 1 + read.survey.nodes.length : Number(read.code === 'unauthorized')
+      return { endpoint: { url, tls }, rank }
+    }),
+  )
+  const [best] = results.filter(({ rank }) => rank > 0).sort((a, b) => b.rank - a.rank)
+  if (best === undefined) return undefined
+  const found = await fetchCertificate(best.endpoint.url)
+  if (!found.ok) return undefined
+  return { endpoint: best.endpoint, fingerprint: found.certificate.fingerprint256, isPublic: found.isTrusted }
 }
 
 async function importCluster(session: SetupSession, cluster: ConnectedCluster): Promise<void> {
@@ -61,11 +92,12 @@ async function reconnect(
   return undefined
 }
 
-async function connect(session: SetupSession): Promise<ConnectedCluster> {
+async function connect(session: SetupSession, trustedNode?: ConfirmedNode): Promise<ConnectedCluster> {
   const { draft, options } = session
-  const node = await session.attempt(() => confirmNode(session))
+  const node = trustedNode ?? (await session.attempt(() => confirmNode(session)))
   const { survey, auth, token, admin } = await obtainAccess(session, node)
-  const existingName = findConfiguredCluster(session, node, survey)?.settings.cluster
+  const existing = findConfiguredCluster(session, node, survey)?.settings
+  const existingName = existing?.cluster
   const names = session.configuration().proxmox.map(({ cluster }) => cluster)
   const name = existingName ?? findUnusedName(options.cluster ?? survey.name, (candidate) => names.includes(candidate))
   if (!entryName().safeParse(name).success) {
@@ -74,6 +106,15 @@ async function connect(session: SetupSession): Promise<ConnectedCluster> {
   if (admin !== undefined) session.adminSessions.set(name, admin)
   const tokenEntry = token && { id: token.id, secret: session.storeSecret(`${name}-token`, token.secret) }
   if (existingName !== undefined && tokenEntry !== undefined) {
+    if (options.replaceToken === true && existing?.auth.kind === 'token') {
+      const { id } = existing.auth
+      if (id !== tokenEntry.id) session.replacedToken = { cluster: name, id }
+      else if (admin === undefined && (await createApiCaller(node.endpoint, existing.auth)(VERSION_REQUEST)).ok)
+        throw new SetupAbortedError(
+          'usage',
+          `The token ${id} is the one that the watchdog already uses. Create a new one.`,
+        )
+    }
     draft.set(['proxmox', names.indexOf(name), 'token'], tokenEntry)
     draft.remove(['proxmox', names.indexOf(name), 'login'])
   }

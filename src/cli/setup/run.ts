@@ -12,22 +12,27 @@ import { turnOffDryRun } from './act-mode.ts'
 import { listUnwatchedStorages, setUpBackupServer } from './backup-server.ts'
 import { Dialogue, type Prompts, SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { type FinishOptions, finishSetup } from './finish.ts'
-import { setUpNotifications } from './notifications.ts'
+import { removeChannel, setUpNotifications } from './notifications.ts'
 import { OPTIONS_BY_OPTIONAL_STEP, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
 import { chooseOwnGuest } from './own-guest.ts'
-import { setUpPower } from './power.ts'
+import { removePowerDevice, setUpPower } from './power.ts'
 import { askForHosts, chooseClusterOptions, markLocalHost, setUpProxmox } from './proxmox.ts'
+import { removeNode, replaceNode } from './replace-node.ts'
 import { suggestServiceInstall } from './service-commands.ts'
 import { type SetupEnvironment, SetupSession } from './session.ts'
 import { setUpThresholds } from './thresholds.ts'
 import { findLoneNode, setUpUpdates } from './updates.ts'
-import { setUpUps } from './ups.ts'
+import { removeUps, setUpUps } from './ups.ts'
 import { chooseFreePort, setPageUrl, setUpWebUi } from './web-ui.ts'
 
 const STEP_DEFINITIONS: Readonly<
   Record<SetupStep, readonly [title: string, run: (session: SetupSession, isAlone: boolean) => Promise<void>]>
 > = {
-  proxmox: ['Proxmox', setUpProxmox],
+  proxmox: [
+    'Proxmox',
+    (session) =>
+      session.options.replace === undefined ? setUpProxmox(session) : replaceNode(session, session.options.replace),
+  ],
   notifications: ['Notifications', setUpNotifications],
   power: ['Power', setUpPower],
   ups: ['UPS', setUpUps],
@@ -39,6 +44,14 @@ const STEP_DEFINITIONS: Readonly<
   ],
   page: ['Web page', setUpWebUi],
   thresholds: ['Thresholds', setUpThresholds],
+}
+
+/** What `--remove` does in each step that accepts it. These steps also accept `--replace`. */
+const REMOVERS: Readonly<Partial<Record<SetupStep | 'act', (session: SetupSession, name: string) => void>>> = {
+  proxmox: removeNode,
+  notifications: removeChannel,
+  power: removePowerDevice,
+  ups: removeUps,
 }
 
 const DISCOVERY_TIMEOUT_MS = 3_000
@@ -61,6 +74,8 @@ export async function runSetup(
   if (unknownStep !== undefined) {
     return fail(cli, { exit: 'usage', sentence: `--skip ${unknownStep}: expected one of ${SETUP_STEPS.join(', ')}.` })
   }
+  const conflict = findOptionConflict(onlyStep, options, skippedSteps)
+  if (conflict !== undefined) return fail(cli, { exit: 'usage', sentence: conflict })
   const found = findInstallation(cli.globalOptions().config, cli.env)
   if (!found.ok) return fail(cli, { exit: 'noPermission', sentence: found.sentence })
   const { installation } = found
@@ -127,6 +142,22 @@ export async function runSetup(
   }
 }
 
+/** Explains why an option that takes something away would have no effect in this run. */
+function findOptionConflict(
+  onlyStep: SetupStep | 'act' | undefined,
+  { remove, replace, replaceToken }: SetupOptions,
+  skippedSteps: readonly string[],
+): string | undefined {
+  if (replaceToken && ((onlyStep ?? 'proxmox') !== 'proxmox' || skippedSteps.includes('proxmox')))
+    return '--replace-token replaces the token of a Proxmox VE cluster. Run: proxmox-watchdog setup proxmox --replace-token'
+  if (remove === undefined && replace === undefined) return undefined
+  if (remove !== undefined && (replace !== undefined || replaceToken))
+    return '--remove cannot be combined with --replace or --replace-token.'
+  if (onlyStep !== undefined && REMOVERS[onlyStep] !== undefined && !skippedSteps.includes(onlyStep)) return undefined
+  const flag = remove === undefined ? '--replace' : '--remove'
+  return `${flag} needs one of the steps ${Object.keys(REMOVERS).join(', ')}, as in: setup power ${flag} strip`
+}
+
 async function runWizard(
   session: SetupSession,
   steps: readonly SetupStep[],
@@ -150,6 +181,11 @@ async function runWizard(
       showStatus: false,
       runUninterrupted,
     })
+  }
+  if (onlyStep !== undefined && options.remove !== undefined) {
+    REMOVERS[onlyStep]?.(session, options.remove)
+    const display = { showPageUrl: false, showStatus: false }
+    return finishSetup(session, { previousConfiguration, confirmByDefault: true, ...display, runUninterrupted })
   }
   const isNew = installation.original === undefined
   if (dialogue.canPrompt)
@@ -175,7 +211,7 @@ async function runWizard(
     previousConfiguration,
     confirmByDefault: true,
     showPageUrl: isNew || steps.includes('page'),
-    showStatus: true,
+    showStatus: isNew || onlyStep === undefined,
     runUninterrupted,
   })
 }

@@ -29,7 +29,9 @@ export async function fetchRunningState(session: SetupSession): Promise<State | 
  * Reloads or restarts the watchdog to apply the saved configuration. `isRunning` is false if the user must start the
  * watchdog manually.
  */
-export async function applyConfiguration(session: SetupSession): Promise<Result<{ isRunning: boolean }>> {
+export async function applyConfiguration(
+  session: SetupSession,
+): Promise<Result<{ isRunning: boolean; usesOldConfiguration?: boolean }>> {
   const { dialogue, installation } = session
   const { kind } = installation
   const reloadReply = await createSessionClient(session).call('reload', { timeoutMs: 120_000 })
@@ -45,7 +47,7 @@ export async function applyConfiguration(session: SetupSession): Promise<Result<
       ? 'Some changes require a restart. Restart the watchdog with'
       : 'Start the watchdog with'
     dialogue.print('warning', `${instruction}: ${startCommand}`)
-    return { ok: true, isRunning: reloadReply.ok }
+    return { ok: true, isRunning: reloadReply.ok, usesOldConfiguration: reloadReply.ok }
   }
   const isEnabled = reloadReply.ok || (await systemctl('enable'))
   if (!isEnabled || !(await systemctl('restart'))) {

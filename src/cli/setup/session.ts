@@ -64,12 +64,16 @@ export class SetupSession {
    * have not changed.
    */
   readonly visitedClusters = new Set<string>()
+  /** The power devices whose outlets this run has assigned. */
+  readonly assignedDevices = new Set<string>()
   /** The commands to suggest at the end, each with its purpose. */
   readonly suggestedCommands = new Map<string, string>()
   /** The host on which `setup` is running, either directly or inside a guest. */
   localHostName: string | undefined
   /** The web UI account to create when the changes are saved. */
   login: { readonly name: string; readonly password: string } | undefined
+  /** The token to delete once the watchdog uses its replacement. */
+  replacedToken: { readonly cluster: string; readonly id: string } | undefined
   #lastLoad: { readonly text: string; readonly result: LoadResult } | undefined
 
   constructor(
@@ -131,6 +135,16 @@ export class SetupSession {
   /** Stores a secret and returns the `{ file }` reference to put in the configuration. */
   storeSecret(name: string, secret: string): { readonly file: string } {
     return { file: this.installation.addFile(name, secret) }
+  }
+
+  /** Tells a person at the terminal how to replace or remove what a step has set up before. */
+  suggestReplacing(step: string, names: readonly string[]): void {
+    if (!this.dialogue.canPrompt || names.length === 0 || this.options.replace !== undefined) return
+    const command = this.command(`setup ${step} --replace NAME`)
+    this.dialogue.print(
+      'plain',
+      `To replace ${names.join(' or ')}, run \`${command}\`. To remove it, pass --remove NAME.`,
+    )
   }
 
   /** Returns the command line that the user must type to run proxmox-watchdog with `args` on this installation. */

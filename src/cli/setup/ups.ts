@@ -10,8 +10,10 @@ import type { State } from '../../core/state/types.ts'
 import { explainOrder, withOrderedStages } from '../../core/ups/order.ts'
 import { findRemaining } from '../../core/ups/remaining.ts'
 import { estimateStayingHostsMs } from '../../core/ups/timing/budget.ts'
-import { StepSkippedError, splitList } from './dialogue.ts'
+import { removeFromPlan } from './cluster-nodes.ts'
+import { SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { OPTIONS_BY_OPTIONAL_STEP } from './options.ts'
+import { removeNamedEntry, replaceInList, requireConfigured } from './removal.ts'
 import { fetchRunningState } from './running-watchdog.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
@@ -23,7 +25,13 @@ const MIN_HOSTSYNC_S = 300
 export async function setUpUps(session: SetupSession): Promise<void> {
   const { dialogue } = session
   const isFirstPlan = listUpsHosts(session.draft).length === 0
+  const { replace } = session.options
+  const existingNames = listUnitNames(session)
+  if (replace !== undefined) requireConfigured('--replace', replace, existingNames)
+  session.suggestReplacing('ups', existingNames)
   const { name } = await session.attempt(() => addUpsUnit(session))
+  if (replace === name) dialogue.print('plain', `The new UPS has the address and name of ${name}, so its entry stays.`)
+  else if (replace !== undefined) removeUps(session, replace, name)
   if (listClusterHosts(session).length === 0) {
     const sentence = 'The UPS will only be monitored. To shut down hosts during a power failure, set up Proxmox first.'
     return dialogue.print('warning', sentence)
@@ -38,6 +46,24 @@ export async function setUpUps(session: SetupSession): Promise<void> {
   }
   await session.attempt(() => askForMacAddresses(session))
   if (mayStopWithHost(session, state)) showPrimarySettings(session, name, state)
+}
+
+const listUnitNames = (session: SetupSession) => session.configuration().ups?.units.map(({ name }) => name) ?? []
+
+/** Removes a UPS. Its hosts move to the `successor`. Without one, hosts that have no other UPS leave the plan. */
+export function removeUps(session: SetupSession, name: string, successor?: string): void {
+  const { draft, dialogue } = session
+  const names = listUnitNames(session)
+  requireConfigured('--remove', name, names)
+  removeNamedEntry(draft, ['ups', 'units'], name)
+  for (const index of draft.entries(['ups', 'hosts']).keys())
+    replaceInList(draft, ['ups', 'hosts', index, 'units'], name, successor)
+  const unpoweredHosts = listUpsHosts(draft).filter((host) => listHostUpsUnits(draft, host).length === 0)
+  for (const host of unpoweredHosts) removeFromPlan(draft, host)
+  if (names.length === 1) draft.remove(['ups'])
+  dialogue.print('good', successor === undefined ? `Removed ${name}.` : `${successor} replaces ${name}.`)
+  if (unpoweredHosts.length > 0)
+    dialogue.print('warning', `${formatList(unpoweredHosts)} will no longer be shut down during a power failure.`)
 }
 
 /** Reports whether the watchdog runs on one of the hosts, or may do so because it has not been started yet. */
@@ -146,6 +172,8 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
       : formatProxmoxUrl({ host: saved.server, port: saved.port }).replace('https://', ''))
   const unattendedDefault = isRequested ? (units.length === 1 ? initialValue : undefined) : ''
   const input = await dialogue.text(message, { option: 'ups', initialValue, unattendedDefault })
+  if (input === '' && session.options.replace !== undefined)
+    throw new SetupAbortedError('usage', '--replace needs the address of the new UPS. Pass it with --ups.')
   if (input === '') throw new StepSkippedError()
   const address = parseAddress(input)
   if (address === undefined)

@@ -1,0 +1,180 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { ConfigurationDraft } from '../../src/app/setup/draft.ts'
+import type { Path } from '../../src/config/path.ts'
+import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
+import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
+import { LAB_CREDENTIALS, LAB_ROOT } from '../../src/lab/servers/index.ts'
+import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
+import { CANCEL, ENTER, SetupSite } from './site.ts'
+
+const OLD_STRIP = { name: 'old', driver: 'tasmota', address: '127.0.0.9' }
+const OLD_UPS = { name: 'old', server: '127.0.0.9', upsName: 'ups' }
+const WEBHOOK = { type: 'webhook', url: { env: 'WEBHOOK' } }
+const names = (entries: { name: string }[]) => entries.map(({ name }) => name)
+const tokenNames = (site: SetupSite) => [...site.access.users.get('watchdog@pve').tokens.keys()]
+
+/** Sets up a cluster, and then edits the configuration by hand. */
+async function connected(...edits: [Path, unknown][]): Promise<SetupSite> {
+  const site = await SetupSite.open()
+  expect((await site.setup('proxmox', site.asRoot())).exit).toBe('ok')
+  const draft = new ConfigurationDraft(site.text())
+  for (const [path, value] of edits) draft.set(path, value)
+  writeFileSync(site.file, draft.text())
+  return site
+}
+
+describe('--replace-token', () => {
+  const replacing = (site: SetupSite) => ({ replaceToken: true, passwordFile: site.secret(LAB_ROOT.password) })
+
+  test('the old token works until the new one is saved, and a cancelled run is continued', async () => {
+    const site = await connected()
+    const first = await site.setup('proxmox', replacing(site), [
+      ['Which of these apply', ENTER],
+      ['Save these changes', CANCEL],
+    ])
+    expect(first.exit).toBe('interrupted')
+    expect(tokenNames(site)).toEqual(['watchdog', 'watchdog-2'])
+    expect((await site.check()).ok).toBe(true)
+    expect((await site.setup('proxmox', { ...replacing(site), yes: true })).exit).toBe('ok')
+    expect(tokenNames(site)).toEqual(['watchdog-2'])
+    expect((await site.check()).ok).toBe(true)
+  })
+
+  test('a deleted token is replaced without asking for an address', async () => {
+    const site = await connected()
+    site.access.users.get('watchdog@pve').tokens.clear()
+    expect((await site.setup('proxmox', { ...replacing(site), yes: true })).exit).toBe('ok')
+    expect((await site.check()).ok).toBe(true)
+  })
+
+  test('the token that is in use does not count as a new one', async () => {
+    const site = await connected()
+    const tokenFile = site.written().proxmox[0].token.secret.file
+    expect((await site.setup('proxmox', { replaceToken: true, tokenFile, yes: true })).exit).toBe('usage')
+  })
+})
+
+test('the review lists Sys.Console before it is granted', async () => {
+  const site = await connected()
+  const { upsd } = site.lab.state()
+  const options = { ups: `${upsd.address}:${upsd.port}`, passwordFile: site.secret(LAB_ROOT.password) }
+  const { exit, output } = await site.setup('ups', options)
+  expect(exit).toBe('usage')
+  expect(output).toMatch(/\/ only: .*Sys\.Console/)
+})
+
+describe('a power device', () => {
+  const withOldStrip = () =>
+    connected([['powerDevices'], [OLD_STRIP]], [['hosts', 0, 'power'], [{ device: 'old', outlet: 1 }]])
+
+  test.each([{ replace: 'old' }, { outletRole: 'replace' }])('is gone after %o', async (option) => {
+    const site = await withOldStrip()
+    const strip = site.lab.strip('strip')
+    const { exit, output } = await site.setup('power', {
+      ...option,
+      device: `${strip.address}:${strip.ports.klap}`,
+      username: LAB_CREDENTIALS.username,
+      devicePasswordFile: site.secret(LAB_CREDENTIALS.password),
+      outlet: ['pve1=0'],
+      yes: true,
+    })
+    expect(exit, output).toBe('ok')
+    expect(names(site.written().powerDevices)).toEqual(['strip'])
+    expect(site.written().hosts[0].power).toEqual([{ device: 'strip', outlet: 0 }])
+    expect(output).toContain('outlets verify pve1')
+  })
+
+  test('leaves its host to the fallback when it is removed', async () => {
+    const site = await connected(
+      [['powerDevices'], [OLD_STRIP, { ...OLD_STRIP, name: 'other', address: '127.0.0.8' }]],
+      [['hosts', 0, 'power'], [{ device: 'old', outlet: 1 }]],
+      [['hosts', 0, 'fallback'], [{ device: 'other', outlet: 1 }]],
+    )
+    expect((await site.setup('power', { remove: 'old', yes: true })).exit).toBe('ok')
+    expect(site.written().hosts[0].power).toEqual([{ device: 'other', outlet: 1 }])
+    expect(site.written().hosts[0].fallback).toBeUndefined()
+  })
+
+  test.each([
+    ['power', 'old'],
+    ['proxmox', 'pve1'],
+  ] as const)('keeps setup %s from removing %s once an outlet is off', async (step, remove) => {
+    const site = await withOldStrip()
+    const before = site.text()
+    const turnOff = () => {
+      const times = { offAtWallMs: 0, offAtMonoMs: 0, holdMs: 10_000, bootId: 'boot' }
+      const outlet = { operation: 'i-a-1', target: 'pve1', device: 'old', outlet: '1', reason: 'down' }
+      mkdirSync(join(site.folder, 'state'), { recursive: true })
+      openBreadcrumbFolder(join(site.folder, 'state')).put({ ...outlet, ...times })
+      return true
+    }
+    const { exit, output } = await site.setup(step, { remove }, [['Save these changes', turnOff]])
+    expect([exit, site.text()]).toEqual(['no', before])
+    expect(output).toContain('has turned off old/1')
+  })
+
+  test('is not removed while the state is unreadable', async () => {
+    const site = await withOldStrip()
+    mkdirSync(join(site.folder, 'state'), { recursive: true })
+    writeFileSync(join(site.folder, 'state/state.sqlite'), 'damaged')
+    expect((await site.setup('power', { remove: 'old', yes: true })).exit).toBe('state')
+  })
+})
+
+test('a UPS hands its hosts to its replacement, and the plan goes with the last UPS', async () => {
+  const site = await connected([['ups'], { units: [OLD_UPS], hosts: [{ host: 'pve1', units: ['old'] }] }])
+  const { upsd } = site.lab.state()
+  const options = { replace: 'old', ups: `${upsd.address}:${upsd.port}`, grantLater: true, yes: true }
+  expect((await site.setup('ups', options)).exit).toBe('ok')
+  const [unit, other] = names(site.written().ups.units)
+  expect([site.written().ups.hosts[0], other]).toEqual([{ host: 'pve1', units: [unit] }, undefined])
+  expect((await site.setup('ups', { remove: unit, yes: true })).exit).toBe('ok')
+  expect(site.written().ups).toBeUndefined()
+})
+
+test('a channel hands its receivers and the report to its replacement, and no receiver is left empty', async () => {
+  const site = await connected(
+    [['channels'], ['old', 'other'].map((name) => ({ name, ...WEBHOOK }))],
+    [['alerts'], { receivers: [{ name: 'me', chain: [['old'], 'other'] }] }],
+    [['report'], { weekly: true, channel: 'old' }],
+  )
+  const discord = new DiscordEmulator()
+  const server = await ChannelServer.open(discord)
+  onTestFinished(() => server.stop())
+  const channelFile = site.secret(server.url + discord.path)
+  expect((await site.setup('notifications', { replace: 'old', channelFile, yes: true })).exit).toBe('ok')
+  expect((await site.setup('notifications', { remove: 'other', yes: true })).exit).toBe('ok')
+  expect(site.written()).toMatchObject({
+    channels: [{ name: 'discord' }],
+    alerts: { receivers: [{ chain: [['discord']] }] },
+    report: { channel: 'discord' },
+  })
+  expect((await site.setup('notifications', { remove: 'discord', yes: true })).output).toContain('the only channel')
+})
+
+test('a node is removed with its endpoint, and a new node takes the place of an old one', async () => {
+  const site = await connected(
+    [['powerDevices'], [OLD_STRIP]],
+    [['hosts', 4], { name: 'pve9', address: '127.0.0.7', cluster: 'lab', power: [{ device: 'old', outlet: 1 }] }],
+    [['ups'], { units: [OLD_UPS], hosts: [{ host: 'pve9', units: ['old'], mac: 'bc:24:11:00:00:01' }] }],
+    [['ups', 'primary'], ['pve9']],
+  )
+  expect((await site.setup('proxmox', { remove: 'pve4', grantLater: true, yes: true })).exit).toBe('ok')
+  expect(site.text()).not.toContain('pve4')
+  const options = { replace: 'pve9', grantLater: true, yes: true }
+  expect((await site.setup('proxmox', options, [['the same outlets', true]])).exit).toBe('ok')
+  expect(site.text()).not.toMatch(/pve9|bc:24/)
+  expect(site.written().hosts[3]).toMatchObject({ name: 'pve4', power: [{ device: 'old', outlet: 1 }] })
+  expect(site.written().ups).toMatchObject({ hosts: [{ host: 'pve4' }], primary: ['pve4'] })
+})
+
+test('an unknown name, or a step that removes nothing, is a usage error', async () => {
+  const site = await connected()
+  for (const step of [undefined, 'page', 'power', 'ups', 'notifications', 'proxmox'] as const) {
+    for (const option of ['remove', 'replace'])
+      expect((await site.setup(step, { [option]: 'typo', yes: true })).exit).toBe('usage')
+  }
+  expect((await site.setup('pbs', { replaceToken: true })).output).toContain('setup proxmox --replace-token')
+})
