@@ -65,6 +65,7 @@ if (unknownNames.length > 0) {
 await addFpingToPath()
 console.log(formatTableRow(['ours', 'peer', 'ratio', 'unit', 'limit', '', '']))
 let failureCount = 0
+let skipCount = 0
 const selectedBenchmarks = Object.entries(BENCHMARKS).filter(([name]) =>
   requestedNames.length > 0 ? requestedNames.includes(name) : !OPT_IN_BENCHMARKS.has(name),
 )
@@ -72,6 +73,7 @@ await Promise.all(selectedBenchmarks.filter(([name]) => CONCURRENT_BENCHMARKS.ha
 for (const benchmark of selectedBenchmarks.filter(([name]) => !CONCURRENT_BENCHMARKS.has(name)))
   await runBenchmark(benchmark)
 console.error(`The benchmarks took ${Math.round(process.uptime())} s.`)
+console.log(`${failureCount} failed, ${skipCount} skipped.${skipCount > 0 ? ' Skipped limits were not checked.' : ''}`)
 process.exitCode = failureCount > 0 ? 1 : 0
 
 async function runBenchmark([name, run]: readonly [string, BenchModule]): Promise<void> {
@@ -81,6 +83,7 @@ async function runBenchmark([name, run]: readonly [string, BenchModule]): Promis
   for (const row of rows)
     console.log('skipped' in row ? `skipped: ${row.name}: ${row.skipped}` : formatTableRow(toTableCells(row)))
   failureCount += rows.filter((row) => 'ok' in row && !row.ok).length
+  skipCount += rows.filter((row) => 'skipped' in row).length
   console.error(`${name} took ${Math.round((performance.now() - startedMs) / 1000)} s.`)
 }
 
