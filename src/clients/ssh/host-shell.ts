@@ -3,6 +3,7 @@ import type { ShellFailure } from '../../ports/node-shell.ts'
 import type { WritableHostShell } from '../../ports/write-access.ts'
 import { logIn, openSession, type ScriptOptions, unexpectedOutputFailure } from './run-script.ts'
 import { type SshSettings, toForcedCommand } from './settings.ts'
+import { SUDO_TEST } from './sudo-test.ts'
 
 /** `command` is the program and its arguments. It runs through `sudo -n` if `sudo` is true. */
 export type HostShellSettings = Omit<SshSettings, 'forcedCommands'> & {
@@ -30,7 +31,7 @@ export function createHostShell(
   let hiddenCommand: ShellFailure | undefined
 
   const run = async (commands: string, signal: AbortSignal | undefined) => {
-    const script = buildScript(command, commands)
+    const script = buildScript(command, sudo, commands)
     const outcome = await openSession(settings, host, script, { program, timeoutMs: TIMEOUT_MS, signal })
     return !outcome.ok || outcome.stdout.trimEnd().endsWith('done') ? outcome : unexpectedOutputFailure(host)
   }
@@ -41,7 +42,7 @@ export function createHostShell(
       if (!login.ok) return login
       if (login.forcedCommand !== 'no') return { ok: true, limitation: LIMITATIONS[login.forcedCommand] }
       if (hiddenCommand !== undefined) return hiddenCommand
-      const outcome = await run(sudo ? SUDO_TEST : '', signal)
+      const outcome = await run(sudo ? `[ -z "$sudo" ] || {\n${SUDO_TEST}\n}` : '', signal)
       if (outcome.ok) return { ok: true }
       // A forced `poweroff` either exits without running the script, or ends the connection.
       const mayBeForced = outcome.code === 'malformed-answer' || outcome.code === 'unreachable'
@@ -50,7 +51,7 @@ export function createHostShell(
     },
     async shutDown(signal) {
       // Status 3 and 255 have other meanings to `openSession`.
-      const outcome = await run(`${sudo ? 'sudo -n -- ' : ''}"$program" "$@" || exit 1`, signal)
+      const outcome = await run('$sudo "$program" "$@" || exit 1', signal)
       // A forced command replaces the script, so a successful exit is all that there is to see.
       const hasForcedCommandSucceeded = !outcome.ok && outcome.code === 'malformed-answer' && forcedCommand !== false
       return hasForcedCommandSucceeded ? { ok: true } : outcome
@@ -63,14 +64,17 @@ function hiddenCommandFailure(host: string): ShellFailure {
   return { ok: false, code: 'malformed-answer', sentence, mayHaveRun: true }
 }
 
-/** Returns a script that runs `commands` with the shutdown program in `$program`, and its arguments in `$@`. */
-function buildScript(shutdownCommand: readonly string[], commands: string): string {
+/**
+ * Returns a script that runs `commands` with the shutdown program in `$program`, its arguments in `$@`, and the prefix
+ * that runs it as root in `$sudo`.
+ */
+function buildScript(shutdownCommand: readonly string[], sudo: boolean, commands: string): string {
   return `{
 PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bin"
 export PATH
 refuse() { echo; echo "refused $1"; exit 3; }
 set -- ${shutdownCommand.map(shellQuote).join(' ')}
-program=$(command -v "$1") || refuse "the shutdown command $1 was not found"
+${sudo ? FIND_PROGRAM_FOR_SUDO : FIND_PROGRAM}
 shift
 ${commands}
 echo done
@@ -78,21 +82,17 @@ echo done
 `
 }
 
+const FIND_PROGRAM = `sudo=''
+program=$(command -v "$1") || refuse "the shutdown command $1 was not found, or only root may run it"`
+
 /**
- * `sudo -l COMMAND` also succeeds for a command that needs a password, so the listed rules are evaluated too. As in sudo,
- * the last match decides, and a tag such as NOPASSWD applies to the rest of its line.
+ * `command -v` skips a file that only root may execute, such as FreeBSD's poweroff. A path that the user cannot even see
+ * is left to sudo. An account with uid 0, such as QNAP's admin, can do without sudo.
  */
-const SUDO_TEST = `sudo -n -l -- "$program" "$@" >/dev/null 2>&1 &&
-  LC_ALL=C sudo -n -l | NAME="\${program##*/}" ARGS="$*" awk '
-    /!authenticate/ { never = 1 }
-    sub(/^ *[(][^)]*[)] */, "") {
-      free = never
-      for (i = 1; i <= split($0, rules, ", "); i++) {
-        rule = rules[i]
-        if (rule ~ /PASSWD: /) free = rule ~ /NOPASSWD: /
-        sub(/^([A-Z_]+: )*([^ ]*\\/)?/, "", rule)
-        if (rule == "ALL" || rule == ENVIRON["NAME"] || rule == ENVIRON["NAME"] " " ENVIRON["ARGS"]) allowed = free
-      }
-    }
-    END { exit !allowed }' ||
-  refuse "sudo does not let $(id -un) run $program without a password"`
+const FIND_PROGRAM_FOR_SUDO = `sudo='sudo -n --'
+command -v sudo >/dev/null || if [ "$(id -u)" = 0 ]; then sudo=''; else refuse 'sudo was not found'; fi
+program=$(case $1 in
+  (*/*) if [ -f "$1" ] || { [ -n "$sudo" ] && sudo -n -l -- "$@" >/dev/null 2>&1; }; then echo "$1"; fi ;;
+  (*) IFS=:; for folder in $PATH; do if [ -f "$folder/$1" ]; then echo "$folder/$1"; break; fi; done ;;
+esac)
+[ -n "$program" ] || refuse "the shutdown command $1 was not found"`
