@@ -11,14 +11,24 @@ export type DiscoveredUps = {
   readonly variables: Readonly<Record<string, string | undefined>>
 }
 
-/** Lists the UPSes on a NUT server with their current readings. No login is required. */
-export function listUpsUnits(host: string, port: number): Promise<NutOutcome<readonly DiscoveredUps[]>> {
-  return withNutConnection({ name: '', upsName: '', host, port }, async (connection) => {
+export type UpsLogin = Pick<NutUpsSettings, 'username' | 'password'>
+
+/**
+ * Lists the UPSes on a NUT server with their current readings. upsd needs no login for that, but a server that is built
+ * into a UPS may, and the result is then `access-denied`.
+ */
+export function listUpsUnits(
+  host: string,
+  port: number,
+  login?: UpsLogin,
+): Promise<NutOutcome<readonly DiscoveredUps[]>> {
+  return withNutConnection({ name: '', upsName: '', host, port, ...login }, async (connection) => {
     const upsList = await connection.list('UPS')
     if (!upsList.ok) return upsList
     const units: DiscoveredUps[] = []
     for (const [, upsName = '', description = ''] of upsList.value) {
       const variableList = await connection.list('VAR', upsName)
+      if (!variableList.ok && variableList.code === 'access-denied') return variableList
       const variables = Object.fromEntries(
         variableList.ok ? variableList.value.map(([, , name, value]) => [name, value]) : [],
       )

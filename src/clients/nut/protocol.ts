@@ -13,8 +13,26 @@ function quoteWord(word: string): string {
   return /^[\w.@:+-]+$/.test(word) ? word : `"${word.replaceAll(/["\\]/g, '\\$&')}"`
 }
 
-/** Splits a response line into words. Returns undefined if a quote is unterminated or the line exceeds the limits. */
+/**
+ * The rows that servers built into a UPS may send against the grammar: with spaces in an unquoted name or value, or with
+ * unescaped quotes in a value. Each pattern captures the words of its row.
+ */
+const LOOSE_ROWS: Readonly<Record<string, { readonly wordCount: number; readonly pattern: RegExp }>> = {
+  VAR: { wordCount: 4, pattern: /^(VAR) +(\S.{0,99}?) +([a-z][\w-]*(?:\.[\w-]+)+)(?: +(.*))?$/ },
+  CMD: { wordCount: 3, pattern: /^(CMD) +(\S.{0,99}?) +(\S+)$/ },
+  UPS: { wordCount: 3, pattern: /^(UPS) +(\S.{0,99}?)(?: +(".*))?$/ },
+}
+
+/** Splits a response line into words. Returns undefined if the line cannot be understood or exceeds the limits. */
 export function splitWords(line: string): readonly string[] | undefined {
+  const words = splitStrictly(line)
+  const row = LOOSE_ROWS[/^[A-Z]+(?= )/.exec(line)?.[0] ?? '']
+  if (row === undefined || words?.length === row.wordCount) return words
+  const looseWords = row.pattern.exec(line.trimEnd())?.slice(1)
+  return looseWords?.map((word = '') => word.replaceAll(/^"|"$/g, '').slice(0, MAX_WORD_LENGTH)) ?? words
+}
+
+function splitStrictly(line: string): readonly string[] | undefined {
   const words: string[] = []
   let index = 0
   while (index < line.length) {

@@ -98,3 +98,23 @@ test('a UPS alarm is reported as one line of limited length', () => {
   expect(alarm).toMatch(/^Replace battery! x+…$/)
   expect(alarm).toHaveLength(200)
 })
+
+test.each([
+  ['battery.charge', '255', 'chargePercent'],
+  ['battery.charge', '120', 'chargePercent'],
+  ['battery.charge.low', '345.6', 'lowChargePercent'],
+  ['battery.runtime', '59940', 'runtimeMs'],
+  ['battery.runtime.low', '7200.00', 'lowRuntimeMs'],
+  ['ups.load', '255', 'loadPercent'],
+  ['ups.realpower', '65535', 'watts'],
+  ['ups.realpower.nominal', '0', 'nominalWatts'],
+  ['input.voltage', '2320.00', 'inputVolts'],
+  ['ups.alarm', '0', 'alarm'],
+  ['ups.alarm', 'No alarms', 'alarm'],
+] as const)('%s is unknown if a UPS reports %s', (name, value, field) => {
+  expect(read('OL', { [name]: value })[field]).toBeUndefined()
+})
+
+test('a power of 0 W under load is replaced by an estimate', () => {
+  expect(read('OL', { 'ups.realpower': '0', 'ups.load': '25', 'ups.realpower.nominal': '400' }).watts).toBe(100)
+})

@@ -26,7 +26,20 @@ export function toPollStatus(code: NutFailure): UpsPollOutcome {
 const STATUS_ALIASES: Readonly<Record<string, string>> = { BY: 'BYPASS' }
 const MAX_TEXT_LENGTH = 200
 
-/** Builds a reading from the variables of a UPS. Numbers that cannot be parsed are omitted. */
+// The device dumps in networkupstools/nut-ddl show values beyond these limits, such as a charge of 120, 255 or 1000 % and a
+// load of 660 %. They are wrongly scaled, or stand for "not available". A charge that is estimated from the battery's
+// voltage can be slightly above 100 %.
+const MAX_CHARGE_PERCENT = 105
+const MAX_LOW_CHARGE_PERCENT = 99
+const MAX_LOAD_PERCENT = 200
+const MAX_LOW_RUNTIME_MS = 60 * MINUTE_MS
+const MAX_INPUT_VOLTS = 1_000
+
+function atMost(limit: number, value: number | undefined): number | undefined {
+  return value !== undefined && value <= limit ? value : undefined
+}
+
+/** Builds a reading from the variables of a UPS. Numbers that cannot be parsed or cannot be true are omitted. */
 export function buildUpsReading(
   base: Pick<UpsReading, 'ups' | 'at' | 'connection'>,
   status: string,
@@ -41,25 +54,27 @@ export function buildUpsReading(
   if (tokens.length === 0 || (/\bWAIT\b/i.test(status) && !tokens.includes('OL') && !tokens.includes('OB'))) {
     return { ...base, hearing: 'waiting', status: [], sentence: 'The UPS driver has not reported a status yet.' }
   }
-  const nominalWatts = parseQuantity(variables['ups.realpower.nominal'], POWER_UNITS)
-  const loadPercent = parseQuantity(variables['ups.load'], PERCENT_UNITS)
-  const reportedWatts = parseQuantity(variables['ups.realpower'], POWER_UNITS)
+  const nominalWatts = parseWatts(variables['ups.realpower.nominal']) || undefined
+  const loadPercent = atMost(MAX_LOAD_PERCENT, parseQuantity(variables['ups.load'], PERCENT_UNITS))
+  const measuredWatts = parseWatts(variables['ups.realpower'])
+  // Some UPSes that do not measure power report 0 W under load.
+  const reportedWatts = measuredWatts === 0 && (loadPercent ?? 0) >= 1 ? undefined : measuredWatts
   const estimatedWatts =
     nominalWatts === undefined || loadPercent === undefined ? undefined : (nominalWatts * loadPercent) / 100
   return {
     ...base,
     hearing: 'heard',
     status: tokens,
-    chargePercent: parseQuantity(variables['battery.charge'], PERCENT_UNITS),
-    lowChargePercent: parseQuantity(variables['battery.charge.low'], PERCENT_UNITS),
+    chargePercent: atMost(MAX_CHARGE_PERCENT, parseQuantity(variables['battery.charge'], PERCENT_UNITS)),
+    lowChargePercent: atMost(MAX_LOW_CHARGE_PERCENT, parseQuantity(variables['battery.charge.low'], PERCENT_UNITS)),
     runtimeMs: parseRuntimeMs(variables['battery.runtime']),
-    lowRuntimeMs: parseRuntimeMs(variables['battery.runtime.low']),
+    lowRuntimeMs: atMost(MAX_LOW_RUNTIME_MS, parseRuntimeMs(variables['battery.runtime.low'])),
     loadPercent,
     watts: reportedWatts ?? estimatedWatts,
     nominalWatts,
-    inputVolts: parseQuantity(variables['input.voltage'], VOLTAGE_UNITS),
+    inputVolts: atMost(MAX_INPUT_VOLTS, parseQuantity(variables['input.voltage'], VOLTAGE_UNITS)),
     model: variables['device.model'] ?? variables['ups.model'],
-    alarm: sanitizeUpsText(variables['ups.alarm']),
+    alarm: parseAlarm(variables['ups.alarm']),
     testFailed: parseSelfTestFailure(variables['ups.test.result']),
   }
 }
@@ -97,12 +112,28 @@ function parseQuantity(text: string | undefined, units: UnitFactors): number | u
   return number === '' || factor === undefined ? undefined : Number(number.replace(',', '.')) * factor
 }
 
-/** Some UPSes report a runtime of 65,535 s, the 16-bit maximum, if the load is too low for an estimate. */
-const UNKNOWN_RUNTIME_SENTINEL_MS = 65_535_000
+/** The 16-bit maximum, which stands for "not available". */
+const UNKNOWN_SENTINEL = 65_535
+/** If the load is too low for an estimate, some UPSes report that many seconds or minutes, and others 999 minutes. */
+const isUnknownRuntime = (ms: number) => ms >= UNKNOWN_SENTINEL * 1_000 || ms === 999 * MINUTE_MS
+
+function parseWatts(text: string | undefined): number | undefined {
+  const watts = parseQuantity(text, POWER_UNITS)
+  return watts === UNKNOWN_SENTINEL ? undefined : watts
+}
 
 function parseRuntimeMs(text: string | undefined): number | undefined {
   const ms = parseQuantity(text, TIME_UNITS)
-  return ms === undefined || ms >= UNKNOWN_RUNTIME_SENTINEL_MS ? undefined : Math.round(ms)
+  return ms === undefined || isUnknownRuntime(ms) ? undefined : Math.round(ms)
+}
+
+/** NUT omits `ups.alarm` if there is no alarm, but some drivers and servers fill it with a word for "none". */
+const NO_ALARM =
+  /^(?:0+|-+|no|none|n\/?a|null|ok|off|normal|unknown|false|no (?:active )?alarms?(?: present| active)?)[.!]?$/i
+
+function parseAlarm(text: string | undefined): string | undefined {
+  const alarm = sanitizeUpsText(text)
+  return NO_ALARM.test(alarm ?? '') ? undefined : alarm
 }
 
 /** APC's two-letter self-test results, which the apcsmart and apcupsd-ups drivers pass on unchanged. */

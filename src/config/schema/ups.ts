@@ -16,7 +16,7 @@ const upsUnitSchema = section(
     port: port().default(3493).describe('TCP port of upsd.'),
     upsName: z
       .string()
-      .regex(/^[\w.-]{1,64}$/, 'expected a UPS name as configured in upsd, such as ups')
+      .regex(/^[\w.-](?:[\w .()-]{0,62}[\w.)-])?$/, 'expected a UPS name as configured in upsd, such as ups')
       .default('ups')
       .describe('The UPS name in upsd, as listed by `upsc -l`.'),
     login: section({

@@ -39,6 +39,8 @@ export const setup: DeviceSetup = {
 async function findSingleDevice(host: string, port = DEFAULT_PORT): Promise<DeviceOutcome<string>> {
   const opened = await NutConnection.open({ name: host, host, port, upsName: '' }, TIMEOUT_MS)
   const rows = opened.ok ? await opened.value.list('UPS').finally(() => opened.value.close()) : opened
+  if (!rows.ok && rows.code === 'access-denied')
+    return failed('refused', `upsd at ${host} lists its devices only after a login. Specify one as NAME@${host}.`)
   if (!rows.ok) return failed('unreachable', rows.sentence)
   const names = rows.value.flatMap(([, name]) => sanitizeDeviceText(name) ?? [])
   if (names[0] === undefined) return failed('refused', `upsd at ${host} has no devices.`)
