@@ -31,7 +31,8 @@ owners_module() {
   sed -n "s/^[[:space:]]*WATCHDOG_MODULE=[\"']*\([A-Za-z0-9_-]*\).*/\1/p" /etc/default/pve-ha-manager 2>/dev/null | tail -n 1
 }
 
-# Loads the driver $1 and does what watchdog-mux will do with it. If that fails, it prints the reason.
+# Loads the driver $1 and does what watchdog-mux will do with it. If that fails, it prints the reason, and returns
+# 2 if the timer may have been left running. Only an attempt shows whether a timer can be stopped.
 load_driver() {
   if [ ! -e /dev/watchdog ]; then
     # By default, a panic extends the BMC's timer to 255 s, and it would then expire during the next boot.
@@ -60,7 +61,8 @@ load_driver() {
   case $answer in
     ok) ;;
     reset) touch "$RUN/timer-reset" ;;
-    *) echo "$1 ${answer:-did not respond}"; return 1 ;;
+    '' | 'cannot be stopped') echo "$1 ${answer:-did not respond}"; return 2 ;;
+    *) echo "$1 $answer"; return 1 ;;
   esac
   # systemd would start the timer again for the end of a reboot. Some timers reject its 10 minutes and stay at 10 s, and
   # a BMC's would run on into the next boot's fsck.

@@ -162,9 +162,23 @@ timer_boot() {
       store "$RUN/timer-last-boot" reset
       log warning "hardware timer: reset the node ($driver)"
     fi
+  elif [ $? = 2 ]; then
+    escape_running_timer "$problem"
   else
     fall_back "$problem"
   fi
+}
+
+# Unloading the driver would not stop the hardware, which would reset the node once its guests have started. The node
+# therefore reboots before they start, without the timer. If that cannot be saved, watchdog-mux gets the timer and feeds it.
+escape_running_timer() {
+  store "$RUN/timer-problem" "$1"
+  if test_is_running; then fail_test failed "$1"; fi
+  turn_timer_off || return
+  persist "$TIMER/braked" "turned off: $1"
+  log warning "hardware timer: fell back to softdog: $1, so it is turned off and the node reboots once"
+  journalctl --sync
+  systemctl --no-block reboot
 }
 
 fall_back() {

@@ -115,7 +115,6 @@ describe('the check of the hardware timer at boot', () => {
     [{ driver: 'no-device' }, 'iTCO_wdt found no timer', 'softdog'],
     [{ driver: 'nowayout' }, 'iTCO_wdt cannot be stopped', 'softdog'],
     [{ answer: 'does not accept 10 s' }, 'iTCO_wdt does not accept 10 s', 'softdog'],
-    [{ answer: '' }, 'iTCO_wdt did not respond', 'softdog'],
     [{ preloaded: 'softdog' }, '/dev/watchdog belongs to softdog', 'softdog'],
     [CLUSTER, 'the node has joined a cluster', 'softdog'],
     [{ driver: 'missing', 'etc/default/pve-ha-manager': 'WATCHDOG_MODULE=iTCO_wdt' }, 'the module', 'softdog'],
@@ -128,8 +127,12 @@ describe('the check of the hardware timer at boot', () => {
     expect(board.run('timer')).toContain(`state fallback\nproblem ${problem}`)
   })
 
-  test('a driver that can be neither stopped nor unloaded is turned off, and the node reboots once', () => {
-    const board = enabled({ driver: 'stuck', answer: 'cannot be stopped' })
+  test.each([
+    ['cannot be unloaded', { driver: 'stuck', answer: 'does not accept 10 s' }],
+    ['cannot stop its timer', { answer: 'cannot be stopped' }],
+    ['hangs once its timer is started', { answer: '' }],
+  ])('a driver that %s is turned off, and the node reboots once', (_, files) => {
+    const board = enabled(files)
     board.boot('clean')
     expect(board.calls().slice(-2)).toEqual(['disable timer', 'reboot'])
     board.boot('clean')

@@ -3,6 +3,7 @@ import { cannotBoot } from '../debian.ts'
 import { missingPeers } from '../find-peer.ts'
 import { missingQemu } from '../qemu.ts'
 import { TimerNode } from './timer-node.ts'
+import { createWdatBoard } from './wdat.ts'
 
 const reason = process.env.HARDWARE_TIMER
   ? (cannotBoot('apt-get') ?? missingPeers('mke2fs') ?? missingQemu)
@@ -64,6 +65,21 @@ describe.skipIf(reason)('hardware timers in QEMU', { timeout: 3_600_000 }, () =>
       expect(await node.run(SETTINGS)).toBe(before)
     },
   )
+
+  test('a WDAT timer passes its test', async () => {
+    const node = await install(createWdatBoard({ canStop: true }))
+    await node.restartWith(`${NAME} timer-test first`)
+    expect(await node.run(`${NAME} timer`)).toMatch(/^found wdat_wdt .*state active\n.*test first passed$/s)
+  })
+
+  test('a WDAT timer that cannot be stopped is turned off before HA and the guests start', async () => {
+    const node = await install(createWdatBoard({ canStop: false }))
+    await node.run(`${NAME} timer-enable`)
+    expect(await node.restartWith(`: >/var/log/story; ${REBOOT}`)).toMatchObject({ boots: 2 })
+    expect(await node.run(`sleep 25; ${WATCHDOG}`)).toBe(SOFTDOG)
+    expect(await node.run(`${NAME} timer`)).toContain('state braked\nproblem turned off: wdat_wdt cannot be stopped')
+    expect(await node.run('cat /var/log/story')).toBe('stopall\nHA\nstartall')
+  })
 
   test.each(CHIPSETS)('%s never fires: the node reboots itself, and HA starts only on softdog', async (driver) => {
     const node = await install([...BOARDS[driver], '-watchdog-action', 'none'])
