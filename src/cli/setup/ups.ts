@@ -179,7 +179,22 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
   if (address === undefined)
     return setupFailure('Invalid address. Enter a hostname or IP address, such as 192.168.1.10.')
   const { host, port = UPSD_PORT } = address
-  const listResult = await listUpsUnits(host, port)
+  let listResult = await listUpsUnits(host, port)
+  // A server that is built into a UPS may want a login even for reading.
+  const needsLogin = () => !listResult.ok && listResult.code === 'access-denied'
+  const savedUnit = units.find((candidate) => candidate.server === host && candidate.port === port)
+  if (needsLogin() && savedUnit !== undefined && !dialogue.has('upsUser')) {
+    const { username, password } = savedUnit
+    listResult = await listUpsUnits(host, port, { username, password })
+  }
+  let readLogin: { readonly username: string; readonly password: string } | undefined
+  if (needsLogin()) {
+    const username = await dialogue.text('User name for the NUT server, which requires a login', { option: 'upsUser' })
+    const password = await dialogue.secret(`Password for ${username}`, { option: 'upsPasswordFile' })
+    readLogin = { username, password }
+    listResult = await listUpsUnits(host, port, { username, password: new InMemorySecret(password) })
+  }
+  if (!listResult.ok && needsLogin()) return setupFailure(listResult.sentence, 'noPermission')
   if (!listResult.ok)
     return setupFailure(
       `${listResult.sentence} Check the address and the LISTEN line in the server’s upsd.conf.`,
@@ -208,22 +223,22 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
     (candidate) => candidate.server === host && candidate.port === port && candidate.upsName === upsName,
   )
   const existing = units[existingIndex]
-  if (existing?.username !== undefined && !dialogue.has('upsUser')) {
+  if (readLogin === undefined && existing?.username !== undefined && !dialogue.has('upsUser')) {
     const result = await testUpsLogin({ ...existing, host })
     if (result.ok) return { ok: true, name: existing.name }
     dialogue.print('warning', `The saved login does not work. ${result.sentence}`)
   }
-  if (dialogue.canPrompt)
+  if (dialogue.canPrompt && readLogin === undefined)
     dialogue.print(
       'plain',
       'If you enter upsd credentials, NUT will wait for the hosts to shut down before it turns off the UPS.',
     )
-  const username = await dialogue.text('User name for upsd (leave empty for none)', {
-    option: 'upsUser',
-    unattendedDefault: '',
-  })
+  const username =
+    readLogin?.username ??
+    (await dialogue.text('User name for upsd (leave empty for none)', { option: 'upsUser', unattendedDefault: '' }))
   const password =
-    username === '' ? '' : await dialogue.secret(`Password for ${username}`, { option: 'upsPasswordFile' })
+    readLogin?.password ??
+    (username === '' ? '' : await dialogue.secret(`Password for ${username}`, { option: 'upsPasswordFile' }))
   if (username !== '') {
     const loginResult = await testUpsLogin({
       name: upsName,
