@@ -4234,6 +4234,23 @@ components:
           type: string
           enum: [ up, wedged, down, unknown ]
         since: { $ref: "#/components/schemas/Past" }
+        presence:
+          description: whether the host is on, and why; absent until it has been probed
+          type: object
+          properties:
+            state:
+              type: string
+              enum: [ running, stopping, off, starting, failed, unknown ]
+            since: { $ref: "#/components/schemas/Past" }
+            until: { description: the time by which a host that is starting or stopping must have done so, $ref: "#/components/schemas/Future" }
+            by:
+              description: who took the host down, if that is known
+              type: string
+              enum: [ owner, plan, update, recovery ]
+            evidence: { type: string, description: "a code for the evidence, such as `standby`" }
+            reason: { type: string, description: the evidence in words }
+            isGuess: { type: boolean, description: true if the evidence also allows another explanation }
+          required: [ state, since, evidence, reason, isGuess ]
         failures: { type: integer, description: the number of consecutive checks without a response }
         failureThreshold: { type: integer }
         lastLife: { $ref: "#/components/schemas/Past" }

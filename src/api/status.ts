@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { PROTECTION_GAP_CODES } from '../core/codes.ts'
+import { PRESENCE_STATES, RESPONSIBLE_PARTIES } from '../core/state/features/presence.ts'
 import { alertingSummarySchema, selfCheckSchema } from './alerts.ts'
 import { eventSchema } from './events.ts'
 import { instancePairSchema } from './pair.ts'
@@ -37,12 +38,25 @@ export const guardRefusalSchema = z.object({ code: z.string(), sentence: z.strin
 
 export const nextStepSchema = z.object({ sentence: z.string(), due: futureTimeSchema.optional() })
 
+const presenceSchema = z.object({
+  state: z.enum(PRESENCE_STATES),
+  since: pastTimeSchema,
+  until: futureTimeSchema
+    .optional()
+    .describe('the time by which a host that is starting or stopping must have done so'),
+  by: z.enum(RESPONSIBLE_PARTIES).optional().describe('who took the host down, if that is known'),
+  evidence: z.string().describe('a code for the evidence, such as `standby`'),
+  reason: z.string().describe('the evidence in words'),
+  isGuess: z.boolean().describe('true if the evidence also allows another explanation'),
+})
+
 export const hostStatusSchema = z.object({
   name: z.string(),
   address: z.string(),
   cluster: z.string(),
   verdict: z.enum(['up', 'wedged', 'down', 'unknown']),
   since: pastTimeSchema.optional(),
+  presence: presenceSchema.optional().describe('whether the host is on, and why; absent until it has been probed'),
   failures: z.int().describe('the number of consecutive checks without a response'),
   failureThreshold: z.int(),
   lastLife: pastTimeSchema.optional(),

@@ -1,4 +1,4 @@
-import { findStop, isPresumedOff } from '../core/power/absence.ts'
+import { getPresence } from '../core/power/presence/presence.ts'
 import { requestsForTarget } from '../core/power/requests.ts'
 import { getHostRecord } from '../core/state/initial.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
@@ -166,9 +166,10 @@ function addSample(accumulator: HostAccumulator, at: Instant, sample: HostSample
  * Reports whether an operator or a plan has taken the host out of service. Pausing recovery is not planned downtime.
  */
 function isPlannedDowntime(state: State, host: HostPolicy): boolean {
+  const { stop, excuse } = getPresence(state, host)
   return (
-    findStop(state, host) !== undefined ||
-    isPresumedOff(state, host) ||
+    stop !== undefined ||
+    excuse === 'left-off' ||
     requestsForTarget(state, host.name).some(
       ({ purpose, goal }) => purpose !== 'recovery' && (purpose !== 'operator' || goal !== 'hands-off'),
     )

@@ -191,6 +191,7 @@ const upsUnitRowSchema = z.looseObject({
   since: timestampSchema,
   lastReplyAt: timestampSchema,
   restoredAt: timestampSchema.optional(),
+  gap: z.looseObject({ since: timestampSchema, until: timestampSchema }).optional(),
   low: z.boolean(),
   fsd: z.enum(['none', 'latched', 'ordered']),
   chargePercent: z.number().optional(),

@@ -63,8 +63,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a host may boot for ever',
     edits: edit(
       `${OWN}condition.ts`,
-      'if (until === undefined || isReached(until, this.now))',
-      'if (until === undefined)',
+      'findPowerOn(this.state, host, this.now)',
+      'this.state.hosts[host.name]?.bootGraceUntil',
     ),
     first: 'alerts: a host that is off',
   },

@@ -8,6 +8,7 @@ import {
 } from '../../api/text/explain.ts'
 import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
 import { describePowerRequests } from '../../api/text/power.ts'
+import { describePresence } from '../../api/text/presence.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine, VERDICT_STYLE } from '../text/paint.ts'
@@ -61,6 +62,7 @@ function hostHeading({ host }: HostReport, { paint, columns }: Canvas): string {
       columns,
       '  ',
     ),
+    ...describePresence(host).map((text) => wrap(`State: ${text}.`, columns, '  ')),
     ...(isHostHealthy(host) && host.next?.due === undefined ? [] : [wrap(`Next: ${next}`, columns, '  ')]),
   ].join('\n')
 }

@@ -4,6 +4,7 @@ import type { Host, Status } from '../../api/status.ts'
 import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
 import { describeInstances } from '../../api/text/pair.ts'
 import { describePowerRequests, formatOutletName, formatOutletNotes, formatWatts } from '../../api/text/power.ts'
+import { describePresence } from '../../api/text/presence.ts'
 import {
   formatDryRunNotice,
   formatHealthySummary,
@@ -198,6 +199,7 @@ function powerCell(host: Host): Cell {
 /** Renders the lines below a host's row: its warnings, and the watchdog's next action if the host is not up. */
 function hostNoteLines(host: Host, { paint, columns }: Canvas): string[] {
   const lines = [
+    ...describePresence(host),
     ...listHostWarnings(host),
     ...(host.selfReset === undefined ? [] : [host.selfReset]),
     ...(host.verdict === 'up' || host.next === undefined

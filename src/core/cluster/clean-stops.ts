@@ -17,7 +17,7 @@ export type CleanStopIndicators = Readonly<
 
 /**
  * How long a node may stay off after a clean shutdown before an alert fires. It does not apply to a configured host
- * that its owner has shut down (power/absence.ts).
+ * that its owner has shut down (power/presence/).
  */
 export const CLEAN_SHUTDOWN_GRACE_MS = HOUR_MS
 

@@ -1,18 +1,17 @@
 import { formatCount, formatDurationText, formatList } from '../format.ts'
-import { findStop, isLeftOff } from '../power/absence.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
-import { createPoweredOffPredicate } from '../power/known-off.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
-import { listPossiblePowerRestorations, type PowerRestoration } from '../queries/power-restorations.ts'
+import { findPowerRestoration } from '../power/presence/power-restorations.ts'
+import { getPresence, isKnownOff } from '../power/presence/presence.ts'
+import { findPowerOn } from '../power/presence/signs.ts'
 import type { Draft } from '../state/draft.ts'
-import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { LiveHostState, State } from '../state/types.ts'
-import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 import { classifyRound, type RoundResult } from './classify-round.ts'
 import { findFailedReferenceCarrier, isRoutingInDoubt, REFERENCE_PREFIX } from './own-network.ts'
 
@@ -102,14 +101,6 @@ export function initialLiveHostState(host: string, now: Instant): LiveHostState 
   }
 }
 
-/** Reports whether a silent host may still be running, because its peers see it or the path to it is in doubt. */
-export function mayBeOutOfReach(state: State, host: string): boolean {
-  const { contradictedSince, refusals = [] } = state.liveHosts[host] ?? {}
-  const { isolatedSince, referencesAnswer } = getRoundState(state)
-  const isPathInDoubt = referencesAnswer !== undefined && refusals.some(({ code }) => code === 'self-isolated')
-  return isPathInDoubt || (contradictedSince ?? isolatedSince) !== undefined
-}
-
 function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[]): void {
   const before = getLiveHostState(draft, host.name)
   const roundResult = classifyRound(host, results)
@@ -155,13 +146,12 @@ function findBootStart({ state, now }: Draft, host: HostPolicy, before: LiveHost
   const limitMs = verdict === 'up' ? Math.min(host.bootGraceMs, MAX_SERVICE_START_MS) : host.bootGraceMs
   if (bootingSince !== undefined) return elapsedMs(bootingSince, now) < limitMs ? bootingSince : undefined
   if (verdict === 'wedged' || wedgedRounds > 0 || limitMs === 0) return undefined
-  const graceUntil = state.hosts[host.name]?.bootGraceUntil
-  const isPowerBack = ({ at }: PowerRestoration) => elapsedSinceMs(state, at, now) < host.bootGraceMs
+  const { stop } = getPresence(state, host, now)
   const mayBeBooting =
     failures > 0 ||
-    (graceUntil !== undefined && !isReached(graceUntil, now)) ||
-    findStop(state, host) !== undefined ||
-    (verdict !== 'up' && listPossiblePowerRestorations(state, host).some(isPowerBack))
+    stop !== undefined ||
+    findPowerOn(state, host, now) !== undefined ||
+    (verdict !== 'up' && findPowerRestoration(state, host, undefined, now) !== undefined)
   return mayBeBooting ? now : undefined
 }
 
@@ -262,13 +252,11 @@ function explainExpectedDowntime(draft: Draft, host: HostPolicy): string | undef
   if (isKeptOffOnRequest(draft.state, host)) return 'its outlet is off, as requested'
   if (findTargetOperation(draft.state, host.name) !== undefined) return 'a power operation is in progress'
   if (isManagedElsewhere(draft.state, host)) return 'planned work is in progress'
-  const stop = findStop(draft.state, host)
-  if (isLeftOff(draft.state, host, draft.now))
-    return stop?.kind === 'shut-down' ? 'it was shut down cleanly' : 'it may be off'
+  const { stop, excuse, evidence } = getPresence(draft.state, host, draft.now)
+  if (excuse === 'left-off') return stop?.kind === 'shut-down' ? 'it was shut down cleanly' : 'it may be off'
   if (stop !== undefined && elapsedMs(stop.at, draft.now) < host.bootGraceMs)
     return stop.kind === 'rebooting' ? 'it is being rebooted' : 'it was shut down cleanly'
-  const graceUntil = draft.state.hosts[host.name]?.bootGraceUntil
-  return graceUntil !== undefined && !isReached(graceUntil, draft.now) ? 'it was powered on recently' : undefined
+  return evidence === 'power-on' ? 'it was powered on recently' : undefined
 }
 
 export function describeEvidence(results: readonly Evidence[]): string {
@@ -334,8 +322,7 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
 }
 
 function listPossiblyRunningHosts(state: State): readonly HostPolicy[] {
-  const isKnownOff = createPoweredOffPredicate(state)
-  return state.policy.hosts.filter((host) => !isKnownOff(host))
+  return state.policy.hosts.filter((host) => !isKnownOff(state, host))
 }
 
 /**

@@ -2,8 +2,8 @@ import { getUnmatchedReason } from '../cluster/host-matching.ts'
 import { isCephHealthCause } from '../cluster/storage-problems.ts'
 import { describeService, getDependencies, listLostServices, listServices } from '../dependencies/queries.ts'
 import { formatDurationText, formatList } from '../format.ts'
-import { findStop } from '../power/absence.ts'
-import { createPoweredOffPredicate } from '../power/known-off.ts'
+import { getPresence, isKnownOff } from '../power/presence/presence.ts'
+import { isFailureConfirmed } from '../power/presence/signs.ts'
 import { hasOwnHaMaintenance } from '../queries/active-update.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { Service } from '../state/features/dependencies.ts'
@@ -81,7 +81,7 @@ function checkBootingAfterSelfFence(context: GuardContext): string | undefined {
 }
 
 function checkRebooting({ state, host, now }: GuardContext): string | undefined {
-  const stop = findStop(state, host)
+  const { stop } = getPresence(state, host, now)
   if (stop?.kind !== 'rebooting') return undefined
   const remainingMs = host.bootGraceMs - elapsedSinceMs(state, stop.at, now)
   return remainingMs > 0
@@ -89,9 +89,10 @@ function checkRebooting({ state, host, now }: GuardContext): string | undefined 
     : undefined
 }
 
-function checkShutDown({ state, host, record: { outage } }: GuardContext): string | undefined {
-  if (findStop(state, host)?.kind === 'shut-down') return `${host.name} was shut down cleanly.`
-  return host.mayBeOff && (outage?.isConfirmed !== true || outage.recoveredAt !== undefined)
+function checkShutDown({ state, host, now, record }: GuardContext): string | undefined {
+  const { stop, evidence } = getPresence(state, host, now)
+  if (stop?.kind === 'shut-down' && evidence !== 'reboot-overdue') return `${host.name} was shut down cleanly.`
+  return host.mayBeOff && evidence !== 'spare-failed' && !isFailureConfirmed(record)
     ? `${host.name} may be off or asleep (mayBeOff), and neither a power meter nor its journal shows a failure.`
     : undefined
 }
@@ -163,11 +164,10 @@ function describePossibleQuoratePartition(
   unreachableVotes: UnreachableVotes,
 ): string | undefined {
   const { neededVotes, hosts, awayBefore, others } = unreachableVotes
-  const isKnownOff = createPoweredOffPredicate(state)
   const isOff = (name: string) => {
     const other = getPolicyIndex(state.policy).host(name)
     if (name === host.name || other === undefined || state.liveHosts[name]?.verdict === 'up') return false
-    return awayBefore.includes(name) || isKnownOff(other)
+    return awayBefore.includes(name) || isKnownOff(state, other)
   }
   const voters = [...Object.entries(hosts).filter(([name]) => !isOff(name)), ...Object.entries(others)]
   const votes = voters.reduce((sum, [, voterVotes]) => sum + voterVotes, 0)

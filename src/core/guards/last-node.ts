@@ -1,5 +1,5 @@
-import { findStop } from '../power/absence.ts'
 import { readMeter } from '../power/meter.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { isHeldByPlan } from '../queries/plan-progress.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -11,7 +11,7 @@ import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import type { GuardContext } from './guard.ts'
 
 // A node whose peers are all off has nobody to report on it, just like a standalone node. This file decides when that is
-// certain enough. It asks for more than power/known-off.ts does, because no other node is left to contradict it.
+// certain enough. It asks for more than `isKnownOff` does, because no other node is left to contradict it.
 
 /**
  * A node's journal is read often only once it is alone. If it stops within this time of another node, its own shutdown
@@ -59,7 +59,7 @@ function isConfirmedOff(state: State, host: HostPolicy, now: Instant): boolean {
   if ((couldBeRunning && !couldBeOff) || (bootGraceUntil ?? startingSince) !== undefined) return false
   const progress = activePowerOutage(state)?.hosts[host.name]
   if (progress !== undefined && isHeldByPlan(progress)) return progress.step === 'off' && progress.offAt !== undefined
-  const stop = findStop(state, host)
+  const { stop } = getPresence(state, host, now)
   if (stop?.kind !== 'shut-down' || stop.isGuess || stop.by !== 'owner') return false
   // Some shutdown policies of HA record a reboot as a shutdown.
   return stop.isFromJournal === true || elapsedSinceMs(state, stop.at, now) >= host.bootGraceMs

@@ -1,12 +1,13 @@
 import { findHostSubnet, getDependencies } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
 import { formatDurationText, formatList } from '../format.ts'
+import { findPowerRestoration } from '../power/presence/power-restorations.ts'
+import { findPowerOn } from '../power/presence/signs.ts'
 import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
-import { listPossiblePowerRestorations } from '../queries/power-restorations.ts'
-import { elapsedSinceMs, processUptimeMs } from '../state/elapsed.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
 import { getRoundState } from '../state/initial.ts'
-import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
 /** Guards based on the host's probe results and on the state of the watchdog's own network. */
@@ -96,16 +97,12 @@ function checkStartupGrace({ state, now }: GuardContext): string | undefined {
   return `The watchdog has only just started or resumed, and will wait another ${formatDurationText(remainingMs)} before acting.`
 }
 
-function checkBootGrace({ state, now, host, record }: GuardContext): string | undefined {
-  const until = record.bootGraceUntil
-  if (until === undefined) return undefined
-  if (isReached(until, now)) return undefined
-  // If the watchdog's machine has rebooted, the clock may have been set back, so the stored deadline is unreliable. In
-  // that case, measure the grace period from the start of this process.
-  const remainingMs =
-    until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - processUptimeMs(state, now)
-  if (remainingMs <= 0) return undefined
-  return `${host.name} was powered on recently and has another ${formatDurationText(remainingMs)} to boot.`
+function checkBootGrace({ state, now, host }: GuardContext): string | undefined {
+  const until = findPowerOn(state, host, now)?.until
+  return (
+    until &&
+    `${host.name} was powered on recently and has another ${formatDurationText(elapsedMs(now, until))} to boot.`
+  )
 }
 
 /**
@@ -113,13 +110,10 @@ function checkBootGrace({ state, now, host, record }: GuardContext): string | un
  * host that the watchdog turned on.
  */
 function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardContext): string | undefined {
-  const lastReplyAt = getLastReplyTime(host, liveHostState)
-  for (const { at, description } of listPossiblePowerRestorations(state, host)) {
-    const agoMs = elapsedSinceMs(state, at, now)
-    if (agoMs >= host.bootGraceMs || (lastReplyAt !== undefined && elapsedMs(lastReplyAt, now) < agoMs)) continue
-    return `${host.name} may be booting after a blackout, because ${description} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`
-  }
-  return undefined
+  const restoration = findPowerRestoration(state, host, getLastReplyTime(host, liveHostState), now)
+  if (restoration === undefined) return undefined
+  const agoMs = elapsedSinceMs(state, restoration.at, now)
+  return `${host.name} may be booting after a blackout, because ${restoration.description} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`
 }
 
 /**

@@ -1,7 +1,6 @@
 import { formatDurationText, formatList } from '../format.ts'
-import { isPresumedOff } from '../power/absence.ts'
-import { createPoweredOffPredicate } from '../power/known-off.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
+import { getPresence, isKnownOff } from '../power/presence/presence.ts'
 import { isAnyUpsOnBattery, upsesInUnknownState } from '../queries/supply.ts'
 import { getRoundState } from '../state/initial.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
@@ -23,18 +22,24 @@ export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVER
 export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []
   const unresolvableNames: string[] = []
-  const isKnownOff = createPoweredOffPredicate(state)
   for (const host of getPolicyIndex(state.policy).clusters.get(cluster) ?? []) {
     const liveState = state.liveHosts[host.name]
     if (isAlive(liveState)) continue
     const isLockedOut = state.hosts[host.name]?.lockout !== undefined
-    if (isLockedOut || isKnownOff(host) || isPresumedOff(state, host) || isManagedElsewhere(state, host)) continue
+    if (isLockedOut || isAccountedFor(state, host)) continue
     if (hasUnresolvableName(liveState)) unresolvableNames.push(host.name)
     names.push(host.name)
   }
   // If exactly one host name does not resolve, it is probably a typo, so exclude that host. If several do not resolve,
   // DNS is probably down, so count those hosts toward a mass failure.
   return unresolvableNames.length === 1 ? names.filter((name) => name !== unresolvableNames[0]) : names
+}
+
+/** A host that goes off for no known reason during a mass failure is part of it. One that was off before is not. */
+function isAccountedFor(state: State, host: HostPolicy): boolean {
+  if (isManagedElsewhere(state, host) || isKnownOff(state, host)) return true
+  const { evidence, excuse } = getPresence(state, host)
+  return excuse === 'left-off' || (evidence === 'standby' && getRoundState(state).storms[host.cluster] === undefined)
 }
 
 export const isAlive = (liveState: LiveHostState | undefined) => liveState?.verdict === 'up' && liveState.failures === 0

@@ -2,7 +2,6 @@ import type { GuardCode, Hold } from '../codes.ts'
 import { formatDurationText, stripFinalPeriod } from '../format.ts'
 import { listPowerCutHolds } from '../guards/evaluate.ts'
 import { resolveWakeOnLan, startWakeOnLan } from '../operations/wake-on-lan.ts'
-import { findStop } from '../power/absence.ts'
 import {
   findHostPolicy,
   findTargetOperation,
@@ -11,6 +10,7 @@ import {
   resolveTargetPolicy,
 } from '../power/arbiter.ts'
 import { findDevicePolicy, findOutletPolicy, hostsOnOutlet, isKeptOffOnRequest } from '../power/outlets.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { createRequest, endRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { type DeviceRef, outletKey, type PowerRequest } from '../state/features/power.ts'
@@ -149,7 +149,7 @@ function isPoweredButDown(draft: Draft, host: HostPolicy): boolean {
   const liveState = state.liveHosts[host.name]
   if (liveState === undefined || isTurnedOffByWatchdog(draft, host.name)) return false
   if (requestsForTarget(state, host.name).some(({ goal }) => goal === 'off')) return false
-  const isShutDown = findStop(state, host)?.kind === 'shut-down'
+  const isShutDown = getPresence(state, host, now).stop?.kind === 'shut-down'
   if (liveState.verdict !== 'down' && !(isShutDown && liveState.failures > 0)) return false
   // If the BMC or an outlet reports that the machine is off, an ON command can start it.
   if (listHostOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.manuallyOffSince !== undefined)) return false

@@ -149,3 +149,7 @@ export function describeRequester({ by, reason }: PowerRequest): string {
 export function toEventHostField(request: PowerRequest): { host?: string } {
   return request.target === '*' ? {} : { host: request.target }
 }
+
+export function hasRequest(state: State, target: string, purpose: PowerRequest['purpose']): boolean {
+  return requestsForTarget(state, target).some((request) => request.purpose === purpose)
+}

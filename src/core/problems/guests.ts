@@ -4,10 +4,10 @@ import type { ClusterContext } from '../checks/frame/check.ts'
 import { isSurelyRunning, recallGuest, wasRunningOn } from '../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { mayBeOutOfReach } from '../evidence/observe.ts'
 import { formatGuestName, formatShortList } from '../format.ts'
 import { type Failover, isUnrecoverable, predictFailover } from '../placement/failover.ts'
 import { buildFailoverContext } from '../placement/failover-context.ts'
+import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import { findCheckContext, hostToNodeName } from './subjects.ts'
@@ -50,6 +50,8 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
     const isDead = (node: string) => {
       const host = hostsByNode.get(node) ?? ''
       const { verdict, failures = 0 } = site.state.liveHosts[host] ?? {}
+      const policy = policies.host(host)
+      if (policy !== undefined && getPresence(site.state, policy).evidence === 'runs-watchdog') return false
       return (
         (verdict === 'down' && !mayBeOutOfReach(site.state, host)) ||
         (failures > 0 && model.nodes.some(({ name, online }) => name === node && online === false))

@@ -1,11 +1,11 @@
 import { targetDisplayName } from '../alerts/own/condition.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../cluster/clean-stops.ts'
-import { describeEvidence, initialLiveHostState, mayBeOutOfReach } from '../evidence/observe.ts'
+import { describeEvidence, initialLiveHostState } from '../evidence/observe.ts'
 import { stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost, formatReasons, isLastingGuard } from '../guards/remedies.ts'
-import { findStop, isExpectedAway, isLeftOff } from '../power/absence.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
+import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
 import { findDrain } from '../queries/active-update.ts'
 import type { PowerOperation, PowerRequest } from '../state/features/power.ts'
 import { getClusterFeeds } from '../state/initial.ts'
@@ -254,13 +254,12 @@ function describeCleanStop(site: ProblemContext, host: HostPolicy): CauseDetails
   const { name, cluster, bootGraceMs } = host
   const peers = getClusterFeeds(state).peers[cluster]
   const liveHost = state.liveHosts[name]
-  const stop = findStop(state, host)
+  const { stop, excuse } = getPresence(state, host, now)
   const isReboot = stop?.kind === 'rebooting'
   const graceMs = isReboot ? bootGraceMs : stop?.by === 'owner' ? 0 : CLEAN_SHUTDOWN_GRACE_MS
   const remainingMs = stop === undefined ? 0 : graceMs - elapsedMs(stop.at, now)
-  const hasReturned =
-    liveHost?.verdict === 'up' && peers?.cleanStops[name] !== undefined && isExpectedAway(state, host, now)
-  if (remainingMs > 0 || hasReturned || isLeftOff(state, host, now)) {
+  const hasReturned = liveHost?.verdict === 'up' && peers?.cleanStops[name] !== undefined && excuse !== undefined
+  if (remainingMs > 0 || hasReturned || excuse === 'left-off') {
     const common = {
       ...PLANNED_WORK,
       sinceMs: (stop?.at ?? liveHost?.silentAfter ?? liveHost?.verdictSince ?? now).wallMs,

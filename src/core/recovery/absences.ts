@@ -1,10 +1,11 @@
 import { formatDurationText, formatShortList } from '../format.ts'
-import { isAlive } from '../guards/storm.ts'
 import { UTC } from '../history/calendar.ts'
-import { findStop, isDuringPowerFailure, isLeftOff } from '../power/absence.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { readMeter } from '../power/meter.ts'
+import { getPresence } from '../power/presence/presence.ts'
+import { findPowerOn, METER_SETTLE_MS } from '../power/presence/signs.ts'
+import { findStop, isDuringPowerFailure } from '../power/presence/stops.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { HostStop } from '../state/features/evidence.ts'
@@ -14,8 +15,6 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, HOUR_MS, isReached } from '../time.ts'
 
-/** A host that stays in standby for this long is off. One in a boot loop passes through standby within seconds. */
-const LASTING_STANDBY_MS = 5 * 60_000
 /** Signs that a host is starting delay its recovery by at most this many boot grace periods. */
 const MAX_BOOT_GRACES = 2
 /** The time that a failing poll of a power device may take. */
@@ -37,9 +36,9 @@ export function recordAbsences(draft: Draft, before: State): void {
     const record = draft.state.hosts[name]
     if (stop !== record?.stop) draft.updateHostRecord(name, { stop })
     // If mains returned before a plan began, nobody but the owner can start the host.
-    if (stop?.by === 'plan' && !hasPlanRunSince(draft.state, stop) && !isDuringPowerFailure(draft.state, name, stop.at))
+    if (stop?.by === 'plan' && !hasPlanRunSince(draft.state, stop) && !isDuringPowerFailure(draft.state, host, stop))
       draft.updateHostRecord(name, { stop: { ...stop, by: 'owner' } })
-    if (isAlive(liveHost)) {
+    if (liveHost?.verdict === 'up' && liveHost.failures === 0) {
       if (record?.standbySince ?? record?.startingSince)
         draft.updateHostRecord(name, { standbySince: undefined, startingSince: undefined })
     } else if (findTargetOperation(draft.state, name) === undefined) {
@@ -47,7 +46,9 @@ export function recordAbsences(draft: Draft, before: State): void {
       if (stop?.kind !== 'shut-down') detectBlackoutEnd(draft, host, before)
       const hasKernelStarted =
         liveHost?.verdict === 'down' && liveHost.bootingSince && !before.liveHosts[name]?.bootingSince
-      if (hasKernelStarted && stop?.kind === 'shut-down' && record?.startingSince === undefined)
+      // A host that may only have rebooted needs nobody to start it, unless it has been off.
+      const mayBeReboot = stop?.isGuess && readMeter(draft.state, host).shows === 'running'
+      if (hasKernelStarted && stop?.kind === 'shut-down' && !mayBeReboot && record?.startingSince === undefined)
         extendBootGrace(draft, host, 'its kernel is responding again')
       if (stop?.by !== 'owner' || stop.isReported || liveHost?.verdict !== 'down') continue
       if (isManagedElsewhere(before, host) && !isManagedElsewhere(draft.state, host))
@@ -68,7 +69,7 @@ function trackPowerDraw(draft: Draft, host: HostPolicy, before: State): void {
   if (watts === undefined || !isPowered) return
   if (couldBeOff) return standbySince ? undefined : draft.updateHostRecord(host.name, { standbySince: now })
   if (standbySince !== undefined) {
-    const wasOff = elapsedSinceMs(state, standbySince, now) >= LASTING_STANDBY_MS
+    const wasOff = elapsedSinceMs(state, standbySince, now) >= METER_SETTLE_MS
     draft.updateHostRecord(host.name, { standbySince: undefined, ...(wasOff && { startingSince: undefined }) })
     return extendBootGrace(draft, host, `its power draw has risen from standby to ${watts.toFixed(0)} W`)
   }
@@ -138,19 +139,18 @@ function extendBootGrace(draft: Draft, { name, bootGraceMs }: HostPolicy, reason
 /** Tells the owner once that a host was shut down. A host in maintenance is reported after its maintenance. */
 function reportShutdown(draft: Draft, host: HostPolicy, stop: HostStop): void {
   const { state, now } = draft
-  const { standbySince, bootGraceUntil } = getHostRecord(state, host.name)
+  const { standbySince } = getHostRecord(state, host.name)
   const ageMs = elapsedSinceMs(state, stop.at, now)
   // What looked like a reboot was a shutdown if the host stays in standby.
-  if (stop.kind === 'rebooting' && standbySince && elapsedSinceMs(state, standbySince, now) >= LASTING_STANDBY_MS)
+  if (stop.kind === 'rebooting' && standbySince && elapsedSinceMs(state, standbySince, now) >= METER_SETTLE_MS)
     return draft.updateHostRecord(host.name, { stop: { ...stop, kind: 'shut-down' } })
   const mayBeRebooting = stop.isGuess && standbySince === undefined && ageMs < host.bootGraceMs
   // Owners press the power button and then end the maintenance, before a meter or a probe can show the boot.
   const noticeMs = standbySince ? 2 * state.policy.deviceCheckMs : host.bootGraceMs
   if (stop.releasedAt !== undefined && elapsedSinceMs(state, stop.releasedAt, now) < noticeMs) return
-  const isStarting =
-    state.liveHosts[host.name]?.bootingSince !== undefined || (bootGraceUntil && !isReached(bootGraceUntil, now))
-  if (host.mayBeOff || mayBeRebooting || isStarting || isManagedElsewhere(state, host) || !isLeftOff(state, host, now))
-    return
+  const { state: current, excuse } = getPresence(state, host, now)
+  const isSettled = current === 'off' && excuse === 'left-off' && !mayBeRebooting && !findPowerOn(state, host, now)
+  if (!isSettled || host.mayBeOff || isManagedElsewhere(state, host)) return
   draft.updateHostRecord(host.name, { stop: { ...stop, isReported: true } })
   const { guests = [], utcOffsetMs } = stop
   const time =

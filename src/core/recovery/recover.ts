@@ -6,9 +6,9 @@ import type { UnresponsiveHostLookup } from '../guards/guard.ts'
 import { countCyclesInLastDay } from '../guards/power.ts'
 import { createUnresponsiveHostLookup, isAlive } from '../guards/storm.ts'
 import { resendWakeOnLan } from '../operations/wake-on-lan.ts'
-import { isLeftOff, showsFailure } from '../power/absence.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
 import { createIntentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { createRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -145,15 +145,15 @@ function handleDeadHost(
   liveState: LiveHostState,
   unresponsive: UnresponsiveHostLookup,
 ): void {
-  const isConfirmed = host.mayBeOff === true && showsFailure(draft.state, host, draft.now)
-  if (!isConfirmed && isLeftOff(draft.state, host, draft.now)) {
+  const { evidence, excuse } = getPresence(draft.state, host, draft.now)
+  if (excuse === 'left-off') {
     const holds = listPowerCutHolds(draft.state, host, 'recovery', draft.now, undefined, unresponsive)
     return recordRefusals(draft, host, liveState, holds, true)
   }
   openOutage(draft, host, liveState)
   const { outage } = getHostRecord(draft.state, host.name)
-  if (isConfirmed && outage !== undefined && !outage.isConfirmed)
-    draft.updateHostRecord(host.name, { outage: { ...outage, isConfirmed } })
+  if (evidence === 'spare-failed' && outage !== undefined && !outage.isConfirmed)
+    draft.updateHostRecord(host.name, { outage: { ...outage, isConfirmed: true } })
   if (findTargetOperation(draft.state, host.name) !== undefined) return
   resolveUncertainMapping(draft, host, unresponsive)
   const refusals = lockOutIfCycleLimitReached(

@@ -2,11 +2,13 @@ import { listActiveHolds } from '../actions/holds.ts'
 import type { BuiltInAlertName } from '../alerts/own/catalog.ts'
 import type { Hold } from '../codes.ts'
 import { formatList } from '../format.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { listMaintenanceRequests } from '../power/requests.ts'
 import { currentHost, isAwaitingMaintenance } from '../queries/active-update.ts'
 import type { Result } from '../result.ts'
 import type { BlockingAlert, UpdateObservation } from '../state/features/update-observation.ts'
 import type { HostUpdate, Placement, UpdateRun, UpdatesPolicy } from '../state/features/updates.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 import { clusterBlockers, packageManagerBlockers, serviceBlockers, updateStartBlockers } from './checks.ts'
@@ -139,7 +141,9 @@ export function turnBackIfMaintenanceEnded(editor: UpdateRunEditor): void {
 
 /** Reports whether the run waits for an operator whose host is off, so that there is nothing to observe. */
 export function isDrainedHostAway(state: State, run: UpdateRun): boolean {
-  return isAwaitingMaintenance(run) && state.liveHosts[currentHost(run)?.host ?? '']?.verdict !== 'up'
+  if (!isAwaitingMaintenance(run)) return false
+  const host = getPolicyIndex(state.policy).host(currentHost(run)?.host ?? '')
+  return host === undefined || getPresence(state, host).evidence !== 'replies'
 }
 
 /**
@@ -153,9 +157,11 @@ export function awaitEndOfMaintenance(editor: UpdateRunEditor, observation: Upda
   const isAborted = editor.run.abortedBy !== undefined
   if (isDrainedHostAway(state, editor.run)) {
     const condition = isInMaintenance && !isAborted ? 'it is back and its maintenance has ended' : 'it is back'
+    const policy = getPolicyIndex(state.policy).host(host)
+    const isOff = policy !== undefined && getPresence(state, policy).state === 'off'
     return editor.waitWithoutDeadline(
       'host-away',
-      `${host} is not responding. Its guests will return once ${condition}.`,
+      `${host} is ${isOff ? 'off' : 'not responding'}. Its guests will return once ${condition}.`,
     )
   }
   if (isInMaintenance && !isAborted) {

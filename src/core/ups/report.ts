@@ -1,7 +1,6 @@
-import { mayBeOutOfReach } from '../evidence/observe.ts'
 import { formatDurationText, formatGuestName, formatList } from '../format.ts'
-import { findResponsible } from '../power/absence.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
+import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
 import { isIdle } from '../queries/plan-progress.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import { getRoundState } from '../state/initial.ts'
@@ -23,8 +22,7 @@ export function endOutage(edit: OutageEditor): void {
   for (const { host } of edit.hosts().filter(isIdle)) {
     const config = findHostPolicy(edit.state, host)
     const isDown = edit.state.liveHosts[host]?.verdict === 'down' && !mayBeOutOfReach(edit.state, host)
-    const responsible = config && isDown && findResponsible(edit.state, config)
-    if (responsible === 'unknown' || responsible === 'recovery')
+    if (config && isDown && (getPresence(edit.state, config, edit.now).by ?? 'recovery') === 'recovery')
       edit.setHost(host, { step: 'starting', onAt: undefined })
   }
   for (const { cluster, trusted, guests } of Object.values(edit.state.powerSites)) {

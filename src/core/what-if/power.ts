@@ -9,6 +9,7 @@ import { listPowerCutHolds } from '../guards/evaluate.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { isAlive } from '../guards/storm.ts'
 import { firstUsableDeviceLevel } from '../power/level.ts'
+import { METER_SETTLE_MS } from '../power/presence/signs.ts'
 import { describeSelfReset, getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { findLatestRecoveryProof, hasFailedToBootInTest, lastMeasuredMs } from '../queries/proofs.ts'
@@ -154,9 +155,9 @@ function buildEvidence(host: string, channel: string, outcome: ProbeOutcome, at:
   return { host, channel, says: outcome, vantage: '', round: 0, proves: 'none', sentAt: at, receivedAt: at, detail: '' }
 }
 
-/** Returns how long recovery waits for a host to help itself. */
+/** Returns how long recovery waits for a host to help itself, or for the meter of a spare to show that it has failed. */
 function getWaitMs(state: State, host: HostPolicy): number {
-  return Math.max(getRescueWaitMs(state, host), getSelfResetWaitMs(state, host))
+  return Math.max(getRescueWaitMs(state, host), getSelfResetWaitMs(state, host), host.mayBeOff ? METER_SETTLE_MS : 0)
 }
 
 function markDown(draft: Draft, host: HostPolicy): void {
@@ -174,6 +175,7 @@ function markDown(draft: Draft, host: HostPolicy): void {
     ...before,
     ...{ lastLifeAt, lastUserlandLifeAt: lastLifeAt, latest: Object.fromEntries(latest) },
     ...{ verdict: 'down', verdictSince: addMs(now, -getWaitMs(state, host)), failures: failureThreshold },
+    healthySince: undefined,
   })
 }
 

@@ -7,7 +7,7 @@ import type { buildCheckResult } from '../checks/frame/results.ts'
 import type { NodeModel } from '../cluster/model-types.ts'
 import type { EventCode } from '../codes.ts'
 import { formatCount, formatDurationText, stripFinalPeriod } from '../format.ts'
-import { isExpectedAway } from '../power/absence.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { describeSelfReset, findTimerProof } from '../queries/hardware-timer.ts'
 import { findLatestRecoveryProof } from '../queries/proofs.ts'
 import type { Event, State } from '../state/types.ts'
@@ -76,7 +76,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
   const downHosts = state.policy.hosts.filter(({ name }) =>
     ['down', 'wedged'].includes(state.liveHosts[name]?.verdict ?? ''),
   )
-  const awayHosts = downHosts.filter((host) => isExpectedAway(state, host, input.now))
+  const awayHosts = downHosts.filter((host) => getPresence(state, host, input.now).excuse !== undefined)
   const outlook = assessReturn(state)
   // An owner who has set `stayUp: false` has made the choice, and is only reminded of it.
   const needsAttention = outlook?.byItself === false && state.policy.ups?.stayUp !== false

@@ -2,7 +2,7 @@ import { checkAlertLabels } from '../../core/checks/catalog.ts'
 import { explainIdleReplication } from '../../core/cluster/guest-state.ts'
 import { listHostsWithNodes, listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { isExpectedAway } from '../../core/power/absence.ts'
+import { getPresence } from '../../core/power/presence/presence.ts'
 import type { State } from '../../core/state/types.ts'
 import type { ApiCallStats } from '../../ports/cluster.ts'
 import type { GuestResetCounts } from '../../ports/guest-watchdog.ts'
@@ -31,7 +31,7 @@ function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: Samp
 
 function nodesInMaintenance({ cluster, nodes, at }: ClusterModel, state: State): readonly string[] {
   const hosts = state.policy.hosts.filter((host) => host.cluster === cluster)
-  const names = hosts.filter((host) => isExpectedAway(state, host, at)).map(({ name }) => name)
+  const names = hosts.filter((host) => getPresence(state, host, at).excuse !== undefined).map(({ name }) => name)
   return listNodeNamesForHosts(names, nodes, listHostsWithNodes(state, cluster))
 }
 

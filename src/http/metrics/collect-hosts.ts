@@ -1,11 +1,10 @@
 import type { Device, Outlet } from '../../api/power.ts'
 import { maxValue } from '../../core/large-arrays.ts'
-import { isLeftOff } from '../../core/power/absence.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
+import { getPresence } from '../../core/power/presence/presence.ts'
 import { findLatestRecoveryProof, lastMeasuredMs } from '../../core/queries/proofs.ts'
 import type { Verdict } from '../../core/state/features/evidence.ts'
 import type { OperationPhase, OutletStep, PowerOperation } from '../../core/state/features/power.ts'
-import { getRoundState } from '../../core/state/initial.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
@@ -36,7 +35,7 @@ function collectHost(host: HostPolicy, state: State, put: SampleRecorder): void 
   put(
     'proxmox_watchdog_host_hands_off',
     labels,
-    asNumber(isManagedElsewhere(state, host) || isLeftOff(state, host, getRoundState(state).at)),
+    asNumber(isManagedElsewhere(state, host) || getPresence(state, host).excuse === 'left-off'),
   )
   put('proxmox_watchdog_host_outage_power_cycles', labels, record?.outage?.cycles ?? 0)
   put('proxmox_watchdog_host_power_cycle_limit', labels, state.policy.maxCyclesPerOutage)

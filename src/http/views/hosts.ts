@@ -1,9 +1,12 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
 import { listOutletConflicts } from '../../core/power/outlet-conflicts.ts'
+import { getPresence } from '../../core/power/presence/presence.ts'
+import { SIGNS } from '../../core/power/presence/signs.ts'
 import { describeSelfReset } from '../../core/queries/hardware-timer.ts'
 import { findLatestRecoveryProof } from '../../core/queries/proofs.ts'
 import { getVerdictStart } from '../../core/recovery/explain.ts'
+import { outletKey } from '../../core/state/features/power.ts'
 import { memoizeByCollection } from '../../core/state/memoize.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
@@ -38,6 +41,22 @@ export function probeStatKey(targetKind: ProbeStats['targetKind'], target: strin
   return `${targetKind}\n${target}\n${probe}`
 }
 
+function toPresenceView(policy: HostPolicy, { state, now }: ViewContext): Host['presence'] {
+  const { state: current, since, until, by, evidence, isGuess } = getPresence(state, policy, now)
+  if (evidence === undefined) return undefined
+  // An outlet that has tripped is left to the owner, although nobody has turned it off.
+  const hasTripped = policy.levels[0]?.some((ref) => state.outlets[outletKey(ref)]?.tripped !== undefined)
+  return {
+    state: current,
+    since: toPastTime(since, now),
+    until: mapDefined(until, (at) => toFutureTime(at, now)),
+    by: hasTripped ? undefined : by,
+    evidence,
+    reason: SIGNS[evidence].reason,
+    isGuess,
+  }
+}
+
 export function toHostView(policy: HostPolicy, explanation: HostExplanation | undefined, context: ViewContext): Host {
   const { state, now } = context
   const liveState = state.liveHosts[policy.name]
@@ -49,6 +68,7 @@ export function toHostView(policy: HostPolicy, explanation: HostExplanation | un
     cluster: policy.cluster,
     verdict: liveState?.verdict ?? 'unknown',
     since: mapDefined(liveState, (live) => toPastTime(getVerdictStart(state, live), now)),
+    presence: toPresenceView(policy, context),
     failures: liveState?.failures ?? 0,
     failureThreshold: state.policy.failureThreshold,
     lastLife: mapDefined(liveState?.lastLifeAt, (at) => toPastTime(at, now)),

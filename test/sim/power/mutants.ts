@@ -169,7 +169,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a node counts as off once it accepts the shutdown request',
     edits: edit(
       'ups/hosts/shutdown.ts',
-      'if (isVerifiedOff(editor.state, host.host, editor.now)) return recordHostOff(editor, host)\n  const from',
+      'if (isOff(editor, host)) return recordHostOff(editor, host)\n  const from',
       'if (host.attempt.taken) return recordHostOff(editor, host)\n  const from',
     ),
     first: 'in a power failure, a node that hangs',
@@ -177,7 +177,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a node that does not respond counts as off, whatever the cluster reports',
     edits: edit(
-      'ups/hosts/verify-off.ts',
+      'power/presence/seen-off.ts',
       '  if (isStillClusterMember(state, host, now) || isRebooting(state, policy, now)) return false\n',
       '',
     ),
@@ -407,7 +407,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a host that upsmon shut down is forgotten',
-    edits: edit('ups/hosts/presence.ts', '&& isOff()) recordFoundOff', '&& false) recordFoundOff'),
+    edits: edit('ups/hosts/presence.ts', '&& isSeenOff) recordFoundOff', '&& false) recordFoundOff'),
     first: 'the plan starts a host that upsmon',
   },
   {

@@ -36,6 +36,13 @@ test('a drained host is empty, may stay off past every deadline, and gets its gu
   expectNoAlarm(night)
 })
 
+test('a drained host that has just been shut down is awaited before it is declared down', () => {
+  const night = drained()
+  night.sim.applyAction({ kind: 'shutdown', host: 'pve1' })
+  expect(night.sim.runUntilTrue(() => night.run.waiting?.code === 'host-away', 5 * MINUTE)).toBe(true)
+  expect(night.sim.state.liveHosts.pve1?.verdict).toBe('up')
+})
+
 const STOPPED_GUESTS = [
   { vmid: 100, name: 'here', node: 'pve1', running: false },
   { vmid: 101, name: 'there', node: 'pve2', running: false },

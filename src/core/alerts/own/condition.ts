@@ -1,10 +1,11 @@
 import type { AlertRecord, ConditionResult, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
-import { findStop, isLeftOff } from '../../power/absence.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../../power/arbiter.ts'
 import { isManagedElsewhere } from '../../power/managed-elsewhere.ts'
+import { getPresence } from '../../power/presence/presence.ts'
+import { findPowerOn } from '../../power/presence/signs.ts'
 import type { Draft } from '../../state/draft.ts'
-import { elapsedSinceMs, processUptimeMs } from '../../state/elapsed.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { Verdict } from '../../state/features/evidence.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
 import type { DevicePolicy, HostPolicy } from '../../state/policy.ts'
@@ -12,7 +13,7 @@ import { getPolicyIndex } from '../../state/policy-index.ts'
 import { getAlertFacts } from '../../state/released-text.ts'
 import { listOperations } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
-import { type Instant, isReached } from '../../time.ts'
+import type { Instant } from '../../time.ts'
 
 /**
  * Defines when an alert fires and how it is described. The summary and description are built only when the alert is
@@ -106,7 +107,7 @@ export class AlertContext {
 
   /** Reports whether the host is in maintenance, being updated, switched off on request, or left off by its owner. */
   isOutOfService(host: HostPolicy): boolean {
-    return isManagedElsewhere(this.state, host) || isLeftOff(this.state, host, this.now)
+    return isManagedElsewhere(this.state, host) || getPresence(this.state, host, this.now).excuse === 'left-off'
   }
 
   /**
@@ -122,18 +123,13 @@ export class AlertContext {
    * owner is covered by `isOutOfService`.
    */
   wasStoppedCleanly(host: HostPolicy): boolean {
-    const stop = findStop(this.state, host)
+    const { stop } = getPresence(this.state, host, this.now)
     if (stop === undefined || (stop.kind === 'shut-down' && stop.by === 'owner')) return false
     return this.elapsedMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS)
   }
 
   #isBooting(host: HostPolicy): boolean {
-    if (this.state.liveHosts[host.name]?.bootingSince !== undefined) return true
-    const until = this.state.hosts[host.name]?.bootGraceUntil
-    if (until === undefined || isReached(until, this.now)) return false
-    // If the watchdog's machine has rebooted since the deadline was set, the wall clock may have jumped backwards. To
-    // keep that from extending the grace period, end it at most `bootGraceMs` after this process started.
-    return until.bootId === this.now.bootId || processUptimeMs(this.state, this.now) < host.bootGraceMs
+    return (this.state.liveHosts[host.name]?.bootingSince ?? findPowerOn(this.state, host, this.now)) !== undefined
   }
 
   #hasActivePowerOperation(host: HostPolicy): boolean {

@@ -5,6 +5,7 @@ import { indexGuestsById } from '../../cluster/guest-state.ts'
 import { SECTION_TABLE } from '../../cluster/sections.ts'
 import { formatGuestName } from '../../format.ts'
 import type { PowerPlanImpact } from '../../queries/plan-impact.ts'
+import { plannedAbsenceReason } from '../nodes/planned-downtime.ts'
 import type { AnyCheck, CheckAlert, CheckContext, ClusterContext, Finding, OpenAlert, SourceKind } from './check.ts'
 import { asClusterContext, qualifySubject } from './context.ts'
 
@@ -67,9 +68,9 @@ function evaluateCheckAlert(
 ): EvaluatedCheckAlert {
   const impact = alert.isExpectedInPowerFailure === true ? asClusterContext(context)?.evidence.powerFailure : undefined
   const found = alert.findProblems(context)
-  const findings =
+  const findings: Finding[] =
     impact === undefined
-      ? found
+      ? [...found]
       : found.map((entry) =>
           entry.suppressedBy === undefined && isExplainedByPlan(impact, check, alert, entry)
             ? { ...entry, suppressedBy: 'A power failure is in progress.' }
@@ -82,9 +83,23 @@ function evaluateCheckAlert(
   for (const entry of open) {
     if (failing?.has(entry.subject) === true) continue
     const isKnown = alert.isKnown?.(context, entry.subject) ?? isDataCurrent(check, context, entry.subject)
-    ;(isKnown ? ended : unconfirmedAlerts).push(entry)
+    const suppressedBy = isKnown || entry.firing ? undefined : explainByAbsence(alert, context, entry.subject)
+    if (suppressedBy !== undefined) findings.push({ subject: entry.subject, sentence: suppressedBy, suppressedBy })
+    else (isKnown ? ended : unconfirmedAlerts).push(entry)
   }
   return { check, name, alert, findings, ended, unconfirmedAlerts }
+}
+
+/**
+ * A poll can catch a node in the middle of its shutdown, and nothing confirms or ends that finding once the node is
+ * gone. Returns why the subject's node is away on purpose, if the alert is one that a shutdown causes.
+ */
+function explainByAbsence(alert: CheckAlert<CheckContext>, context: CheckContext, subject: string): string | undefined {
+  const cluster = alert.isExpectedInPowerFailure === true ? asClusterContext(context) : undefined
+  if (cluster === undefined) return undefined
+  const name = indexGuestsById(cluster.model.guests).get(subject)?.node ?? subject.split('/')[0]
+  const node = cluster.model.nodes.find((each) => each.name === name)
+  return node && plannedAbsenceReason(node, cluster)
 }
 
 /** The plan explains the state of a guest only if it has stopped that guest itself. */

@@ -17,10 +17,12 @@ export type StoredUpsState = {
   readonly since: Instant
   readonly lastReplyAt: Instant
   /**
-   * The time at which the UPS last returned to normal after being on battery, unreachable or switched off. The hosts
-   * that it powers may have lost power before this time.
+   * The time at which the UPS last returned to normal after being on battery or switched off. The hosts that it powers
+   * may have lost power before this time.
    */
   readonly restoredAt?: Instant
+  /** The last period in which the UPS could not be read. A worn battery can fail before upsd reports a power failure. */
+  readonly gap?: { readonly since: Instant; readonly until: Instant }
   readonly low: boolean
   /**
    * The state of the UPS's forced shutdown (FSD) flag:

@@ -71,6 +71,7 @@ function recordStatus(
     since: isSameSource ? previous.since : reading.at,
     lastReplyAt: powerSource === undefined ? (previous?.lastReplyAt ?? reading.at) : reading.at,
     restoredAt: powerSource === 'mains' && mayHaveLostPower(draft, previous) ? reading.at : previous?.restoredAt,
+    gap: (powerSource === 'mains' && findGap(draft, reading, previous)) || previous?.gap,
     low:
       powerSource === undefined
         ? previous?.supply === 'battery' && (previous.low || isLow)
@@ -83,14 +84,18 @@ function recordStatus(
   if (previous === undefined || needsPersisting(row, previous)) draft.put('upsUnits', row.unit, row)
 }
 
-/**
- * Reports whether the hosts on a UPS may have lost power: the UPS was not on mains, was not responding, or had its
- * output off. An unresponsive UPS is included because a worn battery can fail before upsd reports the power failure.
- */
+/** Reports whether the hosts on a UPS may have lost power, because it was not on mains or had its output off. */
 function mayHaveLostPower({ state }: Draft, previous: StoredUpsState | undefined): boolean {
   if (previous === undefined) return false
   const reportedProblems = state.liveUps[previous.unit]?.reportedProblems ?? []
-  return previous.supply !== 'mains' || reportedProblems.includes('silent') || reportedProblems.includes('off')
+  return previous.supply !== 'mains' || reportedProblems.includes('off')
+}
+
+/** Returns the period without a status that `reading` ends, if it was long enough to be reported. */
+function findGap({ state }: Draft, reading: UpsReading, previous: StoredUpsState | undefined): StoredUpsState['gap'] {
+  const live = state.liveUps[reading.ups]
+  if (previous === undefined || !live?.reportedProblems.includes('silent')) return undefined
+  return { since: live.heard?.at ?? previous.lastReplyAt, until: reading.at }
 }
 
 function pickChargeAndRuntime(source: Pick<StoredUpsState, 'chargePercent' | 'runtimeMs'> | undefined) {
@@ -104,6 +109,7 @@ function pickChargeAndRuntime(source: Pick<StoredUpsState, 'chargePercent' | 'ru
 function needsPersisting(row: StoredUpsState, previous: StoredUpsState): boolean {
   if (row.supply !== previous.supply || row.low !== previous.low || row.fsd !== previous.fsd) return true
   if (row.tells?.length !== previous.tells?.length || row.restoredAt !== previous.restoredAt) return true
+  if (row.gap !== previous.gap) return true
   const maxAgeMs = row.supply === 'battery' ? BATTERY_PERSIST_INTERVAL_MS : MAINS_PERSIST_INTERVAL_MS
   return elapsedMs(previous.lastReplyAt, row.lastReplyAt) >= maxAgeMs
 }

@@ -1,10 +1,10 @@
+import { getBootTime } from '../../power/presence/seen-off.ts'
 import { findUpsUnitPolicy, hasFreshStatus } from '../../queries/supply.ts'
 import type { HostProgress, StoredUpsState } from '../../state/features/ups.ts'
 import { getRoundState } from '../../state/initial.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { mayShutDown } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { getBootTime } from './verify-off.ts'
 
 /** Machines that regain power at the same moment report boot times that differ by at most this much. */
 const BOOT_TIME_TOLERANCE_MS = 5 * 60_000

@@ -1,16 +1,16 @@
 import { INITIAL_ATTEMPT } from '../../actions/attempt.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
 import { formatGuestName, formatList } from '../../format.ts'
-import { findResponsible, findStop } from '../../power/absence.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../../power/outlets.ts'
+import { getPresence } from '../../power/presence/presence.ts'
+import { hasRepliedSince, isStillClusterMember } from '../../power/presence/seen-off.ts'
 import { isHeldByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import { addMs } from '../../time.ts'
 import { guestKey } from '../guests/progress.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { hasRepliedSince, isStillClusterMember, isVerifiedOff } from './verify-off.ts'
 
 /**
  * Records which hosts have been running during the power failure, and which have gone down without the plan's doing.
@@ -33,18 +33,26 @@ export function trackHostPresence(editor: OutageEditor): void {
   for (const host of editor.hosts()) {
     if (host.step !== 'running' && host.step !== 'preparing') continue
     const policy = findHostPolicy(state, host.host)
+    if (policy === undefined) continue
     const shutdown = findShutdown(editor, host)
-    const isOff = () => isVerifiedOff(state, host.host, now)
+    const { by, evidence } = getPresence(state, policy, now)
+    const isSeenOff = evidence === 'seen-off'
     const isDown = state.liveHosts[host.host]?.verdict === 'down' && !isStillClusterMember(state, host.host, now)
-    if (policy === undefined || !(isDown || (shutdown !== undefined && isOff()))) continue
-    if (host.unseen || findResponsible(state, policy) === 'owner') leaveAlone(editor, host)
-    else if ((shutdown?.by === 'plan' || hasLostMains(editor, host)) && isOff()) recordFoundOff(editor, host)
+    if (!isDown && !(shutdown !== undefined && isSeenOff)) continue
+    if (host.unseen || by === 'owner') leaveAlone(editor, host)
+    else if ((shutdown?.by === 'plan' || hasLostMains(editor, host)) && isSeenOff) recordFoundOff(editor, host)
   }
+}
+
+/** Reports whether the plan may treat a host as off. One that was removed from the configuration cannot be waited for. */
+export function isOff({ state, now }: OutageEditor, { host }: HostProgress): boolean {
+  const policy = findHostPolicy(state, host)
+  return policy === undefined || getPresence(state, policy, now).evidence === 'seen-off'
 }
 
 function findShutdown({ state }: OutageEditor, { host }: HostProgress): HostStop | undefined {
   const policy = findHostPolicy(state, host)
-  const stop = policy && findStop(state, policy)
+  const stop = policy && getPresence(state, policy).stop
   return stop?.kind === 'shut-down' ? stop : undefined
 }
 
@@ -118,4 +126,17 @@ export function reportIfInMaintenance(editor: OutageEditor, host: HostProgress):
     `${host.host} ${isStill ? 'is in maintenance' : 'was shut down during maintenance'}, so the watchdog will not start it. If it is off, start it when you are ready.${guestsText}`,
     { host: host.host },
   )
+}
+
+const PROBE_INTERVAL_MS = 5_000
+
+/** Probes the host between the regular probe rounds, so that detecting a shutdown does not take three rounds. */
+export function probeHostNow(edit: OutageEditor, name: string): void {
+  const host = edit.outage.hosts[name]
+  if (host === undefined) return
+  const next = host.lookedAt === undefined ? edit.now : addMs(host.lookedAt, PROBE_INTERVAL_MS)
+  if (!edit.draft.hasReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
+  edit.draft.addEffect({ kind: 'probe', hosts: [name] })
+  edit.setHost(name, { lookedAt: edit.now })
+  edit.draft.scheduleWakeIn(PROBE_INTERVAL_MS)
 }

@@ -3,6 +3,7 @@ import { isKeptForLast } from '../../dependencies/order.ts'
 import { runsWatchdog } from '../../dependencies/queries.ts'
 import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import { hasRepliedSince, lastReplyAt } from '../../power/presence/seen-off.ts'
 import { findUpdateInstallingPackages, hasUpdateStopped } from '../../queries/active-update.ts'
 import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
@@ -24,6 +25,7 @@ import {
   recheckShutdownDecision,
   type ShutdownDecisionStatus,
 } from './after-blackout.ts'
+import { isOff, probeHostNow } from './presence.ts'
 import {
   explainNotStayingUp,
   findReasonNotToWait,
@@ -32,7 +34,6 @@ import {
   mayStayUp,
   recordHostStayingUp,
 } from './stay-up.ts'
-import { hasRepliedSince, isVerifiedOff, lastReplyAt, probeHostNow } from './verify-off.ts'
 
 const SHUTDOWN_ACTION_TIMEOUT_MS = 30_000
 const CLUSTER_STATUS_WAIT_MS = 45_000
@@ -92,7 +93,7 @@ function isShutdownSuspendedByBlackout(editor: OutageEditor, host: HostProgress)
   const validity = getShutdownDecisionStatus(editor, host)
   if (validity === 'applies') return false
   if (validity === 'booted') recordHostRebooted(editor, host)
-  else if (isVerifiedOff(editor.state, host.host, editor.now)) recordHostOff(editor, host)
+  else if (isOff(editor, host)) recordHostOff(editor, host)
   // Cancel the shutdown if the UPS status is outdated or the host has not reported its uptime in time. Waiting for an
   // unresponsive UPS would delay the later stages.
   else if (isShutdownWarranted(editor, host) || hasUptimeWaitExpired(editor, host)) cancelShutdown(editor, host)
@@ -396,7 +397,7 @@ function areKeptHostsReady(editor: OutageEditor, current: HostProgress): boolean
 }
 
 function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
-  if (isVerifiedOff(editor.state, host.host, editor.now)) return recordHostOff(editor, host)
+  if (isOff(editor, host)) return recordHostOff(editor, host)
   const from = host.shutdownAt ?? host.since
   const validity = getShutdownDecisionStatus(editor, host)
   if (validity === 'booted') return recordHostRebooted(editor, host)
@@ -482,7 +483,7 @@ function shutDownAgainIfRestarted(editor: OutageEditor, host: HostProgress): voi
 }
 
 function watchOverdueShutdown(editor: OutageEditor, host: HostProgress): void {
-  if (isVerifiedOff(editor.state, host.host, editor.now)) return recordHostOff(editor, host)
+  if (isOff(editor, host)) return recordHostOff(editor, host)
   if (!isShutdownWarranted(editor, host)) return
   if (hasRepliedSince(editor.state, host.host, host.since)) sendShutdownCommand(editor, host)
   probeHostNow(editor, host.host)

@@ -1,9 +1,9 @@
 import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
 import { formatDurationText } from '../../format.ts'
-import { findStop } from '../../power/absence.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { readMeter } from '../../power/meter.ts'
+import { drawsOnlyStandbyPower, hasRepliedSince } from '../../power/presence/seen-off.ts'
 import { createRequest, endRequest } from '../../power/requests.ts'
 import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
@@ -13,7 +13,7 @@ import type { UpsHostPolicy } from '../../state/ups-policy.ts'
 import { addMs, elapsedMs, isReached } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { bootDurationKey, longestRecentDurationMs, recordDuration } from '../timing/measured-durations.ts'
-import { leaveAlone, mustLeaveAlone } from './presence.ts'
+import { isOff, leaveAlone, mustLeaveAlone, probeHostNow } from './presence.ts'
 import {
   findHostPowerCycle,
   hadUninterruptedPower,
@@ -22,7 +22,6 @@ import {
   msUntilPowerCycleAllowed,
   msUntilUpsesHaveCapacity,
 } from './start-pacing.ts'
-import { drawsOnlyStandbyPower, hasRepliedSince, isVerifiedOff, probeHostNow } from './verify-off.ts'
 
 const WAKE_ACTION_TIMEOUT_MS = 20_000
 /** The interval at which a Wake-on-LAN packet is resent. */
@@ -78,7 +77,7 @@ export function releaseHosts(editor: OutageEditor): void {
     else if ((isHeldByPlan(host) || isLeftToRecovery(host)) && mustLeaveAlone(editor, host)) {
       endUpsCycleRequests(editor, host.host)
       leaveAlone(editor, host)
-    } else if (isLeftToRecovery(host)) recordShutdownAsReboot(editor, host)
+    }
   }
 }
 
@@ -185,21 +184,9 @@ function hasHungWhileBooting({ state }: OutageEditor, { host, offAt, lateReporte
 function leaveToRecovery(editor: OutageEditor, host: HostProgress): void {
   endUpsCycleRequests(editor, host.host)
   editor.setHost(host.host, { leftAlone: true, attempt: INITIAL_ATTEMPT })
-  recordShutdownAsReboot(editor, host)
   const sentence = `${host.host} is drawing power, but has not finished booting. The normal recovery rules now apply to it.`
   editor.report('power-node-not-back', sentence, { host: host.host, severity: 'warning' })
   editor.draft.scheduleWakeIn(0)
-}
-
-/**
- * Recovery leaves a host off that was shut down, but one that has been started again is in the middle of a reboot. Nodes
- * that come up later can report the shutdown anew.
- */
-function recordShutdownAsReboot({ state, draft }: OutageEditor, { host }: HostProgress): void {
-  const config = findHostPolicy(state, host)
-  const stop = config && findStop(state, config)
-  if (stop?.kind === 'shut-down' && stop.by === 'plan')
-    draft.updateHostRecord(host, { stop: { ...stop, kind: 'rebooting', isGuess: undefined } })
 }
 
 function startMethodTimeoutMs(
@@ -409,7 +396,7 @@ function startHostByPowerCycle(editor: OutageEditor, host: HostProgress): void {
   // A host that is down but was never verified off is assumed to be hung, so it is power-cycled even if it still draws
   // power.
   const isDead = host.offAt === undefined && state.liveHosts[host.host]?.verdict === 'down'
-  if (!isDead && !isVerifiedOff(state, host.host, now)) return
+  if (!isDead && !isOff(editor, host)) return
   if (findPowerCycleHold(editor, host) !== undefined) return tryNextStartMethod(editor, host)
   createRequest(editor.draft, {
     target: host.host,

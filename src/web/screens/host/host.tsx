@@ -8,6 +8,7 @@ import {
   describePowerRequests,
   formatOperationTitle,
 } from '../../../api/text/power.ts'
+import { describePresence } from '../../../api/text/presence.ts'
 import { describeUnknownHost } from '../../../core/format.ts'
 import { ActionButton } from '../../actions/button.tsx'
 import { DEFAULT_DURATION_MS, pauseAction, switchAction } from '../../actions/catalog.ts'
@@ -126,6 +127,7 @@ function HostStateCard({ host, report, problems }: { host: HostRow; report: Host
       </ul>
       <SentenceList
         sentences={[
+          ...describePresence(report.host).map(capitalizeCliLine),
           ...describeFailedProbeRounds(report.host).map(capitalizeCliLine),
           ...describePowerRequests(report.requests),
         ]}

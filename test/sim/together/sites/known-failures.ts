@@ -11,17 +11,6 @@ export type KnownFailure = {
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
-    title: 'a node that its owner has shut down, or a guest on it, is called critical',
-    story: {
-      site: { nodes: '2', qdevice: 'outside' },
-      episodes: [
-        [0, 'shutdown', 'pve2'],
-        [7, 'hang', 'pve1'],
-      ],
-    },
-    matches: (finding) => is(finding, 'called critical', 'stopped by its owner'),
-  },
-  {
     title: 'a spare that hangs is taken for one that is off, although its meter shows its usual draw',
     story: { site: { spare: 'yes', watts: '0.5 and 6' }, episodes: [[0, 'hang', 'pve3']] },
     matches: (finding) =>

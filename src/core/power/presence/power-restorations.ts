@@ -1,9 +1,11 @@
-import { getClusterFeeds, getMeta } from '../state/initial.ts'
-import type { HostPolicy } from '../state/policy.ts'
-import { listHostOutlets } from '../state/policy-index.ts'
-import type { State } from '../state/types.ts'
-import { addMs, elapsedMs, type Instant } from '../time.ts'
-import { findUpsHostPolicy } from './supply.ts'
+import { findUpsHostPolicy } from '../../queries/supply.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
+import type { StoredUpsState } from '../../state/features/ups.ts'
+import { getClusterFeeds, getMeta } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import { listHostOutlets } from '../../state/policy-index.ts'
+import type { State } from '../../state/types.ts'
+import { addMs, elapsedMs, type Instant, isReached } from '../../time.ts'
 
 /**
  * A sign that power was restored, such as a neighbouring node booting. `description` is a phrase for use in messages,
@@ -11,18 +13,30 @@ import { findUpsHostPolicy } from './supply.ts'
  */
 export type PowerRestoration = { readonly at: Instant; readonly description: string }
 
-/**
- * Returns any signs that power was restored to a host. Indirect signs are needed because the watchdog may not have
- * observed the power failure.
- */
-export function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
+/** Returns a sign that the host has got its power back within its boot grace period, and after `lastReplyAt`. */
+export function findPowerRestoration(
+  state: State,
+  host: HostPolicy,
+  lastReplyAt: Instant | undefined,
+  now: Instant,
+): PowerRestoration | undefined {
+  return listPossiblePowerRestorations(state, host).find(({ at }) => {
+    const agoMs = elapsedSinceMs(state, at, now)
+    return agoMs < host.bootGraceMs && (lastReplyAt === undefined || elapsedMs(lastReplyAt, now) >= agoMs)
+  })
+}
+
+/** Indirect signs are needed because the watchdog may not have observed the power failure. */
+function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
   const { rebootedAt } = getMeta(state)
   const restorations =
     rebootedAt === undefined ? [] : [{ at: rebootedAt, description: 'the machine running the watchdog booted' }]
   restorations.push(...listCompanionBoots(state, host), ...listOutletRestarts(state, host))
   for (const unit of findUpsHostPolicy(state.policy.ups, host.name)?.units ?? []) {
-    const restoredAt = state.upsUnits[unit]?.restoredAt
-    if (restoredAt !== undefined) restorations.push({ at: restoredAt, description: `UPS ${unit} came back` })
+    const { restoredAt, gap } = state.upsUnits[unit] ?? {}
+    const description = `UPS ${unit} came back`
+    if (restoredAt !== undefined) restorations.push({ at: restoredAt, description })
+    if (gap !== undefined && !hasHostRunThrough(state, unit, gap)) restorations.push({ at: gap.until, description })
     // upsd may start long after mains power returns. While the UPS is unreachable, use other signs instead: a node has
     // booted, or a power device is responding again.
     const silentSince = state.liveUps[unit]?.silentSince
@@ -30,6 +44,18 @@ export function listPossiblePowerRestorations(state: State, host: HostPolicy): r
     restorations.push(...listNeighbourRestorations(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
   }
   return restorations
+}
+
+/** Reports whether a host that has no other supply kept running while its UPS could not be read. */
+function hasHostRunThrough(state: State, unit: string, gap: NonNullable<StoredUpsState['gap']>): boolean {
+  return state.policy.hosts.some(({ name, cluster }) => {
+    const { healthySince, lastLifeAt } = state.liveHosts[name] ?? {}
+    const units = findUpsHostPolicy(state.policy.ups, name)?.units
+    if (units?.length !== 1 || units[0] !== unit || healthySince === undefined || lastLifeAt === undefined) return false
+    // A quick boot can fall between two rounds.
+    const bootedAt = getClusterFeeds(state).peers[cluster]?.boots?.[name]?.at ?? healthySince
+    return isReached(healthySince, gap.since) && isReached(bootedAt, gap.since) && isReached(gap.until, lastLifeAt)
+  })
 }
 
 /**

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import { NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../../test/faces/situation.ts'
+import { getPolicyIndex } from '../../state/policy-index.ts'
 import { addMs } from '../../time.ts'
-import { isVerifiedOff } from './verify-off.ts'
+import { isSeenOff } from './seen-off.ts'
 
 /** Reports whether pve2 counts as off to a process that started `agoMs` ago and has never had a reply from it. */
 function countsAsOff(agoMs: number, watts?: number): boolean {
@@ -18,7 +19,7 @@ function countsAsOff(agoMs: number, watts?: number): boolean {
     liveHosts: { pve2: { ...state.liveHosts.pve2, lastLifeAt: undefined, latest } },
     liveDevices: watts === undefined ? {} : { [device]: { reachable: true, readings } },
   }
-  return isVerifiedOff(restarted, 'pve2', NOON)
+  return isSeenOff(restarted, getPolicyIndex(restarted.policy).host('pve2')!, NOON)
 }
 
 test('right after a restart, a host that does not respond is not verified off until its meter has been read', () => {

@@ -1,13 +1,12 @@
-import { findReferenceCarrier, provesOwnNetwork } from '../../evidence/own-network.ts'
-import { findStop } from '../../power/absence.ts'
-import { readMeter } from '../../power/meter.ts'
+import { findReferenceCarrier, provesOwnNetwork } from '../../dependencies/network-proof.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { DeviceRef } from '../../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { ClusterPeerStatus, State } from '../../state/types.ts'
-import { addMs, elapsedMs, type Instant } from '../../time.ts'
-import type { OutageEditor } from '../outage-editor.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import { readMeter } from '../meter.ts'
+import { findStop } from './stops.ts'
 
 /**
  * How long a host must be unresponsive before it is considered off. A short gap is not enough, because the host's
@@ -18,8 +17,6 @@ const MIN_UNRESPONSIVE_MS = 15_000
 const MAX_EVIDENCE_AGE_MS = 45_000
 /** How long to wait for a fresh power reading after the host's last reply, or after the watchdog starts. */
 const METER_WAIT_MS = 90_000
-
-const PROBE_INTERVAL_MS = 5_000
 
 /** Returns the time at which the host last replied to a probe or an uptime query, as far as this process knows. */
 export function lastReplyAt(state: State, host: string): Instant | undefined {
@@ -53,9 +50,8 @@ export function hasRepliedSince(state: State, host: string, since: Instant): boo
  *
  * Missing replies alone are not enough, because they could also mean a hang, a network problem or a reboot.
  */
-export function isVerifiedOff(state: State, host: string, now: Instant): boolean {
-  const policy = state.policy.hosts.find(({ name }) => name === host)
-  if (policy === undefined) return true
+export function isSeenOff(state: State, policy: HostPolicy, now: Instant): boolean {
+  const host = policy.name
   const refs = policy.levels[0] ?? []
   if (refs.length > 0 && refs.every((ref) => isOutletOff(state, ref))) return true
   if (isStillClusterMember(state, host, now) || isRebooting(state, policy, now)) return false
@@ -155,15 +151,4 @@ function classifyPowerDraw(state: State, host: HostPolicy, now: Instant): PowerD
 
 function isOutletOff({ liveDevices }: State, { device, outlet }: DeviceRef): boolean {
   return liveDevices[device]?.reachable === true && liveDevices[device].readings[outlet]?.state === 'off'
-}
-
-/** Probes the host between the regular probe rounds, so that detecting a shutdown does not take three rounds. */
-export function probeHostNow(edit: OutageEditor, name: string): void {
-  const host = edit.outage.hosts[name]
-  if (host === undefined) return
-  const next = host.lookedAt === undefined ? edit.now : addMs(host.lookedAt, PROBE_INTERVAL_MS)
-  if (!edit.draft.hasReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
-  edit.draft.addEffect({ kind: 'probe', hosts: [name] })
-  edit.setHost(name, { lookedAt: edit.now })
-  edit.draft.scheduleWakeIn(PROBE_INTERVAL_MS)
 }

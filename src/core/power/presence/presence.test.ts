@@ -1,0 +1,142 @@
+import { describe, expect, test } from 'vitest'
+import { NOON } from '../../../../test/faces/clock.ts'
+import { healthySiteState } from '../../../../test/faces/situation.ts'
+import { listPowerCutHolds } from '../../guards/evaluate.ts'
+import type { HostStop } from '../../state/features/evidence.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import type { HostRecord, LiveHostState, State } from '../../state/types.ts'
+import { addMs } from '../../time.ts'
+import { findPowerRestoration } from './power-restorations.ts'
+import { getPresence, mayBeOutOfReach } from './presence.ts'
+import { SIGNS } from './signs.ts'
+import { TRANSITIONS } from './transitions.ts'
+
+const ago = (minutes: number) => addMs(NOON, -minutes * 60_000)
+
+type Situation = {
+  readonly silentMinutes?: number
+  readonly watts?: number
+  readonly meteredMinutes?: number
+  readonly record?: Partial<HostRecord>
+  readonly live?: Partial<LiveHostState>
+  readonly policy?: Partial<HostPolicy>
+}
+
+/** Returns a site on which pve2 has stopped responding. */
+function build({ silentMinutes = 20, watts, meteredMinutes = 600, record, live, policy }: Situation) {
+  const site = healthySiteState()
+  const host = { ...site.policy.hosts.find(({ name }) => name === 'pve2')!, ...policy }
+  const { device, outlet } = host.levels[0]![0]!
+  const readings = { [outlet]: { state: 'on', watts, at: NOON } } as const
+  const silence = { verdict: 'down', verdictSince: ago(silentMinutes - 1), lastLifeAt: ago(silentMinutes) } as const
+  const pve2 = { ...site.liveHosts.pve2!, ...silence, failures: 3, healthySince: undefined, ...live }
+  const state: State = {
+    ...site,
+    policy: {
+      ...site.policy,
+      standbyWatts: 5,
+      hosts: site.policy.hosts.map((each) => (each.name === 'pve2' ? host : each)),
+    },
+    feeds: {},
+    hosts: { pve2: { host: 'pve2', cycleTimes: [], ...record } },
+    liveHosts: { ...site.liveHosts, pve2: { ...pve2, lastUserlandLifeAt: pve2.lastLifeAt } },
+    liveDevices: { [device]: { ...site.liveDevices[device]!, since: ago(meteredMinutes), readings } },
+  }
+  return { state, host }
+}
+
+const shutdown: HostStop = { kind: 'shut-down', by: 'owner', at: ago(20) }
+const guess: HostStop = { ...shutdown, isGuess: true }
+const spare = { mayBeOff: true }
+
+describe('the state of a silent host', () => {
+  // The last column says whether the guard `shut-down` holds the host.
+  test.each<[string, Situation, string, boolean]>([
+    ['nothing is known', {}, 'failed no-reply', false],
+    ['it has shut down', { record: { stop: shutdown } }, 'off shutdown', true],
+    ['it is in standby', { watts: 2, record: { standbySince: ago(19) } }, 'off standby', true],
+    ['its shutdown has hung', { watts: 90, record: { stop: shutdown } }, 'failed shutdown-overdue', true],
+    [
+      'it has just left its cluster',
+      { silentMinutes: 2, watts: 90, record: { stop: { ...guess, at: ago(2) } } },
+      'stopping shutdown-begun',
+      true,
+    ],
+    ['it left its cluster and never went off', { watts: 90, record: { stop: guess } }, 'failed reboot-overdue', false],
+    ['it left its cluster and has no meter', { record: { stop: guess } }, 'off shutdown', true],
+    [
+      'it left its cluster while its meter was not read',
+      { watts: 90, meteredMinutes: 15, record: { stop: guess } },
+      'failed shutdown-overdue',
+      true,
+    ],
+    [
+      'it left its cluster before the watchdog started',
+      { watts: 90, live: { lastLifeAt: undefined }, record: { stop: guess } },
+      'failed shutdown-overdue',
+      true,
+    ],
+    [
+      'its owner has just started it',
+      { watts: 90, record: { stop: guess, startingSince: ago(1), bootGraceUntil: ago(-9) } },
+      'starting power-on',
+      true,
+    ],
+    [
+      'its owner started it long ago',
+      { watts: 90, record: { stop: guess, startingSince: ago(15), bootGraceUntil: ago(5) } },
+      'failed start-overdue',
+      true,
+    ],
+    ['it is rebooting', { record: { stop: { ...shutdown, kind: 'rebooting', at: ago(2) } } }, 'starting reboot', false],
+    ['its reboot has hung', { record: { stop: { ...shutdown, kind: 'rebooting' } } }, 'failed no-reply', false],
+    ['it is a spare', { policy: spare }, 'off may-be-off', true],
+    ['it is a spare that draws power', { policy: spare, watts: 90 }, 'failed spare-failed', false],
+    ['its peers see it', { live: { contradictedSince: ago(5) } }, 'running seen-by-peers', false],
+    ['the watchdog runs on it', { policy: { runsHere: true } }, 'running runs-watchdog', false],
+    ['its probes are broken', { live: { verdict: 'unknown', unknownRounds: 3 } }, 'unknown probes-broken', false],
+  ])('follows from the evidence if %s', (_title, situation, expected, isHeld) => {
+    const { state, host } = build(situation)
+    const presence = getPresence(state, host, NOON)
+    expect(`${presence.state} ${presence.evidence}`).toBe(expected)
+    expect(listPowerCutHolds(state, host, 'recovery', NOON).some(({ code }) => code === 'shut-down')).toBe(isHeld)
+  })
+
+  test('is not called down in messages if the watchdog runs on that host', () => {
+    expect(mayBeOutOfReach(build({ policy: { runsHere: true } }).state, 'pve2')).toBe(true)
+    expect(mayBeOutOfReach(build({}).state, 'pve2')).toBe(false)
+  })
+})
+
+describe('a gap in the readings of a UPS', () => {
+  function findSign(neighbour: Partial<LiveHostState>, neighbourUnits = ['rack']) {
+    const { state, host } = build({ silentMinutes: 4 })
+    const hosts = [
+      { host: 'pve2', units: ['rack'] },
+      { host: 'pve1', units: neighbourUnits },
+    ]
+    const gap = { since: ago(4), until: ago(3) }
+    const site = {
+      ...state,
+      policy: { ...state.policy, ups: { hosts, units: [] } },
+      upsUnits: { rack: { unit: 'rack', supply: 'mains', gap } },
+      liveHosts: { ...state.liveHosts, pve1: { ...state.liveHosts.pve1, ...neighbour } },
+    } as unknown as State
+    return findPowerRestoration(site, host, ago(4), NOON)?.description
+  }
+  const steady = { healthySince: ago(60), lastLifeAt: NOON }
+
+  test('is not taken for a blackout if another host on that UPS ran through it', () => {
+    expect(findSign(steady)).toBeUndefined()
+  })
+
+  test('may have been a blackout if the other host was away, has not replied since, or has a second supply', () => {
+    expect(findSign({ ...steady, healthySince: ago(1) })).toBe('UPS rack came back')
+    expect(findSign({ ...steady, lastLifeAt: ago(3.5) })).toBe('UPS rack came back')
+    expect(findSign(steady, ['rack', 'other'])).toBe('UPS rack came back')
+  })
+})
+
+test('the table of transitions uses every sign', () => {
+  expect(new Set(TRANSITIONS.map(({ on }) => on))).toEqual(new Set(Object.keys(SIGNS)))
+})

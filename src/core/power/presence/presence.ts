@@ -1,0 +1,142 @@
+import { hostsShutDownByPlan } from '../../queries/plan-progress.ts'
+import type { HostStop } from '../../state/features/evidence.ts'
+import type { RequestPurpose } from '../../state/features/power.ts'
+import type { PresenceState, Responsible } from '../../state/features/presence.ts'
+import { getHostRecord, getRoundState } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import { getPolicyIndex } from '../../state/policy-index.ts'
+import type { State } from '../../state/types.ts'
+import { elapsedMs, type Instant } from '../../time.ts'
+import { findTargetOperation } from '../arbiter.ts'
+import { isManagedElsewhere } from '../managed-elsewhere.ts'
+import { isKeptOffOnRequest } from '../outlets.ts'
+import { hasRequest } from '../requests.ts'
+import {
+  findReboot,
+  isFailureConfirmed,
+  isTurnedOffManually,
+  type Observation,
+  SIGNS,
+  type Sign,
+  type SignName,
+} from './signs.ts'
+import { findStop, isUndoneByWatchdog } from './stops.ts'
+import { type RecordedState, TRANSITIONS } from './transitions.ts'
+
+/** How long a host that has come back may take to rejoin its cluster. */
+const REJOIN_MS = 3 * 60_000
+
+/** Whether a host is on, and why. It says what is; the guards say what may be done. */
+export type Presence = {
+  readonly state: PresenceState
+  readonly since: Instant
+  /** The deadline of `starting` or `stopping`, if it has one. */
+  readonly until: Instant | undefined
+  /** Who took the host down. It is undefined if the host runs, or if nobody is known to have done so. */
+  readonly by: Responsible | undefined
+  /** The row of the table that decided. It is undefined if none applies, because the host has not been probed yet. */
+  readonly evidence: SignName | undefined
+  readonly isGuess: boolean
+  /** The shutdown or reboot that the host has announced and not come back from. */
+  readonly stop: HostStop | undefined
+  /**
+   * Why its absence is no reason for an alert:
+   * - `left-off`: its owner has shut it down, or it has `mayBeOff`. This ends if it fails on its way down or up.
+   * - `planned`: it is in maintenance or other planned work, is rebooting, or has only just come back.
+   */
+  readonly excuse: 'left-off' | 'planned' | undefined
+}
+
+/**
+ * Returns the state of a host. It follows from the stored record and the current evidence alone, so a restarted process,
+ * another instance and a prediction all reach the same conclusion.
+ */
+export function getPresence(state: State, host: HostPolicy, now = getRoundState(state).lastTickAt): Presence {
+  const observation = observe(state, host, now)
+  const { to, on, sign } = findTransition(observation)
+  return {
+    state: to,
+    since: sign?.since ?? getRoundState(state).startedAt,
+    until: sign?.until,
+    by: to === 'running' ? undefined : findResponsible(observation, to),
+    evidence: on,
+    isGuess: sign?.isGuess === true,
+    stop: observation.stop,
+    excuse: findExcuse(observation, to),
+  }
+}
+
+function observe(state: State, host: HostPolicy, now: Instant): Observation {
+  const announced = findStop(state, host)
+  const stop = announced && !isUndoneByWatchdog(state, host, announced) ? announced : undefined
+  return { state, host, now, live: state.liveHosts[host.name] ?? {}, record: getHostRecord(state, host.name), stop }
+}
+
+function findTransition(observation: Observation): { to: PresenceState; on?: SignName; sign?: Sign } {
+  const recorded = getRecordedState(observation)
+  for (const { from, on, to } of TRANSITIONS) {
+    const sign = from.includes(recorded) && SIGNS[on].find(observation)
+    if (sign) return { to, on, sign }
+  }
+  return { to: 'unknown' }
+}
+
+/** Reads the last known state from the fields of the record, which released versions read and write too. */
+function getRecordedState({ record, stop }: Observation): RecordedState {
+  if ((record.bootGraceUntil ?? record.startingSince) !== undefined || stop?.kind === 'rebooting') return 'starting'
+  if (record.standbySince !== undefined) return 'off'
+  return stop === undefined ? 'running' : 'stopping'
+}
+
+const RESPONSIBLE_BY_PURPOSE: Readonly<Record<RequestPurpose, Responsible>> = {
+  operator: 'owner',
+  maintenance: 'owner',
+  ups: 'plan',
+  update: 'update',
+  recovery: 'recovery',
+}
+
+/** A person outranks the plan, and the plan outranks everything else. */
+function findResponsible(observation: Observation, current: PresenceState): Responsible | undefined {
+  const { state, host, record, stop } = observation
+  const { name } = host
+  if (isKeptOffOnRequest(state, host) || isTurnedOffManually(state, host)) return 'owner'
+  if (stop?.kind === 'shut-down' && stop.by === 'owner') return 'owner'
+  if (hostsShutDownByPlan(state)?.has(name)) return 'plan'
+  const operation = findTargetOperation(state, name)
+  if (operation !== undefined) return RESPONSIBLE_BY_PURPOSE[operation.purpose]
+  if (stop !== undefined) return stop.by
+  if (hasRequest(state, name, 'maintenance') || findExcuse(observation, current) === 'left-off') return 'owner'
+  if (hasRequest(state, name, 'update')) return 'update'
+  const { outage } = record
+  return outage !== undefined && outage.cycles > 0 && outage.recoveredAt === undefined ? 'recovery' : undefined
+}
+
+function findExcuse(observation: Observation, current: PresenceState): Presence['excuse'] {
+  const { state, host, now, live, record, stop } = observation
+  const isOwnersWish =
+    stop?.kind === 'shut-down' ? stop.by === 'owner' || host.mayBeOff : host.mayBeOff && !isFailureConfirmed(record)
+  if (isOwnersWish && (current === 'stopping' || current === 'off' || current === 'starting')) return 'left-off'
+  const isRejoining = live.returnedAt && record.outage === undefined && elapsedMs(live.returnedAt, now) < REJOIN_MS
+  return isManagedElsewhere(state, host) || findReboot(observation) || isRejoining ? 'planned' : undefined
+}
+
+/**
+ * Reports whether a host has certainly left its cluster. A guess is not enough unless the host has announced a shutdown,
+ * because it may be running on the other side of a network partition.
+ */
+export function isKnownOff(state: State, host: HostPolicy): boolean {
+  if (hostsShutDownByPlan(state)?.has(host.name)) return true
+  const { state: current, by, isGuess, stop } = getPresence(state, host)
+  return (current === 'off' || current === 'stopping') && (stop?.kind === 'shut-down' || (by === 'owner' && !isGuess))
+}
+
+const OUT_OF_REACH_SIGNS: readonly SignName[] = ['seen-by-peers', 'runs-watchdog', 'network-in-doubt']
+
+/** Reports whether a silent host may still be running, so that messages must not call it or its guests down. */
+export function mayBeOutOfReach(state: State, name: string): boolean {
+  const host = getPolicyIndex(state.policy).host(name)
+  if (host === undefined) return false
+  const observation = observe(state, host, getRoundState(state).lastTickAt)
+  return OUT_OF_REACH_SIGNS.some((sign) => SIGNS[sign].find(observation))
+}
