@@ -1,5 +1,6 @@
 import type { ClusterNode } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import type { Watchdog } from '../watchdog.ts'
 import type { Chronicle, Cut } from './chronicle.ts'
 import type { Finding, Report } from './findings.ts'
 import type { SiteSpec } from './traits.ts'
@@ -14,6 +15,7 @@ const BOOT_GRACE_MS = 9.5 * MINUTE_MS
 const CONFIRMATION_MS = MINUTE_MS
 const STARTUP_GRACE_MS = 1.5 * MINUTE_MS
 const RESCUE_WAIT_MS = 3 * MINUTE_MS
+const CYCLE_SPACING_MS = MINUTE_MS
 const STORM_MS = 30 * MINUTE_MS
 const ALONE_MS = 15 * MINUTE_MS
 const MAX_CYCLES = 5
@@ -31,6 +33,7 @@ export class CutRules {
   readonly #mistakeCounts = new Map<ClusterNode, number>()
   /** The time since which each reason not to cut has existed. */
   readonly #sinceMs = new Map<string, number>()
+  #lastCut: { readonly node: ClusterNode; readonly atMs: number } | undefined
   #relayChangeCount = 0
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report) {
@@ -55,6 +58,12 @@ export class CutRules {
     this.#follow('no witness', watchdogs.length > 1 && watchdogs.some(({ isRunning }) => !isRunning))
     const failed = cluster.nodes.filter(({ host }) => host.state === 'hung' && host.remainingBootFailures === 0)
     const unheld = failed.filter(({ name }) => !this.#chronicle.isHeld(name))
+    const fencing = cluster.nodes.filter(({ running, lrm }) => running && lrm.state === 'lost_agent_lock')
+    const isOnFencingNode = ({ guest }: Watchdog) => fencing.some(({ name }) => name === guest?.node)
+    this.#follow('own node is fencing', watchdogs.every(isOnFencingNode))
+    const silent = cluster.nodes.filter((node) => node.host.state === 'hung' || this.#chronicle.isCutOff(node))
+    const votes = cluster.nodes.length + (cluster.qdevice === undefined ? 0 : 1)
+    this.#follow('silent majority', silent.length > 1 && silent.length > votes / 2)
     this.#follow('storm', unheld.length > Math.max(1, Math.floor((cluster.nodes.length - 1) / 2)))
     this.#checkRelays()
   }
@@ -73,6 +82,7 @@ export class CutRules {
     const breach = this.#findHold(cut) ?? (isStart ? undefined : (this.#findHarm(cut) ?? this.#findHaste(cut)))
     if (breach !== undefined) this.#report(breach[0], node.name, `${node.name} was cut ${breach[1]}`)
     if (isStart) this.#checkStart(node, 'power-cycled')
+    else this.#lastCut = { node, atMs: this.#site.time.nowMs }
   }
 
   /** These reasons also forbid the cut that starts a node. */
@@ -122,6 +132,13 @@ export class CutRules {
     const others = world.hosts.filter((host) => host !== node.host)
     if (others.some(({ state, name }) => state === 'off' && !this.#chronicle.switchedOff.has(name)) && world.mainsOn)
       return early('while another node was being power-cycled')
+    if (
+      time.nowMs - (this.#lastCut?.atMs ?? Number.NEGATIVE_INFINITY) < CYCLE_SPACING_MS &&
+      this.#lastCut?.node !== node
+    )
+      return early('less than a minute after another node')
+    if (this.#hasLasted('silent majority')) return early('although the silent nodes could have had quorum')
+    if (this.#hasLasted('own node is fencing')) return early('although the watchdog’s node was about to fence itself')
     if (this.#hasLasted('storm') && !this.#hasLasted('storm', STORM_MS)) return early('in a mass failure')
     if (this.#hasLasted('no witness') && deadMs < ALONE_MS) return early('without a second instance to confirm it')
     if (this.#hasLasted('silent upsd', 2 * MINUTE_MS)) return early('while its UPS could not be read')

@@ -70,8 +70,13 @@ export function listServicesOnCluster(spec: SiteSpec): Service[] {
 }
 
 export function pickWeighted<Key extends string>(random: () => number, weights: Record<Key, number>): Key {
-  const lots = Object.entries<number>(weights).flatMap(([key, weight]) => Array<string>(weight).fill(key))
-  return lots[Math.floor(random() * lots.length)] as Key
+  const entries = Object.entries<number>(weights)
+  let lot = Math.floor(random() * entries.reduce((sum, [, weight]) => sum + weight, 0))
+  for (const [key, weight] of entries) {
+    if (lot < weight) return key as Key
+    lot -= weight
+  }
+  throw new Error('There is nothing to pick from.')
 }
 
 export function drawSite(random: () => number): SiteSpec {

@@ -1,10 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { isNew } from '../check.ts'
+import type { Night } from '../night.ts'
 import { onEveryCore, type Play, Player } from '../player.ts'
 import { parseSeeds } from '../seeds.ts'
 import { drawStory } from '../story.ts'
-import { SITE_MUTANTS, type SiteMutant } from './mutants.ts'
+import { SITE_MUTANTS, type SiteMutant, SURVIVORS } from './mutants.ts'
 
 // `npm run test:guards` prints which random night notices each mutant. CONTRIBUTING.md describes the options.
 const { values: options, positionals: names } = parseArgs({
@@ -14,57 +15,83 @@ const { values: options, positionals: names } = parseArgs({
 const KEPT_FILE = new URL('kept-seeds.json', import.meta.url)
 const kept: Record<string, number> = JSON.parse(readFileSync(KEPT_FILE, 'utf8'))
 const searchedSeeds = options.search === undefined ? [] : parseSeeds('--search', options.search)
+const searchedStories = new Map(searchedSeeds.map((seed) => [seed, drawStory(seed)]))
 
-const unknown = names.find((name) => !SITE_MUTANTS.some((mutant) => mutant.name === name))
+const unknown = names.find((name) => ![...SITE_MUTANTS, ...SURVIVORS].some((mutant) => mutant.name === name))
 if (unknown !== undefined) throw new Error(`There is no mutant "${unknown}". They are listed in guards/mutants.ts.`)
-const mutants = SITE_MUTANTS.filter(({ name }) => names.length === 0 || names.includes(name))
+const isSelected = ({ name }: { name: string }) => names.length === 0 || names.includes(name)
+const mutants = SITE_MUTANTS.filter(isSelected)
+const survivors = SURVIVORS.filter(isSelected)
 
 /** Returns the kept seed, followed by the first seeds of the search in whose story the mutant could matter. */
 function listTrials({ name, mayMatter }: SiteMutant): number[] {
-  const found = searchedSeeds.values().filter((seed) => seed !== kept[name] && mayMatter(drawStory(seed)))
-  return [kept[name] ?? [], ...found.take(Number(options.trials))].flat()
+  const found = searchedStories.entries().filter(([seed, story]) => seed !== kept[name] && mayMatter(story))
+  return [kept[name] ?? [], ...found.take(Number(options.trials)).map(([seed]) => seed)].flat()
 }
 
-/** Returns the first night that the mutant makes worse: it breaks a rule, or no longer ends whole. */
-async function findNotice(mutant: SiteMutant, seeds: readonly number[], playUnchanged: Play) {
-  using player = new Player(mutant.edits)
+/** Says how a night is worse than another one of the same story: it breaks a further rule, or does not end whole. */
+function findHarm(night: Night, baseline: Night): string | undefined {
+  const finding = night.findings.find(
+    (each) =>
+      isNew(each) && !baseline.findings.some(({ kind, subject }) => kind === each.kind && subject === each.subject),
+  )
+  if (finding !== undefined) return `${finding.kind}: ${finding.sentence}`
+  const { outcome } = night
+  return outcome.kind !== 'whole' && baseline.outcome.kind === 'whole' ? `not whole: ${outcome.reason}` : undefined
+}
+
+/** Returns the first seed whose night the mutant makes worse. If the guard has a mask, that is removed as well. */
+async function findNotice({ edits, mask }: SiteMutant, seeds: readonly number[], playUnchanged: Play) {
+  using player = new Player([...edits, ...(mask?.edits ?? [])])
   for (const seed of seeds) {
     const story = drawStory(seed)
-    const { findings, outcome } = await player.play(story)
-    const finding = findings.find(isNew)
-    if (finding === undefined && outcome.kind === 'whole') continue
-    const unchanged = await playUnchanged(story)
-    if (finding !== undefined && !unchanged.findings.some(isNew))
-      return { seed, harm: `${finding.kind}: ${finding.sentence}` }
-    if (outcome.kind !== 'whole' && unchanged.outcome.kind === 'whole')
-      return { seed, harm: `not whole: ${outcome.reason}` }
+    const night = await player.play(story)
+    if (!night.findings.some(isNew) && night.outcome.kind === 'whole') continue
+    if (mask === undefined) {
+      const harm = findHarm(night, await playUnchanged(story))
+      if (harm !== undefined) return { seed, harm }
+      continue
+    }
+    using withoutGuard = new Player(edits)
+    const harm = findHarm(night, await withoutGuard.play(story))
+    if (harm === undefined) continue
+    using withoutMask = new Player(mask.edits)
+    if (findHarm(night, await withoutMask.play(story)) === harm) return { seed, harm }
   }
   return undefined
 }
 
+function keep(name: string, seed: number): void {
+  if (kept[name] === seed) return
+  kept[name] = seed
+  const sorted = SITE_MUTANTS.map((mutant) => [mutant.name, kept[mutant.name]])
+  writeFileSync(KEPT_FILE, `${JSON.stringify(Object.fromEntries(sorted), null, 2)}\n`)
+}
+
+const counts = { noticed: 0, masked: 0, gap: 0, LOST: 0 }
 const print = (line: string) => process.stdout.write(`${line}\n`)
-const survivors: string[] = []
+
+function report(result: keyof typeof counts, name: string, detail: string): void {
+  counts[result] += 1
+  print(`${result.padEnd(8)} ${name}: ${detail}`)
+}
 
 await onEveryCore(mutants, async (mutant, playUnchanged) => {
+  const { name, mask } = mutant
   const seeds = listTrials(mutant)
-  const notice = seeds.length === 0 ? undefined : await findNotice(mutant, seeds, playUnchanged)
-  if (notice === undefined) {
-    survivors.push(mutant.name)
-    print(`SURVIVES  ${mutant.name}: ${seeds.length === 0 ? 'no seed is kept' : `tried ${seeds.join(', ')}`}`)
-    return
-  }
-  print(`noticed   ${mutant.name}: seed ${notice.seed}, ${notice.harm}`)
-  if (kept[mutant.name] === notice.seed) return
-  kept[mutant.name] = notice.seed
-  const sorted = SITE_MUTANTS.map(({ name }) => [name, kept[name]])
-  writeFileSync(KEPT_FILE, `${JSON.stringify(Object.fromEntries(sorted), null, 2)}\n`)
+  if (seeds.length === 0) return report('LOST', name, 'no seed is kept')
+  const notice = await findNotice(mutant, seeds, playUnchanged)
+  if (notice === undefined) return report('LOST', name, `tried ${seeds.join(', ')}`)
+  keep(name, notice.seed)
+  if (mask === undefined) report('noticed', name, `seed ${notice.seed}, ${notice.harm}`)
+  else report('masked', name, `by ${mask.name}. Only without both, seed ${notice.seed}, ${notice.harm}`)
 })
+for (const { name, kind, reason } of survivors) report(kind, name, reason)
 
-print(`\nThe random nights notice ${mutants.length - survivors.length} of ${mutants.length} mutants.`)
-const lost = survivors.filter((name) => kept[name] !== undefined)
-if (lost.length > 0) {
-  print(
-    `The kept seed no longer notices: ${lost.join(', ')}. If the draw has changed, run again with --search 1-20000.`,
-  )
+print(
+  `\nOf ${mutants.length + survivors.length} mutants, the random nights notice ${counts.noticed}. ${counts.masked} are masked, and ${counts.gap} are gaps.`,
+)
+if (counts.LOST > 0) {
+  print(`No seed notices the ${counts.LOST} that are marked LOST. To find new seeds, run again with --search 1-100000.`)
   process.exitCode = 1
 }

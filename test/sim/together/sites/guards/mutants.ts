@@ -8,8 +8,20 @@ import { type Traits, traitsOf } from '../traits.ts'
 /** Selects the stories in which a mutant could matter, so that the search need not play the others. */
 type Filter = (story: Story) => boolean
 
+/** Another safeguard that stops whatever the removed guard would have stopped. */
+export type Mask = { readonly name: string; readonly edits: readonly Edit[] }
+
 /** A guard that is removed, or a step of the power failure plan that is broken. */
-export type SiteMutant = { readonly name: string; readonly edits: readonly Edit[]; readonly mayMatter: Filter }
+export type SiteMutant = {
+  readonly name: string
+  readonly edits: readonly Edit[]
+  readonly mayMatter: Filter
+  /** A night must notice the loss of both the guard and its mask, and the loss of neither alone. */
+  readonly mask?: Mask
+}
+
+/** A guard that no night can notice, with the reason. */
+export type Survivor = { readonly name: string; readonly kind: 'masked' | 'gap'; readonly reason: string }
 
 /** Selects the stories that begin with these episodes, on a working site with these traits. */
 function begins(kinds: readonly EventKind[], wanted: Partial<Traits> = {}, also: Filter = () => true): Filter {
@@ -41,64 +53,153 @@ const isUndisturbed: Filter = ({ site, episodes }) => episodes.length === 1 && s
 const hasNoTimer = { timer: 'none', rescue: 'none' } as const
 const lone = { nodes: '1', router: 'outside', ...hasNoTimer } as const
 const three = { nodes: '3', router: 'outside', ...hasNoTimer } as const
-const never: Filter = () => false
-
-const GUARD_FILTERS: Record<GuardCode, Filter> = {
-  'host-alive': begins(['packet loss']),
-  'self-isolated': begins(['switch fails'], { ...lone, upses: 'none' }),
-  storm: begins(['hang', 'hang'], { nodes: '2', qdevice: 'outside', ...hasNoTimer }),
-  'startup-grace': begins(['hang', 'restart'], lone, followsWithin(1.2)),
-  'boot-grace': begins(['hang'], { ...lone, bootSeconds: '590', firmware: 'powers on' }),
-  'network-rescue': begins(['address lost'], { ...lone, rescue: 'installed' }),
-  'self-reset': begins(['hang'], { ...lone, timer: 'proved', bootSeconds: '360' }),
-  rebooting: begins(['fsck'], { ...three, outlets: 'unmetered' }),
-  'shut-down': begins(['shutdown'], three),
-  'peers-see-it': begins(['address lost'], { nodes: '5', upsd: 'outside', ...hasNoTimer }),
-  'peers-unknown': begins(['hang'], { nodes: '2', ha: 'yes', qdevice: 'node', ...hasNoTimer }),
-  'ha-transition': begins(['hang'], { ...three, ha: 'yes', watchdog: 'guest' }),
-  'quorum-cost': begins(['address lost'], { nodes: '2', qdevice: 'none' }),
-  'split-brain-risk': begins(['partition', 'hang'], three),
-  'storage-hold': begins(['ceph fails', 'hang'], hasNoTimer),
-  'task-running': begins(['backup', 'hang'], lone),
-  'cycle-in-flight': begins(['hang', 'hang'], { nodes: '5', router: 'outside', ...hasNoTimer }),
-  'cycle-limit': begins(['board fails', 'hang'], { firmware: 'powers on' }),
-  'protected-outlet': never,
-  unmapped: begins(['hang'], { outlets: 'none' }),
-  'mapping-suspect': begins(['hang'], { mapping: 'swapped', outlets: 'unmetered' }, strikesLastNode),
-  'outlet-name-mismatch': begins(['hang'], { mapping: 'swapped, named', timer: 'none' }, strikesLastNode),
-  'outlet-missing': begins(['hang'], { mapping: 'counted from 1, named' }, strikesLastNode),
-  'identity-mismatch': begins(['strip replaced', 'hang'], { timer: 'none' }),
-  'runs-here': begins(['address lost'], { ...lone, watchdog: 'guest', hub: 'none' }, strikesOwnNode),
-  'may-run-here': begins(['address lost'], { ...lone, watchdog: 'pod' }, strikesOwnNode),
-  'switched-off-by-operator': begins(['hang', 'switch off'], { outlets: 'unmetered' }, followsWithin(1.3)),
-  maintenance: begins(['maintenance', 'hang'], { ...hasNoTimer, upsd: 'outside' }),
-  updating: begins(['boot hangs', 'update'], three),
-  'ups-on-battery': begins(['blackout', 'hang'], { ...three, upses: 'one', upsd: 'outside' }, lasts(7)),
-  'ups-unknown': begins(['upsd silent', 'hang'], hasNoTimer, lasts(12)),
-  paused: begins(['pause', 'hang'], { ...hasNoTimer, upsd: 'outside' }),
-  'order-stale': never,
-  'dry-run': begins(['database is damaged', 'hang'], { ...hasNoTimer, upsd: 'outside' }),
-  'power-device-unreachable': begins(['strip offline', 'hang']),
-  'store-unavailable': begins(['disk is full', 'hang'], hasNoTimer),
-  'evidence-missing': begins(['packet loss', 'hang']),
-  wedged: begins(['wedge'], { onWedged: 'alert' }),
-  'not-leader': begins(['etcd fails', 'hang'], { watchdog: 'pair' }),
-  'former-leader': never,
-  'seen-elsewhere': begins(['route fails'], { ...lone, watchdog: 'pair' }),
-  alone: begins(['hang'], { ...three, watchdog: 'pair' }, strikesOwnNode),
-}
+/** On such a site, the loss of a node takes nothing away from the watchdog, so no other guard holds as well. */
+const independent = { router: 'outside', upsd: 'outside', hub: 'none', spare: 'no', ...hasNoTimer } as const
+const strikesOneNode: Filter = ({ episodes: [first, second] }) => first?.[2] === second?.[2]
+const strikesTwoNodes: Filter = (story) => !strikesOneNode(story)
+const followsAfter =
+  (minutes: number): Filter =>
+  (story) =>
+    !followsWithin(minutes)(story)
+const hasEpisodes =
+  (count: number): Filter =>
+  ({ episodes }) =>
+    episodes.length === count
 
 const ALL_HOLDS =
   'holds.concat(listActiveHolds(state, SWITCH_PURPOSE_BY_REQUEST_PURPOSE[purpose], { host: host.name }, now))'
 
-/** Each mutant drops every hold with the code of its guard, whichever check or rule has produced it. */
-const GUARD_MUTANTS = Object.entries(GUARD_FILTERS).map(
-  ([name, mayMatter]): SiteMutant => ({
-    name,
-    edits: edit('guards/evaluate.ts', ALL_HOLDS, `${ALL_HOLDS}.filter(({ code }) => code !== '${name}')`),
-    mayMatter,
-  }),
+/** Drops every hold with the code of a guard, whichever check or rule has produced it. */
+const dropHolds = (code: GuardCode) =>
+  edit('guards/evaluate.ts', ALL_HOLDS, `${ALL_HOLDS}.filter(({ code }) => code !== '${code}')`)
+
+const ignoreRequestsOf = (purpose: string) =>
+  edit(
+    'power/requests.ts',
+    "request.goal === 'hands-off' || findBlockingRequest(state, target, request.purpose) !== undefined",
+    `request.goal === 'hands-off' || ![undefined, '${purpose}'].includes(findBlockingRequest(state, target, request.purpose)?.purpose)`,
+  )
+
+/** Some guards are enforced a second time, by the arbiter or by the operation that is about to cut. */
+const SECOND_CHECKS: Partial<Record<GuardCode, readonly Edit[]>> = {
+  'host-alive': [
+    ...edit('operations/prechecks.ts', 'operation.finalProbe?.alive === true', 'false'),
+    ...edit('operations/final-probe.ts', 'finalProbe !== undefined && verifiesMapping !== true', 'false'),
+  ],
+  'identity-mismatch': edit(
+    'operations/results.ts',
+    'const identityOk = checkIdentity(',
+    'const identityOk = true || checkIdentity(',
+  ),
+  'switched-off-by-operator': edit(
+    'operations/prechecks.ts',
+    "offOutlet !== undefined && operation.kind === 'cycle'",
+    'false',
+  ),
+  maintenance: ignoreRequestsOf('maintenance'),
+  paused: ignoreRequestsOf('operator'),
+  updating: ignoreRequestsOf('update'),
+  'ups-on-battery': ignoreRequestsOf('ups'),
+}
+
+const removeGuard = (code: GuardCode) => [...dropHolds(code), ...(SECOND_CHECKS[code] ?? [])]
+const maskOf = (code: GuardCode): Mask => ({ name: code, edits: removeGuard(code) })
+
+const RECOVER_AFTER_ONE_CHECK = edit(
+  'recovery/recover.ts',
+  "if (liveState.verdict === 'down' || liveState.verdict === 'wedged')",
+  'if (liveState.failures > 0)',
 )
+
+const MASKS: Partial<Record<GuardCode, Mask>> = {
+  'host-alive': maskOf('wedged'),
+  wedged: maskOf('host-alive'),
+  'evidence-missing': {
+    name: 'host-alive and the verdict of the probes',
+    edits: [...removeGuard('host-alive'), ...RECOVER_AFTER_ONE_CHECK],
+  },
+  'quorum-cost': maskOf('peers-see-it'),
+  'not-leader': {
+    name: 'the role of a follower, and the permit of etcd',
+    edits: [
+      ...edit('pair/decide.ts', ".pair?.role !== 'leader'", '.pair === undefined'),
+      ...edit('../engine/pair/pair.ts', 'const permit = await this.permit()', 'const permit = { ok: true }'),
+    ],
+  },
+}
+
+const UNNOTICEABLE = {
+  unmapped: ['masked', 'the arbiter refuses an operation that has no outlet to switch'],
+  'outlet-missing': ['masked', 'a device cannot switch an outlet that it does not have'],
+  'power-device-unreachable': ['masked', 'a device that does not reply receives no command'],
+  'protected-outlet': ['gap', 'no host may be mapped to such an outlet, and the owner never orders a cut'],
+  'order-stale': ['gap', 'the owner never orders a cut or a recovery test'],
+  'former-leader': ['gap', 'no leader is stopped within the seconds for which an outlet is off'],
+  'split-brain-risk': ['gap', 'partitions are symmetric, so the nodes disagree only for seconds'],
+} as const satisfies Partial<Record<GuardCode, readonly [Survivor['kind'], string]>>
+
+export const SURVIVORS: readonly Survivor[] = Object.entries(UNNOTICEABLE).map(([name, [kind, reason]]) => ({
+  name,
+  kind,
+  reason,
+}))
+
+const loneWedge = begins(['wedge'], { ...independent, nodes: '1', onWedged: 'alert' })
+
+const GUARD_FILTERS: Record<Exclude<GuardCode, keyof typeof UNNOTICEABLE>, Filter> = {
+  'host-alive': loneWedge,
+  'self-isolated': begins(['switch fails'], { ...lone, upses: 'none' }),
+  storm: begins(['hang', 'hang'], { ...independent, nodes: '4' }, all(strikesTwoNodes, followsWithin(0.6))),
+  'startup-grace': begins(['hang', 'restart'], lone, followsWithin(1.2)),
+  'boot-grace': begins(['hang'], { ...lone, bootSeconds: '590', firmware: 'powers on' }),
+  'network-rescue': begins(['address lost'], { ...independent, nodes: '1', rescue: 'installed' }),
+  'self-reset': begins(['hang'], { ...lone, timer: 'proved', bootSeconds: '360' }),
+  rebooting: begins(['fsck'], { ...three, outlets: 'unmetered' }),
+  'shut-down': begins(['shutdown'], { ...independent, nodes: '3' }, hasEpisodes(1)),
+  'peers-see-it': begins(['address lost'], { nodes: '5', upsd: 'outside', ...hasNoTimer }),
+  'peers-unknown': begins(
+    ['hang', 'hang'],
+    { ...independent, nodes: '3', ha: 'no' },
+    all(strikesTwoNodes, followsWithin(1), hasEpisodes(2)),
+  ),
+  'ha-transition': begins(
+    ['hang'],
+    { ...independent, nodes: '2', qdevice: 'none', ha: 'yes', watchdog: 'guest' },
+    (story) => !strikesOwnNode(story),
+  ),
+  'quorum-cost': begins(['address lost'], { ...independent, nodes: '2', qdevice: 'none' }),
+  'storage-hold': begins(['ceph fails', 'hang'], independent, followsAfter(1.5)),
+  'task-running': begins(['backup', 'hang'], { ...independent, nodes: '1' }, followsAfter(1.5)),
+  'cycle-in-flight': begins(['hang', 'hang'], { ...independent, nodes: '5' }, all(strikesTwoNodes, followsWithin(0.8))),
+  'cycle-limit': begins(['board fails', 'hang'], { ...independent, firmware: 'powers on' }),
+  'mapping-suspect': begins(['hang'], { mapping: 'swapped', outlets: 'unmetered' }, strikesLastNode),
+  'outlet-name-mismatch': begins(['hang'], { mapping: 'swapped, named', timer: 'none' }, strikesLastNode),
+  'identity-mismatch': begins(['strip replaced', 'hang'], independent),
+  'runs-here': begins(['address lost'], { ...lone, watchdog: 'guest', hub: 'none' }, strikesOwnNode),
+  'may-run-here': begins(['address lost'], { ...independent, nodes: '1', watchdog: 'pod' }),
+  'switched-off-by-operator': begins(
+    ['hang', 'switch off'],
+    { ...independent, outlets: 'unmetered' },
+    followsWithin(1),
+  ),
+  maintenance: begins(['maintenance', 'hang'], independent),
+  updating: begins(['boot hangs', 'update'], { ...independent, nodes: '3', ha: 'no' }, hasEpisodes(2)),
+  'ups-on-battery': begins(['blackout', 'hang'], { ...independent, upses: 'one' }, all(lasts(7), followsWithin(2.5))),
+  'ups-unknown': begins(['upsd silent', 'hang'], independent, all(lasts(12), followsAfter(2))),
+  paused: begins(['pause', 'hang'], independent),
+  'dry-run': begins(['database is damaged', 'hang'], { ...hasNoTimer, upsd: 'outside' }),
+  'store-unavailable': begins(['disk is full', 'hang'], hasNoTimer),
+  'evidence-missing': begins(['hang'], { ...independent, nodes: '1' }, hasEpisodes(1)),
+  wedged: loneWedge,
+  'not-leader': begins(['etcd fails', 'hang'], { ...independent, watchdog: 'pair' }, (story) => !strikesOwnNode(story)),
+  'seen-elsewhere': begins(['route fails'], { ...independent, nodes: '1', watchdog: 'pair' }),
+  alone: begins(['hang'], { ...three, watchdog: 'pair' }, strikesOwnNode),
+}
+
+const GUARD_MUTANTS = Object.entries(GUARD_FILTERS).map(([name, mayMatter]): SiteMutant => {
+  const code = name as GuardCode
+  return { name, edits: removeGuard(code), mayMatter, mask: MASKS[code] }
+})
 
 /** Takes the edits from the mutant of that name in the simulation of the plan. */
 function borrow(name: string, mayMatter: Filter): SiteMutant {
@@ -122,7 +223,7 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
   {
     name: 'HA is not disarmed',
     edits: edit('ups/hosts/shutdown.ts', 'releaseHaWatchdogs(editor, host.cluster)', "'quiet'"),
-    mayMatter: onBattery({ ha: 'yes', nodes: '3' }),
+    mayMatter: onBattery({ ha: 'yes', watchdog: 'guest', stayUp: 'yes' }),
   },
   borrow('HA is never armed again', onBattery({ ha: 'yes', version: '9.2' })),
   borrow('the flags of Ceph stay set', onBattery({}, hasCeph)),
@@ -144,7 +245,7 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
     edits: forget(
       "if (collection === 'hosts') row.value = JSON.stringify({ ...JSON.parse(row.value), stop: undefined })",
     ),
-    mayMatter: begins(['shutdown', 'restart'], { ...lone, outlets: 'unmetered' }, (story) => !followsWithin(2)(story)),
+    mayMatter: begins(['shutdown', 'restart'], { ...lone, outlets: 'unmetered' }, followsAfter(2)),
   },
 ]
 
