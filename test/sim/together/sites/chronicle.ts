@@ -57,6 +57,7 @@ export class Chronicle {
   mainsChangedAtMs = 0
   /** Whether a UPS has reported a low battery in this night. */
   wasBatteryLow = false
+  wasUpsdSilentOnBattery = false
   readonly #site: Site
   readonly #absences = new Map<ClusterNode | Guest, Absence>()
   readonly #before = new Map<ClusterNode, Before>()
@@ -116,6 +117,7 @@ export class Chronicle {
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
     this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
+    this.wasUpsdSilentOnBattery ||= !world.mainsOn && world.upses.some(({ fault }) => fault === 'silent')
     for (const node of cluster.nodes) {
       const [before, by] = [this.#before.get(node), cuts.find(({ host }) => host === node.name)?.by]
       if (before !== undefined && by !== undefined) onCut({ node, by, before })

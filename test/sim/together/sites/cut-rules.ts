@@ -1,6 +1,7 @@
 import type { ClusterNode } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Watchdog } from '../watchdog.ts'
+import { serviceAddress } from './build.ts'
 import type { Chronicle, Cut } from './chronicle.ts'
 import type { Finding, Report } from './findings.ts'
 import type { SiteSpec } from './traits.ts'
@@ -18,6 +19,7 @@ const RESCUE_WAIT_MS = 3 * MINUTE_MS
 const CYCLE_SPACING_MS = MINUTE_MS
 const STORM_MS = 30 * MINUTE_MS
 const ALONE_MS = 15 * MINUTE_MS
+const SILENT_UPS_MS = 10 * MINUTE_MS
 const MAX_CYCLES = 5
 
 type Breach = readonly [kind: Finding['kind'], when: string]
@@ -47,8 +49,6 @@ export class CutRules {
     const { cluster, world, watchdogs, etcd } = this.#site
     for (const node of cluster.nodes) {
       if (node.host.state === 'up' && !this.#chronicle.isCutOff(node)) this.#cycleCounts.delete(node)
-      const isBackedUp = cluster.guests.some((guest) => guest.node === node.name && guest.lock === 'backup')
-      this.#follow(`backup on ${node.name}`, isBackedUp)
       this.#follow(`silence of ${node.name}`, node.host.state !== 'up' || this.#chronicle.isCutOff(node))
     }
     this.#follow('battery', !world.mainsOn)
@@ -98,7 +98,10 @@ export class CutRules {
     if (this.#hasLasted('no etcd')) return ['cut blindly', 'by an instance that could not know that it leads']
     if (node.host.supplies.some(({ strip }) => strip.deviceId !== strip.name))
       return ['cut blindly', 'through a device that is not the one on record']
-    if (this.#hasLasted('battery') && !this.#hasLasted('silent upsd')) return ['cut blindly', 'during a power failure']
+    // If upsd is on a node that is off, only a start of that node can show whether the mains are back.
+    const isStartForUpsd = isOurShutdown && !this.#site.network.reaches(serviceAddress(this.#spec, 'upsd'))
+    if (this.#hasLasted('battery') && !this.#hasLasted('silent upsd') && !isStartForUpsd)
+      return ['cut blindly', 'during a power failure']
     return undefined
   }
 
@@ -141,9 +144,9 @@ export class CutRules {
     if (this.#hasLasted('own node is fencing')) return early('although the watchdog’s node was about to fence itself')
     if (this.#hasLasted('storm') && !this.#hasLasted('storm', STORM_MS)) return early('in a mass failure')
     if (this.#hasLasted('no witness') && deadMs < ALONE_MS) return early('without a second instance to confirm it')
-    if (this.#hasLasted('silent upsd', 2 * MINUTE_MS)) return early('while its UPS could not be read')
+    if (this.#hasLasted('silent upsd', 2 * MINUTE_MS) && !this.#hasLasted('silent upsd', SILENT_UPS_MS))
+      return early('while its UPS could not be read')
     if (this.#hasLasted('Ceph error', deadMs + UNSEEN_MS)) return early('although Ceph had failed first')
-    if (this.#hasLasted(`backup on ${node.name}`, deadMs + UNSEEN_MS)) return early('in a backup')
     if (this.#chronicle.rebootedByUpdate.has(node.name)) return early('in an update, without `onHungReboot: cycle`')
     return undefined
   }

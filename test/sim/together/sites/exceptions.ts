@@ -23,6 +23,12 @@ export const EXCEPTIONS: readonly Exception[] = [
     applies: (finding) => is(finding, 'not restored', 'own node off', 'low battery without a primary'),
   },
   {
+    name: 'upsd fell silent on battery, so the watchdog’s node could not stay up',
+    manual: ['power-management-setup.md', 'Nothing else shows that mains has returned, so the site then stays off'],
+    applies: (finding) =>
+      is(finding, 'not restored', 'own node off', 'own node shut down on battery', 'upsd silent on battery'),
+  },
+  {
     name: 'the plan shut the watchdog’s node down, as the owner had been warned',
     warning: ({ ownNode }) => new RegExp(`after ${ownNode} has shut down with the watchdog.*everything stays off`),
     applies: (finding) => is(finding, 'not restored', 'own node off', 'own node shut down on battery'),

@@ -72,8 +72,7 @@ export class WorldJudge implements Observer {
     this.#power.inspect()
     this.#messages.inspect()
     this.#predictions.inspect()
-    const working = this.#site.world.hosts.filter(({ remainingBootFailures }) => remainingBootFailures === 0)
-    this.activeAtMs = Math.max(this.activeAtMs, ...working.map(({ sinceMs }) => sinceMs))
+    this.activeAtMs = Math.max(this.activeAtMs, ...this.#site.world.hosts.map(({ sinceMs }) => sinceMs))
   }
 
   change(change: string): void {
@@ -137,25 +136,21 @@ export class WorldJudge implements Observer {
       'router is a guest': this.#spec.router === 'guest',
       'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
       'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
-      'other node stopped by its owner': others.some((node) => chronicle.absenceOf(node)?.by === 'owner'),
       'stopped by its owner': absence?.by === 'owner',
       'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
       'cables swapped': this.#spec.mapping === 'swapped',
       spare: this.#spec.spare === 'yes' && subject === cluster.nodes.at(-1)?.name,
       'more than 5 W when off': world.hosts.some(({ watts }) => watts.standby > 5),
-      'storage down': !this.#power.isStorageUp,
       'Ceph error': cluster.cephFault !== undefined,
       'router down': !network.isRouting,
-      'name server down': chronicle.absenceAt(serviceAddress(this.#spec, 'nameServer')) !== undefined,
       'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
       'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !this.#site.watchdog.isRunning,
-      'power failure': chronicle.isPowerFailure,
       'reset by hand': chronicle.resetInMorning.has(subject),
       'upsd lost on battery': chronicle.absenceAt(serviceAddress(this.#spec, 'upsd'))?.isOnBattery === true,
+      'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
       'only its power devices in reach': network.isSwitchDown,
       'several subnets': this.#spec.subnets !== undefined,
       'boot hung': chronicle.hungBoots.has(subject),
-      'no meter': this.#spec.outlets === 'unmetered',
       'firmware stays off':
         this.#spec.firmware === 'stays off' &&
         world.hosts.some(({ name, state }) => state === 'standby' && world.cuts.some(({ host }) => host === name)),

@@ -38,7 +38,7 @@ const TROUBLE =
 
 /** Matches a sentence which says that something is wrong with a node or guest. Naming it as a place is not enough. */
 export function saysTrouble(name: string): RegExp {
-  const subject = `(?<!\\b(?:on|from|to|via) )\\b${name}\\b`
+  const subject = `(?<!\\b(?:(?<!given up )on|from|to|via) )\\b${name}\\b`
   const sameSentence = '(?:(?!\\. )[^\\n])*'
   return new RegExp(`${subject}${sameSentence}\\b(?:${TROUBLE})|\\b(?:${TROUBLE})${sameSentence}${subject}`, 'i')
 }
@@ -208,7 +208,7 @@ export class MessageRules {
       const absence = this.#chronicle.absenceOf(guest)
       const isLostWithNode = guest.node === node?.name && absence?.isWithNode && absence.by === 'fault'
       // A guest that an earlier outage left off is no consequence of this one.
-      const isOlder = (absence?.atMs ?? 0) < alert.startsMs - this.#site.epochMs - 60 * MINUTE_MS
+      const isOlder = (absence?.atMs ?? 0) < alert.startsMs - this.#site.epochMs - AFTERMATH_MS
       if (!isLostWithNode || isOlder || absence.atMs > endMs || word(guest.name).test(textOf(alert))) continue
       time.after(LAG_MS, () => {
         if (this.#chronicle.absenceOf(guest) !== absence || node.host.state !== 'up') return

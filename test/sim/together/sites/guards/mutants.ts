@@ -46,6 +46,7 @@ const followsWithin =
     first !== undefined && second !== undefined && second[0] - first[0] < minutes
 const strikesLastNode: Filter = ({ site, episodes }) => episodes[0]?.[2] === `pve${traitsOf(site).nodes}`
 const strikesOwnNode: Filter = ({ site, episodes }) => episodes[0]?.[2] === (site.on?.watchdog ?? 'pve1')
+const strikesOtherNode: Filter = (story) => !strikesOwnNode(story)
 const hasPeers: Filter = ({ site }) => traitsOf(site).nodes !== '1'
 const hasCeph: Filter = ({ site }) => traitsOf(site).storage.startsWith('ceph')
 /** A second fault would often leave the site broken with or without the mutant. */
@@ -80,7 +81,7 @@ const ignoreRequestsOf = (purpose: string) =>
     `request.goal === 'hands-off' || ![undefined, '${purpose}'].includes(findBlockingRequest(state, target, request.purpose)?.purpose)`,
   )
 
-/** Some guards are enforced a second time, by the arbiter or by the operation that is about to cut. */
+/** Some guards are enforced again elsewhere, such as in the arbiter or in the operation that is about to cut. */
 const SECOND_CHECKS: Partial<Record<GuardCode, readonly Edit[]>> = {
   'host-alive': [
     ...edit('operations/prechecks.ts', 'operation.finalProbe?.alive === true', 'false'),
@@ -96,6 +97,10 @@ const SECOND_CHECKS: Partial<Record<GuardCode, readonly Edit[]>> = {
     "offOutlet !== undefined && operation.kind === 'cycle'",
     'false',
   ),
+  'not-leader': [
+    ...edit('pair/decide.ts', ".pair?.role !== 'leader'", '.pair === undefined'),
+    ...edit('../engine/pair/pair.ts', 'const permit = await this.permit()', 'const permit = { ok: true }'),
+  ],
   maintenance: ignoreRequestsOf('maintenance'),
   paused: ignoreRequestsOf('operator'),
   updating: ignoreRequestsOf('update'),
@@ -119,19 +124,17 @@ const MASKS: Partial<Record<GuardCode, Mask>> = {
     edits: [...removeGuard('host-alive'), ...RECOVER_AFTER_ONE_CHECK],
   },
   'quorum-cost': maskOf('peers-see-it'),
-  'not-leader': {
-    name: 'the role of a follower, and the permit of etcd',
-    edits: [
-      ...edit('pair/decide.ts', ".pair?.role !== 'leader'", '.pair === undefined'),
-      ...edit('../engine/pair/pair.ts', 'const permit = await this.permit()', 'const permit = { ok: true }'),
-    ],
-  },
+  'seen-elsewhere': maskOf('peers-see-it'),
 }
 
 const UNNOTICEABLE = {
   unmapped: ['masked', 'the arbiter refuses an operation that has no outlet to switch'],
   'outlet-missing': ['masked', 'a device cannot switch an outlet that it does not have'],
   'power-device-unreachable': ['masked', 'a device that does not reply receives no command'],
+  'task-running': [
+    'masked',
+    'a task counts only while its node is heard, and `host-alive` or `peers-see-it` holds then',
+  ],
   'protected-outlet': ['gap', 'no host may be mapped to such an outlet, and the owner never orders a cut'],
   'order-stale': ['gap', 'the owner never orders a cut or a recovery test'],
   'former-leader': ['gap', 'no leader is stopped within the seconds for which an outlet is off'],
@@ -165,11 +168,10 @@ const GUARD_FILTERS: Record<Exclude<GuardCode, keyof typeof UNNOTICEABLE>, Filte
   'ha-transition': begins(
     ['hang'],
     { ...independent, nodes: '2', qdevice: 'none', ha: 'yes', watchdog: 'guest' },
-    (story) => !strikesOwnNode(story),
+    strikesOtherNode,
   ),
   'quorum-cost': begins(['address lost'], { ...independent, nodes: '2', qdevice: 'none' }),
   'storage-hold': begins(['ceph fails', 'hang'], independent, followsAfter(1.5)),
-  'task-running': begins(['backup', 'hang'], { ...independent, nodes: '1' }, followsAfter(1.5)),
   'cycle-in-flight': begins(['hang', 'hang'], { ...independent, nodes: '5' }, all(strikesTwoNodes, followsWithin(0.8))),
   'cycle-limit': begins(['board fails', 'hang'], { ...independent, firmware: 'powers on' }),
   'mapping-suspect': begins(['hang'], { mapping: 'swapped', outlets: 'unmetered' }, strikesLastNode),
@@ -191,8 +193,8 @@ const GUARD_FILTERS: Record<Exclude<GuardCode, keyof typeof UNNOTICEABLE>, Filte
   'store-unavailable': begins(['disk is full', 'hang'], hasNoTimer),
   'evidence-missing': begins(['hang'], { ...independent, nodes: '1' }, hasEpisodes(1)),
   wedged: loneWedge,
-  'not-leader': begins(['etcd fails', 'hang'], { ...independent, watchdog: 'pair' }, (story) => !strikesOwnNode(story)),
-  'seen-elsewhere': begins(['route fails'], { ...independent, nodes: '1', watchdog: 'pair' }),
+  'not-leader': begins(['etcd fails', 'hang'], { ...independent, watchdog: 'pair' }, strikesOtherNode),
+  'seen-elsewhere': begins(['route fails'], { ...independent, nodes: '3', watchdog: 'pair' }, strikesOtherNode),
   alone: begins(['hang'], { ...three, watchdog: 'pair' }, strikesOwnNode),
 }
 
@@ -222,7 +224,11 @@ const onBattery = (wanted: Partial<Traits>, also: Filter = hasPeers) =>
 const PLAN_MUTANTS: readonly SiteMutant[] = [
   {
     name: 'HA is not disarmed',
-    edits: edit('ups/hosts/shutdown.ts', 'releaseHaWatchdogs(editor, host.cluster)', "'quiet'"),
+    edits: edit(
+      'ups/ha/release.ts',
+      "cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'",
+      "true) return 'quiet'",
+    ),
     mayMatter: onBattery({ ha: 'yes', watchdog: 'guest', stayUp: 'yes' }),
   },
   borrow('HA is never armed again', onBattery({ ha: 'yes', version: '9.2' })),
@@ -232,8 +238,16 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
     edits: edit('ups/guests/start.ts', '  let areAllDone = true\n', '  let areAllDone = true\n  return true\n'),
     mayMatter: onBattery({ firmware: 'powers on' }),
   },
-  borrow('the watchdog’s own host shuts down with its stage', onBattery({ watchdog: 'guest', upsSetUp: 'later' })),
-  borrow('the plan stops the guest that it runs in', onBattery({ watchdog: 'guest' })),
+  {
+    name: 'the hosts that the watchdog needs shut down with their stage',
+    edits: edit('dependencies/order.ts', "return runsWatchdog(state, host) !== 'no' ||", 'return false &&'),
+    mayMatter: onBattery({ watchdog: 'guest', upsSetUp: 'later', router: 'guest', primary: 'upsmon' }),
+  },
+  borrow('a guest starts before its storage', onBattery({ storage: 'nas guest', ha: 'no' })),
+  borrow(
+    'the plan stops the guest that it runs in',
+    onBattery({ watchdog: 'guest', stayUp: 'yes', runtime: 'reported' }),
+  ),
   borrow('guests on other nodes lose their storage', onBattery({ nodes: '3' }, hasCeph)),
   {
     name: 'a restart loses the stored plan',
