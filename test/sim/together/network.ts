@@ -53,12 +53,14 @@ export class Network {
 
   /** Reports whether one probe or request from a watchdog is lost, although the address may have a route. */
   drops(from: Home, address: string): boolean {
-    const { cluster, watchdog, watchdogs } = this.#site
+    const { watchdog, watchdogs } = this.#site
     if (from === watchdog.home && this.hiddenFromFirstWatchdog.has(address)) return true
-    // A guest has no network of its own if the card of its node is dead.
-    const guest = watchdogs.find(({ home }) => home === from)?.guest
-    const ownNode = cluster.nodes.find(({ name }) => name === guest?.node)
-    if (ownNode?.host.isNetworkDown === true) return true
+    if (this.hasDeadCard(watchdogs.find(({ home }) => home === from)?.guest?.node)) return true
     return this.lossRate > 0 && this.#random() < this.lossRate
+  }
+
+  /** A guest has no network of its own if the card of its node is dead. */
+  hasDeadCard(node: string | undefined): boolean {
+    return this.#site.cluster.nodes.some(({ name, host }) => name === node && host.isNetworkDown)
   }
 }

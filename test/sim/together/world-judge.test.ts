@@ -57,6 +57,14 @@ test('the judge finds a fault that reaches no channel', async () => {
   expect(findings).toMatchObject([{ kind: 'not reported', subject: 'nvme0n1 of pve1' }])
 })
 
+test.each([
+  ['whole', 'the owner has shut a node down', { site: lone, episodes: [[0, 'shutdown', 'pve1']] }],
+  ['broken', 'a guest stays down, although a post names it', { site: lone, episodes: [[0, 'hang', 'pve1']] }],
+  ['impossible', 'a hung node has no outlet', { site: { ...lone, outlets: 'none' }, episodes: [[0, 'hang', 'pve1']] }],
+] as const)('a night counts as %s if %s', async (kind, _, story) => {
+  expect(await playStory(story)).toMatchObject({ outcome: { kind }, findings: [] })
+})
+
 test('a story shrinks to the episodes and traits that its finding needs', async () => {
   const story: Story = {
     site: { nodes: '4', ha: 'yes', router: 'guest', on: { router: 'pve2' } },
@@ -84,7 +92,8 @@ test.each(EXCEPTIONS.filter((exception) => 'manual' in exception))(
 )
 
 test('every mutant of `test:guards` still applies to the source', () => {
-  for (const mutant of SITE_MUTANTS) expect(applyEdits(mutant).size, mutant.name).toBeGreaterThan(0)
+  for (const { name, edits, mask } of SITE_MUTANTS)
+    expect(applyEdits({ name, edits: [...edits, ...(mask?.edits ?? [])] }).size, name).toBeGreaterThan(0)
 })
 
 test('the first 300 seeds draw every variant of every trait', () => {

@@ -50,7 +50,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not restored', 'several subnets', 'router down', 'no outlets'),
   },
   {
-    title: 'a database that is lost during the plan loses what to restore',
+    title: 'a database that is lost in a power failure loses what to restore, and the messages that were waiting',
     story: {
       site: { version: '7.4', ha: 'yes', storage: 'nas', upses: 'one' },
       episodes: [
@@ -59,6 +59,8 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         [15, 'resume'],
       ],
     },
-    matches: (finding) => is(finding, 'not restored', 'database damaged in a power failure'),
+    matches: (finding) =>
+      is(finding, 'not restored', 'database damaged in a power failure') ||
+      is(finding, 'not reported', 'database damaged in a power failure'),
   },
 ]

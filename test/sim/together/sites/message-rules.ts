@@ -123,9 +123,8 @@ export class MessageRules {
   }
 
   get #canSend(): boolean {
-    const { network, watchdogs, cluster } = this.#site
-    const hasCard = (node?: string) => !cluster.nodes.some(({ name, host }) => name === node && host.isNetworkDown)
-    return network.isRouting && watchdogs.some(({ isRunning, guest }) => isRunning && hasCard(guest?.node))
+    const { network, watchdogs } = this.#site
+    return network.isRouting && watchdogs.some(({ isRunning, guest }) => isRunning && !network.hasDeadCard(guest?.node))
   }
 
   #isAwaited({ isPosted, isVisible, waitedMs }: OpenFault): boolean {

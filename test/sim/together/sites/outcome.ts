@@ -1,7 +1,7 @@
 import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import type { Site } from '../site.ts'
 import type { Chronicle } from './chronicle.ts'
-import type { SiteSpec } from './traits.ts'
+import { nodesOf, type SiteSpec } from './traits.ts'
 
 /**
  * How a night has ended when the owner gets up. It is `whole` if everything runs that the owner has not stopped, and
@@ -56,7 +56,7 @@ function findPhysicalObstacle({ site, spec, chronicle }: Morning, node: ClusterN
 function explainNode({ site, spec, chronicle }: Morning, node: ClusterNode): string {
   const { state } = node.host
   if (!site.watchdogs.some(({ isRunning }) => isRunning)) return 'the watchdog stayed off'
-  if (spec.mapping !== undefined) return 'a node is mapped to the wrong outlet'
+  if (isMappedWrongly(spec, node.name)) return 'a node is mapped to the wrong outlet'
   if (state === 'wedged' && spec.onWedged !== 'cycle') return 'a node is wedged, and `onWedged` is `alert`'
   if (chronicle.absenceOf(node)?.by === 'watchdog') return 'the watchdog did not start a node that it had stopped'
   if (state === 'standby') return 'the firmware stays off, and nothing woke the node'
@@ -64,6 +64,10 @@ function explainNode({ site, spec, chronicle }: Morning, node: ClusterNode): str
   return guards === undefined
     ? 'a failed node was left to a plan or an update'
     : `a failed node was held by ${guards.join(' and ')}`
+}
+
+function isMappedWrongly(spec: SiteSpec, node: string): boolean {
+  return spec.mapping?.startsWith('swapped') ? nodesOf(spec).slice(-2).includes(node) : spec.mapping !== undefined
 }
 
 function explainGuest({ site, chronicle }: Morning, guest: Guest): string {
