@@ -57,5 +57,5 @@ test('an isolated node triggers an e-mail about lost quorum', async (context) =>
   const lost = about(/has lost quorum/)()
   expect(lost?.header('subject')).toContain('CRITICAL')
   expect(lost?.header('to')).toBe('admin@example.org')
-  expect(lost?.parts.map(({ text }) => text).join('\n')).toContain('it cannot see any other nodes')
+  expect(lost?.parts.map(({ text }) => text).join('\n')).toContain('It cannot see any other nodes')
 })

@@ -1,5 +1,8 @@
 import type { AlertSeverity } from '../alert-catalog/types.ts'
 
+/** The placeholder channel name that is used if no channel is configured. */
+export const NO_CHANNEL = 'none'
+
 /** The part of the configuration that alerting decisions depend on. It contains no secrets. */
 export type AlertPolicy = {
   /** All channels, in the order of the configuration file. */

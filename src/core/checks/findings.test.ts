@@ -370,7 +370,7 @@ describe('alert descriptions', () => {
       evaluateClusterFindings({ specs: pve3Isolated }).map(({ name, sentence }) => [name, sentence]),
     )
     expect(said.PveQuorumLost).toBe(
-      'pve3 has lost quorum: it cannot see any other nodes. If HA is active on this node, the node will reset itself.',
+      'pve3 has lost quorum. It cannot see any other nodes. If HA is active on this node, the node will reset itself.',
     )
     expect(said.PveNodeOffline).toBe(
       'pve3 is offline in cluster home, according to pve1. It still responds, but has no quorum. The cluster may lose quorum if one more node fails.',
@@ -379,4 +379,10 @@ describe('alert descriptions', () => {
       'Cluster home will lose quorum if one more node fails: it has 2 of 3 votes and needs 2.',
     )
   })
+})
+
+it('a node’s report that it has no quorum raises no alert once its peers have seen it rejoin', () => {
+  const keysAfter = (ageS: number) => activeAlertKeys(evaluateClusterFindings({ specs: { pve3: { sees: ['pve3'], ageS } } }))
+  expect(keysAfter(0)).toContain('PveQuorumLost home/pve3')
+  expect(keysAfter(12)).not.toContain('PveQuorumLost home/pve3')
 })

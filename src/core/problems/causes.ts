@@ -203,17 +203,23 @@ function buildCauseMatcher(
       const node = findAlertGuest(site, labels)?.node
       const isCurrent = (host: string) =>
         node === undefined || node === hostToNodeName(site, labels.cluster ?? '', host)
+      // What a running node reports about itself, such as a failed backup, is not explained by the death of another.
+      const reporter = findCorrelationRule(labels.alertname)?.showsHostAlive ? (labels.node ?? node) : undefined
+      const suspects = hosts.filter(
+        (host) => reporter === undefined || reporter === hostToNodeName(site, labels.cluster ?? '', host),
+      )
       return (cause) =>
         cause.kind !== 'unknown' &&
-        hosts.some(
+        suspects.some(
           (host) => getCauseHostSet(cause).has(host) && (isCurrent(host) || startsMs - cause.sinceMs < SAME_EVENT_MS),
         )
     }
     case 'provider': {
       const providers = listProviders(site, labels)
-      const isQDevice = findCorrelationRule(labels.alertname)?.service === 'qdevice'
+      const service = findCorrelationRule(labels.alertname)?.service
+      const followsFailedHost = service === 'qdevice' || service === 'gateway'
       return (cause) =>
-        (isQDevice ? cause.kind !== 'unknown' : ['power', 'update'].includes(cause.kind)) &&
+        (followsFailedHost ? cause.kind !== 'unknown' : ['power', 'update'].includes(cause.kind)) &&
         providers.some(({ host }) => getCauseHostSet(cause).has(host ?? ''))
     }
     case 'cluster': {

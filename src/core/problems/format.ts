@@ -43,6 +43,8 @@ export function wrapCommandsInBackticks(text: string): string {
 }
 
 const PAST_SUMMARIES: Readonly<Record<string, (alert: ProblemAlert) => string>> = {
+  WatchdogUplinkDown: () => 'The internet connection was down, so alerts were delayed',
+  WatchdogDnsFailing: () => 'The watchdog could not resolve names',
   PveNodeOffline: ({ labels }) => `${labels.node} was offline`,
   PveMarginZero: ({ labels }) => `Cluster ${labels.cluster} was one vote away from losing quorum`,
   PveVotesMissing: ({ labels }) => `Cluster ${labels.cluster} was missing quorum votes`,

@@ -92,6 +92,8 @@ const START_EVENT_KINDS: readonly AlertEventKind[] = ['firing', 'escalated', 'no
 const MAX_CONSEQUENCES = 10
 const SUPERSEDED_MESSAGE = 'There is a newer message about this problem.'
 const PENDING_POST_WINDOW_MS = 30_000
+/** After a relapse, mains power must last this long before its return is posted. */
+const MAINS_BACK_DELAY_MS = 2 * 60_000
 /** Battery readings change constantly, so a message that shows them is refreshed only at this interval. */
 const BATTERY_REFRESH_MS = 5 * 60_000
 
@@ -142,11 +144,27 @@ function shouldPostNewMessage(
   // Post the first message about this problem to the channel. Skip it if the cause has already cleared and all events
   // are `resolved`. The channel then receives only the final summary.
   if (channelRecord === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
-  if (text.isReminder || listMainsBackKeys(context).some((key) => !channelRecord.news.includes(key))) return true
+  if (text.isReminder || isMainsNewsDue(context, channelRecord)) return true
   if (!events.some(({ kind }) => START_EVENT_KINDS.includes(kind))) return false
   const isMessageLost = messageEditSupport === true && channelRecord.refs.length === 0
   const isWorse = severityRank(text.severity) > severityRank(channelRecord.severity)
   return isMessageLost || isWorse || developmentKeys.some((key) => !channelRecord.news.includes(key))
+}
+
+/**
+ * Reports whether a channel that cannot edit must be told that mains has returned or failed again. A return is posted
+ * at once only the first time. A relapse is always posted if the channel was last told that mains is back.
+ */
+function isMainsNewsDue(context: NotificationContext, { news }: ChannelRecord): boolean {
+  const { record, nowMs } = context
+  const { cause, failures = 0 } = record
+  if (cause.kind !== 'power') return false
+  if (!cause.planned) {
+    const lastNews = news.findLast((key) => key.startsWith('mains-back-') || key.startsWith('failure-'))
+    return context.members.length > 0 && lastNews?.startsWith('mains-back-') === true
+  }
+  const hasLasted = failures === 0 || nowMs - (cause.mainsBackMs ?? 0) >= MAINS_BACK_DELAY_MS
+  return hasLasted && listMainsBackKeys(context).some((key) => !news.includes(key))
 }
 
 /** The return of mains raises no alert, and would otherwise be only an edit. */

@@ -59,6 +59,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       planned: true,
       severity: 'info',
       title: isPresumed ? 'Mains power is assumed to be back' : 'Mains power is back',
+      mainsBackMs: outage.mainsBackAt.wallMs,
       ...describeRestartProgress(site, outage),
     }
   }
@@ -131,7 +132,11 @@ function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOu
   const { stableMs = 0, bootPatienceMs = 0 } = state.policy.ups ?? {}
   if (outage.phase === 'on-battery') {
     const atMs = now.wallMs + stableMs - elapsedMs(outage.mainsBackAt ?? now, now)
-    return { doing: 'Waiting to confirm that power is stable', due: { what: 'restart', atMs } }
+    const hasStoppedAnything =
+      listHostsInSteps(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting').length > 0 ||
+      Object.values(outage.guests).some(({ step }) => step !== 'running')
+    const what = hasStoppedAnything ? 'restart' : 'done'
+    return { doing: 'Waiting to confirm that power is stable', due: { what, atMs } }
   }
   const starting = listHostsInSteps(outage, 'starting')
   if (starting.length === 0) {

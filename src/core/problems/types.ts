@@ -130,6 +130,8 @@ export type Cause = ProblemBase & {
   readonly effects?: readonly Consequence[]
   /** The names of the escalations that have occurred so far. Each one triggers a single notification. */
   readonly milestones?: readonly string[]
+  /** For a power failure, the time since which mains power has been back. */
+  readonly mainsBackMs?: number
 }
 
 /**

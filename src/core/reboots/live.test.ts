@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { scanLiveJournal } from './live.ts'
+import { scanLiveJournal, showsCrash } from './live.ts'
 
 const at = (who: string, text: string) => `Nov 20 18:58:44.164566 pve3 ${who}: ${text}`
 const WARNED = at('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
@@ -76,4 +76,19 @@ describe('the journal of a running node', () => {
     expect(scanLiveJournal('pve3', [at('systemd[1]', 'Reached target Power-Off.')]).stop?.kind).toBe('shut-down')
     expect(scanLiveJournal('pve3', [at('pve-ha-lrm[144]', 'restart LRM, freeze all services')]).stop).toBeUndefined()
   })
+})
+
+it.for(['NMI watchdog:', 'watchdog:', 'watchdog: CPU3:'])('a hard lockup that begins with "%s" is a crash', (prefix) => {
+  expect(showsCrash([at('kernel', `${prefix} Watchdog detected hard LOCKUP on cpu 2`)])).toBe(true)
+})
+
+it.for([
+  ['Suspending system...', 'System resumed.'],
+  ['Suspending system...', 'Failed to suspend system. System resumed again: Device or resource busy'],
+  ["Entering sleep state 'suspend'...", 'System returned from sleep state.'],
+  ["Performing sleep operation 'suspend'...", "System returned from sleep operation 'suspend'."],
+] as const)('a node sleeps from "%s" until "%s"', ([asleep, awake]) => {
+  const lines = [asleep, awake].map((text) => at('systemd-sleep[812]', text))
+  expect(scanLiveJournal('pve3', lines.slice(0, 1)).stop).toBeDefined()
+  expect(scanLiveJournal('pve3', lines)).toEqual({ hasWoken: true })
 })

@@ -131,12 +131,12 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
     messagePattern: /^softdog: (?:Initiating system reboot|Triggered)/,
   },
   { kind: 'panic', programPattern: /^kernel$/, messagePattern: /^Kernel panic - not syncing/ },
-  { kind: 'stall', programPattern: /^kernel$/, messagePattern: /^INFO: task \S+ blocked for more than \d+ seconds/ },
+  { kind: 'stall', programPattern: /^kernel$/, messagePattern: /^INFO: task .+ blocked .*for more than \d+ seconds/ },
   { kind: 'stall', programPattern: /^kernel$/, messagePattern: /^watchdog: BUG: soft lockup - CPU#\d+ stuck/ },
   {
     kind: 'stall',
     programPattern: /^kernel$/,
-    messagePattern: /^(?:NMI )?watchdog: Watchdog detected hard LOCKUP on cpu/,
+    messagePattern: /^(?:NMI )?watchdog: (?:CPU\d+: )?Watchdog detected hard LOCKUP on cpu/,
   },
   { kind: 'stall', programPattern: /^kernel$/, messagePattern: /^rcu: INFO: rcu_\w+ (?:self-)?detected stall/ },
   {
@@ -172,12 +172,13 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
   {
     kind: 'sleeping',
     programPattern: /^systemd-sleep$/,
-    messagePattern: /^(?:Entering sleep state|Performing sleep operation)/,
+    messagePattern: /^(?:Suspending system|Entering sleep state|Performing sleep operation)/,
   },
   {
     kind: 'awake',
     programPattern: /^systemd-sleep$/,
-    messagePattern: /^(?:System returned from sleep|Failed to put system to sleep)/,
+    messagePattern:
+      /^(?:System resumed|System returned from sleep|Failed to suspend system|Failed to put system to sleep)/,
   },
   { kind: 'lrm-reboots', programPattern: /^pve-ha-lrm$/, messagePattern: /^reboot LRM, / },
   { kind: 'lrm-shuts-down', programPattern: /^pve-ha-lrm$/, messagePattern: /^shutdown LRM, / },

@@ -1,4 +1,5 @@
 import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
+import { NO_CHANNEL } from '../../core/alerts/policy.ts'
 import type { Instant } from '../../core/time.ts'
 import type {
   AlertingStatus,
@@ -6,6 +7,7 @@ import type {
   IncomingHeartbeatStatus,
   OutgoingHeartbeatStatus,
 } from '../../ports/alerting.ts'
+import { REMOVED_CHANNEL_TYPE } from '../../ports/alerting.ts'
 import { NOTIFY_FAILURES } from '../../ports/notifier.ts'
 import { lastSuccessfulDrillMs } from '../views/alerts.ts'
 import { asNumber, type SampleRecorder } from './table.ts'
@@ -19,7 +21,11 @@ export function collectAlerts(status: AlertingStatus, now: Instant, put: SampleR
     put('proxmox_watchdog_alerts_firing', { severity }, status.firing[severity] ?? 0)
   }
   put('proxmox_watchdog_alert_inbox_size', {}, status.inbox)
-  for (const channel of status.channels) collectChannel(channel, now, put)
+  // An owner without channels lets Prometheus send the notifications, so no delivery has failed.
+  const channels = status.channels.filter(
+    ({ channel, type }) => channel !== NO_CHANNEL || type !== REMOVED_CHANNEL_TYPE,
+  )
+  for (const channel of channels) collectChannel(channel, now, put)
   collectDrill(status, now, put)
   for (const heartbeat of status.heartbeatsOut) collectOutgoingHeartbeat(heartbeat, put)
   for (const heartbeat of status.heartbeatsIn) collectIncomingHeartbeat(heartbeat, put)

@@ -73,7 +73,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
 function describeState(
   { title, detail, severity }: Cause,
   { ending, goneMs, key }: Partial<ProblemRecord> = {},
-  { status, startsMs, endsMs = startsMs }: ProblemAlert,
+  { name, description, status, startsMs, endsMs = startsMs }: ProblemAlert,
   alerts: readonly ProblemAlert[],
 ): Pick<ProblemReport, 'tone' | 'title' | 'lines' | 'ended'> {
   if (ending !== undefined) {
@@ -85,6 +85,9 @@ function describeState(
     return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.atMs }
   }
   const lines = [goneMs === undefined ? (detail ?? []) : 'It appears to be resolved; waiting to confirm.'].flat()
+  // The cause does not say why one of its consequences, such as a backup, has failed.
+  const isConsequence = key !== undefined && status === 'firing' && findCorrelationRule(name)?.role === 'effect'
+  if (isConsequence && description !== '' && !detail?.includes(description)) lines.push(description)
   const open = { tone: SEVERITY_TONE[severity], title, lines }
   if (key !== undefined || status === 'firing') return open
   return { ...open, ended: endsMs, ...(status === 'resolved' && { tone: 'ok', title: `Resolved: ${title}` }) }

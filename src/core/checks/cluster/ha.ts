@@ -1,3 +1,4 @@
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import type { HaService } from '../../cluster/types.ts'
 import { formatDurationText, formatGuestName } from '../../format.ts'
 import { elapsedMs } from '../../time.ts'
@@ -25,22 +26,38 @@ function haServiceIdToGuestId(sid: string): string {
   return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
 }
 
+/**
+ * HA recovers a guest by moving only its configuration, and cannot move it back in state `error`. A disabled service
+ * follows its configuration to another node (`next_state_stopped` in PVE/HA/Manager.pm).
+ */
+function describeLocalDisk({ storages, replication }: ClusterModel, { node, vmid, type, needs }: GuestModel): string {
+  const local = storages.find((entry) => entry.node === node && !entry.shared && needs?.includes(entry.storage))
+  if (local === undefined || replication.some(({ id }) => id.startsWith(`${vmid}-`))) return ''
+  const file = `/etc/pve/nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
+  return ` Its disk is on ${local.storage}, which is not shared. If HA moved the guest here, the disk is still on its former node, and ${file} must be moved back to that node’s folder while HA is disabled for the guest.`
+}
+
 const haErrorAlert: CheckAlert = {
   severity: 'critical',
   subjectKind: 'guest',
   description: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
-  firstStep: 'Fix the cause, then set the guest’s HA state to disabled and back to started.',
+  firstStep: 'Set the guest’s HA state to disabled, fix the cause, and set it to started.',
   forMs: MINUTE,
   keepFiringMs: 0,
   summary: (subjectName) => `HA has given up on ${subjectName}`,
   findProblems: ({ model }) =>
     (model.ha?.fresh === true ? model.ha.value.services : [])
       .filter(({ state }) => state === 'error')
-      .map(({ sid, node }) => ({
-        subject: haServiceIdToGuestId(sid),
-        series: [{ service: sid, node }],
-        sentence: `HA has given up on ${formatGuestName(findGuestById(model, haServiceIdToGuestId(sid)) ?? { id: sid, name: '' })} on ${node} (state error).`,
-      })),
+      .map(({ sid, node }) => {
+        const subject = haServiceIdToGuestId(sid)
+        const guest = findGuestById(model, subject)
+        const hint = guest === undefined ? '' : describeLocalDisk(model, guest)
+        return {
+          subject,
+          series: [{ service: sid, node }],
+          sentence: `HA has given up on ${formatGuestName(guest ?? { id: sid, name: '' })} on ${node} (state error).${hint}`,
+        }
+      }),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
   describeResolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
 }

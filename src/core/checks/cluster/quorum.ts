@@ -7,6 +7,8 @@ import { buildMetricSamples, hasTrustedView, nodeResolutionMessage } from '../fr
 import { hasJustBooted, plannedAbsenceReason, plannedQdeviceOutageReason } from '../nodes/planned-downtime.ts'
 
 const CLUSTER_SUBJECT = ''
+/** Of two readings that are this close, neither is taken to be the newer one. */
+const SAME_POLL_MS = 3 * SECOND
 
 /** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */
 const quorumLostAlert: CheckAlert = {
@@ -37,8 +39,8 @@ const quorumLostAlert: CheckAlert = {
     }
     return inquorateViews.map(({ node, visibleNodes }) => ({
       subject: node,
-      sentence: `${node} has lost quorum: ${describeVisiblePeers(node, visibleNodes)}. ${describeFenceRisk(model, node)}`,
-      suppressedBy: hasJustBooted(model, node) ? `${node} has just booted.` : undefined,
+      sentence: `${node} has lost quorum. ${describeVisiblePeers(node, visibleNodes)}. ${describeFenceRisk(model, node)}`,
+      suppressedBy: explainMissingQuorum(model, node),
     }))
   },
   isKnown: ({ model }, subject) =>
@@ -54,9 +56,19 @@ const quorumLostAlert: CheckAlert = {
         )(subject, context),
 }
 
+/** Returns why a node's report that it has no quorum is expected or out of date, if it is. */
+function explainMissingQuorum(model: ClusterModel, node: string): string | undefined {
+  if (hasJustBooted(model, node)) return `${node} has just booted.`
+  const { views, trustedNode = '' } = model.viewComparison
+  const peerView = views[trustedNode]
+  const leadMs = (views[node]?.ageMs ?? 0) - (peerView?.ageMs ?? 0)
+  const hasRejoined = peerView?.visibleNodes.includes(node) === true && leadMs > SAME_POLL_MS
+  return hasRejoined ? `${node} has rejoined the cluster, according to ${trustedNode}.` : undefined
+}
+
 function describeVisiblePeers(node: string, visibleNodes: readonly string[]): string {
   const others = visibleNodes.filter((peer) => peer !== node)
-  return others.length === 0 ? 'it cannot see any other nodes' : `it sees only ${formatList(others)}`
+  return others.length === 0 ? 'It cannot see any other nodes' : `It sees only ${formatList(others)}`
 }
 
 function describeFenceRisk({ nodes }: ClusterModel, node: string): string {

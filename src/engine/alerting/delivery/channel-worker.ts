@@ -9,11 +9,12 @@ import {
 } from '../../../core/alerts/delivery/rate-limit.ts'
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
 import { formatDurationText } from '../../../core/format.ts'
+import { countNetworkFaults } from '../../../core/queries/network-faults.ts'
 import { HOUR_MS } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import type { AlertingObservation } from '../deps.ts'
-import { type ChannelHealth, parseStoredHealth } from '../proof/channel-health.ts'
+import { type ChannelHealth, parseStoredHealth, UNREACHABLE_CODES } from '../proof/channel-health.ts'
 import { Sleeper } from '../sleeper.ts'
 import { STORE_RETRY_MS } from '../transaction-runner.ts'
 import type { DirectJob, DirectSender } from './direct.ts'
@@ -36,6 +37,8 @@ const ERROR_PAUSE_MS = 60_000
 /** An urgent message ends a channel's retry backoff early, but only if the last attempt was at least this long ago. */
 const MIN_URGENT_RETRY_INTERVAL_MS = 30_000
 const MAX_JOBS = 200
+/** How often a channel that cannot be reached checks whether the network has come back. */
+const NETWORK_CHECK_MS = 5_000
 
 /** Sends the queued messages of one channel, one at a time. A slow or failing channel never delays another. */
 export class ChannelWorker {
@@ -52,6 +55,7 @@ export class ChannelWorker {
   /** True if the notification service requested the current pause in sending, for example with Retry-After. */
   #pauseRequestedByService = false
   #lastAttemptMs = Number.NEGATIVE_INFINITY
+  #networkFaults = 0
   #closed = false
   #running: Promise<void> = Promise.resolve()
   /** The notifier call that is currently in flight. */
@@ -153,12 +157,29 @@ export class ChannelWorker {
     this.#sleeper.wake()
   }
 
+  /** Reports whether the last attempt failed on the way to the service, which has therefore asked for no pause. */
+  #isUnreachable(): boolean {
+    const { failures, lastError } = this.health
+    return failures > 0 && UNREACHABLE_CODES.includes(lastError?.code ?? '')
+  }
+
+  #retryIfNetworkIsBack(): void {
+    const site = this.#isUnreachable() ? this.#deps.setup().site?.() : undefined
+    const faults = site === undefined ? 0 : countNetworkFaults(site.state)
+    if (site !== undefined && faults < this.#networkFaults) {
+      this.#outbox.resetBackoff()
+      this.#tryNow()
+    }
+    this.#networkFaults = faults
+  }
+
   async #run(): Promise<void> {
     while (!this.#closed) {
       this.#sleeper.arm()
+      this.#retryIfNetworkIsBack()
       const waitMs = await this.#processNext()
       if (this.#closed) return
-      if (waitMs > 0) await this.#sleeper.sleep(waitMs)
+      if (waitMs > 0) await this.#sleeper.sleep(this.#isUnreachable() ? Math.min(waitMs, NETWORK_CHECK_MS) : waitMs)
       else await setImmediate()
     }
   }

@@ -53,6 +53,11 @@ export class Outbox {
     this.#health = health
   }
 
+  /** Makes the backoff start again from its shortest delay. */
+  resetBackoff(): void {
+    this.#health = { ...this.#health, failures: 0 }
+  }
+
   /** Makes the next delivery due immediately. */
   expediteNextDelivery(): void {
     this.#skipBackoff = true

@@ -7,6 +7,7 @@ import type {
   Incident,
   Notification,
 } from '../../../core/alert-catalog/types.ts'
+import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import {
   type EscalationTarget,
   lastImmediateEscalationStep,
@@ -440,9 +441,6 @@ export function queueUpdate(
 function needsAcknowledgement({ status, acknowledged }: Incident): boolean {
   return status === 'firing' && acknowledged === undefined
 }
-
-/** The placeholder channel name that is used if no channel is configured. */
-export const NO_CHANNEL = 'none'
 
 /**
  * Reports whether a message was undeliverable because no channel was configured. Checking the placeholder channel name

@@ -36,6 +36,12 @@ export function loadProblemMembers(
   })
 }
 
+/** A message that reaches a person through the internet must not say that the internet connection is down. */
+export function isDisprovedByDelivery({ setup }: AlertTransaction, incident: Incident, channel: string): boolean {
+  const isUplinkDown = incident.source === 'own' && incident.labels.alertname === 'WatchdogUplinkDown'
+  return isUplinkDown && incident.status === 'firing' && setup.isHumanFacing(channel) && !setup.channel(channel)?.local
+}
+
 /**
  * Returns the next message to send to `channel` about a problem, or undefined if there is nothing to send. Alerts that
  * are silenced or not routed to the channel are left out.
@@ -51,7 +57,9 @@ export function buildNextProblemMessage(
   const isRouted = (incident: Incident) =>
     events.some((event) => event.incident === incident.id) ||
     selectReceivers(setup.routing, incident).some((name) => setup.receiver(name)?.chain.flat().includes(channel))
-  const members = allMembers.filter(({ incident }) => incident.muted?.by !== 'silence' && isRouted(incident))
+  const members = allMembers.filter(
+    ({ incident }) => incident.muted?.by !== 'silence' && isRouted(incident) && !isDisprovedByDelivery(tx, incident, channel),
+  )
   const isUnmuted = ({ incident, kind, atMs }: AlertEvent) =>
     kind === 'reminder' &&
     rows.timeline(incident, MAX_TIMELINE_ENTRIES).some((entry) => entry.kind === 'unmuted' && entry.atMs === atMs)

@@ -90,7 +90,7 @@ const UPLINK_DOWN_MS = 60_000
  * is not ignored while it waits for its next retry.
  */
 const MAX_ATTEMPT_AGE_MS = 1_200_000
-const UNREACHABLE_CODES: readonly string[] = ['unreachable', 'timeout']
+export const UNREACHABLE_CODES: readonly string[] = ['unreachable', 'timeout']
 
 type LastAttempt = { readonly atMs: number; readonly failingSinceMs: number | undefined }
 

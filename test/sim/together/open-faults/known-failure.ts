@@ -10,14 +10,14 @@ import type { SiteSpec } from '../sites/traits.ts'
 export const FIXED = 'This story no longer fails. Turn it into an ordinary test.'
 
 /** Returns a site whose watchdog has read everything once. `prepare` runs before the watchdog starts. */
-export async function openSite(spec: SiteSpec, prepare?: (site: Site) => void) {
+export async function openSite(spec: SiteSpec, prepare?: (site: Site) => void, audience = new Audience()) {
   const site = new Site(buildLayout(spec), 0)
   onTestFinished(() => {
     for (const watchdog of site.watchdogs) watchdog.close()
   })
   site.observer = { inspect() {}, change() {} }
   replaceMachine(site, spec)
-  connectChannels(site, new Audience())
+  connectChannels(site, audience)
   prepare?.(site)
   const wait = (minutes: number, isOver?: () => boolean) => site.pass(minutes * MINUTE, isOver)
   await wait(3)

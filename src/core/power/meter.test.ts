@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest'
+import { ago, NOON } from '../../../test/faces/clock.ts'
+import { healthySiteState, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { Draft } from '../state/draft.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import type { HostRecord, State } from '../state/types.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../time.ts'
+import { learnPowerDraws } from './learn-draw.ts'
+import { readMeter } from './meter.ts'
+
+const HOST = POLICY.hosts.find(({ name }) => name === 'pve2') as HostPolicy
+
+type Known = { running?: number; off?: number; standbyWatts?: number; ageMs?: number; record?: Partial<HostRecord> }
+
+function stateWith(watts: number, { running, off, standbyWatts, ageMs = HOUR_MS, record }: Known): State {
+  const at = ago(ageMs)
+  const learnedOff = off === undefined ? undefined : { watts: off, at }
+  const draw = running === undefined ? undefined : { mappingHash: HOST.mappingHash, running: { watts: running, at }, off: learnedOff }
+  return healthySiteState({
+    policy: { ...POLICY, standbyWatts },
+    hosts: { pve2: { host: 'pve2', cycleTimes: [], draw, ...record } },
+    liveDevices: { strip: stripNow({ readings: { 1: { state: 'on', watts, at: NOON } } }) },
+  })
+}
+
+test.for([
+  [4, {}, 'off'],
+  [8, {}, 'unknown'],
+  [60, {}, 'running'],
+  [7, { running: 7 }, 'running'],
+  [25, { running: 140 }, 'unknown'],
+  [25, { running: 140, off: 24 }, 'off'],
+  [3, { running: 60, off: 0.5 }, 'off'],
+  [4, { running: 4 }, 'unknown'],
+  [4, { running: 4, off: 0.5 }, 'running'],
+  [25, { running: 30, off: 18 }, 'unknown'],
+  [7, { running: 7, standbyWatts: 10 }, 'off'],
+  [25, { running: 140, off: 25, standbyWatts: 5 }, 'running'],
+  [0, { standbyWatts: 0 }, 'unknown'],
+] as const)('a reading of %d W, given %j, shows %s', ([watts, known, shows]) => {
+  expect(readMeter(stateWith(watts, known), HOST).shows).toBe(shows)
+})
+
+test('an unclear reading still refuses the cuts that the fixed limit refuses', () => {
+  expect(readMeter(stateWith(4, { running: 4 }), HOST)).toMatchObject({ couldBeOff: true, couldBeRunning: false })
+  expect(readMeter(stateWith(8, { running: 60 }), HOST)).toMatchObject({ couldBeOff: false, couldBeRunning: true })
+  expect(readMeter(stateWith(8, { running: 60 }), { ...HOST, mayBeOff: true }).couldBeOff).toBe(true)
+})
+
+test('what was learned does not apply to other outlets', () => {
+  expect(readMeter(stateWith(8, { running: 60, off: 8 }), { ...HOST, mappingHash: 'other' }).shows).toBe('unknown')
+})
+
+function learn(state: State, liveHost: State['liveHosts'][string]) {
+  const draft = new Draft({ ...state, liveHosts: { pve2: liveHost } }, NOON)
+  learnPowerDraws(draft)
+  const { running, off } = draft.state.hosts.pve2?.draw ?? {}
+  return [running?.watts, off?.watts]
+}
+
+test('the usual draw follows a lower reading at once, and a higher one after a day', () => {
+  const up = { ...hostNow('pve2', 'up'), verdictSince: ago(HOUR_MS), healthySince: ago(HOUR_MS), lastLifeAt: NOON }
+  expect(learn(stateWith(40, { running: 60 }), up)).toEqual([40, undefined])
+  expect(learn(stateWith(90, { running: 60 }), up)).toEqual([60, undefined])
+  expect(learn(stateWith(90, { running: 60, ageMs: DAY_MS }), up)).toEqual([90, undefined])
+  const justBooted = { running: 60, record: { backAt: ago(MINUTE_MS) } }
+  expect(learn(stateWith(8, justBooted), up)).toEqual([60, undefined])
+})
+
+test('standby power is learned only after an announced shutdown, and not from a shutdown that hangs', () => {
+  const down = { ...hostNow('pve2', 'down', 3), healthySince: undefined, lastLifeAt: ago(2 * MINUTE_MS) }
+  const stop = { kind: 'shut-down', by: 'owner', at: ago(3 * MINUTE_MS) } as const
+  expect(learn(stateWith(8, { running: 60, record: { stop } }), down)).toEqual([60, 8])
+  expect(learn(stateWith(8, { running: 60 }), down)).toEqual([60, undefined])
+  expect(learn(stateWith(8, { running: 60, record: { stop: { ...stop, isGuess: true } } }), down)).toEqual([60, undefined])
+  expect(learn(stateWith(7, { running: 8, record: { stop } }), down)).toEqual([8, undefined])
+  expect(learn(stateWith(60, { running: 200, record: { stop } }), down)).toEqual([200, undefined])
+})

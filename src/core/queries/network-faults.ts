@@ -1,0 +1,16 @@
+import { getRoundState } from '../state/initial.ts'
+import { listAlertRecords } from '../state/rows.ts'
+import type { State } from '../state/types.ts'
+
+const NETWORK_ALERTS: readonly string[] = ['WatchdogDnsFailing', 'WatchdogUplinkDown']
+
+/**
+ * Counts the signs that the watchdog's way to other servers is broken: silent references, failing name servers and
+ * unreachable channels. Whatever could not be sent is worth another attempt when this number falls.
+ */
+export function countNetworkFaults(state: State): number {
+  const alerts = listAlertRecords(state.alerts).filter(
+    ({ name, raised }) => NETWORK_ALERTS.includes(name) && raised?.holds === true,
+  )
+  return alerts.length + (getRoundState(state).referencesAnswer === false ? 1 : 0)
+}
