@@ -45,6 +45,7 @@ import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { DiskFullFallbackJournal } from '../store/order-reserve.ts'
 import type { Store } from '../store/store.ts'
 import { type AlertSenders, AlertService, loadSenders } from './alerting/alert-service.ts'
+import { IgnoreRuleKeeper } from './alerting/ignore-rules.ts'
 import type { DaemonComponents } from './assemble.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 import { NameService } from './name-service.ts'
@@ -101,6 +102,11 @@ export class RunningDaemon implements Daemon {
   readonly #pairService: PairService | undefined
   #alertService: AlertService | undefined
   readonly #deviceQueues: DeviceQueues
+  readonly #ignoreRules = new IgnoreRuleKeeper({
+    alerts: () => this.alerting,
+    isLeader: () => this.pair?.getRefusalReason() === undefined,
+    dispatch: (input) => this.#engine.dispatch(input),
+  })
   readonly #listeners = new Set<(event: Event) => void>()
   #probing: DaemonComponents['prober']
   #wakeOnLan: DaemonComponents['wakeOnLan']
@@ -161,6 +167,7 @@ export class RunningDaemon implements Daemon {
         gate: this.pair,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
+        ignoreRules: this.#ignoreRules,
         dispatch: (input) => this.#engine.dispatch(input),
         write: (changes) => this.#engine.write(changes),
         state: () => this.#engine.state,

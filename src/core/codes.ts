@@ -90,6 +90,10 @@ export const EVENT_CODES = {
     'warning',
     'The container image check is incomplete: a source of image references could not be read, or a registry did not respond.',
   ],
+  'ignore-rule-changed': [
+    'info',
+    'An ignore rule ended or moved, because what it was about has gone or has a new name.',
+  ],
   'configuration-loaded': ['info', 'The configuration was loaded and applied.'],
   'configuration-refused': ['warning', 'A new configuration was rejected; the previous one remains active.'],
   'store-unavailable': ['critical', 'The state database is not writable.'],

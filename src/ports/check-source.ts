@@ -36,6 +36,7 @@ export interface BackupServer extends CheckSource {
 /** Stores the health check readings that must survive a restart. Neither method throws. */
 export interface ReadingStore {
   load(key: string): unknown
+  /** Deletes the key if `value` is undefined. */
   save(key: string, value: unknown): void
 }
 

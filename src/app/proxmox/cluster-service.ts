@@ -7,6 +7,7 @@ import type { AuditFinding } from '../../core/audit/types.ts'
 import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
+import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
 import { isExpectedAway, isLeftOff } from '../../core/power/absence.ts'
@@ -19,6 +20,7 @@ import { getClusterFeeds } from '../../core/state/initial.ts'
 import { getPolicyIndex } from '../../core/state/policy-index.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
+import { guestDurationKey } from '../../core/ups/timing/measured-durations.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
 import { NetworkRescueReader } from '../../engine/cluster/network-rescues.ts'
 import type { RebootCallbacks } from '../../engine/reboots/deps.ts'
@@ -199,6 +201,8 @@ export class ClusterService {
         alerts: () => state().alerts,
         settings: () => this.#checkSettings,
         createReadingStore: (cluster) => createReadingStore(this.#deps.store, cluster),
+        listIgnoredSubjects: () => this.#deps.ignoreRules?.listSubjects() ?? [],
+        applySubjectChanges: (changes) => this.#applySubjectChanges(changes),
         listClusterHosts: (cluster) => this.#hostMatcher.listClusterHosts(cluster),
         externalHosts: () => this.#hostMatcher.externalHosts(),
         trackDependencies: (clusters) => this.#deps.dependencies.update(this.#configuration, clusters),
@@ -235,6 +239,22 @@ export class ClusterService {
       },
       this.#monitoredClusters(),
     )
+  }
+
+  #applySubjectChanges(changes: readonly SubjectChange[]): boolean {
+    if (this.#deps.ignoreRules?.apply(changes) === false) return false
+    for (const { cluster = '', guest, node, disk } of changes.map(({ from }) => from)) {
+      if (node !== undefined && disk === undefined) this.#journalFindings.forget({ cluster, node })
+      if (guest === undefined || !this.#isLeader()) continue
+      this.#guests.getMonitor(cluster)?.guestStates.remove(guest)
+      const key = guestDurationKey(cluster, guest)
+      if (this.#deps.state().learnedTimes[key] !== undefined)
+        this.#deps.dispatch({
+          kind: 'service-changes',
+          changes: [{ collection: 'learnedTimes', key, value: undefined }],
+        })
+    }
+    return true
   }
 
   #isLeader(): boolean {
@@ -361,6 +381,11 @@ class NodeJournalEvents {
   onShutdownEnded({ cluster, node }: NodeKey): void {
     const { [node]: _removed, ...others } = this.#cleanStopsByCluster.get(cluster) ?? {}
     this.#cleanStopsByCluster.set(cluster, others)
+  }
+
+  forget({ cluster, node }: NodeKey): void {
+    for (const byCluster of [this.#fences, this.#reboots, this.#crashes, this.#cleanStopsByCluster])
+      delete byCluster.get(cluster)?.[node]
   }
 
   recordCrash({ cluster, node }: NodeKey): void {

@@ -8,6 +8,7 @@ import type { ServiceJournal } from '../../ports/journal.ts'
 import type { JournalTailStore } from '../../ports/journal-tails.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
+import type { IgnoreRuleKeeper } from '../alerting/ignore-rules.ts'
 import type { DependencyTracker } from '../dependencies/tracker.ts'
 import type { ClusterClients } from './clients.ts'
 
@@ -22,6 +23,7 @@ export type ClusterServiceDeps = {
   /** The store for small persistent records. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
+  readonly ignoreRules?: IgnoreRuleKeeper
   readonly dispatch: (input: Input) => void
   readonly write: ServiceJournal['write']
   readonly state: () => State

@@ -10,6 +10,11 @@ export function createReadingStore(store: Pick<AlertStore, 'transact'>, cluster:
       return result.ok ? result.value.find(([storedKey]) => storedKey === `${cluster}/${key}`)?.[1] : undefined
     },
     save(key, value) {
+      if (value === undefined) {
+        lastWrittenJson.delete(key)
+        store.transact((rows) => rows.deleteRecord('reading', `${cluster}/${key}`))
+        return
+      }
       const json = JSON.stringify(value)
       if (lastWrittenJson.get(key) === json) return
       if (store.transact((rows) => rows.putRecord('reading', `${cluster}/${key}`, value)).ok)

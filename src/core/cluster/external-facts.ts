@@ -33,7 +33,7 @@ export type ExternalFacts = {
   readonly powerFailure?: PowerPlanImpact
   /** The configured hosts of the cluster. */
   readonly hosts?: readonly ClusterHost[]
-  /** The hosts that have been matched to a cluster node since the watchdog started. */
+  /** The hosts that have been matched to a cluster node, also before a restart of the watchdog. */
   readonly hostsMatchedToNodes?: readonly string[]
   /**
    * The configured API endpoints and their nodes, if known. A node without an endpoint is listed with `endpoint: ''`.

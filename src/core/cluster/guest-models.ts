@@ -1,4 +1,5 @@
 import { getBackupJobState, isBackupExpected } from './backup-results.ts'
+import type { Identities } from './identities.ts'
 import type { GuestModel } from './model-types.ts'
 import { findGuestTask, isRunning } from './tasks.ts'
 import { getNodeReading, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
@@ -14,6 +15,7 @@ export type GuestModelInputs = {
   readonly tasks: readonly Task[]
   /** The end time of each guest's last successful backup, by VMID. */
   readonly lastBackupTimes: ReadonlyMap<number, number>
+  readonly knownGuests?: Identities['guests']
 }
 
 /**
@@ -33,6 +35,9 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
       const configEntry = configs.get(id)
       const hasProcess = isGuestRunning(row, sources)
       const backupJob = backups && (idsWithoutBackupJob?.has(id) ? 'none' : getBackupJobState(row, backups.value))
+      const replacedS = sources.knownGuests?.[id]?.replacedS
+      const createdS = configEntry?.config.createdS
+      const lastBackupS = lastBackupTimes.get(vmid)
       // Object spread is avoided here because it is too slow. This code runs for hundreds of guests per second.
       return {
         id,
@@ -62,9 +67,11 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         usesHostPath: configEntry?.config.usesHostPath,
         startNeeds: configEntry?.config.startNeeds,
         configAgeMs: configEntry?.ageMs,
-        createdS: configEntry?.config.createdS,
+        createdS: replacedS === undefined ? createdS : Math.max(createdS ?? 0, replacedS),
+        replacedS,
+        configuredName: configEntry?.config.name,
         task: runningTasks.length === 0 ? undefined : findGuestTask(runningTasks, vmid, node),
-        lastGoodBackupS: lastBackupTimes.get(vmid),
+        lastGoodBackupS: (lastBackupS ?? 0) < (replacedS ?? 0) ? undefined : lastBackupS,
         backedUp: backupJob === 'enabled' || (backupJob && isBackupExpected(row, backups?.value) ? false : undefined),
         backupJob,
       }

@@ -142,3 +142,11 @@ export function getUnmatchedReason(state: State, host: string): string | undefin
   }
   return undefined
 }
+
+/** Reports whether the host's node was removed from its cluster, although the host is still configured as a node. */
+export function hasLeftCluster(
+  state: State,
+  { name, cluster }: { readonly name: string; readonly cluster: string },
+): boolean {
+  return getClusterFeeds(state).peers[cluster]?.formerNodes?.includes(name) === true
+}

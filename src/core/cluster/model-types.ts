@@ -6,6 +6,7 @@ import type {
   BackupSettings,
   CephStatus,
   Certificate,
+  CorosyncMember,
   GuestRequirements,
   GuestResource,
   HaStatus,
@@ -35,6 +36,11 @@ export type ClusterModel = {
    * values.
    */
   readonly trusted: boolean
+  /**
+   * All nodes, online or not, according to a node with quorum. Undefined without one, and for a standalone node, because
+   * a node whose corosync is down also calls itself standalone.
+   */
+  readonly members?: readonly CorosyncMember[]
   /** How many votes the cluster can lose and still have quorum. Only reports from nodes with quorum are used. */
   readonly margin?: QuorumMargin
   /**
@@ -155,6 +161,10 @@ export type GuestModel = {
   readonly configAgeMs?: number
   /** The creation time in seconds, on the clock of the guest's node. */
   readonly createdS?: number
+  /** If another guest had this ID before, the Unix time at which that one was found to be gone. */
+  readonly replacedS?: number
+  /** The name that was read together with `uuid` and `macs`. It can lag behind `name`. */
+  readonly configuredName?: string
   /** The task that is currently running on the guest. */
   readonly task?: Task
   /** The end time of the last successful backup, in seconds. */

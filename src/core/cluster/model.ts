@@ -1,9 +1,10 @@
 import type { QDevice } from '../state/features/update-observation.ts'
-import type { Instant } from '../time.ts'
+import { elapsedMs, type Instant } from '../time.ts'
 import { compareViews, type ViewQuality } from './agreement.ts'
 import { lastGoodBackups } from './backup-results.ts'
-import { DEFAULT_POLL_MS } from './freshness.ts'
+import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
 import { buildGuestModels } from './guest-models.ts'
+import type { Identities } from './identities.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
 import { buildNodeModels } from './node-models.ts'
 import { mergeQdeviceReadings } from './qdevice.ts'
@@ -25,7 +26,13 @@ import type { ClusterViews, HaStatus, Section } from './types.ts'
  * Builds the cluster model by comparing and merging what each node reports. The UI, metrics, alerts and safety checks
  * all read this model.
  */
-export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DEFAULT_POLL_MS): ClusterModel {
+export function buildClusterModel(
+  allViews: ClusterViews,
+  now: Instant,
+  pollMs = DEFAULT_POLL_MS,
+  identities?: Identities,
+): ClusterModel {
+  const views = withoutRemovedNodes(allViews, now, pollMs)
   const viewComparison = compareViews(views, now, pollMs)
   const viewContext: TrustedViewContext = { views, viewComparison, now, pollMs }
   const trusted = viewComparison.trustedNode !== undefined
@@ -46,6 +53,7 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
     backups,
     tasks,
     lastBackupTimes: lastGoodBackups(tasks),
+    knownGuests: identities?.guests,
   })
   const votes = newestTrustedReading(viewContext, 'votes')?.value
   const connectedCount = qdevices.filter(({ value }) => value.state === 'connected').length
@@ -57,6 +65,7 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
     pollMs,
     viewComparison,
     trusted,
+    members: trustedStatus?.name === undefined ? undefined : trustedStatus.members,
     margin,
     votes,
     qdevice,
@@ -78,6 +87,28 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
     sections: buildSectionStates(viewContext),
     unreachableEndpointErrors: views.unreached,
   }
+}
+
+/**
+ * Applies the newest list of members from a node with quorum to the views that are stale and older than it. A node that
+ * was shut down and then removed would otherwise live on in its own last view, and in that of any node that is off.
+ */
+function withoutRemovedNodes(all: ClusterViews, now: Instant, pollMs: number): ClusterViews {
+  const [newest] = Object.values(all.views)
+    .flatMap(({ status }) => (status?.value.quorate === true && status.value.name !== undefined ? status : []))
+    .sort((a, b) => elapsedMs(a.at, b.at))
+  if (newest === undefined) return all
+  const memberNames = new Set(newest.value.members.map(({ name }) => name))
+  const views = Object.entries(all.views).flatMap(([node, view]) => {
+    const { status } = view
+    if (status === undefined || isFresh('status', status, now, pollMs) || elapsedMs(status.at, newest.at) <= 0)
+      return [[node, view] as const]
+    const members = status.value.members.filter(({ name }) => memberNames.has(name))
+    return memberNames.has(node)
+      ? [[node, { ...view, status: { ...status, value: { ...status.value, members } } }] as const]
+      : []
+  })
+  return { ...all, views: Object.fromEntries(views) }
 }
 
 /**

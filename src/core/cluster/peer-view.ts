@@ -1,3 +1,4 @@
+import { NOT_A_NODE } from '../state/policy.ts'
 import type { ClusterPeerStatus } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant } from '../time.ts'
 import type { CleanStop } from './clean-stops.ts'
@@ -26,6 +27,8 @@ export type PeerViewInputs = PeerViewOptions & {
   readonly views: ClusterViews
   /** The hosts that are not configured in any monitored cluster. */
   readonly externalHosts?: readonly ClusterHost[]
+  /** The hosts whose node has been removed from the cluster. */
+  readonly formerHosts?: readonly string[]
   /** The time at which each node's journal last showed a crash. */
   readonly crashes?: Readonly<Record<string, Instant>>
 }
@@ -51,7 +54,7 @@ export function buildPeerViewFromModel(
   model: ClusterModel,
   hosts: readonly ClusterHost[],
   ownNodes: readonly string[],
-  { cleanStops = {}, views: rawViews, externalHosts, crashes }: PeerViewInputs,
+  { cleanStops = {}, views: rawViews, externalHosts, formerHosts = [], crashes }: PeerViewInputs,
 ): ClusterPeerStatus | undefined {
   const { views, trustedNode, uncertaintyReason } = model.viewComparison
   const at = trustedNode === undefined ? latestPollTime(Object.values(views)) : views[trustedNode]?.at
@@ -72,7 +75,17 @@ export function buildPeerViewFromModel(
     summarizePeerReports(name, model, rawViews, (node) => hostByNode.get(node), isStopped),
   ])
   const hostNodePairs = [...hostByNode].filter(([node, host]) => node !== host).map(([node, host]) => [host, node])
-  const unmatched = findUnmatchedHosts(model, hosts, externalHosts)
+  const formerNodes = hosts.flatMap(({ name, node }) =>
+    formerHosts.includes(name) && node !== NOT_A_NODE && !hostsMatching(({ online }) => online === true).includes(name)
+      ? name
+      : [],
+  )
+  const unmatched = new Map(findUnmatchedHosts(model, hosts, externalHosts))
+  for (const host of formerNodes)
+    unmatched.set(
+      host,
+      `${host} has left cluster ${model.cluster}. Remove it from the configuration, or set hosts[].node to none.`,
+    )
   const storageTroubleByNode = listStorageTroubleByNode(model)
   const isHaRecent = model.ha !== undefined && model.ha.ageMs <= SELF_FENCE_WITHIN_MS
   const selfFencing = hostsMatching(
@@ -85,6 +98,7 @@ export function buildPeerViewFromModel(
       unmatched: Object.fromEntries(unmatched),
       ownNodeWithoutHost: ownNodes.find((node) => !hostByNode.has(node)),
     }),
+    ...(formerNodes.length > 0 && { formerNodes }),
     quorate: trustedNode !== undefined,
     nodes: hostsMatching(() => true),
     members: hostsMatching(({ online }) => online === true),

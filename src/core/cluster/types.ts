@@ -388,6 +388,8 @@ export type GuestConfig = {
   readonly uuid?: string
   /** The creation time in seconds. Proxmox does not record it for containers. */
   readonly createdS?: number
+  /** A VM's name or a container's host name. */
+  readonly name?: string
 }
 
 export type MappingKind = 'pci' | 'usb' | 'dir'

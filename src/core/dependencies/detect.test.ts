@@ -190,6 +190,30 @@ describe('the providers of services', () => {
     expect(answer(map(sources, {}, learnt))).toEqual([])
   })
 
+  const stopped = (config: object) => on('pve1', config, { status: 'stopped' })
+  const withMac = (mac: string) => ({ services: [{ ...GATEWAY, macs: [mac] }] })
+  const router = { addresses: GATEWAY.addresses, macs: ['bc:24:11:e5:51:cb'] }
+
+  it('a guest that never ran does not provide a service that replies from another MAC address', () => {
+    expect(answer(map(withMac('ba:01:4a:95:ff:f9'), stopped(router)))).toEqual([])
+    expect(answer(map(withMac('bc:24:11:e5:51:cb'), stopped(router)))).toEqual(['guest it (100) on pve1'])
+  })
+
+  it('a guest that never ran provides a service only as long as it is configured with its address', () => {
+    const presumed = map(sources, stopped(router))
+    expect(answer(presumed)).toEqual(['guest it (100) on pve1'])
+    expect(answer(map(sources, stopped({}), presumed))).toEqual([])
+    const released = JSON.parse(JSON.stringify(presumed, (key, value) => (key === 'hasRun' ? undefined : value)))
+    expect(answer(map(sources, stopped({}), released))).toEqual([])
+  })
+
+  it('a stopped router with its own network card is remembered until another machine replies in its place', () => {
+    const own = withMac('a0:36:9f:00:00:01')
+    const crashed = map(own, stopped(router), map(own, on('pve1', router)))
+    expect(answer(map(own, stopped(router), crashed))).toEqual(['guest it (100) on pve1'])
+    expect(answer(map(withMac('ba:01:4a:95:ff:f9'), stopped(router), crashed))).toEqual([])
+  })
+
   it('a stopped copy of a running guest provides nothing', () => {
     const config = buildGuestConfig({ addresses: GATEWAY.addresses })
     const guests = [guest(100, 'pve1', { status: 'stopped' }), guest(101, 'pve2', { name: 'new' })]

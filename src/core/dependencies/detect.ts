@@ -192,7 +192,11 @@ function findProviders(
   before: Service | undefined,
 ): readonly Provider[] {
   const { kind, name, addresses, hostNames = [], macs = [] } = service
-  const byAddress = index.find('address', addresses)
+  const withHistory = (provider: Provider) => addHistory(provider, service, before)
+  // A guest that has not run is ruled out if the address replies, because it would have been found by that MAC address.
+  const byAddress = index
+    .find('address', addresses)
+    .filter((provider) => kind === 'watchdog' || macs.length === 0 || withHistory(provider).guest?.hasRun !== false)
   const byUuid = index.find('uuid', kind === 'watchdog' && uuid !== undefined ? [uuid] : [])
   const detected = [...index.find('mac', macs), ...byUuid, ...byAddress.filter(({ guest }) => guest !== undefined)]
   const nodes = byAddress.filter(({ guest, node }) => guest === undefined && node !== undefined)
@@ -201,7 +205,9 @@ function findProviders(
   const kinds = !isUnplaced ? [] : kind === 'reference' && name.endsWith('gateway') ? [kind, 'gateway'] : [kind]
   const tags = [`${kind}.${name.toLowerCase()}`, ...kinds].map((tag) => `provides-${tag}`)
   const isReplaced = [...detected, ...nodes].some(isRunning)
-  const remembered = (before?.providers ?? []).flatMap((provider) => index.recall(provider, service, isReplaced))
+  const remembered = (before?.providers ?? [])
+    .map(withHistory)
+    .flatMap((provider) => index.recall(provider, service, isReplaced))
   const guests =
     kind === 'watchdog'
       ? selectOwnGuests([...detected, ...remembered], index.find('key', runsIn === undefined ? [] : [runsIn]))
@@ -219,7 +225,23 @@ function findProviders(
   const groups = Map.groupBy(providers, ({ cluster, guest, host, node }) =>
     guest ? `${cluster}/${guest.id}` : (host ?? node),
   )
-  return [...groups.values()].flatMap((group) => group.slice(0, 1))
+  return [...groups.values()].flatMap((group) => group.slice(0, 1)).map(withHistory)
+}
+
+/**
+ * Sets `hasRun` for a guest that was seen running as the provider of `before`. That no longer counts once the guest is
+ * stopped and the service replies from a new MAC address, because another machine has then taken over.
+ */
+function addHistory(provider: Provider, { macs }: ServiceIdentity, before: Service | undefined): Provider {
+  const { cluster, guest } = provider
+  if (guest === undefined) return provider
+  const earlier = before?.providers.find(
+    (other) => other.cluster === cluster && other.guest?.id === guest.id && other.guest.replacedS === guest.replacedS,
+  )?.guest
+  const isTakenOver = guest.isStopped && !!before?.macs?.length && !overlap(macs, before.macs)
+  const ranEarlier = earlier !== undefined && (earlier.hasRun ?? !earlier.isStopped)
+  const hasRun = !isTakenOver && (guest.hasRun === true || ranEarlier)
+  return { ...provider, guest: { ...guest, hasRun } }
 }
 
 /**
@@ -330,11 +352,12 @@ class MachineIndex {
     // Everything else is in the list of guests, which any node serves. Addresses come only from the guest's own node.
     if (before === undefined || !['address', 'mac', 'uuid'].includes(knownBy)) return []
     const { guest, place } = this.#machines.get(`key ${cluster}/${before.vmid}`)?.[0] ?? {}
-    if (guest === undefined || place?.guest === undefined) return []
+    if (guest === undefined || place?.guest === undefined || guest.replacedS !== before.replacedS) return []
     if (guest.configAgeMs === undefined)
       return [{ ...place, guest: { ...place.guest, storages: before.storages }, knownBy }]
     // A guest that has crashed or hangs reports no addresses, which does not mean that it has lost them.
     const isDisproved =
+      before.hasRun === false ||
       (guest.running === true && guest.addresses.length > 0) ||
       (macs.length > 0 && knownBy === 'mac') ||
       knownBy === 'uuid'
@@ -348,6 +371,8 @@ class MachineIndex {
       vmid,
       name,
       isStopped: guest.running === false,
+      hasRun: guest.running === true,
+      replacedS: guest.replacedS,
       isManagedByHa: isManagedByHa(guest),
       storages: needs,
     }

@@ -1,3 +1,4 @@
+import { hasLeftCluster } from '../cluster/host-matching.ts'
 import { outletKey } from '../state/features/power.ts'
 import { memoizeByCollection } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -8,13 +9,15 @@ import { createIntentionallyOffPredicate } from './outlets.ts'
 
 /**
  * Reports whether automatic recovery should leave the host alone because another feature controls it. That feature can
- * be maintenance, an update, a power-off request or the power failure plan.
+ * be maintenance, an update, a power-off request or the power failure plan. A machine that has left its cluster is left
+ * to its owner too.
  */
 export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
   const managedTargets = targetsManagedElsewhere(state.requests)
   return (
     (managedTargets !== undefined && isHostTargeted(host, managedTargets)) ||
-    createIntentionallyOffPredicate(state)(host)
+    createIntentionallyOffPredicate(state)(host) ||
+    hasLeftCluster(state, host)
   )
 }
 

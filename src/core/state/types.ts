@@ -352,6 +352,8 @@ export type ClusterPeerStatus = {
    * host in `unmatched` could then be running the watchdog. Undefined if `unmatched` is empty.
    */
   readonly ownNodeWithoutHost?: string
+  /** Those of the `unmatched` hosts whose node was removed from the cluster. Their machines may have another use now. */
+  readonly formerNodes?: readonly string[]
   /** The hosts that are cluster members, according to the nodes that have quorum. */
   readonly members: readonly string[]
   /** A description of any disagreement between the nodes about the state of the cluster. */
@@ -453,7 +455,7 @@ export type Change = {
 /** A state change that comes from a service outside the core. The core only stores and reads these rows. */
 export type ServiceChange = Extract<
   Change,
-  { readonly collection: 'disarms' | 'guestRecords' | 'dependencies' | 'meta' }
+  { readonly collection: 'disarms' | 'guestRecords' | 'dependencies' | 'learnedTimes' | 'meta' }
 >
 
 /** An event for the history. It is stored in the same transaction as the state changes. */

@@ -1,5 +1,6 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { composeReportMessage, type ReportContent } from '../../core/alerts/delivery/compose.ts'
+import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { AlertStore, ChannelQueue, DeliveryQuery, DueTimeLimits, IncidentQuery } from '../../ports/alert-store.ts'
 import {
   type Alerting,
@@ -28,6 +29,7 @@ import {
   executeIgnore,
   executeReplay,
   executeSilence,
+  executeSubjectChanges,
   executeUnsilence,
   unwrapCommandResult,
 } from './operator-commands.ts'
@@ -298,6 +300,12 @@ export class AlertPath implements Alerting {
 
   ignore(alertId: number, by: string, comment: string): AlertingResponse & { readonly id?: number } {
     return unwrapCommandResult(this.#transactions.run((tx) => executeIgnore(tx, alertId, by, comment)))
+  }
+
+  /** Returns a sentence for each ignore rule that ended or moved, or undefined if nothing could be saved. */
+  applySubjectChanges(changes: readonly SubjectChange[]): readonly string[] | undefined {
+    const result = this.#transactions.run((tx) => executeSubjectChanges(tx, changes))
+    return result.ok ? result.value : undefined
   }
 
   endSilence(id: number, by: string): AlertingResponse {

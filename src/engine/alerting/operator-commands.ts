@@ -2,9 +2,10 @@ import type { Delivery } from '../../core/alert-catalog/types.ts'
 import { listIncidentIds } from '../../core/alerts/delivery/events.ts'
 import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
 import { acknowledgeIncident, getAlertSummary } from '../../core/alerts/incidents/incident.ts'
-import { buildIgnoreRule, describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
+import { buildIgnoreRule, describeIgnoreRule, listChangedRules } from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
+import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { failure } from '../../core/result.ts'
 import { DAY_MS } from '../../core/time.ts'
@@ -88,6 +89,16 @@ export function executeIgnore(tx: AlertTransaction, alertId: number, by: string,
   const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
   tx.afterCommit(() => effects.reevaluateMuting('firing'))
   return { ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now ignored.`), id }
+}
+
+/** Ends or moves the ignore rules whose subjects have gone or have new labels. Returns a sentence for each. */
+export function executeSubjectChanges(tx: AlertTransaction, changes: readonly SubjectChange[]): readonly string[] {
+  const { rows, nowMs, effects } = tx
+  const changed = listChangedRules(rows.silences(nowMs), changes)
+  for (const { rule, matchers } of changed)
+    rows.updateSilence(matchers ? { ...rule, matchers } : { ...rule, endsMs: nowMs })
+  if (changed.length > 0) tx.afterCommit(() => effects.reevaluateMuting('firing'))
+  return changed.map(({ sentence }) => sentence)
 }
 
 /** Ends a silence early. Notifications are then sent for any alerts that it muted and that are still firing. */

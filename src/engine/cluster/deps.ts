@@ -1,8 +1,10 @@
 import type { AlertRecord } from '../../core/alert-catalog/built-in-types.ts'
+import type { Labels } from '../../core/alert-catalog/types.ts'
 import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { ClusterHost } from '../../core/cluster/host-matching.ts'
+import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { DependencyCluster } from '../../core/dependencies/detect.ts'
 import type { ClusterFeeds, Input } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
@@ -33,6 +35,10 @@ export type ClusterMonitorDeps = {
   /** Returns the configured thresholds. */
   readonly settings?: () => CheckSettings
   readonly createReadingStore?: (cluster: string) => ReadingStore
+  /** Returns the labels of every ignore rule. */
+  readonly listIgnoredSubjects?: () => readonly Labels[]
+  /** Ends or moves what others have stored about guests, disks and nodes. Returns false if it must be tried again. */
+  readonly applySubjectChanges?: (changes: readonly SubjectChange[]) => boolean
   readonly listClusterHosts: (cluster: string) => readonly ClusterHost[]
   /** Returns the power-cyclable hosts that are outside every monitored cluster. */
   readonly externalHosts?: () => readonly ClusterHost[]

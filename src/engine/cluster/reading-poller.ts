@@ -81,6 +81,14 @@ export class ReadingPoller {
     return this.#records
   }
 
+  /** Discards what was read from a node, so that a later node with its name starts afresh. */
+  forgetNode(node: string): void {
+    for (const key of this.#deps.readings.map((reading) => readingKey(reading, node))) {
+      this.#records.delete(key)
+      for (const storedKey of [key, `was-read/${key}`]) this.#deps.store?.save(storedKey, undefined)
+    }
+  }
+
   close(): Promise<void> {
     this.#closing.abort()
     return this.#running

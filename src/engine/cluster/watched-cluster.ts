@@ -7,7 +7,8 @@ import {
   runChecks,
   toAlertObservations,
 } from '../../core/checks/frame/evaluate.ts'
-import { applyJournalLines } from '../../core/checks/frame/reading.ts'
+import { applyJournalLines, readingKey } from '../../core/checks/frame/reading.ts'
+import { getLatestDiskList } from '../../core/checks/storage/disk-list.ts'
 import type { BootsByNode } from '../../core/cluster/boots.ts'
 import { updateBootRecords } from '../../core/cluster/boots.ts'
 import {
@@ -20,6 +21,7 @@ import {
 } from '../../core/cluster/clean-stops.ts'
 import { type GuestRuns, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
 import { listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
+import { createIdentities, type Identities, listFormerHosts, updateIdentities } from '../../core/cluster/identities.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { buildPeerViewFromModel } from '../../core/cluster/peer-view.ts'
@@ -50,6 +52,12 @@ const MODEL_CACHE_MS = 1_000
  */
 const CHECK_INTERVAL_MS = 5_000
 const GUEST_RUNS_KEY = 'guest-runs'
+const IDENTITIES_KEY = 'identities'
+/**
+ * How often guests, disks and nodes are compared with the stored ones. The first comparison waits as long, because an
+ * endpoint of another cluster is recognized only once the others have responded.
+ */
+const IDENTITY_INTERVAL_MS = 30_000
 
 /** Holds the latest model of one cluster and the state that is carried from one evaluation to the next. */
 export class WatchedCluster {
@@ -63,7 +71,8 @@ export class WatchedCluster {
   #guestRuns: GuestRuns
   readonly #store: ReadingStore | undefined
   #occurrenceIds: OccurrenceIds = {}
-  readonly #knownNodeHosts = new Set<string>()
+  #identities: Identities
+  #identitiesDueAt: Instant
   #checksDueAt: Instant | undefined
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
@@ -78,6 +87,9 @@ export class WatchedCluster {
     this.#unsubscribe = cluster.watch.subscribe(onChange)
     this.#store = deps.createReadingStore?.(cluster.watch.cluster)
     this.#guestRuns = (asRow(this.#store?.load(GUEST_RUNS_KEY)) ?? {}) as GuestRuns
+    const ignored = deps.listIgnoredSubjects?.().filter((labels) => labels.cluster === this.name) ?? []
+    this.#identities = { ...createIdentities(ignored), ...asRow(this.#store?.load(IDENTITIES_KEY)) }
+    this.#identitiesDueAt = addMs(this.#watchedSince, IDENTITY_INTERVAL_MS)
     const source = cluster.watch.checkSource
     this.#poller =
       source &&
@@ -141,6 +153,7 @@ export class WatchedCluster {
     this.#boots = updateBootRecords(this.#boots, model)
     this.#shutdownIndicators = updateCleanStopIndicators(this.#shutdownIndicators, model)
     const hosts = deps.listClusterHosts(name)
+    if (isReached(this.#identitiesDueAt, model.at)) this.#updateIdentities(model)
     const journalStops = deps.cleanStops?.(name) ?? {}
     const facts = deps.evidence?.(name)
     const hostsExpectedAway = deps.listHostsOutOfService?.() ?? []
@@ -151,6 +164,7 @@ export class WatchedCluster {
     const peers = buildPeerViewFromModel(model, hosts, deps.listOwnNodes?.(name) ?? [], {
       views: this.#cluster.watch.views(),
       externalHosts: deps.externalHosts?.(),
+      formerHosts: listFormerHosts(this.#identities),
       cleanStops: Object.fromEntries(
         withStoppedGuests(stops, model, guestRuns).map(([node, stop]) => [
           node,
@@ -159,7 +173,6 @@ export class WatchedCluster {
       ),
       crashes: facts?.crashes,
     })
-    for (const host of peers?.nodes ?? []) this.#knownNodeHosts.add(host)
     this.#inputs = {
       ...sharedInputs,
       boots: this.#boots,
@@ -169,7 +182,7 @@ export class WatchedCluster {
         hosts,
         guestRuns,
         watchedSince: this.#watchedSince,
-        hostsMatchedToNodes: [...this.#knownNodeHosts],
+        hostsMatchedToNodes: Object.keys(this.#identities.nodeByHost),
         endpoints: this.#cluster.watch.endpoints(),
         hostsExpectedAway,
         nodesExpectedDown: listNodeNamesForHosts(hostsExpectedAway, model.nodes, hosts),
@@ -197,6 +210,26 @@ export class WatchedCluster {
     await Promise.all([this.#missedGuestStarter.close(), this.#poller?.close()])
   }
 
+  /** Notes which guests, disks and nodes have gone or have new names, and discards what was stored about them. */
+  #updateIdentities(model: ClusterModel): void {
+    this.#identitiesDueAt = addMs(model.at, IDENTITY_INTERVAL_MS)
+    const context = createClusterContext(model, { readings: this.#poller?.records })
+    const { identities, changes } = updateIdentities(this.#identities, {
+      model,
+      hosts: this.#deps.listClusterHosts(this.name),
+      listDisks: (node) => getLatestDiskList(context, node)?.disks,
+    })
+    if (changes.length > 0 && this.#deps.applySubjectChanges?.(changes) === false) return
+    for (const { guest, node, disk } of changes.map(({ from }) => from)) {
+      if (guest !== undefined) this.#guestRuns = { ...this.#guestRuns, [guest]: undefined }
+      if (node === undefined || disk !== undefined) continue
+      this.#poller?.forgetNode(node)
+      for (const reading of JOURNAL_READINGS) this.#journals.delete(readingKey(reading, node))
+    }
+    this.#identities = identities
+    this.#store?.save(IDENTITIES_KEY, identities)
+  }
+
   /** Returns the targets to poll: the cluster itself and its online nodes, except nodes that are shutting down. */
   #readTargets(): readonly ReadTarget[] {
     const model = this.#model
@@ -208,7 +241,12 @@ export class WatchedCluster {
   }
 
   #rebuildModel(): ClusterModel {
-    this.#model = buildClusterModel(this.#cluster.watch.views(), this.#deps.clock.now(), this.#cluster.pollMs)
+    this.#model = buildClusterModel(
+      this.#cluster.watch.views(),
+      this.#deps.clock.now(),
+      this.#cluster.pollMs,
+      this.#identities,
+    )
     return this.#model
   }
 }

@@ -10,6 +10,7 @@ import {
   restoreCommand,
   rollbackCommand,
   SNAPSHOT_DESCRIPTION,
+  type StoredBackup,
   snapshotName,
 } from '../../core/patching/restore-point.ts'
 import type { PatchReport } from '../../core/patching/run.ts'
@@ -171,7 +172,8 @@ export class PatchingService implements Patching {
     const failureMessage = `Could not take a snapshot of ${guest.name}: ${snapshotResult.sentence}`
     if (!isUnsupported) return refuse(failureMessage)
     const backups = await points.backups()
-    const backup = backups.ok ? findUsableBackup(backups.value, maxBackupAgeMs, clock.now()) : backups
+    const isOwn = ({ createdS }: StoredBackup) => createdS >= (guest.replacedS ?? 0)
+    const backup = backups.ok ? findUsableBackup(backups.value.filter(isOwn), maxBackupAgeMs, clock.now()) : backups
     if (!backup.ok) return refuse(`${failureMessage} ${backup.sentence}`)
     return {
       ok: true,

@@ -29,6 +29,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     storages: listConfiguredStorages(config),
     ...(usesHostPath(config) && { usesHostPath: true }),
     startNeeds: parseGuestRequirements(config),
+    ...optional('name', maybeText(config.name ?? config.hostname)),
     ...optional('uuid', maybeText(parsePropertyString(asText(config.smbios1), 'uuid').uuid)?.toLowerCase()),
     ...optional('order', maybeNumber(startup.order)),
     ...optional('upS', maybeNonNegative(startup.up)),

@@ -1,4 +1,4 @@
-import { getUnmatchedReason } from '../../cluster/host-matching.ts'
+import { getUnmatchedReason, hasLeftCluster } from '../../cluster/host-matching.ts'
 import { processUptimeMs } from '../../state/elapsed.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import type { Condition } from './condition.ts'
@@ -10,7 +10,10 @@ export const unmatchedHostCondition: Condition = {
   hasInputChanged: (before, after) => before.feeds !== after.feeds || getClusterFeeds(after).peersAsked === undefined,
   evaluate(context, host) {
     const { state, now } = context
-    if (context.host(host) === undefined) return 'ended'
+    const policy = context.host(host)
+    if (policy === undefined) return 'ended'
+    // `PveNodeLeft` reports such a host.
+    if (hasLeftCluster(state, policy)) return 'over'
     if (getUnmatchedReason(state, host) !== undefined) return 'holds'
     // After a restart the alert must not resolve merely because the clusters have not been read yet.
     const { peers, peersConfigured, peersAsked } = getClusterFeeds(state)

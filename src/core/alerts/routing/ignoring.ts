@@ -1,5 +1,6 @@
 import type { Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { CHECK_ALERTS } from '../../checks/catalog.ts'
+import type { SubjectChange } from '../../cluster/identities.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import { matchesAll, parseMatcher } from './matchers.ts'
 import { IGNORE_MARK, isIgnoreRule, parseSilence } from './muting.ts'
@@ -16,7 +17,7 @@ const SUBJECT_NOUNS = Object.entries({
   ...{ outlet: 'outlet', ups: 'UPS', node: 'node' },
 })
 
-/** Ignoring has no end, but every silence needs one. This is the start of the year 9000. */
+/** Ignoring has no end time, but every silence needs one. This is the start of the year 9000. */
 const NEVER_MS = 221_845_392_000_000
 
 type Alert = Pick<Incident, 'labels' | 'source'>
@@ -43,13 +44,35 @@ export function buildIgnoreRule(
   // A guest stays ignored when it migrates, and ignoring a node or a cluster does not ignore its guests.
   if (subject.guest !== undefined) delete subject.node
   else if (String(CHECK_ALERTS.get(alertname)?.subjectKind).startsWith('guest')) subject.guest = ''
-  const quote = (value: string) => `"${value.replaceAll(/["\\]/g, '\\$&')}"`
-  const labels = Object.entries({ alertname, ...subject }).map(([name, value]) => `${name}=${quote(value)}`)
-  const rule = { matchers: [IGNORE_MARK, ...labels], endsMs: NEVER_MS }
+  const rule = { matchers: toRuleMatchers({ alertname, ...subject }), endsMs: NEVER_MS }
   const same = silences.find((silence) => createIgnoreFilter([silence])(alert.labels))
   return same === undefined
     ? { ok: true, rule }
     : failure('already-ignored', `${same.by} has already ignored ${describeIgnoreRule(same)}.`)
+}
+
+function toRuleMatchers(labels: Labels): readonly string[] {
+  const quote = (value: string) => `"${value.replaceAll(/["\\]/g, '\\$&')}"`
+  return [IGNORE_MARK, ...Object.entries(labels).map(([name, value]) => `${name}=${quote(value)}`)]
+}
+
+/** Returns the labels that an ignore rule matches. */
+export function getRuleLabels(rule: Silence): Labels {
+  return Object.fromEntries(parseSilence(rule)?.matchers.map(({ label, value }) => [label, value]) ?? [])
+}
+
+/** Lists the ignore rules that `changes` end. `matchers` is set if a rule continues under its subject's new labels. */
+export function listChangedRules(silences: readonly Silence[], changes: readonly SubjectChange[]) {
+  return silences.filter(isIgnoreRule).flatMap((rule) => {
+    const labels = getRuleLabels(rule)
+    const change = changes.find(({ from }) => Object.entries(from).every(([name, value]) => labels[name] === value))
+    if (change === undefined) return []
+    const matchers = change.to && toRuleMatchers({ ...labels, ...change.to })
+    const outcome = matchers
+      ? `${describeIgnoreRule({ matchers })} is ignored instead.`
+      : `${describeIgnoreRule(rule)} is no longer ignored.`
+    return [{ rule, matchers, sentence: `${change.sentence} ${outcome}` }]
+  })
 }
 
 /** Describes what is ignored, such as `PveGuestDown for cluster home, guest qemu/104`. */

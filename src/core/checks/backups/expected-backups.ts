@@ -8,7 +8,14 @@ import { type ClusterContext, HOUR } from '../frame/check.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { computeLongestGapSeconds, findLastDueS } from './calendar.ts'
 import { backupJobKey, getJobCalendar, jobMembers, listEnabledJobs, listJobGuests } from './jobs.ts'
-import { type BackupIndex, getBackupHistory, getBackupIndex, isHistoryComplete, mayBeSameStorage } from './runs.ts'
+import {
+  type BackupIndex,
+  getBackupHistory,
+  getBackupIndex,
+  isHistoryComplete,
+  listOwnBackups,
+  mayBeSameStorage,
+} from './runs.ts'
 
 export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
   key: 'backupOverdue',
@@ -106,9 +113,9 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
 
     return listJobGuests(model, job, isInPool).map((guest): ExpectedBackup => {
       const { vmid, node } = guest
-      const backups = backupIndex.byGuest.get(vmid)
-      const last = backups?.find(({ storage }) => mayBeSameStorage(storage, job.storage))
-      const lastGood = backups?.find(({ ok, storage }) => ok && mayBeSameStorage(storage, job.storage))
+      const backups = listOwnBackups(backupIndex, guest)
+      const last = backups.find(({ storage }) => mayBeSameStorage(storage, job.storage))
+      const lastGood = backups.find(({ ok, storage }) => ok && mayBeSameStorage(storage, job.storage))
       const withState = (
         state: ExpectedBackup['state'],
         missedBackupDetails?: MissedBackupDetails,

@@ -3,7 +3,7 @@ import type { ClusterContext } from '../frame/check.ts'
 import { describeFailedBackup, hasRegularBackups, listUnresolvedFailures } from './backup-results.ts'
 import { describeMissedBackup } from './backup-schedules.ts'
 import { type ExpectedBackup, listExpectedBackups, mayBelongToJob } from './expected-backups.ts'
-import { getBackupIndex } from './runs.ts'
+import { getBackupIndex, listOwnBackups } from './runs.ts'
 
 /** The states of a backup, worst first. */
 const STATES_BY_SEVERITY = ['failed', 'overdue', 'skipped', 'unknown', 'running', 'ok', 'waiting'] as const
@@ -29,7 +29,7 @@ export function buildBackupReport(context: ClusterContext) {
         ]
         const state =
           failures.length > 0 ? 'failed' : (findWorstState(duties) ?? getUnscheduledGuestState(guest, context))
-        return { guest, duties, state, sentences, backups: backupIndex.byGuest.get(guest.vmid) ?? [] } as const
+        return { guest, duties, state, sentences, backups: listOwnBackups(backupIndex, guest) } as const
       }),
     jobs: (model.backups?.value.jobs ?? []).map((job) => {
       const duties = byJob.get(job) ?? []

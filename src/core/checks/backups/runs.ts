@@ -1,5 +1,5 @@
 import { finishedBackupRuns, listGuestBackupResults } from '../../cluster/backup-results.ts'
-import type { ClusterModel, GuestBackup } from '../../cluster/model-types.ts'
+import type { ClusterModel, GuestBackup, GuestModel } from '../../cluster/model-types.ts'
 import { isRelevantLogLine, parseTaskList, parseTaskLog, parseTaskLogLines } from '../../cluster/task-log.ts'
 import type { BackupRun, Task, TaskLog } from '../../cluster/types.ts'
 import { asRow, maybeNumber } from '../../lenient-parse.ts'
@@ -166,6 +166,12 @@ export const getBackupIndex = memoizeByIdentity((context: ClusterContext): Backu
   cache.index = { tasks, runs, byGuest }
   return cache.index
 })
+
+/** Returns a guest's backups, newest first, without those of an earlier guest with its ID. */
+export function listOwnBackups({ byGuest }: BackupIndex, { vmid, replacedS }: GuestModel): readonly GuestBackup[] {
+  const backups = byGuest.get(vmid) ?? []
+  return replacedS === undefined ? backups : backups.filter(({ endS }) => endS >= replacedS)
+}
 
 /**
  * Reports whether two storage names may refer to the same storage. Undefined matches any name, because the storage is

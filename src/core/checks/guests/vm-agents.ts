@@ -13,6 +13,8 @@ export type FileSystem = { readonly mountPoint: string; readonly usedRatio: numb
 /** The results of asking one VM's guest agent for its file systems. */
 type AgentRecord = {
   readonly askedAt: Instant
+  /** The VM's `replacedS`, which tells it from an earlier VM with its ID. */
+  readonly replacedS?: number
   /** The number of consecutive requests without a reply. Undefined if the agent has never replied. */
   readonly misses?: number
   /** The fullest writable file systems, if the last request returned them. */
@@ -47,7 +49,11 @@ export const vmAgentsReading: Reading<Readonly<Record<string, AgentRecord>>> = {
   *read({ node, now, previous = {}, clusters: [model] }) {
     if (model?.trusted !== true || model.sections.resources?.fresh !== true) return previous
     const vms = model.guests.filter((guest) => guest.node === node && guest.type === 'qemu' && guest.agent !== false)
-    const records = Object.fromEntries(vms.flatMap(({ id }) => (previous[id] ? [[id, previous[id]] as const] : [])))
+    const records = Object.fromEntries(
+      vms.flatMap(({ id, replacedS }) =>
+        previous[id] && previous[id].replacedS === replacedS ? [[id, previous[id]] as const] : [],
+      ),
+    )
     const overdueMs = ({ id }: GuestModel) => getOverdueMs(records[id], now)
     const due = vms.filter((vm) => vm.agent === true && isUndisturbed(vm) && overdueMs(vm) >= 0)
     if (due.length === 0) return records
@@ -58,9 +64,9 @@ export const vmAgentsReading: Reading<Readonly<Record<string, AgentRecord>>> = {
       qmpstatus === 'running' && !lock ? Number(vmid) : [],
     )
     const ready = due.filter(({ vmid }) => readyVmids.includes(vmid)).sort((a, b) => overdueMs(b) - overdueMs(a))
-    for (const { id, vmid } of ready.slice(0, MAX_VMS_PER_POLL)) {
+    for (const { id, vmid, replacedS } of ready.slice(0, MAX_VMS_PER_POLL)) {
       const response = yield* tryGet('/nodes/{node}/qemu/{vmid}/agent/get-fsinfo', { node, vmid })
-      records[id] = { askedAt: now, ...recordResponse(response, records[id]?.misses) }
+      records[id] = { askedAt: now, replacedS, ...recordResponse(response, records[id]?.misses) }
     }
     return records
   },

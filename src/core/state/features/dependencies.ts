@@ -38,6 +38,10 @@ export type Provider = {
     readonly vmid: number
     readonly name: string
     readonly isStopped: boolean
+    /** Whether the guest has been seen running as the provider. Older versions did not store this. */
+    readonly hasRun?: boolean
+    /** Tells the guest from an earlier one with its ID. */
+    readonly replacedS?: number
     readonly isManagedByHa: boolean
     /** The storages that hold the guest's disks. */
     readonly storages: readonly string[]
