@@ -43,7 +43,10 @@ describe('guests', () => {
     ['migrated', [listed(VM), listed(VM, 'pve2')]],
     ['renamed', [listed(VM), listed({ ...VM, name: 'lab' })]],
     ['given a new network card', [listed(CONTAINER), listed({ ...CONTAINER, macs: ['2'] })]],
-    ['deleted and restored', [listed(VM), gone, listed({}, 'pve2', 107, { lock: 'create' }), { ...listed(VM), day: 9 }]],
+    [
+      'deleted and restored',
+      [listed(VM), gone, listed({}, 'pve2', 107, { lock: 'create' }), { ...listed(VM), day: 9 }],
+    ],
     ['restored with new IDs', [listed(VM), gone, listed({ ...VM, uuid: 'b', macs: ['2'] })]],
     ['hidden from the token', [listed(VM), { spec: { guests: [] } }, { spec: { guests: [] }, day: 90 }, listed(VM)]],
     ['not listed without quorum', [listed(VM), ...[0, 90].map((day) => ({ ...gone, day, model: { trusted: false } }))]],
