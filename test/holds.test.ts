@@ -53,13 +53,13 @@ const all = (code: string, ...purposes: ActionPurpose[]): Expected =>
 const allBut = (code: string, ...free: ActionPurpose[]) => all(code, ...PURPOSES.filter((one) => !free.includes(one)))
 
 const GUESTS = ['guest-recovery', 'missed-start'] as const
-const STEPS = ['update', 'update-take-out'] as const
+const STEPS = ['update', 'update-take-out', 'load-test'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
 const PAUSED = all('paused', ...CYCLES, 'switch-ups', ...STEPS, 'proof-order', ...GUESTS, 'patching')
-const DRY_RUN = allBut('dry-run', 'switch-operator', 'guest-order', 'disarm', 'arm-ha', 'order')
+const DRY_RUN = allBut('dry-run', 'switch-operator', 'load-test', 'guest-order', 'disarm', 'arm-ha', 'order')
 const POWER_FAILURE = {
   ...all('ups-on-battery', ...STEPS, 'update-undo'),
-  ...all('power-failure', ...GUESTS, 'guest-order', 'patching', 'proof-order', 'drain'),
+  ...all('power-failure', ...GUESTS, 'guest-order', 'patching', 'proof-order', 'load-test', 'drain'),
 }
 const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
 const diskFull = () => edited((draft) => draft.updateProbeRound({ storeOk: false }))
@@ -144,7 +144,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'mains has returned and the host is back',
     () => onMainsAgain(outageOf({ step: 'on' })),
-    { ...all('ups-on-battery', ...STEPS, 'update-undo'), ...all('power-failure', 'proof-order', 'drain') },
+    { ...all('ups-on-battery', ...STEPS, 'update-undo'), ...all('power-failure', 'proof-order', 'load-test', 'drain') },
   ],
   [
     'mains has returned in a power failure that began in dry-run',

@@ -5,6 +5,12 @@ import type { Route } from './route.ts'
 const sentencesSchema = z.array(z.string()).readonly()
 const severitySchema = z.enum(WHAT_IF_SEVERITIES)
 
+const dryRunRecordSchema = z.object({
+  watchedMs: z.number().describe('the time in dry-run mode that the event history covers, less known stops'),
+  summary: z.string().describe('the days watched, and a count of what the watchdog would have done'),
+  decisions: sentencesSchema.describe('the latest decisions, each with what happened instead, oldest first'),
+})
+
 export const whatIfSchema = z.object({
   host: z.string(),
   severity: severitySchema.describe('the highest severity in `lines`'),
@@ -87,6 +93,21 @@ export const WHAT_IF_ROUTES = {
       ),
       summary: sentencesSchema.describe('lines about recovery, batteries, backups, updates and the last seven days'),
     }),
+  },
+  dryRunRecord: {
+    method: 'GET',
+    path: '/api/v1/dry-run',
+    on: 'both',
+    description: 'How long the watchdog has watched in dry-run mode, and what it would have done.',
+    response: z.object({ record: dryRunRecordSchema.optional().describe('missing if the configured mode is `act`') }),
+  },
+  cutWarnings: {
+    method: 'GET',
+    path: '/api/v1/what-if/:host/cut',
+    on: 'socket',
+    description: 'Names the guests that would lose power with a host. Nothing is changed.',
+    query: z.object({ test: z.enum(['true', 'false']).optional().describe('also recommend a test of the outlet') }),
+    response: z.object({ warnings: sentencesSchema }),
   },
   whatIf: {
     method: 'GET',

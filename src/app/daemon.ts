@@ -16,6 +16,7 @@ import { Engine } from '../engine/engine.ts'
 import { HostArchive } from '../engine/host-archive.ts'
 import { HostHistories } from '../engine/host-histories.ts'
 import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/round-scheduler.ts'
+import { createTimeFormatter } from '../api/text/format.ts'
 import { currentClusters, getCheckContext } from '../http/views/cluster-models.ts'
 import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -284,6 +285,7 @@ export class RunningDaemon implements Daemon {
         now: clock.now(),
         clusters: currentClusters(this).map(({ model }) => model),
         getCheckContext,
+        formatTime: createTimeFormatter(clock.now().wallMs),
         lastReboot: (cluster, node) => this.#services.proxmox.lastReboot(cluster, node),
       }),
       pageUrl: components.configuration.http.url,

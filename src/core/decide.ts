@@ -112,6 +112,7 @@ export function recordInput(draft: Draft, input: Input): void {
         host: input.host,
         guest: input.guest,
         severity: input.severity,
+        ...(input.facts && { facts: input.facts }),
       })
     case 'stopping':
       return prepareToStop(draft)
@@ -140,6 +141,7 @@ function applyNewConfiguration(draft: Draft, readdressedHostNames: readonly stri
   draft.report(
     'configuration-loaded',
     `The configuration was loaded with ${formatCount(names.size, 'host')} in ${draft.state.policy.mode} mode.`,
+    { facts: { mode: draft.state.policy.mode } },
   )
   reportOutletConflicts(draft)
 }

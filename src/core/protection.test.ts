@@ -2,6 +2,8 @@ import { expect, test } from 'vitest'
 import { healthySiteState } from '../../test/faces/situation.ts'
 import { listProtectionGaps } from './protection.ts'
 import { outletKey } from './state/features/power.ts'
+import type { Obstacle } from './what-if/obstacles.ts'
+import { groupUnprotectedHosts } from './what-if/unprotected-hosts.ts'
 
 const COMPLETE = { hasProxmox: true, channelCount: 1, heartbeatCount: 1, needsRestart: [] }
 
@@ -40,8 +42,39 @@ test('the proof of a former outlet does not count, and the host that runs the wa
   expect(listProtectionGaps({ ...state, policy: { ...state.policy, hosts } }, COMPLETE)).toEqual([
     {
       code: 'outlet-unproven',
-      sentence: 'The outlets of pve2 and pve3 have not been verified.',
+      sentence:
+        'The outlets of pve2 and pve3 have not been verified. The test cuts the power, so move or stop what runs on the host first.',
       command: 'sudo proxmox-watchdog outlets verify pve2',
     },
   ])
+})
+
+test('the gentlest outlet test is recommended, and after a load test only a limit remains', () => {
+  const state = site('pve2')
+  const gapsOf = (mode: 'act' | 'dry-run', changes: object = {}) => {
+    const policy = { ...state.policy, mode, updates: { hosts: ['pve2'] } }
+    return listProtectionGaps({ ...state, policy, ...changes } as never, COMPLETE)
+      .filter(({ code }) => code === 'outlet-unproven')
+      .map(({ command, isLimit }) => [command.replace(/.* verify /, ''), isLimit])
+  }
+  const { mappingHash } = state.policy.hosts[1]!
+  const tested = (loadTestedMapping: string) => ({ hosts: { ...state.hosts, pve2: { loadTestedMapping } } })
+  expect(gapsOf('dry-run')).toEqual([['pve2 --by-load', undefined]])
+  expect(gapsOf('dry-run', { liveDevices: {} })).toEqual([['pve2', undefined]])
+  expect(gapsOf('act', { liveDevices: {} })).toEqual([['pve2 --drain', undefined]])
+  expect(gapsOf('dry-run', tested(mappingHash))).toEqual([['pve2 --drain', true]])
+  expect(gapsOf('dry-run', tested('other outlets'))).toEqual([['pve2 --by-load', undefined]])
+})
+
+test('the watchdog’s own node is a limit of the installation, and an unreachable strip is not', () => {
+  const assess = (cause: Obstacle['cause']) => {
+    const obstacles = [{ cause, reason: cause, remedy: '', isKnownToOwner: false }]
+    return { obstacles, isComplete: true, maxAgeMs: 0 }
+  }
+  const unprotectedHosts = groupUnprotectedHosts([
+    ['pve1', assess('runs-here')],
+    ['pve2', assess('power-device-unreachable')],
+  ])
+  const gaps = listProtectionGaps(site(), { ...COMPLETE, unprotectedHosts })
+  expect(gaps.map(({ isLimit }) => isLimit)).toEqual([true, undefined])
 })

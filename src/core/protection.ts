@@ -2,11 +2,13 @@ import type { PROTECTION_GAP_CODES } from './codes.ts'
 import { describeUnmatchedRunsIn, getDependencies, runsWatchdog } from './dependencies/queries.ts'
 import { formatList, formatShortList } from './format.ts'
 import { findTimerProof } from './queries/hardware-timer.ts'
-import { arePrimaryOutletsProven } from './queries/proofs.ts'
+import { arePrimaryOutletsProven, hasPassedLoadTest } from './queries/proofs.ts'
 import { getClusterFeeds } from './state/initial.ts'
+import type { HostPolicy } from './state/policy.ts'
 import type { State } from './state/types.ts'
 import { findEarlyStop } from './ups/return-outlook.ts'
 import { listDependencyRisks } from './what-if/dependency-risks.ts'
+import { recommendOutletTest } from './what-if/manual-cut.ts'
 import type { UnprotectedHosts } from './what-if/unprotected-hosts.ts'
 
 /** A part of the set-up that is still missing, with the command that completes it. */
@@ -14,6 +16,8 @@ export type ProtectionGap = {
   readonly code: (typeof PROTECTION_GAP_CODES)[number]
   readonly sentence: string
   readonly command: string
+  /** Set if it takes more hardware, another layout or act mode to close the gap. */
+  readonly isLimit?: true
 }
 
 /**
@@ -36,6 +40,8 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
   const gaps: ProtectionGap[] = []
   const add = (code: ProtectionGap['code'], sentence: string, command: string) =>
     gaps.push({ code, sentence, command: `sudo ${command}` })
+  const addLimit = (code: ProtectionGap['code'], sentence: string, command: string) =>
+    gaps.push({ code, sentence, command: `sudo ${command}`, isLimit: true })
   const setup = (step: string) => `proxmox-watchdog setup ${step}`
 
   if (needsRestart.length > 0) {
@@ -63,29 +69,45 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
     hosts.some(({ name }) => state.hosts[name]?.timer) || (hosts.length === 1 && bareNodes.length === 1)
   // A host that is not a node is listed only if no host has an outlet. Otherwise it was probably left out on purpose.
   if (otherHosts.length > 0 && switchableHosts.length === 0 && !usesTimers) {
-    add('no-power-device', 'No host has a power device, so a hung host is reported but not restarted.', setup('power'))
+    addLimit(
+      'no-power-device',
+      'No host has a power device, so a hung host is reported but not restarted.',
+      setup('power'),
+    )
   } else if (bareNodes[0] !== undefined) {
     const sentence = `Nothing restarts ${formatShortList(bareNodes)} after a hang, without an outlet or a proved hardware timer.`
     const command = ['pending', 'active'].includes(state.hosts[bareNodes[0]]?.timer?.state ?? '') ? 'test' : 'hardware'
-    add('no-reset', sentence, updates ? `proxmox-watchdog node-watchdog ${command} ${bareNodes[0]}` : setup('updates'))
+    addLimit(
+      'no-reset',
+      sentence,
+      updates ? `proxmox-watchdog node-watchdog ${command} ${bareNodes[0]}` : setup('updates'),
+    )
   }
-  const unverifiedHosts = switchableHosts
-    .filter((host) => !arePrimaryOutletsProven(state, host))
-    .map(({ name }) => name)
-  const [first] = unverifiedHosts
-  if (first !== undefined) {
-    const names = formatShortList(unverifiedHosts)
-    const subject = unverifiedHosts.length === 1 ? `The outlet of ${names} has` : `The outlets of ${names} have`
-    const drain = updates?.hosts.includes(first) === true ? ' --drain' : ''
-    add('outlet-unproven', `${subject} not been verified.`, `proxmox-watchdog outlets verify ${first}${drain}`)
+  const { unverified = [], loadTested = [] } = Object.groupBy(
+    switchableHosts.filter((host) => !arePrimaryOutletsProven(state, host)),
+    (host) => (hasPassedLoadTest(state, host) ? 'loadTested' : 'unverified'),
+  )
+  if (unverified[0] !== undefined) {
+    const { sentence, command } = recommendOutletTest(state, unverified[0])
+    add(
+      'outlet-unproven',
+      `${formatOutletsOf(unverified)} not been verified. ${sentence}`,
+      `proxmox-watchdog ${command}`,
+    )
+  }
+  if (loadTested[0] !== undefined) {
+    const sentence = `${formatOutletsOf(loadTested)} passed the load test. Only a cut shows that a host boots again, and in act mode the test moves its guests away first.`
+    addLimit('outlet-unproven', sentence, `proxmox-watchdog outlets verify ${loadTested[0].name} --drain`)
   }
   const { unmatchedRunsIn } = getDependencies(state)
   if (unmatchedRunsIn !== undefined) {
     const { sentence, remedy } = describeUnmatchedRunsIn(unmatchedRunsIn)
     add('runs-in-unmatched', `${sentence} ${remedy}`, 'proxmox-watchdog config check')
   }
-  for (const { sentence, hosts } of unprotectedHosts)
-    add('unrecoverable-host', sentence, `proxmox-watchdog what-if ${hosts[0]}`)
+  for (const { sentence, hosts, isLimit } of unprotectedHosts) {
+    const addGap = isLimit ? addLimit : add
+    addGap('unrecoverable-host', sentence, `proxmox-watchdog what-if ${hosts[0]}`)
+  }
   for (const {
     code,
     sentence,
@@ -95,9 +117,14 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
   }
   // An owner who has set `stayUp: false` has made the choice.
   const earlyStop = state.policy.ups?.stayUp === false ? undefined : findEarlyStop(state)
-  if (earlyStop !== undefined)
-    add('stays-off', earlyStop.sentence, earlyStop.isCuredByStayingUp ? setup('ups') : 'proxmox-watchdog ups plan')
+  if (earlyStop?.isCuredByStayingUp) add('stays-off', earlyStop.sentence, setup('ups'))
+  else if (earlyStop !== undefined) addLimit('stays-off', earlyStop.sentence, 'proxmox-watchdog ups plan')
   if (mode === 'dry-run')
     add('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.', setup('act'))
   return gaps
+}
+
+function formatOutletsOf(hosts: readonly HostPolicy[]): string {
+  const names = formatShortList(hosts.map(({ name }) => name))
+  return hosts.length === 1 ? `The outlet of ${names} has` : `The outlets of ${names} have`
 }

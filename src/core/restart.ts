@@ -32,6 +32,7 @@ export function resumeAfterRestart(
   draft.report(
     'watchdog-started',
     `The watchdog started (${draft.state.policy.mode}) ${describeUnfinishedWork(draft.state, openOperations)}.`,
+    { facts: { mode: draft.state.policy.mode } },
   )
   migrateProvenOutlets(draft)
   reportOutletConflicts(draft)

@@ -18,6 +18,7 @@ import { addPatchingControlRoutes, addPatchingReadRoutes } from './routes/patchi
 import { addUpdateControlRoutes, addUpdateReadRoutes } from './routes/updates.ts'
 import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
 import { addWhatIfRoutes } from './routes/what-if.ts'
+import { loadDryRunRecord } from './views/dry-run-record.ts'
 import { toEventQuery, toEventsView } from './views/events.ts'
 import { buildHostReport } from './views/hosts.ts'
 import { listDeviceViews, listOutletViews } from './views/power.ts'
@@ -77,6 +78,7 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     return routeResponse(context, 'events', toEventsView(await daemon.events(toEventQuery(query.value))))
   })
+  app.get(ROUTES.dryRunRecord.path, async (context) => context.json({ record: await loadDryRunRecord(daemon) }))
   app.get(ROUTES.outlets.path, (context) => {
     const state = daemon.state()
     const now = daemon.now()

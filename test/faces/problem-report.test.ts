@@ -161,3 +161,28 @@ test('a finding about the host that is not part of its problem stays out of the 
   log('trouble-observed', 'Disk sdb is failing.', 'pve2')
   expect(await story(id)).toEqual(STORY)
 })
+
+test('the ending of a problem in dry-run compares the decision with what happened', async () => {
+  const now = daemon.now()
+  const outage = {
+    id: 'o',
+    startedAt: now,
+    verdict: 'down',
+    cycles: 0,
+    wouldCycles: 1,
+    firstWouldCycleAt: now,
+  } as const
+  daemon.current = { ...daemon.current, hosts: { pve2: { host: 'pve2', cycleTimes: [], outage } } }
+  setVerdict('down')
+  const alert = own('ProxmoxHostDown', 'pve2 is down', { host: 'pve2' })
+  await bench.submitAlerts(alert)
+  await bench.advance(3 * MINUTE)
+  setVerdict('up')
+  await resolve(alert)
+  await bench.advance(10 * MINUTE)
+  expect((await open(idOf('ProxmoxHostDown'))).lines).toEqual([
+    expect.stringMatching(
+      /^In act mode, pve2 would have been power-cycled at 12:00 UTC. It came back at 12:0.*needless/,
+    ),
+  ])
+})

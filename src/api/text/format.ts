@@ -21,6 +21,15 @@ export function formatLocalTime(iso: string): string {
   return `${day} ${formatClockTime(iso)}`
 }
 
+/** Returns a function that formats a time as `at 03:12` in the local time zone, with the date unless it is today. */
+export function createTimeFormatter(nowMs: number): (wallMs: number) => string {
+  const split = (wallMs: number) => formatLocalTime(new Date(wallMs).toISOString()).slice(0, -3).split(' ')
+  return (wallMs) => {
+    const [day, time] = split(wallMs)
+    return day === split(nowMs)[0] ? `at ${time}` : `on ${day} at ${time}`
+  }
+}
+
 /** Formats a time as `12:00:00` in the local time zone. */
 export function formatClockTime(iso: string): string {
   const date = new Date(iso)

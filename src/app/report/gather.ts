@@ -7,12 +7,15 @@ import { DAY_MS } from '../../core/time.ts'
 import { buildWeeklyReport, REPORTED_EVENT_CODES, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
 import { predictHostFailure } from '../../core/what-if/what-if.ts'
 import { currentClusters, runClusterChecks } from '../../http/views/cluster-models.ts'
+import { loadDryRunRecord } from '../../http/views/dry-run-record.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { mapInSteps } from '../map-in-steps.ts'
 import { buildWhatIfInput } from '../what-if.ts'
 
 const MAX_ALERTS = 2_000
 const MAX_EVENTS_PER_CODE = 200
+/** The message must fit on a phone. The page and `setup act` list more decisions of dry-run mode. */
+const MAX_DECISIONS = 2
 
 /** Collects the facts for the report. It works in small steps, so that a large cluster does not delay a round. */
 export async function gatherReport(daemon: Daemon, configuration: Configuration): Promise<WeeklyReport> {
@@ -36,7 +39,8 @@ export async function gatherReport(daemon: Daemon, configuration: Configuration)
     firing.length === MAX_ALERTS && `Only the newest ${MAX_ALERTS} alerts were read.`,
     daemon.pair?.getRefusalReason() !== undefined && 'Only the leader knows all alerts. Ask it for the report.',
   ]
-  return buildWeeklyReport({
+  const record = await loadDryRunRecord(daemon)
+  const report = buildWeeklyReport({
     ...{ state: daemon.state(), now, week: getIsoWeek(now.wallMs), predictions, checks, firing },
     backups: backups.flat(),
     nodes: models.flatMap(({ nodes }) => nodes),
@@ -48,6 +52,8 @@ export async function gatherReport(daemon: Daemon, configuration: Configuration)
       .sort((a, b) => a.id - b.id)
       .map((event) => ({ ...event, day: formatWeekday(event.at.wallMs) })),
   })
+  if (record === undefined) return report
+  return { ...report, summary: [...report.summary, record.summary, ...record.decisions.slice(-MAX_DECISIONS)] }
 }
 
 function formatWeekday(wallMs: number): string {

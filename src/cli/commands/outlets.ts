@@ -38,7 +38,10 @@ export function outletsCommand(cli: Cli): Command {
   )
   addSwitchCommand(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
     .option('--drain', 'migrate the guests off the host first, and back afterwards (docs/proving-recovery.md)')
-    .option('--by-load', 'load the host’s CPU and check that the outlet’s power draw rises; does not cut power')
+    .option(
+      '--by-load',
+      'load the host’s CPU and check that the outlet’s power draw rises; cuts no power, and works in dry-run',
+    )
     .option(
       '--accept-risk',
       'with --drain: turn off an unverified outlet even though it might power a different machine',

@@ -9,6 +9,7 @@ import type { ExitStatus } from '../exit-codes.ts'
 import { requesterName } from '../orders.ts'
 import { deviceLines, renderOutletTable } from '../render/power.ts'
 import { createCanvas } from '../text/canvas.ts'
+import { sanitizeLine } from '../text/paint.ts'
 import { followSwitchRequest } from './follow.ts'
 import { findSwitchTarget, type SwitchAction, type SwitchTarget } from './progress.ts'
 
@@ -59,9 +60,10 @@ export async function switchOutlet(
   if (!status.ok) return fail(cli, status)
   const switchTarget = findSwitchTarget(status.value, target)
   if (switchTarget === undefined) return fail(cli, { exit: 'no', sentence: unknownTargetMessage(status.value, target) })
+  const warnings = await fetchCutWarnings(client, switchTarget, action)
   const confirmation = await confirm(
     cli,
-    describeSwitch(status.value, switchTarget, action, { ...durations.value, protected: options.protected }),
+    describeSwitch(status.value, switchTarget, action, { ...durations.value, protected: options.protected, warnings }),
     options.yes === true,
   )
   if (!confirmation.ok) return fail(cli, confirmation)
@@ -122,12 +124,18 @@ function unknownTargetMessage(status: Status, target: string): string {
   return `There is no host or outlet (DEVICE/OUTLET) called ${target}; ${hostsHint}. \`outlets list\` shows all outlets.`
 }
 
+async function fetchCutWarnings(client: Client, { host }: SwitchTarget, action: SwitchAction): Promise<string[]> {
+  if (host === undefined || action === 'on') return []
+  const reply = await client.call('cutWarnings', { host, query: { test: `${action === 'verify'}` } })
+  return reply.ok ? reply.value.warnings.map(sanitizeLine) : [`It is not known which guests run on ${host}.`]
+}
+
 async function fetchLatestEventId(client: Client): Promise<Reply<number>> {
   const reply = await client.call('events', { query: { limit: 1 } })
   return reply.ok ? { ok: true, value: reply.value.events[0]?.id ?? 0 } : reply
 }
 
-type SwitchDetails = { readonly protected?: boolean; readonly untilMs?: number | 'release'; readonly holdMs?: number }
+type SwitchDetails = SwitchDurations & { readonly protected?: boolean; readonly warnings: readonly string[] }
 
 /** Describes what a request will do, for the confirmation prompt. */
 function describeSwitch(
@@ -137,7 +145,7 @@ function describeSwitch(
   details: SwitchDetails,
 ): string {
   const host = status.hosts.find(({ name }) => name === switchTarget.host)
-  const lines = describeAffectedOutlets(switchTarget.outlets, host, action)
+  const lines = [...describeAffectedOutlets(switchTarget.outlets, host, action), ...details.warnings]
   for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Check the cabling first.`)
   if (switchTarget.outlets.some((outlet) => outlet.protected)) {
     lines.push(

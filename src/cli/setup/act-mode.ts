@@ -3,23 +3,36 @@ import { createSessionClient } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 
 /**
- * Prints the unfinished setup tasks that the running watchdog reports, such as unverified outlets. Then it turns off
- * dry-run mode in the draft configuration. The user confirms the change later, before it is saved.
+ * Prints the record of dry-run mode, the limits of the installation, and the unfinished setup tasks, such as unverified
+ * outlets. Then it turns off dry-run mode in the draft configuration.
+ * The user confirms the change later, before it is saved.
  */
 export async function turnOffDryRun(session: SetupSession): Promise<{ readonly isReadyForActMode: boolean }> {
   const { dialogue, draft } = session
-  const status = await createSessionClient(session).call('status')
+  const client = createSessionClient(session)
+  const status = await client.call('status')
   if (!status.ok) {
     throw new SetupAbortedError(status.exit, `This step requires a running watchdog. ${status.sentence}`)
   }
-  const gaps = (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run')
+  const reply = await client.call('dryRunRecord')
+  const record = reply.ok ? reply.value.record : undefined
+  if (!reply.ok) dialogue.print('warning', `The record of dry-run mode could not be read. ${reply.sentence}`)
+  if (record !== undefined)
+    dialogue.print('plain', [record.summary, ...record.decisions.map((line) => `  ${line}`)].join('\n'))
+  const { gaps = [], limits = [] } = Object.groupBy(
+    (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run'),
+    ({ isLimit }) => (isLimit ? 'limits' : 'gaps'),
+  )
   const adaptCommand = (command: string) => {
     const [, args] = /^(?:sudo )?proxmox-watchdog (.*)/.exec(command) ?? []
     return args === undefined ? command : session.command(args)
   }
-  const lines = gaps.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)
-  if (gaps.length > 0) dialogue.print('warning', ['The following still need attention:', ...lines].join('\n'))
-  else dialogue.print('good', 'All outlets are verified, and notifications are set up.')
+  const formatList = (title: string, entries: typeof gaps) =>
+    [title, ...entries.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)].join('\n')
+  if (limits.length > 0)
+    dialogue.print('plain', formatList('This installation has limits, which are no reason to stay in dry-run:', limits))
+  if (gaps.length > 0) dialogue.print('warning', formatList('The following still need attention:', gaps))
+  else dialogue.print('good', 'Nothing is left to set up before act mode.')
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
   else
     dialogue.print(

@@ -152,10 +152,18 @@ export const HOLD_RULES_BY_PURPOSE = {
     work: [],
   },
   'proof-order': {
-    description: 'Accept a recovery, load or timer test (once started, it follows the same rules as a rolling update)',
+    description:
+      'Accept a test that moves guests or cuts power (once started, it follows the rules of a rolling update)',
     ...UPDATE_HOLD_RULES,
     battery: [powerFailureRule('power-failure')],
-    'dry-run': [dryRunRule('The watchdog is in dry-run mode, so it will not run tests.')],
+    'dry-run': [dryRunRule('The watchdog is in dry-run mode, so it runs only `--by-load` without `--drain`.')],
+  },
+  'load-test': {
+    description: 'Accept and run a load test that moves no guest',
+    ...UPDATE_HOLD_RULES,
+    battery: [powerFailureRule('power-failure')],
+    // A person has ordered the test, and it switches nothing.
+    'dry-run': [],
   },
   drain: {
     description: 'Move the guests off a host for `maintenance --drain`, and move them back',

@@ -157,6 +157,7 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
       mappingSuspect: suspect,
       mappingVerifiedAt: undefined,
       provenOutlets: undefined,
+      loadTestedMapping: undefined,
     })
   }
   respondToOperator(draft, true, 'accepted', sentence)

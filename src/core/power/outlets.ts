@@ -272,6 +272,7 @@ export function markMappingSuspect(draft: Draft, host: string, sentence: string)
     mappingSuspect: { at: draft.now, sentence },
     mappingVerifiedAt: undefined,
     provenOutlets: undefined,
+    loadTestedMapping: undefined,
   })
   draft.report(
     'mapping-suspect',

@@ -13,6 +13,8 @@ import type { HostPolicy } from '../state/policy.ts'
 import { listOperations, listRequests } from '../state/rows.ts'
 import type { LiveHostState } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
+import type { GuardCode } from '../codes.ts'
+import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState } from './format.ts'
 import { describeGuestFates, listGuestFates } from './guests.ts'
 import type { Cause, ExpectedEvent, ProblemContext } from './types.ts'
@@ -110,6 +112,7 @@ function describeFailure(site: ProblemContext, host: HostPolicy, liveHost: LiveH
     detail: liveHost.verdict === 'down' ? downDetail : `${wedgedDetail} (${evidence}).`,
     sinceMs: (outage?.relapsedAt ?? outage?.startedAt ?? liveHost.verdictSince).wallMs,
     firstMs: outage?.startedAt.wallMs,
+    wouldCycleMs: outage?.firstWouldCycleAt?.wallMs,
     ...describeRecovery(site, host, liveHost),
   }
 }
@@ -140,11 +143,21 @@ function describeRecovery(
   const codes = [...new Set(liveHost.refusals.map(({ code }) => code))]
   if (codes.includes('self-reset')) return { doing: 'Waiting for its hardware timer to reset it, and for it to boot' }
   const persistentCodes = record?.lockout === undefined ? codes.filter(isLastingGuard) : ['cycle-limit' as const]
+  if (persistentCodes.join() === 'dry-run')
+    return { doing: describeDryRun(site, host.name, codes), action: describeBlockedHost(state, host.name, persistentCodes) }
   if (persistentCodes.length > 0) return { action: describeBlockedHost(state, host.name, persistentCodes) }
   return {
     doing:
       codes.length === 0 ? 'A power cycle is about to begin' : `No power cycle yet, because ${formatReasons(codes)}`,
   }
+}
+
+/** Says what act mode would have done for a host whose only lasting guard is dry-run mode. */
+function describeDryRun({ state, formatTime = formatUtcTime }: ProblemContext, host: string, codes: readonly GuardCode[]) {
+  const atMs = state.hosts[host]?.outage?.firstWouldCycleAt?.wallMs
+  if (atMs !== undefined) return stripFinalPeriod(describeHeldCycle({ host, atMs }, formatTime))
+  const reasons = formatReasons(codes.filter((code) => code !== 'dry-run'))
+  return reasons === '' ? undefined : `In act mode, the watchdog would wait before a power cycle, because ${reasons}`
 }
 
 const OPERATION_PROGRESS_LABELS = { cycle: 'Power-cycling it', on: 'Switching it on', off: 'Switching it off' } as const

@@ -11,6 +11,7 @@ import { elapsedMs } from '../time.ts'
 import { findRemaining } from '../ups/remaining.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
 import { bootDurationKey, longestRecentDurationMs } from '../ups/timing/measured-durations.ts'
+import { describeHeldShutdown, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState, formatRoundedDuration } from './format.ts'
 import type { Cause, Consequence, ProblemContext } from './types.ts'
 
@@ -103,9 +104,19 @@ function listHostsInSteps({ hosts }: PowerOutage, ...steps: readonly OutageHostS
   return Object.values(hosts).flatMap(({ host, step, leftAlone }) => (steps.includes(step) && !leftAlone ? [host] : []))
 }
 
-function describeShutdownProgress({ state, now }: ProblemContext, outage: PowerOutage): Progress {
+/** Says what the stages that were due in dry-run mode would have shut down. The sentence has no period. */
+export function describeDryRunStages(site: ProblemContext, { dryRun, stages }: PowerOutage): string | undefined {
+  const times = stages.flatMap(({ begunAt }) => begunAt?.wallMs ?? [])
+  if (!dryRun || times.length === 0) return undefined
+  const targets = [...new Set(stages.flatMap(({ spared = [] }) => spared))]
+  return describeHeldShutdown(targets, Math.min(...times), site.formatTime ?? formatUtcTime)
+}
+
+function describeShutdownProgress(site: ProblemContext, outage: PowerOutage): Progress {
+  const { state, now } = site
   if (outage.dryRun)
     return {
+      doing: describeDryRunStages(site, outage) ?? 'In act mode, the watchdog would not have shut anything down yet',
       action: 'Shut the hosts down before the battery runs out. The watchdog will not, because it is in dry-run mode.',
     }
   const stopping = listHostsInSteps(outage, 'preparing', 'stopping-guests', 'shutting-down')

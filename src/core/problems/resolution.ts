@@ -6,9 +6,11 @@ import { isFullyRestored } from '../ups/report.ts'
 import { listCurrentAlerts } from './alerts.ts'
 import { findCause, findLocalStorageNode, isFailedHost } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
+import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNamesWithState, formatRoundedDuration, formatStorageName, splitTitle } from './format.ts'
 import { describeGuestFates, type GuestFate, listGuestFates } from './guests.ts'
 import { isPrimaryAlert, listFrozenGuests } from './list.ts'
+import { describeDryRunStages } from './power.ts'
 import type { ProblemRecord, ResolutionSummary } from './record.ts'
 import { findClusterModel, hostToNodeName } from './subjects.ts'
 import type { Cause, ProblemContext, ProblemMember } from './types.ts'
@@ -95,7 +97,7 @@ function describeEnding(
     if (cause.planned) return { title: `${host} is up, and the planned work has finished`, lines: [], isClean: true }
     const moved = describeGuestFates(fates.filter(({ state }) => state === 'running'))
     const lines = [
-      describePowerCycles(members),
+      ...describePowerCycles(site, cause, host, goneMs, members),
       ...describeFailureCause(site, cause, host),
       ...moved.map(({ sentence }) => `${sentence}.`),
     ]
@@ -116,7 +118,22 @@ function describeEnding(
   if (thawed.length > 1 && !members.some(isPrimaryAlert))
     return { title: formatNamesWithState(thawed, 'no longer frozen'), lines: [], isClean: true }
   const { title = cause.title, lines } = splitTitle(finalDescription(members))
-  return { title, lines, isClean: hasEndedCleanly(site, cause, members) }
+  return {
+    title,
+    lines: [...describeHeldStages(site, cause), ...lines],
+    isClean: hasEndedCleanly(site, cause, members),
+  }
+}
+
+/** Compares the shutdown that dry-run mode held back in a power failure with the return of mains power. */
+function describeHeldStages(site: ProblemContext, { kind, sinceMs }: Cause): readonly string[] {
+  const outages = kind === 'power' ? Object.values(site.state.powerOutages) : []
+  const outage = outages.find(({ startedAt }) => startedAt.wallMs === sinceMs)
+  const decision = outage && describeDryRunStages(site, outage)
+  if (decision === undefined) return []
+  const backMs = outage?.mainsBackAt?.wallMs
+  const formatTime = site.formatTime ?? formatUtcTime
+  return [`${decision}.${backMs === undefined ? '' : ` Mains power was back ${formatTime(backMs)}.`}`]
 }
 
 /**
@@ -161,10 +178,29 @@ function hasEndedCleanly(
   )
 }
 
-function describePowerCycles(members: readonly ProblemMember[]): string {
+/** The verdicts of the `why` command which show that a host did not come back by itself. */
+const OUTSIDE_RESTARTS: readonly unknown[] = ['hard-reset', 'own-cycle'] satisfies RebootCause[]
+
+function describePowerCycles(
+  site: ProblemContext,
+  { wouldCycleMs, cluster = '' }: Cause,
+  host: string,
+  backMs: number,
+  members: readonly ProblemMember[],
+): readonly string[] {
   const cycles = members.filter(({ alert }) => alert.name === 'ProxmoxPowerCycle').length
-  if (cycles === 0) return 'The watchdog did not power-cycle it.'
-  return `It was power-cycled ${['once', 'twice'][cycles - 1] ?? `${cycles} times`}.`
+  const done = cycles === 0 ? [] : [`It was power-cycled ${['once', 'twice'][cycles - 1] ?? `${cycles} times`}.`]
+  if (wouldCycleMs === undefined) return cycles === 0 ? ['The watchdog did not power-cycle it.'] : done
+  // After a real power cycle, the host's return says nothing about the decision.
+  const formatTime = site.formatTime ?? formatUtcTime
+  if (cycles > 0) return [describeHeldCycle({ host, atMs: wouldCycleMs }, formatTime), ...done]
+  const reboot = site.lastReboot?.(cluster, hostToNodeName(site, cluster, host))
+  const wasRestarted =
+    members.some(({ alert }) => alert.name === 'ProxmoxSwitchedOn') ||
+    (reboot?.verdict.confidence === 'certain' &&
+      reboot.at.wallMs >= wouldCycleMs &&
+      OUTSIDE_RESTARTS.includes(reboot.verdict.cause))
+  return [describeHeldCycle({ host, atMs: wouldCycleMs, backMs, wasRestarted }, formatTime)]
 }
 
 /** The verdicts of the `why` command that do not explain why the host failed. */

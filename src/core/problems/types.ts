@@ -14,6 +14,9 @@ import type { Instant } from '../time.ts'
 export const PROBLEM_KINDS = ['power', 'storm', 'host', 'update', 'storage', 'unknown', 'pause', 'alert'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
+/** Formats a wall clock time with its preposition, such as `at 03:12` or `on 2025-03-01 at 03:12`. */
+export type TimeFormatter = (wallMs: number) => string
+
 /** The inputs, other than alerts, that are needed to build the list of problems. */
 export type ProblemContext = {
   readonly state: State
@@ -24,6 +27,8 @@ export type ProblemContext = {
    * them because Proxmox does not record where a guest ran before HA moved it.
    */
   readonly previousGuestsByCause?: Readonly<Record<string, readonly string[]>>
+  /** Formats a time in the local time zone. Without it, times are given in UTC. */
+  readonly formatTime?: TimeFormatter
   /** Returns what the checks know about a cluster beyond its model, such as its HA rules and disks. */
   readonly getCheckContext?: (model: ClusterModel) => ClusterContext
   /** Returns the time of a node's last reboot and its cause, as the `why` command determines it. */
@@ -113,6 +118,8 @@ export type Cause = ProblemBase & {
    * are attributed to this cause too.
    */
   readonly firstMs?: number
+  /** The time at which the host would have been power-cycled in act mode. */
+  readonly wouldCycleMs?: number
   /** The names of alerts that are expected at this stage of planned work. They do not escalate the problem. */
   readonly expects?: readonly string[]
   /** The clusters that have lost a node because of this cause. */

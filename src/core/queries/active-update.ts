@@ -35,7 +35,11 @@ export function hasUpdateStopped({ paused }: UpdateRun): boolean {
 }
 
 /** Returns the row of the table of holds that applies to the run's actions. */
-export function getRunPurpose(run: UpdateRun | undefined): 'update' | 'update-undo' | 'drain' {
+export function getRunPurpose(run: UpdateRun | undefined): 'update' | 'update-undo' | 'drain' | 'load-test' {
+  const [host] = run?.hosts ?? []
+  // A test that drains its host records when it began to do so.
+  if (run?.isProof && host?.proof?.kind === 'load-test' && host.startedAt === undefined && run.abortedBy === undefined)
+    return 'load-test'
   if (run?.abortedBy !== undefined) return 'update-undo'
   return run?.drain === undefined ? 'update' : 'drain'
 }

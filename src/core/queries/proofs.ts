@@ -16,6 +16,15 @@ export function arePrimaryOutletsProven(state: State, host: HostPolicy): boolean
   return areOutletsProven(state, host, getPrimaryOutletKeys(host))
 }
 
+/**
+ * Reports whether a load test has confirmed the outlets that are configured now. That shows the cabling, but not that
+ * the host boots after a cut.
+ */
+export function hasPassedLoadTest(state: State, { name, mappingHash }: HostPolicy): boolean {
+  const { loadTestedMapping, mappingSuspect } = state.hosts[name] ?? {}
+  return mappingSuspect === undefined && loadTestedMapping === mappingHash
+}
+
 function areOutletsProven(state: State, { name }: HostPolicy, outlets: readonly string[]): boolean {
   const { provenOutlets = [], mappingSuspect } = state.hosts[name] ?? {}
   return mappingSuspect === undefined && outlets.length > 0 && outlets.every((key) => provenOutlets.includes(key))

@@ -68,6 +68,8 @@ export type HostRecord = {
    * verification power cycle or recovery.
    */
   readonly provenOutlets?: readonly string[]
+  /** The `mappingHash` that the host had when a load test last confirmed its outlets. */
+  readonly loadTestedMapping?: string
   /** The most recent tests and recoveries that brought the host back, newest last. */
   readonly proofs?: readonly RecoveryProof[]
   /** The node's last report on its hardware timer. It is undefined if the timer is off. */
@@ -104,6 +106,8 @@ export type Outage = {
   /** The number of power cycles that dry-run mode reported but did not carry out. */
   readonly wouldCycles: number
   readonly wouldCycleAt?: Instant
+  /** The first of these since the host last failed. */
+  readonly firstWouldCycleAt?: Instant
   readonly recoveredAt?: Instant
   /** The time of the most recent relapse, in which the host recovered but failed again before the outage ended. */
   readonly relapsedAt?: Instant
@@ -481,6 +485,10 @@ export type EventFacts = {
   readonly action?: string
   /** Why power was cut, unless it was to recover a host that had failed. */
   readonly plannedAs?: PlannedCycle
+  /** The configured mode, at a start or a reload. */
+  readonly mode?: Policy['mode']
+  /** The names of what dry-run mode has kept the watchdog from shutting down or resetting. */
+  readonly spared?: readonly string[]
 }
 
 /** The result of polling a power device. */
@@ -556,6 +564,7 @@ export type Input =
       readonly sentence: string
       readonly host?: string
       readonly guest?: string
+      readonly facts?: EventFacts
       /** Overrides the default severity of the event code. */
       readonly severity?: Severity
     }

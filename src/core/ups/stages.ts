@@ -173,9 +173,16 @@ function beginStage(
     )
   }
   if (edit.outage.dryRun) {
+    const spared = [
+      ...(shedTags.length === 0 ? [] : [`the guests tagged ${shedTags.join(' or ')}`]),
+      ...names,
+      ...emptied.map((name) => `the guests on ${name}`),
+    ]
+    edit.setStage(index, { spared })
     edit.report(
       'power-stage-would-begin',
       `In act mode, stage ${stage.name} would begin (${due.sentence}): ${actions}.`,
+      { facts: { spared } },
     )
   } else edit.report('power-stage-begun', `Stage ${stage.name} begins (${due.sentence}): ${actions}.`)
 }

@@ -143,7 +143,14 @@ function isExpectedBack(state: State, host: HostPolicy, now: Instant, unresponsi
 }
 
 /** Hosts that share their first obstacle. `sentence` names them, and ends with the way out. */
-export type UnprotectedHosts = { readonly hosts: readonly string[]; readonly sentence: string }
+export type UnprotectedHosts = {
+  readonly hosts: readonly string[]
+  readonly sentence: string
+  /** Whether the obstacle follows from where the watchdog and the services that it needs are running. */
+  readonly isLimit?: boolean
+}
+
+const LAYOUT_CAUSES: readonly Obstacle['cause'][] = ['runs-here', 'watchdog-stops']
 
 export function groupUnprotectedHosts(assessments: Iterable<readonly [string, Assessment]>): UnprotectedHosts[] {
   const blocked = [...assessments].flatMap(([host, { obstacles }]) =>
@@ -151,6 +158,12 @@ export function groupUnprotectedHosts(assessments: Iterable<readonly [string, As
   )
   return [...Map.groupBy(blocked, ({ obstacle }) => obstacle.reason + obstacle.remedy).values()].flatMap((group) => {
     const hosts = group.map(({ host }) => host)
-    return group.slice(0, 1).map(({ obstacle }) => ({ hosts, sentence: describeObstacle(hosts, obstacle) }))
+    return group.slice(0, 1).map(({ obstacle }) => {
+      // A lost reference target is no limit, because any device in the subnet can be added as another.
+      const isLimit =
+        LAYOUT_CAUSES.includes(obstacle.cause) ||
+        (obstacle.provider !== undefined && obstacle.cause !== 'self-isolated')
+      return { hosts, sentence: describeObstacle(hosts, obstacle), ...(isLimit && { isLimit }) }
+    })
   })
 }

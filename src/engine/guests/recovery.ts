@@ -158,7 +158,8 @@ export class GuestRecovery {
   #raiseHungAlert(guest: GuestModel, code: string, sentence: string): void {
     if (this.#reportedReasons.get(guest.id)?.code === code) return
     this.#reportedReasons.set(guest.id, { code, reportedAt: this.#deps.clock.now() })
-    this.#tracks.report(guest, { code: 'guest-hung', sentence })
+    const facts = code === 'dry-run' ? { facts: { spared: [formatGuestName(guest)] } } : {}
+    this.#tracks.report(guest, { code: 'guest-hung', sentence, ...facts })
     this.#setHungAlert(guest.id, true, sentence, formatGuestName(guest))
   }
 

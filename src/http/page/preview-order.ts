@@ -1,6 +1,7 @@
 import type { ActionPreview } from '../../api/page.ts'
 import { describeAffectedHost, describeAffectedOutlets, describeSwitchAction } from '../../api/text/actions.ts'
 import { describePowerRequests } from '../../api/text/power.ts'
+import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { GuardCode, Hold } from '../../core/codes.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { listPowerCutHolds } from '../../core/guards/evaluate.ts'
@@ -16,7 +17,9 @@ import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { OperatorRequest, State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
+import { listCutWarnings } from '../../core/what-if/manual-cut.ts'
 import type { Daemon } from '../../ports/daemon.ts'
+import { currentClusters } from '../views/cluster-models.ts'
 import { createViewContext, toHostView, type ViewContext } from '../views/hosts.ts'
 import { toRequestView } from '../views/power.ts'
 import { mapDefined } from '../views/timestamps.ts'
@@ -45,7 +48,9 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
   const response = draft.effects.find((effect) => effect.kind === 'answer')
   if (response === undefined) throw new TypeError('expected a response to the command')
   const refused = response.ok ? undefined : { code: response.code, sentence: response.sentence }
-  if (order.order === 'switch') return { ...previewSwitch(order, viewContext, refused?.sentence ?? ''), refused }
+  const clusters = currentClusters(daemon).map(({ model }) => model)
+  if (order.order === 'switch')
+    return { ...previewSwitch(order, viewContext, clusters, refused?.sentence ?? ''), refused }
   if (refused !== undefined) return { will: [], refused }
   if (draft.changes.length === 0) return { will: [response.sentence], facts: 'nothing' }
   const unblockedHosts = findUnblockedHosts(viewContext.state, draft.state, viewContext.now)
@@ -66,6 +71,10 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
         ? []
         : [
             `Nothing else blocks the recovery of ${formatNameList(unblockedHosts)}, so a power cycle will start immediately.`,
+            ...unblockedHosts.flatMap((name) => {
+              const host = policyOf(viewContext.state, name)
+              return host === undefined ? [] : listCutWarnings(viewContext.state, clusters, host, false)
+            }),
           ]),
     ],
     typeToConfirm: unblockedHosts[0],
@@ -127,7 +136,12 @@ function findUnblockedHosts(before: State, after: State, now: Instant): string[]
  */
 const AUTOMATIC_ONLY_GUARDS: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
-function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refusal: string): PreviewDetails {
+function previewSwitch(
+  order: SwitchOrderRequest,
+  viewContext: ViewContext,
+  clusters: readonly ClusterModel[],
+  refusal: string,
+): PreviewDetails {
   const { state, now } = viewContext
   const targetHost = policyOf(state, order.target)
   const keys = targetHost === undefined ? [order.target] : (targetHost.levels[0] ?? []).map(outletKey)
@@ -145,9 +159,14 @@ function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refu
   const fullyPoweredHost =
     targetHost ?? poweredHosts.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
   const holdMs = order.holdMs ?? fullyPoweredHost?.offHoldMs ?? state.policy.offHoldMs
+  const cutWarnings =
+    order.goal === 'on'
+      ? []
+      : poweredHosts.flatMap((host) => listCutWarnings(state, clusters, host, action === 'verify'))
   const will = [
     ...describeAffectedOutlets(outlets, undefined, action),
     ...hosts.flatMap((host) => describeAffectedHost(host, action)),
+    ...cutWarnings,
     describeSwitchAction(action, { untilMs: order.untilMs, holdMs }, 'you turn it on again'),
   ]
   const targetFacts = [keys, holdMs, poweredHosts.map(({ name, mappingHash }) => [name, mappingHash])]
@@ -181,6 +200,12 @@ function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refu
     will,
     against: [...new Set([...notes, ...relevantGuards.map(({ sentence }) => sentence)])],
     typeToConfirm: poweredHosts[0]?.name ?? order.target,
-    facts: [targetFacts, notes, hosts.map(({ verdict }) => verdict), relevantGuards.map(({ code }) => code)],
+    facts: [
+      targetFacts,
+      notes,
+      cutWarnings,
+      hosts.map(({ verdict }) => verdict),
+      relevantGuards.map(({ code }) => code),
+    ],
   }
 }

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { alertingWithProblems, incident } from '../../../test/faces/alert-situation.ts'
 import { HOUR, NOON } from '../../../test/faces/clock.ts'
+import { healthyViews } from '../../../test/faces/cluster-situation.ts'
+import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { healthySiteState, hostNow, POLICY, powerCyclingState } from '../../../test/faces/situation.ts'
 import { onBattery } from '../../../test/faces/ups-situation.ts'
@@ -49,6 +51,15 @@ test.each(['pve2', 'strip/1'])(
   },
 )
 
+test('the preview for a cut names the guests that would lose power, or says that they are unknown', async () => {
+  const state = healthySiteState()
+  const cluster = new FakeCluster(healthyViews())
+  const hosts = state.policy.hosts.map((host) => ({ ...host, cluster: cluster.cluster }))
+  const { will } = await preview(cycle('strip/1'), { ...state, policy: { ...POLICY, hosts } }, { watched: [cluster] })
+  expect(will).toContainEqual(expect.stringMatching(/^\d+ running guests? will lose power without a shutdown: \w+ \(/))
+  expect((await preview(cycle('pve2'))).will.join()).toContain('does not know whether guests run on pve2')
+})
+
 test('in dry-run the preview warns that a manual power cycle really cuts power', async () => {
   const { against } = await preview(cycle('pve2'), { ...dead(), policy: { ...POLICY, mode: 'dry-run' } })
   expect(against).toEqual(['Dry-run mode only blocks automatic actions. If you confirm, the power will really be cut.'])
@@ -71,7 +82,7 @@ test('a resume requires typing the name only if it would start a power cycle', a
   const resume = { order: 'resume', target: '*' } as const
   expect(await preview(resume, ordered(dead(), pause))).toMatchObject({
     typeToConfirm: 'pve2',
-    against: [expect.stringContaining('a power cycle will start')],
+    against: [expect.stringContaining('a power cycle will start'), expect.stringContaining('guests')],
   })
   expect(await preview(resume, ordered(healthySiteState(), pause))).toMatchObject({
     typeToConfirm: undefined,

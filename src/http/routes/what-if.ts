@@ -2,8 +2,11 @@ import type { Context, Hono } from 'hono'
 import { ROUTES } from '../../api/routes.ts'
 import { whatIfQuery } from '../../api/what-if.ts'
 import { describeUnknownHost } from '../../core/format.ts'
+import { findHostPolicy } from '../../core/power/arbiter.ts'
+import { listCutWarnings } from '../../core/what-if/manual-cut.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { errorResponse, validateInput } from '../responses.ts'
+import { currentClusters } from '../views/cluster-models.ts'
 
 export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
   const respond = async (context: Context, host: string | undefined) => {
@@ -19,6 +22,15 @@ export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.report.path, async (context) => {
     const report = await daemon.weeklyReport?.()
     return report ? context.json(report) : errorResponse(context, 'unavailable', 'This instance cannot build a report.')
+  })
+  app.get(ROUTES.cutWarnings.path, (context) => {
+    const [state, name] = [daemon.state(), context.req.param('host')]
+    const host = findHostPolicy(state, name)
+    if (host === undefined) return errorResponse(context, 'no-such-host', describeUnknownHost(name))
+    const query = validateInput(ROUTES.cutWarnings.query, context.req.query())
+    if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
+    const clusters = currentClusters(daemon).map(({ model }) => model)
+    return context.json({ warnings: listCutWarnings(state, clusters, host, query.value.test === 'true') })
   })
   app.get(ROUTES.whatIfAll.path, (context) => respond(context, undefined))
   app.get(ROUTES.whatIf.path, (context) => respond(context, context.req.param('host')))

@@ -1,4 +1,5 @@
 import type { Problem } from '../../api/problems.ts'
+import { createTimeFormatter } from '../../api/text/format.ts'
 import { listProblems } from '../../core/problems/list.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
@@ -15,7 +16,14 @@ export function listProblemViews(daemon: Daemon): Problem[] {
   const clusters = currentClusters(daemon).map(({ model }) => model)
   const { firing, silences, previousGuestsByCause } = readAlerts(daemon)
   const problems = listProblems(
-    { state: daemon.state(), now, clusters, previousGuestsByCause, getCheckContext },
+    {
+      state: daemon.state(),
+      now,
+      clusters,
+      previousGuestsByCause,
+      getCheckContext,
+      formatTime: createTimeFormatter(now.wallMs),
+    },
     firing,
     silences,
   )

@@ -6,6 +6,7 @@ import { stripProbeDetails } from '../parts/timeline.tsx'
 import { EventList } from '../screens/events.tsx'
 import { SetupChecklist } from './checklist.tsx'
 import { ClusterCard } from './cluster.tsx'
+import { DryRunCard } from './dry-run.tsx'
 import { HostsCard } from './hosts.tsx'
 import { PowerStrips } from './power-strip.tsx'
 import { Notices, Problems } from './problems.tsx'
@@ -80,6 +81,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
         <div class="stack">
           {strips}
           {recovery}
+          {overview.unprotected.some(({ code }) => code === 'dry-run') && <DryRunCard events={events} />}
           <SetupChecklist {...overview} />
           {patching && <PatchingCard {...patching} />}
           <Card title="Recent events" aside={renderMoreLink('events', 'All events')}>

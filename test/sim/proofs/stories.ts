@@ -87,7 +87,7 @@ const refusalStories: ProofStories = {
     const { sim } = night
     const { policy } = sim
     sim.reload({ ...policy, mode: 'dry-run' })
-    night.refuses('dry-run').refuses('dry-run', { byLoad: true }).sim.reload(policy)
+    night.refuses('dry-run').refuses('dry-run', { byLoad: true, drain: true }).sim.reload(policy)
     sim.order(PAUSE)
     night.refuses('paused').sim.order({ order: 'resume', target: '*', by: 'anna' })
     sim.order({ order: 'maintenance', host: 'pve1', forMs: MINUTE, by: 'anna', reason: 'work' })
@@ -252,6 +252,16 @@ const mappingStories: ProofStories = {
     expect(night.actions.filter((what) => !/busy/.test(what))).toEqual([])
     expect([night.sim.world.relayChanges, night.lastProof()]).toEqual([[], undefined])
     night.swapPlugs('pve1', 'pve2').prove({ byLoad: true }).ends('wrong-outlet')
+  },
+
+  'a load test runs in dry-run, where it only keeps the CPUs busy, and its result is kept'(open) {
+    const night = open()
+    night.sim.reload({ ...night.sim.policy, mode: 'dry-run' })
+    night.prove({ byLoad: true }).ends('load-confirms')
+    expect([night.actions.filter((what) => !/busy/.test(what)), night.sim.world.relayChanges]).toEqual([[], []])
+    expect(night.sim.state.hosts.pve1?.loadTestedMapping).toBe(night.proof?.mappingHash)
+    night.swapPlugs('pve1', 'pve2').prove({ byLoad: true }).ends('wrong-outlet')
+    expect(night.sim.state.hosts.pve1?.loadTestedMapping).toBeUndefined()
   },
 
   'a load test reads the meters in time, even if the cluster is slow to respond'(open) {

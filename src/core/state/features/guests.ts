@@ -150,7 +150,11 @@ export const INITIAL_GUEST_MONITOR_STATE: GuestMonitorState = {
   observations: {},
 }
 
-export type GuestEvent = { readonly code: EventCode; readonly sentence: string }
+export type GuestEvent = {
+  readonly code: EventCode
+  readonly sentence: string
+  readonly facts?: { readonly spared: readonly string[] }
+}
 
 export type GuestRecoveryPolicy = {
   readonly afterMs: number

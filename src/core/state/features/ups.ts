@@ -154,6 +154,8 @@ export type StageProgress = {
    */
   readonly lastOnBatteryAt?: Instant
   readonly why?: string
+  /** In dry-run mode, the names of what the stage would have shut down. */
+  readonly spared?: readonly string[]
   /**
    * The time at which the plan committed to shutting down the stage's first node. From then on, the stage runs to
    * completion even if mains power returns.

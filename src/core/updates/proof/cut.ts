@@ -61,7 +61,8 @@ function prepareTimerTest(editor: UpdateRunEditor, host: HostPolicy, context: In
 function applyLoadTestVerdict(editor: UpdateRunEditor, verdict: LoadTestVerdict | undefined): void {
   if (verdict === undefined) return
   const { outcome, sentence } = verdict
-  const { kind, acceptsRisk } = editor.proof
+  const { kind, acceptsRisk, mappingHash } = editor.proof
+  if (outcome === 'confirms') editor.draft.updateHostRecord(editor.host.host, { loadTestedMapping: mappingHash })
   if (outcome === 'contradicts') {
     markMappingSuspect(editor.draft, editor.host.host, sentence)
     return editor.finishTest(false, 'wrong-outlet', `${sentence} Nothing was switched.`)

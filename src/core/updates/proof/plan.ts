@@ -68,7 +68,7 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
   const isProven = cutsPower && arePrimaryOutletsProven(state, host)
   const runsLoadTest = !isProven && hasMeters(state, host)
   const objections = dedupeBlockers([
-    listActiveHolds(state, 'proof-order', { host: host.name }, now),
+    listActiveHolds(state, needsDrain(options) ? 'proof-order' : 'load-test', { host: host.name }, now),
     isProven || runsLoadTest ? [] : missingEvidenceBlockers(host, options),
     cutsPower ? powerCutBlockers(state, host, context, placementResult.placements, now) : [],
     needsDrain(options) ? drainBlockers(input, context) : [],
