@@ -3,6 +3,7 @@ import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type Finding, MINUTE, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, nodeResolutionMessage } from '../frame/subjects.ts'
 import { hasJustBooted } from '../nodes/planned-downtime.ts'
+import { isRejectedEverywhere } from './api-access.ts'
 
 const CLUSTER_SUBJECT = ''
 
@@ -68,11 +69,12 @@ const staleViewAlert: CheckAlert = {
         hosts.length > 0 &&
         hosts.every(({ name }) => hostsExpectedAway.includes(name)) &&
         model.nodes.every(({ name }) => nodesExpectedDown.includes(name))
+      const tokenNote = isRejectedEverywhere(model) ? 'PveApiUnreadable reports that the token is rejected.' : undefined
       return [
         {
           subject: CLUSTER_SUBJECT,
           sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on the cluster status are blocked.`,
-          suppressedBy: areAllAway ? 'All of its nodes are off on purpose.' : undefined,
+          suppressedBy: areAllAway ? 'All of its nodes are off on purpose.' : tokenNote,
         },
       ]
     }
