@@ -178,6 +178,7 @@ paths:
                           enum: [ restart-needed, no-proxmox, no-channel, no-heartbeat, no-power-device, no-reset, outlet-unproven, runs-in-unmatched, unrecoverable-host, no-alert-path, circular-dependency, plan-cannot-finish, stays-off, dry-run ]
                         sentence: { type: string }
                         command: { type: string }
+                        isLimit: { description: "true if it takes more hardware, another layout or act mode to close the gap", type: boolean }
                       required: [ code, sentence, command ]
                   hosts:
                     type: array
@@ -1988,6 +1989,66 @@ paths:
                     type: array
                     items: { type: string }
                 required: [ title, attention, unknown, ignored, summary ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/dry-run:
+    get:
+      tags: [ dry-run ]
+      operationId: dryRunRecord
+      description: How long the watchdog has watched in dry-run mode, and what it would have done.
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  record:
+                    description: missing if the configured mode is `act`
+                    type: object
+                    properties:
+                      watchedMs: { type: number, description: "the time in dry-run mode that the event history covers, less known stops" }
+                      summary: { type: string, description: "the days watched, and a count of what the watchdog would have done" }
+                      decisions:
+                        readOnly: true
+                        description: the latest decisions, each with what happened instead, oldest first
+                        type: array
+                        items: { type: string }
+                    required: [ watchedMs, summary, decisions ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/what-if/{host}/cut:
+    get:
+      tags: [ what-if ]
+      operationId: cutWarnings
+      description: |-
+        Names the guests that would lose power with a host. Nothing is changed.
+
+        On the HTTP port, the caller must be logged in or connect from localhost.
+      parameters:
+        - name: host
+          in: path
+          required: true
+          schema: { type: string }
+        - name: test
+          in: query
+          required: false
+          description: also recommend a test of the outlet
+          schema:
+            type: string
+            enum: [ "true", "false" ]
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  warnings:
+                    readOnly: true
+                    type: array
+                    items: { type: string }
+                required: [ warnings ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/what-if/{host}:
     get:

@@ -35,6 +35,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   report: { requiredAccess: 'viewer' },
   whatIfAll: { requiredAccess: 'viewer' },
   whatIf: { requiredAccess: 'viewer' },
+  cutWarnings: { requiredAccess: 'viewer' },
   reboots: { requiredAccess: 'viewer' },
   nodeWatchdog: { requiredAccess: 'viewer' },
   nodeWatchdogWork: { requiredAccess: 'viewer' },

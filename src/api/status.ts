@@ -161,7 +161,17 @@ export const statusResponse = z.object({
     .optional()
     .describe('the problems with hosts, power and clusters, most severe first; superseded by `problems`'),
   unprotected: z
-    .array(z.object({ code: z.enum(PROTECTION_GAP_CODES), sentence: z.string(), command: z.string(), isLimit: z.boolean().optional().describe('true if it takes more hardware, another layout or act mode to close the gap') }))
+    .array(
+      z.object({
+        code: z.enum(PROTECTION_GAP_CODES),
+        sentence: z.string(),
+        command: z.string(),
+        isLimit: z
+          .boolean()
+          .optional()
+          .describe('true if it takes more hardware, another layout or act mode to close the gap'),
+      }),
+    )
     .optional()
     .describe('the remaining setup steps, each with the command to run'),
   hosts: z.array(hostStatusSchema),

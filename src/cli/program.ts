@@ -37,6 +37,7 @@ import { setupCommand } from './commands/setup.ts'
 import { startCommand } from './commands/start.ts'
 import { stateCommand } from './commands/state.ts'
 import { statusCommand } from './commands/status.ts'
+import { supportCommand } from './commands/support.ts'
 import { uninstallCheckCommand } from './commands/uninstall-check.ts'
 import { updatesCommand } from './commands/updates.ts'
 import { upsCommand } from './commands/ups.ts'
@@ -83,6 +84,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]
     auditCommand,
     whatIfCommand,
     reportCommand,
+    supportCommand,
     planCommand,
     stateCommand,
     uninstallCheckCommand,

@@ -10,7 +10,7 @@ import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
-import { isExpectedAway, isLeftOff } from '../../core/power/absence.ts'
+import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isMerelyLeased } from '../../core/queries/plan-impact.ts'
 import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
@@ -185,14 +185,14 @@ export class ClusterService {
     return state.policy.hosts.some(
       (host) =>
         [host.address.toLowerCase(), hostAddresses[host.name]].flat().includes(address) &&
-        isExpectedAway(state, host, this.#deps.clock.now()),
+        getPresence(state, host, this.#deps.clock.now()).excuse !== undefined,
     )
   }
 
   #createMonitor(): ClusterMonitor {
     const { clock, dispatch, state } = this.#deps
-    const listHosts = (matches: typeof isLeftOff) =>
-      state().policy.hosts.flatMap((host) => (matches(state(), host, clock.now()) ? host.name : []))
+    const listHosts = (matches: (presence: Presence) => boolean) =>
+      state().policy.hosts.flatMap((host) => (matches(getPresence(state(), host, clock.now())) ? host.name : []))
     return new ClusterMonitor(
       {
         clock,
@@ -210,8 +210,9 @@ export class ClusterService {
           listServices(getDependencies(state()), 'watchdog').flatMap(({ providers }) =>
             providers.flatMap(({ guest, node, ...place }) => (guest && place.cluster === cluster && node) || []),
           ),
-        listHostsOutOfService: () => listHosts(isExpectedAway).filter((host) => !isMerelyLeased(state(), host)),
-        listHostsLeftOff: () => listHosts(isLeftOff),
+        listHostsOutOfService: () =>
+          listHosts(({ excuse }) => excuse !== undefined).filter((host) => !isMerelyLeased(state(), host)),
+        listHostsLeftOff: () => listHosts(({ excuse }) => excuse === 'left-off'),
         powerFailure: (cluster) => findPowerPlanImpact(state(), cluster),
         actions: this.#clients.actions,
         isGuestStartBlocked: (cluster, node) =>

@@ -382,7 +382,8 @@ describe('alert descriptions', () => {
 })
 
 it('a node’s report that it has no quorum raises no alert once its peers have seen it rejoin', () => {
-  const keysAfter = (ageS: number) => activeAlertKeys(evaluateClusterFindings({ specs: { pve3: { sees: ['pve3'], ageS } } }))
+  const keysAfter = (ageS: number) =>
+    activeAlertKeys(evaluateClusterFindings({ specs: { pve3: { sees: ['pve3'], ageS } } }))
   expect(keysAfter(0)).toContain('PveQuorumLost home/pve3')
   expect(keysAfter(12)).not.toContain('PveQuorumLost home/pve3')
 })

@@ -1,5 +1,6 @@
 import { sanitizeLine } from '../escape.ts'
 import { asBoolean, asRows, asText, maybeNumber, type Row } from '../lenient-parse.ts'
+import type { HaNodeLimits } from '../state/features/update-observation.ts'
 
 /** The constraints that limit which node HA can choose for a resource. */
 export type HaConstraints = {
@@ -132,16 +133,6 @@ function describeUnknownRule(rule: Row): string | undefined {
 function parsePriorities(nodes: string): ReadonlyMap<string, number> {
   const entries = nodes.split(',').map((entry) => entry.trim().split(':'))
   return new Map(entries.map(([node = '', priority]) => [node, maybeNumber(priority) ?? 0]))
-}
-
-/** The limits that strict rules and restricted groups set for a resource. */
-export type HaNodeLimits = {
-  /** The only nodes that the resource may run on. */
-  readonly haAllowedNodes?: readonly string[]
-  /** The nodes that the resource must not run on. */
-  readonly haForbiddenNodes?: readonly string[]
-  /** Set if a rule is not understood, so that the two lists may be incomplete. */
-  readonly haUnknownRuleReason?: string
 }
 
 export function getNodeLimits({

@@ -15,7 +15,10 @@ type Known = { running?: number; off?: number; standbyWatts?: number; ageMs?: nu
 function stateWith(watts: number, { running, off, standbyWatts, ageMs = HOUR_MS, record }: Known): State {
   const at = ago(ageMs)
   const learnedOff = off === undefined ? undefined : { watts: off, at }
-  const draw = running === undefined ? undefined : { mappingHash: HOST.mappingHash, running: { watts: running, at }, off: learnedOff }
+  const draw =
+    running === undefined
+      ? undefined
+      : { mappingHash: HOST.mappingHash, running: { watts: running, at }, off: learnedOff }
   return healthySiteState({
     policy: { ...POLICY, standbyWatts },
     hosts: { pve2: { host: 'pve2', cycleTimes: [], draw, ...record } },
@@ -72,7 +75,10 @@ test('standby power is learned only after an announced shutdown, and not from a 
   const stop = { kind: 'shut-down', by: 'owner', at: ago(3 * MINUTE_MS) } as const
   expect(learn(stateWith(8, { running: 60, record: { stop } }), down)).toEqual([60, 8])
   expect(learn(stateWith(8, { running: 60 }), down)).toEqual([60, undefined])
-  expect(learn(stateWith(8, { running: 60, record: { stop: { ...stop, isGuess: true } } }), down)).toEqual([60, undefined])
+  expect(learn(stateWith(8, { running: 60, record: { stop: { ...stop, isGuess: true } } }), down)).toEqual([
+    60,
+    undefined,
+  ])
   expect(learn(stateWith(7, { running: 8, record: { stop } }), down)).toEqual([8, undefined])
   expect(learn(stateWith(60, { running: 200, record: { stop } }), down)).toEqual([200, undefined])
 })

@@ -1,5 +1,6 @@
 import { targetDisplayName } from '../alerts/own/condition.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../cluster/clean-stops.ts'
+import type { GuardCode } from '../codes.ts'
 import { describeEvidence, initialLiveHostState } from '../evidence/observe.ts'
 import { stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost, formatReasons, isLastingGuard } from '../guards/remedies.ts'
@@ -13,7 +14,6 @@ import type { HostPolicy } from '../state/policy.ts'
 import { listOperations, listRequests } from '../state/rows.ts'
 import type { LiveHostState } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
-import type { GuardCode } from '../codes.ts'
 import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState } from './format.ts'
 import { describeGuestFates, listGuestFates } from './guests.ts'
@@ -144,7 +144,10 @@ function describeRecovery(
   if (codes.includes('self-reset')) return { doing: 'Waiting for its hardware timer to reset it, and for it to boot' }
   const persistentCodes = record?.lockout === undefined ? codes.filter(isLastingGuard) : ['cycle-limit' as const]
   if (persistentCodes.join() === 'dry-run')
-    return { doing: describeDryRun(site, host.name, codes), action: describeBlockedHost(state, host.name, persistentCodes) }
+    return {
+      doing: describeDryRun(site, host.name, codes),
+      action: describeBlockedHost(state, host.name, persistentCodes),
+    }
   if (persistentCodes.length > 0) return { action: describeBlockedHost(state, host.name, persistentCodes) }
   return {
     doing:
@@ -153,7 +156,11 @@ function describeRecovery(
 }
 
 /** Says what act mode would have done for a host whose only lasting guard is dry-run mode. */
-function describeDryRun({ state, formatTime = formatUtcTime }: ProblemContext, host: string, codes: readonly GuardCode[]) {
+function describeDryRun(
+  { state, formatTime = formatUtcTime }: ProblemContext,
+  host: string,
+  codes: readonly GuardCode[],
+) {
   const atMs = state.hosts[host]?.outage?.firstWouldCycleAt?.wallMs
   if (atMs !== undefined) return stripFinalPeriod(describeHeldCycle({ host, atMs }, formatTime))
   const reasons = formatReasons(codes.filter((code) => code !== 'dry-run'))

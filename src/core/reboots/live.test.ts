@@ -78,9 +78,12 @@ describe('the journal of a running node', () => {
   })
 })
 
-it.for(['NMI watchdog:', 'watchdog:', 'watchdog: CPU3:'])('a hard lockup that begins with "%s" is a crash', (prefix) => {
-  expect(showsCrash([at('kernel', `${prefix} Watchdog detected hard LOCKUP on cpu 2`)])).toBe(true)
-})
+it.for(['NMI watchdog:', 'watchdog:', 'watchdog: CPU3:'])(
+  'a hard lockup that begins with "%s" is a crash',
+  (prefix) => {
+    expect(showsCrash([at('kernel', `${prefix} Watchdog detected hard LOCKUP on cpu 2`)])).toBe(true)
+  },
+)
 
 it.for([
   ['Suspending system...', 'System resumed.'],

@@ -196,7 +196,12 @@ function openOutage(draft: Draft, host: HostPolicy, liveState: LiveHostState): v
     const relapse =
       outage.recoveredAt === undefined
         ? {}
-        : { relapsedAt: liveState.verdictSince, isConfirmed: undefined, firstWouldCycleAt: undefined, noticeMs: computeDetectionMs(liveState) }
+        : {
+            relapsedAt: liveState.verdictSince,
+            isConfirmed: undefined,
+            firstWouldCycleAt: undefined,
+            noticeMs: computeDetectionMs(liveState),
+          }
     draft.updateHostRecord(host.name, {
       outage: { ...outage, verdict: liveState.verdict, recoveredAt: undefined, ...relapse },
     })
@@ -356,7 +361,14 @@ function reportDryRunCycle(draft: Draft, host: HostPolicy): void {
   )
     return
   const wouldCycles = outage.wouldCycles + 1
-  draft.updateHostRecord(host.name, { outage: { ...outage, wouldCycles, wouldCycleAt: draft.now, firstWouldCycleAt: outage.firstWouldCycleAt ?? draft.now } })
+  draft.updateHostRecord(host.name, {
+    outage: {
+      ...outage,
+      wouldCycles,
+      wouldCycleAt: draft.now,
+      firstWouldCycleAt: outage.firstWouldCycleAt ?? draft.now,
+    },
+  })
   const outlets = formatOutletList((host.levels[0] ?? []).map((ref) => ({ ref })))
   draft.report(
     'cycle-would-begin',

@@ -1,12 +1,7 @@
 import { asRow, asRows, asText } from '../../../core/lenient-parse.ts'
-import {
-  areGroupsMigrated,
-  compileHaRules,
-  getNodeLimits,
-  type HaNodeLimits,
-} from '../../../core/placement/ha-rules.ts'
+import { areGroupsMigrated, compileHaRules, getNodeLimits } from '../../../core/placement/ha-rules.ts'
 import { failure } from '../../../core/result.ts'
-import type { MigrationConstraints } from '../../../core/state/features/update-observation.ts'
+import type { HaNodeLimits, MigrationConstraints } from '../../../core/state/features/update-observation.ts'
 import type { ApiOutcome } from '../../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { readMigrationConstraints, readVolumes } from '../reading/migration-constraints.ts'

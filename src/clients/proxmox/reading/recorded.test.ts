@@ -195,6 +195,7 @@ describe('recorded responses of a healthy cluster', () => {
   test('the recorded settings of a guest are parsed', () => {
     expect(readGuestConfig(data('nodes_pve1_qemu_100_config'))).toEqual({
       macs: [],
+      name: 'web1',
       uuid: '69ecefd2-9995-4a6f-a8ec-40c7026ee253',
       onboot: true,
       order: 1,

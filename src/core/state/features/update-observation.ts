@@ -1,4 +1,3 @@
-import type { HaNodeLimits } from '../../placement/ha-rules.ts'
 import type { Result } from '../../result.ts'
 import type { Instant } from '../../time.ts'
 import type { HaRequestedState } from './cluster-actions.ts'
@@ -200,4 +199,14 @@ export type QDevice = {
   readonly host?: string
   readonly tieBreaker?: string
   readonly words: string
+}
+
+/** The limits that strict rules and restricted groups set for a resource. */
+export type HaNodeLimits = {
+  /** The only nodes that the resource may run on. */
+  readonly haAllowedNodes?: readonly string[]
+  /** The nodes that the resource must not run on. */
+  readonly haForbiddenNodes?: readonly string[]
+  /** Set if a rule is not understood, so that the two lists may be incomplete. */
+  readonly haUnknownRuleReason?: string
 }

@@ -1,8 +1,8 @@
 import { listIncidentIds } from '../../../core/alerts/delivery/events.ts'
+import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
 import { isNoChannelDeadLetter, moveToDeadLetters } from '../grouping/notifications.ts'
-import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 
 // This file handles deliveries that no worker will send, because they expired or their channel was removed or never

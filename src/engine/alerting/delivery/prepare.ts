@@ -25,7 +25,12 @@ import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/notify.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
-import { buildNextProblemMessage, isDisprovedByDelivery, loadProblemMembers, type SentProblemMessage } from '../problems/messages.ts'
+import {
+  buildNextProblemMessage,
+  isDisprovedByDelivery,
+  loadProblemMembers,
+  type SentProblemMessage,
+} from '../problems/messages.ts'
 import { findProblemByGroup, saveChannelRecord } from '../problems/records.ts'
 import { advanceProblem } from '../problems/tracker.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
@@ -187,7 +192,8 @@ function prepareMessage(
       : undefined
   if (edit === undefined && hasOnlyUpdateEvents(allEvents)) return dropDelivery(tx, delivery)
   const notified = loadNotifiedIncidents(tx, allEvents, setup.requiresResend(channel)).filter(
-({ incident }) => !isDisprovedByDelivery(tx, incident, channel))
+    ({ incident }) => !isDisprovedByDelivery(tx, incident, channel),
+  )
   if (notified.length === 0) return dropDelivery(tx, delivery)
   const thread = buildThreadId(findThreadRootIncident(tx, channel, notified))
   const delayNotice = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, tx.nowMs) : undefined

@@ -7,7 +7,6 @@ import type {
   Incident,
   Notification,
 } from '../../../core/alert-catalog/types.ts'
-import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import {
   type EscalationTarget,
   lastImmediateEscalationStep,
@@ -26,6 +25,7 @@ import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
 import { eventKey, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { BuiltInAlertName } from '../../../core/alerts/own/catalog.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
+import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
 import { saysNoChannel } from '../../../core/state/released-text.ts'
 import { applyProblemAcknowledgement } from '../problems/records.ts'

@@ -58,7 +58,8 @@ export function buildNextProblemMessage(
     events.some((event) => event.incident === incident.id) ||
     selectReceivers(setup.routing, incident).some((name) => setup.receiver(name)?.chain.flat().includes(channel))
   const members = allMembers.filter(
-    ({ incident }) => incident.muted?.by !== 'silence' && isRouted(incident) && !isDisprovedByDelivery(tx, incident, channel),
+    ({ incident }) =>
+      incident.muted?.by !== 'silence' && isRouted(incident) && !isDisprovedByDelivery(tx, incident, channel),
   )
   const isUnmuted = ({ incident, kind, atMs }: AlertEvent) =>
     kind === 'reminder' &&
