@@ -101,6 +101,7 @@ const SECOND_CHECKS: Partial<Record<GuardCode, readonly Edit[]>> = {
     ...edit('pair/decide.ts', ".pair?.role !== 'leader'", '.pair === undefined'),
     ...edit('../engine/pair/pair.ts', 'const permit = await this.permit()', 'const permit = { ok: true }'),
   ],
+  'shut-down': edit('recovery/recover.ts', "if (excuse === 'left-off') {", 'if (false) {'),
   maintenance: ignoreRequestsOf('maintenance'),
   paused: ignoreRequestsOf('operator'),
   updating: ignoreRequestsOf('update'),
@@ -241,7 +242,7 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
   {
     name: 'the hosts that the watchdog needs shut down with their stage',
     edits: edit('dependencies/order.ts', "return runsWatchdog(state, host) !== 'no' ||", 'return false &&'),
-    mayMatter: onBattery({ watchdog: 'guest', upsSetUp: 'later', router: 'guest', primary: 'upsmon' }),
+    mayMatter: onBattery({ watchdog: 'guest', upsSetUp: 'later', router: 'guest' }),
   },
   borrow('a guest starts before its storage', onBattery({ storage: 'nas guest', ha: 'no' })),
   borrow(
