@@ -81,7 +81,7 @@ export type OverviewSections = {
   /** The summary at the top of the page. `problem` is the ID of the problem that the summary describes, if any. */
   readonly headline: StatusMessage & { readonly problem?: string }
   /** The setup steps that the user has not completed yet, each with the command to run. */
-  readonly unprotected: readonly { readonly sentence: string; readonly command: string }[]
+  readonly unprotected: readonly { readonly code: string; readonly sentence: string; readonly command: string }[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
   readonly undelivered: readonly StatusMessage[]
   readonly mode: {

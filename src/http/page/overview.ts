@@ -89,7 +89,7 @@ function buildSiteOverview(daemon: Daemon, { alerts, firing }: Pick<Overview, 'a
   return {
     headline: buildHeadline(status, problems, firing - alerts.length),
     problems,
-    unprotected: (status.unprotected ?? []).map(({ sentence, command }) => ({ sentence, command })),
+    unprotected: (status.unprotected ?? []).map(({ code, sentence, command }) => ({ code, sentence, command })),
     mode: buildModeSection(status),
     watchdog: {
       version,
