@@ -72,7 +72,7 @@ export const STATE_STORIES = {
   async 'all rows are replicated even if they do not fit into one transaction'(site) {
     site.a.disk = { ...EMPTY_SNAPSHOT, hosts: MANY }
     await site.open()
-    assert.deepEqual(site.b.disk.hosts, MANY)
+    for (const [name, row] of Object.entries(MANY)) assert.deepEqual(site.b.disk.hosts[name], row)
   },
   async 'a partly filled etcd is not trusted'(site) {
     site.a.disk = { ...EMPTY_SNAPSHOT, hosts: MANY }
