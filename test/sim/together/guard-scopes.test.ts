@@ -169,7 +169,7 @@ describe('the last running node', () => {
     await act(hang('pve2'))
     await wait(4)
     await act(hang('pve1'))
-    expect(await outcome('pve1')).toBe('peers-unknown')
+    expect(await outcome('pve1')).toBe('storm,peers-unknown')
   })
 
   test('is held if it has no meter and went silent with the other node, because both may have been shut down', async () => {

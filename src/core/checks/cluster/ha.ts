@@ -34,7 +34,7 @@ function describeLocalDisk({ storages, replication }: ClusterModel, { node, vmid
   const local = storages.find((entry) => entry.node === node && !entry.shared && needs?.includes(entry.storage))
   if (local === undefined || replication.some(({ id }) => id.startsWith(`${vmid}-`))) return ''
   const file = `/etc/pve/nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
-  return ` Its disk is on ${local.storage}, which is not shared. If HA moved the guest here, the disk is still on its former node, and ${file} must be moved back to that node’s folder while HA is disabled for the guest.`
+  return ` Its disk is on ${local.storage}, which is not shared. After a failover, the disk is still on the former node, and ${file} must be moved back to that node’s folder while HA is disabled for the guest.`
 }
 
 const haErrorAlert: CheckAlert = {

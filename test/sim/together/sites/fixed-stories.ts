@@ -384,4 +384,11 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [8, 'boot hangs', 'pve2'],
     ],
   },
+  'a node that its owner has shut down, or a guest on it, is not called critical': {
+    site: { nodes: '2', qdevice: 'outside' },
+    episodes: [
+      [0, 'shutdown', 'pve2'],
+      [7, 'hang', 'pve1'],
+    ],
+  },
 }
