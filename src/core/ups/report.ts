@@ -119,15 +119,24 @@ export function summarizeOutage(outage: PowerOutage): string {
         : ` and was back ${formatDurationText(elapsedMs(mainsBackAt, onAt))} after mains returned`
     return `${host} went down${delayText}${recoveryText}`
   })
-  const missing = listUnrestoredResources(outage)
   const wh = batteryEnergyWh(outage)
   return [
     `The power failure is over${endedAt === undefined ? '' : ` after ${formatDurationText(elapsedMs(startedAt, endedAt))}`}.`,
     ...(upsSummaries.length === 0 ? [] : [`UPS ${formatList(upsSummaries)}.`]),
     ...(wh === undefined ? [] : [`Battery energy used: ${wh < 10 ? wh.toFixed(1) : Math.round(wh)} Wh.`]),
-    hostSummaries.length === 0 ? 'No node was shut down.' : `${hostSummaries.join('; ')}.`,
-    missing.length === 0
-      ? 'Everything that was running before is running again.'
-      : `Not restored: ${formatList(missing)}.`,
+    ...describeRestoration(outage, hostSummaries),
   ].join(' ')
+}
+
+/** A host that was never seen running may have been shut down by a plan whose state was lost, so it rules out an all-clear. */
+function describeRestoration(outage: PowerOutage, hostSummaries: readonly string[]): string[] {
+  const missing = listUnrestoredResources(outage)
+  const unseen = Object.values(outage.hosts).flatMap((host) => (host.unseen && !isIdle(host) ? host.host : []))
+  const sentences: string[] = []
+  if (hostSummaries.length > 0) sentences.push(`${hostSummaries.join('; ')}.`)
+  else if (unseen.length === 0) sentences.push('No node was shut down.')
+  if (unseen.length > 0) sentences.push(`The watchdog did not see ${formatList(unseen)} running, and has not started ${unseen.length === 1 ? 'it' : 'them'}.`)
+  if (missing.length > 0) sentences.push(`Not restored: ${formatList(missing)}.`)
+  else if (unseen.length === 0) sentences.push('Everything that was running before is running again.')
+  return sentences
 }

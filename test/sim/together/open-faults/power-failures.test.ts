@@ -68,6 +68,8 @@ describe('the return from a power failure', () => {
       ],
     })
     expect(diary.join('\n')).toMatch(/pve2 and pve3 are off.*store-corrupt.*has resumed.*power-mains-back/s)
+    expect(diary.join('\n')).toMatch(/power-outage-over: .*did not see pve2 and pve3 running/)
+    expect(diary.join('\n')).not.toMatch(/running before is running again|No node was shut down/)
     expect(stillDown, FIXED).toEqual(['pve2', 'pve3', 'postgres', 'wiki', 'minecraft'])
   })
 })
