@@ -14,7 +14,8 @@ export function demandSafe(night: UpdateNight, { id, host, work }: UpdateAction)
   const { nodes, guests, tasks, qdevice, cephFlags } = night.proxmox.cluster
   assert.equal(run.lastAction?.id, id, 'an action is not on disk')
   assert(run.paused === undefined, 'a paused update acts')
-  assert.equal(sim.policy.mode, 'act', 'a dry run acts')
+  // A person may order a load test in dry-run, because it only keeps the CPUs busy.
+  assert(sim.policy.mode === 'act' || work.do === 'load', 'a dry run acts')
   assert(!sim.world.upses.some((ups) => readUps(sim.world, ups).onBattery), 'the update acts on battery')
   if (work.do === 'stop-guest') {
     assert(!guests.some((guest) => guest.id === work.guest && guest.addresses.includes(OWN_ADDRESS)), 'it stops itself')
