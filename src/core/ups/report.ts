@@ -135,7 +135,10 @@ function describeRestoration(outage: PowerOutage, hostSummaries: readonly string
   const sentences: string[] = []
   if (hostSummaries.length > 0) sentences.push(`${hostSummaries.join('; ')}.`)
   else if (unseen.length === 0) sentences.push('No node was shut down.')
-  if (unseen.length > 0) sentences.push(`The watchdog did not see ${formatList(unseen)} running, and has not started ${unseen.length === 1 ? 'it' : 'them'}.`)
+  if (unseen.length > 0)
+    sentences.push(
+      `The watchdog did not see ${formatList(unseen)} running, and has not started ${unseen.length === 1 ? 'it' : 'them'}.`,
+    )
   if (missing.length > 0) sentences.push(`Not restored: ${formatList(missing)}.`)
   else if (unseen.length === 0) sentences.push('Everything that was running before is running again.')
   return sentences

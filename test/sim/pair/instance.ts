@@ -19,9 +19,9 @@ import type { Site } from './site.ts'
 
 type Process = ReturnType<Machine['process']>
 
-const TIMEOUT_MS = 2_000
+export const TIMEOUT_MS = 2_000
 const DEVICE_MS = 200
-const NO_ANSWER = failure('timeout', 'No answer.')
+export const NO_ANSWER = failure('timeout', 'No answer.')
 
 /** One watchdog, with the real engine and election running on a simulated machine, disk and network. */
 export class Instance {

@@ -26,6 +26,7 @@ import type { DeviceErrorCode, DeviceOutcome, OutletReading, PowerDevice } from 
 import type { Probe } from '../../../src/ports/probe.ts'
 import type { NodeAccess } from '../../../src/ports/write-access.ts'
 import type { EtcdModel } from '../pair/etcd-model.ts'
+import { TIMEOUT_MS as ETCD_TIMEOUT_MS, NO_ANSWER } from '../pair/instance.ts'
 import type { Machine } from '../pair/machine.ts'
 import { type Home, macOf, STRIP } from './layout.ts'
 import type { Site } from './site.ts'
@@ -99,7 +100,8 @@ export class Wires {
   }
 
   /** The members of etcd run outside the cluster. */
-  etcd<T>(call: (etcd: EtcdModel) => T): Promise<T> {
+  etcd<T>(call: (etcd: EtcdModel) => T): Promise<T | typeof NO_ANSWER> {
+    if (this.#site.etcd.isDown) return this.clock.arrive(ETCD_TIMEOUT_MS, () => NO_ANSWER)
     return this.#read(() => call(this.#site.etcd))
   }
 
