@@ -9,7 +9,7 @@ import { isKeptOffOnRequest } from '../power/outlets.ts'
 import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
 import { findDrain } from '../queries/active-update.ts'
 import type { PowerOperation, PowerRequest } from '../state/features/power.ts'
-import { getClusterFeeds } from '../state/initial.ts'
+import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { listOperations, listRequests } from '../state/rows.ts'
 import type { LiveHostState } from '../state/types.ts'
@@ -141,6 +141,8 @@ function describeRecovery(
     return { doing: `Waiting for it to boot${suffix}`, due: toExpectedEvent('back', record.bootGraceUntil, now) }
   }
   const codes = [...new Set(liveHost.refusals.map(({ code }) => code))]
+  // An instance that is not the leader evaluates no guards.
+  if (getRoundState(state).pair?.role === 'detached') codes.push('not-leader')
   if (codes.includes('self-reset')) return { doing: 'Waiting for its hardware timer to reset it, and for it to boot' }
   const persistentCodes = record?.lockout === undefined ? codes.filter(isLastingGuard) : ['cycle-limit' as const]
   if (persistentCodes.join() === 'dry-run')

@@ -40,8 +40,6 @@ export class Chronicle {
   readonly resetInMorning = new Set<string>()
   /** The times at which an episode began or ended, or the owner got up. */
   readonly episodeTimesMs: number[] = []
-  /** The nodes of which one boot was made to hang. */
-  readonly hungBoots = new Set<string>()
   /** The nodes whose outlets the owner has turned off. */
   readonly switchedOff = new Set<string>()
   /** The nodes that an update has rebooted, until they are up again. */

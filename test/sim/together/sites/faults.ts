@@ -43,7 +43,6 @@ export class Faults {
       case 'board fails':
         return this.#act({ kind: 'break-boot', host, bootCount: DEAD_BOARD_BOOTS })
       case 'boot hangs':
-        this.#chronicle.hungBoots.add(host)
         return this.#act({ kind: 'break-boot', host, bootCount: 1 })
       case 'guest crashes':
         return this.#failGuest({ kind: 'guest-stop', guest: subject }, forMs)

@@ -391,4 +391,22 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [7, 'hang', 'pve1'],
     ],
   },
+  'no power cycle is announced while no instance can lead': {
+    site: { watchdog: 'pair' },
+    episodes: [
+      [0, 'etcd fails', '', 8],
+      [3, 'hang', 'pve2'],
+    ],
+  },
+  'a spare that hangs is recovered, although it draws only 6 W': {
+    site: { spare: 'yes', watts: '0.5 and 6' },
+    episodes: [[0, 'hang', 'pve3']],
+  },
+  'a node that draws 8 W when off is recovered if it hangs in its boot after a power failure': {
+    site: { upses: 'one', watts: '8 and 45' },
+    episodes: [
+      [0, 'boot hangs', 'pve2'],
+      [0, 'blackout', '', 10],
+    ],
+  },
 }

@@ -127,7 +127,6 @@ export class WorldJudge implements Observer {
     const ownNode = cluster.nodes.find(({ name }) => watchdogs.every(({ guest }) => guest?.node === name))
     const ownAbsence = chronicle.absenceOf(ownNode)
     const others = cluster.nodes.filter(({ name }) => name !== subject)
-    const absence = chronicle.absenceOf([...cluster.nodes, ...cluster.guests].find(({ name }) => name === subject))
     const all: Record<Circumstance, boolean> = {
       'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
       'no outlets': this.#spec.outlets === 'none',
@@ -136,11 +135,8 @@ export class WorldJudge implements Observer {
       'router is a guest': this.#spec.router === 'guest',
       'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
       'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
-      'stopped by its owner': absence?.by === 'owner',
       'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
       'cables swapped': this.#spec.mapping === 'swapped',
-      spare: this.#spec.spare === 'yes' && subject === cluster.nodes.at(-1)?.name,
-      'more than 5 W when off': world.hosts.some(({ watts }) => watts.standby > 5),
       'Ceph error': cluster.cephFault !== undefined,
       'router down': !network.isRouting,
       'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
@@ -150,7 +146,6 @@ export class WorldJudge implements Observer {
       'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
       'only its power devices in reach': network.isSwitchDown,
       'several subnets': this.#spec.subnets !== undefined,
-      'boot hung': chronicle.hungBoots.has(subject),
       'firmware stays off':
         this.#spec.firmware === 'stays off' &&
         world.hosts.some(({ name, state }) => state === 'standby' && world.cuts.some(({ host }) => host === name)),

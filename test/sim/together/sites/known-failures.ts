@@ -11,12 +11,6 @@ export type KnownFailure = {
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
-    title: 'a spare that hangs is taken for one that is off, although its meter shows its usual draw',
-    story: { site: { spare: 'yes', watts: '0.5 and 6' }, episodes: [[0, 'hang', 'pve3']] },
-    matches: (finding) =>
-      (['not recovered', 'not reported', 'blocked in silence'] as const).some((kind) => is(finding, kind, 'spare')),
-  },
-  {
     title: 'a hung node is not recovered while the router’s node stays down, although its peers report it lost',
     story: {
       site: { nodes: '5', router: 'guest' },
@@ -26,20 +20,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       ],
     },
     matches: (finding) => is(finding, 'not recovered', 'router down', 'router on another node'),
-  },
-  {
-    title:
-      'a node that draws more than 5 W when off is left to its owner if it hangs in its boot after a power failure',
-    story: {
-      site: { upses: 'one', watts: '8 and 45' },
-      episodes: [
-        [0, 'boot hangs', 'pve2'],
-        [0, 'blackout', '', 10],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'not recovered', 'more than 5 W when off', 'boot hung') ||
-      is(finding, 'not restored', 'more than 5 W when off', 'other node failed', 'no way to tell'),
   },
   {
     title: 'without outlets, nothing warns that Wake-on-LAN cannot reach nodes behind a router that is their own guest',

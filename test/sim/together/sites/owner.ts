@@ -144,7 +144,6 @@ export class Owner {
     chronicle.maintenanceUntilMs.set(host, Number.POSITIVE_INFINITY)
     await this.#site.sleep(DRAIN_MS)
     if (doesBootHang) {
-      chronicle.hungBoots.add(host)
       this.#act('fault', { kind: 'break-boot', host, bootCount: 1 })
     }
     this.#act('owner', { kind: 'reboot', host })

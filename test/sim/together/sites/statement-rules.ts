@@ -31,6 +31,7 @@ export class StatementRules {
   readonly #nodesOf = new Map<Guest, Set<string>>()
   /** The latest fault of each guest and node, with the node on which it began. */
   readonly #outages = new Map<string, { readonly fromMs: number; readonly node: string; untilMs: number }>()
+  #etcdUpAtMs = 0
 
   constructor(site: Site, chronicle: Chronicle, report: Report) {
     this.#site = site
@@ -39,6 +40,7 @@ export class StatementRules {
   }
 
   inspect(): void {
+    if (!this.#site.etcd.isDown) this.#etcdUpAtMs = this.#site.time.nowMs
     const { cluster, time } = this.#site
     for (const subject of [...cluster.nodes, ...cluster.guests]) {
       const { name } = subject
@@ -79,6 +81,8 @@ export class StatementRules {
       }
     }
     if (present.includes('Everything that was running before is running again')) this.#checkAllClear(asOfMs)
+    if (present.includes('A power cycle is about to begin') && this.#etcdUpAtMs < asOfMs - LAG_MS)
+      this.#report('untrue', 'site', '"A power cycle is about to begin", but no instance could lead without etcd')
     if (alert.status === 'resolved' && endsMs !== undefined) this.#checkEndTime(alert, asOfMs)
   }
 
