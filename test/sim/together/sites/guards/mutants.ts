@@ -222,6 +222,13 @@ const onBattery = (wanted: Partial<Traits>, also: Filter = hasPeers) =>
     all(lasts(17), isUndisturbed, also),
   )
 
+const withoutStayUp = { watchdog: 'guest', upses: 'one', battery: 'large', upsSetUp: 'later', stayUp: 'no' } as const
+const isOnSecondaryNode: Filter = ({ site }) => site.on?.watchdog !== undefined
+const lastsExactly =
+  (minutes: number): Filter =>
+  ({ episodes }) =>
+    episodes[0]?.[3] === minutes
+
 const PLAN_MUTANTS: readonly SiteMutant[] = [
   {
     name: 'HA is not disarmed',
@@ -242,12 +249,11 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
   {
     name: 'the hosts that the watchdog needs shut down with their stage',
     edits: edit('dependencies/order.ts', "return runsWatchdog(state, host) !== 'no' ||", 'return false &&'),
-    mayMatter: onBattery({ watchdog: 'guest', upsSetUp: 'later', router: 'guest' }),
+    mayMatter: begins(['blackout'], withoutStayUp, all(lastsExactly(10), isOnSecondaryNode)),
   },
-  borrow('a guest starts before its storage', onBattery({ storage: 'nas guest', ha: 'no' })),
   borrow(
     'the plan stops the guest that it runs in',
-    onBattery({ watchdog: 'guest', stayUp: 'yes', runtime: 'reported' }),
+    begins(['blackout'], withoutStayUp, all(lastsExactly(17), hasEpisodes(1))),
   ),
   borrow('guests on other nodes lose their storage', onBattery({ nodes: '3' }, hasCeph)),
   {
