@@ -94,7 +94,7 @@ about('the plan', () => {
     site.restart()
     expectPlanToEndWithoutPve3(site)
     expect(site.has('power-node-shutting-down', 'pve3')).toBe(false)
-    expect(findSentence(site, 'power-outage-over')).toContain('Everything that was running before is running again.')
+    expect(findSentence(site, 'power-outage-over')).toContain('The watchdog did not see pve3 running')
   })
 
   story('does not start a host whose owner shut it down just before the power failure', () => {
