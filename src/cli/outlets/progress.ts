@@ -90,7 +90,7 @@ export class SwitchProgress {
 
   /** Processes an event, and returns true if it belongs to the request and should be printed. */
   handleEvent(event: Event): boolean {
-    // What the cluster's checks find about the host is not a step of the request.
+    // The findings of the cluster's checks are not steps of the request.
     if (event.code === 'trouble-observed' || event.code === 'trouble-over') return false
     if (
       event.code === 'cycle-planned' &&

@@ -46,7 +46,7 @@ const STEP_DEFINITIONS: Readonly<
   thresholds: ['Thresholds', setUpThresholds],
 }
 
-/** What `--remove` does in each step that accepts it. These steps also accept `--replace`. */
+/** The action of `--remove` in each step that accepts it. These steps also accept `--replace`. */
 const REMOVERS: Readonly<Partial<Record<SetupStep | 'act', (session: SetupSession, name: string) => void>>> = {
   proxmox: removeNode,
   notifications: removeChannel,

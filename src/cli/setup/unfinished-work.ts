@@ -10,7 +10,7 @@ import { loadStoredState } from '../stored-state.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import type { SetupSession } from './session.ts'
 
-/** What the changes take out of the configuration. An outlet counts as removed if its host no longer has it. */
+/** The entries that the changes take out of the configuration. An outlet counts as removed if its host no longer has it. */
 type Removed = {
   readonly devices: readonly string[]
   readonly outlets: readonly string[]

@@ -19,7 +19,7 @@ export function findReferenceCarrier(state: State): HostPolicy | undefined {
     : undefined
 }
 
-/** What still replies after a host has failed. `peers` is true if nodes with quorum report that they have lost it. */
+/** The targets that still reply after a host has failed. `peers` is true if nodes with quorum report that they have lost it. */
 export type Survivors = {
   readonly peers: boolean
   readonly host: (host: HostPolicy) => boolean

@@ -9,7 +9,7 @@ const NUT_TIMEOUT_MS = 5_000
 
 export type DeviceModel = { readonly model?: string; readonly firmware?: string; readonly transport?: string }
 
-/** What a device's driver read. None of it has been anonymized yet. */
+/** The readings of a device's driver. They have not been anonymized yet. */
 export type QueryOutcome = DeviceModel & {
   readonly result: RecordedResult
   readonly deviceId?: string

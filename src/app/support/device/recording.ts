@@ -47,7 +47,7 @@ const upsSchema = z.strictObject({
   inputVolts: z.number().optional(),
 })
 
-/** What the driver made of the answers. A replay must come to the same result. */
+/** The result that the driver read from the answers. A replay must come to the same result. */
 const resultSchema = z.union([
   z.strictObject({ outlets: z.array(outletSchema) }),
   z.strictObject({ ups: upsSchema }),

@@ -7,7 +7,7 @@ import { buildMetricSamples, hasTrustedView, nodeResolutionMessage } from '../fr
 import { hasJustBooted, plannedAbsenceReason, plannedQdeviceOutageReason } from '../nodes/planned-downtime.ts'
 
 const CLUSTER_SUBJECT = ''
-/** Of two readings that are this close, neither is taken to be the newer one. */
+/** Two readings that are this close count as simultaneous. */
 const SAME_POLL_MS = 3 * SECOND
 
 /** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */

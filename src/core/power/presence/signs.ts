@@ -21,7 +21,7 @@ import { MAX_STOP_DURATION_MS } from './stops.ts'
  */
 export const METER_SETTLE_MS = 5 * 60_000
 
-/** What the signs of one host are read from. */
+/** The data from which the signs of one host are read. */
 export type Observation = {
   readonly state: State
   readonly host: HostPolicy
