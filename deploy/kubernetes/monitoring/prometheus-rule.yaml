@@ -151,6 +151,15 @@ spec:
             summary: HA would be unable to restart {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} if its node failed
             description: If a guest’s node failed, HA would be unable to restart the guest elsewhere, for example because it has a local disk. Run proxmox-watchdog what-if to see what else a failure would affect.
             runbook_url: docs/runbook.md#pvehaunrecoverable
+        - alert: PvePrivilegeLost
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePrivilegeLost"})
+          for: 6m
+          labels:
+            severity: warning
+          annotations:
+            summary: The API token for cluster {{ $labels.cluster }} has lost a privilege
+            description: The API token no longer has an optional privilege that it used to have, for example after an upgrade of Proxmox VE. The alert includes the command to grant it. Run the command from the alert as root on a node.
+            runbook_url: docs/runbook.md#pveprivilegelost
         - alert: PveNodeJoined
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeJoined"})
           for: 15m

@@ -2,6 +2,7 @@ import type { Configuration } from '../../config/configuration.ts'
 import { toCheckSettings } from '../../config/thresholds.ts'
 import { listActiveHolds } from '../../core/actions/holds.ts'
 import { listSettingOwners } from '../../core/actions/shared-settings.ts'
+import { listOptionalFeatures } from '../../core/audit/access/features.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { AuditFinding } from '../../core/audit/types.ts'
 import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
@@ -230,6 +231,9 @@ export class ClusterService {
             getPolicyIndex(state().policy).host(this.findHostName(cluster, node) ?? '')?.mayBeOff === true,
           ignoresJournals: this.#clusters.some(
             ({ settings, features }) => settings.cluster === cluster && !features.includes('journals'),
+          ),
+          optionalFeatures: listOptionalFeatures(
+            this.#clusters.find(({ settings }) => settings.cluster === cluster)?.features ?? [],
           ),
           removedDisks: this.#configuration.proxmox.find((entry) => entry.cluster === cluster)?.removedDisks,
           journalErrors: this.#reboots?.journalErrors(cluster),

@@ -372,3 +372,20 @@ test('a recorded journal is read with its cursors', async () => {
   expect(recordedText('healthy/nodes_pve1_journal_lastentries_5')).toContain(part.ok && part.value.lines[0])
   expect(each.servers[0]?.violations).toEqual([])
 })
+
+test('the command that grants privileges keeps read access, and does not pass Sys.Console on to the nodes', async () => {
+  const { watch } = await healthy()
+  const needs = [
+    { path: '/vms', anyOf: ['VM.GuestAgent.Audit'], below: true },
+    { path: '/vms', anyOf: ['VM.Replicate'], below: true },
+    { path: '/', anyOf: ['Sys.Console'], below: false },
+  ]
+  const grantees = "--users watchdog@pve --tokens 'watchdog@pve!eyes'"
+  expect(watch.checkSource?.grantCommand(needs).split('`')[1]?.split('; ')).toEqual([
+    'pveum role add ProxmoxWatchdogVMReplicate --privs VM.Replicate',
+    `pveum acl modify /vms ${grantees} --roles PVEAuditor,ProxmoxWatchdogVMReplicate`,
+    'pveum role add ProxmoxWatchdogSysConsole --privs Sys.Console',
+    `pveum acl modify / ${grantees} --roles PVEAuditor`,
+    `pveum acl modify / ${grantees} --roles ProxmoxWatchdogSysConsole --propagate 0`,
+  ])
+})

@@ -282,13 +282,15 @@ async function refreshInTurn(pollers: readonly EndpointPoller[], sections: reado
 function formatGrantInstructions(auth: ProxmoxAuth, privileges: readonly RequiredPrivilege[]): string {
   const subjectFlags =
     auth.kind === 'token' ? `--users ${auth.id.split('!')[0]} --tokens '${auth.id}'` : `--users ${auth.username}`
-  const commands = privileges.flatMap(({ path, anyOf: [privilege = ''] }) => {
-    if (privilege.endsWith('.Audit')) return [`pveum acl modify ${path} ${subjectFlags} --roles PVEAuditor`]
-    const role = `ProxmoxWatchdog${privilege.replaceAll('.', '')}`
-    return [
-      `pveum role add ${role} --privs ${privilege}`,
-      `pveum acl modify ${path} ${subjectFlags} --roles PVEAuditor,${role}`,
-    ]
+  const toRole = (privilege: string) => `ProxmoxWatchdog${privilege.replaceAll('.', '')}`
+  const commands = [...Map.groupBy(privileges, ({ path }) => path)].flatMap(([path, needs]) => {
+    const names = [...new Set(needs.map(({ anyOf: [privilege = ''] }) => privilege))]
+    const extras = names.filter((name) => !name.endsWith('.Audit'))
+    const grant = (roles: readonly string[]) => `pveum acl modify ${path} ${subjectFlags} --roles ${roles.join(',')}`
+    const roleCommands = extras.map((name) => `pveum role add ${toRole(name)} --privs ${name}`)
+    if (path !== '/' || extras.length === 0) return [...roleCommands, grant(['PVEAuditor', ...extras.map(toRole)])]
+    // A privilege for the cluster itself must not reach the nodes, where Sys.Console would open a shell.
+    return [...roleCommands, grant(['PVEAuditor']), `${grant(extras.map(toRole))} --propagate 0`]
   })
   return `Run this as root on a node: \`${[...new Set(commands)].join('; ')}\`.`
 }

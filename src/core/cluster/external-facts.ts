@@ -3,6 +3,7 @@ import type { RebootVerdict } from '../reboots/types.ts'
 import type { Instant } from '../time.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import type { ClusterHost } from './host-matching.ts'
+import type { Feature } from './sections.ts'
 import type { BackupServerFacts } from './server-storages.ts'
 import type { ApiFailure } from './types.ts'
 
@@ -50,6 +51,8 @@ export type ExternalFacts = {
   readonly watchedSince?: Instant
   /** True if `journals` is turned off in the configuration. */
   readonly ignoresJournals?: boolean
+  /** The enabled features that stay quiet if the token lacks their privileges. */
+  readonly optionalFeatures?: readonly Feature[]
   /** The serial numbers of the disks that the owner has removed on purpose. */
   readonly removedDisks?: readonly string[]
   /** The error for each node whose journal cannot be followed. */

@@ -18,6 +18,9 @@ export type RequiredPrivilege = {
   readonly until?: number
 }
 
+/** Something that the watchdog does through the API, and the privileges that it needs for that. */
+export type Feature = { readonly means: string; readonly needs: readonly RequiredPrivilege[] }
+
 const CLUSTER_AUDIT: RequiredPrivilege = { path: '/', anyOf: ['Sys.Audit'], below: false }
 const NODE_AUDIT: RequiredPrivilege = { path: '/nodes', anyOf: ['Sys.Audit'], below: true }
 const GUEST_AUDIT: RequiredPrivilege = { path: '/vms', anyOf: ['VM.Audit'], below: true }

@@ -1,5 +1,5 @@
 import { CHECKS, collectDeclarations } from '../../checks/catalog.ts'
-import { type RequiredPrivilege, SECTION_TABLE } from '../../cluster/sections.ts'
+import { type Feature, type RequiredPrivilege, SECTION_TABLE } from '../../cluster/sections.ts'
 
 /** The features that use the Proxmox API. The configuration determines which of them are enabled. */
 export const PROXMOX_FEATURES = [
@@ -17,8 +17,6 @@ export const PROXMOX_FEATURES = [
   'host-updates',
 ] as const
 export type ProxmoxFeature = (typeof PROXMOX_FEATURES)[number]
-
-type Feature = { readonly means: string; readonly needs: readonly RequiredPrivilege[] }
 
 /**
  * The privileges that each feature needs. They are taken from the `permissions` of each API call in Proxmox VE 7.4, 8.4
@@ -130,4 +128,23 @@ function listCheckPrivileges(): readonly RequiredPrivilege[] {
   const readings = [...Object.values(SECTION_TABLE), ...collectDeclarations(CHECKS.cluster, (check) => check.readings)]
   const needs = readings.flatMap((reading) => reading.requiredPrivileges)
   return [...new Map(needs.map((need) => [`${need.path} ${need.anyOf} ${need.from} ${need.until}`, need])).values()]
+}
+
+/** Bridges and mapped devices are hidden without these privileges, but no request fails. */
+const FAILOVER_DETAILS: Feature = {
+  means: 'bridges and mapped devices, used to predict whether HA can restart a guest',
+  needs: [
+    { path: '/', anyOf: ['SDN.Audit'], below: false },
+    { path: '/', anyOf: ['Mapping.Audit'], below: false, from: 8 },
+  ],
+}
+
+/** Returns the enabled features whose privileges no check demands. A check reports it if its own request is refused. */
+export function listOptionalFeatures(enabled: readonly ProxmoxFeature[]): readonly Feature[] {
+  const setsCephFlags = enabled.includes('power') || enabled.includes('host-updates')
+  return [
+    ...enabled.filter((name) => name !== 'views' && name !== 'journals').map((name) => FEATURES[name]),
+    ...(setsCephFlags ? [FEATURES['ceph-flags']] : []),
+    FAILOVER_DETAILS,
+  ]
 }

@@ -1,3 +1,4 @@
+import { getGrantedPrivileges } from '../../cluster/granted-privileges.ts'
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
 import { getRequiredPrivileges, type ProxmoxFeature } from './features.ts'
 
@@ -46,14 +47,6 @@ export function hasPrivilegesOnGuest(
 function pathsToCheck({ path, below }: RequiredPrivilege, permissions: Permissions): readonly string[] {
   const subpaths = below ? Object.keys(permissions).filter((candidate) => candidate.startsWith(`${path}/`)) : []
   return [path, ...subpaths.sort()]
-}
-
-function getGrantedPrivileges(path: string, permissions: Permissions): readonly string[] {
-  for (let currentPath = path; ; currentPath = currentPath.slice(0, currentPath.lastIndexOf('/')) || '/') {
-    const granted = permissions[currentPath]
-    if (granted !== undefined) return granted
-    if (currentPath === '/') return []
-  }
 }
 
 /** The privileges that allow changing the cluster, reading secrets, or granting further privileges. */
