@@ -593,6 +593,34 @@ paths:
             application/json:
               schema: { description: the current state in the format that `plan FILE` reads; it contains no secrets }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/support:
+    get:
+      tags: [ support ]
+      operationId: support
+      description: |-
+        Builds the file that the `support` command writes.
+
+        Available only on the Unix socket.
+      parameters:
+        - name: periodMs
+          in: query
+          required: false
+          description: how far back the file goes
+          schema: { default: 86400000, type: number, exclusiveMinimum: 0 }
+        - name: journals
+          in: query
+          required: false
+          description: whether to add the nodes’ journals
+          schema:
+            type: string
+            enum: [ "true", "false" ]
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema: {}
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/openapi.json:
     get:
       tags: [ openapi.json ]

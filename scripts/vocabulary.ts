@@ -1,6 +1,6 @@
 // Collects the words of the daemon's own messages. A support file keeps these words and replaces all others.
 
-import { globSync, readFileSync } from 'node:fs'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
@@ -12,7 +12,7 @@ const COMMENT_OR_IMPORT = /^\s*(?:\/\/|\/?\*|import |\} from )/
 const ALERT_NAME = /^\s*((?:[A-Z][a-z]+){2,}):/
 const WORD_OR_FILE_NAME = /\b[a-z]+(?:[.-][a-z]+)*\.[a-z]+\b|\b[a-z]+\b|\b(?:ipv[46]|sha256|x509|i6300esb)\b/g
 
-export function generateVocabulary(): Record<string, string> {
+function generateVocabulary(): string {
   const words = new Set<string>()
   for (const path of globSync(SOURCES, { cwd: ROOT }).filter((path) => !EXCLUDED.test(path))) {
     for (const line of readFileSync(ROOT + path, 'utf8').split('\n')) {
@@ -21,8 +21,9 @@ export function generateVocabulary(): Record<string, string> {
       for (const [word] of text.matchAll(WORD_OR_FILE_NAME)) words.add(word)
     }
   }
-  const header = '// `npm run generate` writes this file from the messages in the source code. Do not edit it.'
-  return { [OUTPUT]: `${header}\n\nexport const VOCABULARY = \`\n${[...words].sort().join('\n')}\n\`\n` }
+  const header =
+    '// `bin/node scripts/vocabulary.ts` writes this file from the messages in the source code. Do not edit it.'
+  return `${header}\n\nexport const VOCABULARY = \`\n${[...words].sort().join('\n')}\n\`\n`
 }
 
 /** Returns the text inside the string literals of one line, without the expressions of templates. */
@@ -41,3 +42,5 @@ function extractStrings(line: string): string {
   }
   return text
 }
+
+writeFileSync(ROOT + OUTPUT, generateVocabulary())

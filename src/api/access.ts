@@ -22,6 +22,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   // These routes are socket-only, because a backup writes a file to any path that the caller chooses.
   backup: { requiredAccess: 'socket' },
   export: { requiredAccess: 'socket' },
+  support: { requiredAccess: 'socket' },
   // The number of open event streams is limited, so this route is reserved for the CLI. The web page has its own
   // stream.
   stream: { requiredAccess: 'socket' },

@@ -13,6 +13,8 @@ import type { UpsUnit } from './ups.ts'
  * any version. The browser also loads this file, so schemas must be imported as types only.
  */
 export const PAGE_PATHS = {
+  /** Returns the support file of the problem of `?alert=ID`, as a download. It needs the operator role. */
+  support: '/api/v1/page/support',
   /**
    * Returns an `OverviewUpdate` with the full overview, or with the changes since `?after=VERSION`. The page polls this
    * route.
@@ -194,6 +196,8 @@ export type TimelineRow = StatusMessage & {
   readonly at: string
   /** The earlier rows that this one replaces, oldest first. The page shows them on request. */
   readonly folded?: readonly TimelineRow[]
+  /** What a cut, shutdown or start rested on. */
+  readonly basis?: readonly string[]
 }
 
 /** The history of a problem. Its `tone`, `title` and `lines` are shown if the overview no longer lists it. */

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { DAY_MS } from '../core/time.ts'
 import { ALERT_ROUTES } from './alerts.ts'
 import { AUDIT_ROUTES } from './audit.ts'
 import { BACKUP_ROUTES } from './backups.ts'
@@ -37,6 +38,11 @@ const backupResponse = z.object({ file: z.string() })
 const exportResponse = z
   .unknown()
   .describe('the current state in the format that `plan FILE` reads; it contains no secrets')
+
+export const supportQuery = z.object({
+  periodMs: z.coerce.number().positive().default(DAY_MS).describe('how far back the file goes'),
+  journals: z.enum(['true', 'false']).optional().describe('whether to add the nodes’ journals'),
+})
 
 /** All routes of the API. The server, the command-line client and the OpenAPI document are derived from this table. */
 export const ROUTES = {
@@ -121,6 +127,14 @@ export const ROUTES = {
     on: 'socket',
     description: 'Exports the current state as input for the `plan` command.',
     response: exportResponse,
+  },
+  support: {
+    method: 'GET',
+    path: '/api/v1/support',
+    on: 'socket',
+    description: 'Builds the file that the `support` command writes.',
+    query: supportQuery,
+    response: z.unknown(),
   },
   openApi: {
     method: 'GET',

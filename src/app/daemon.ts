@@ -31,6 +31,7 @@ import type {
   ProbeStats,
   ReloadResult,
   StoredEvent,
+  SupportRequest,
   WhatIfRequest,
 } from '../ports/daemon.ts'
 import type { GuestOrders } from '../ports/guest-orders.ts'
@@ -53,6 +54,7 @@ import { NameService } from './name-service.ts'
 import { OptionalServices } from './optional-services.ts'
 import type { PairService } from './pair/pair-service.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
+import type { Recorder } from './support/recorder.ts'
 
 export type DaemonDeps = {
   readonly info: DaemonInfo
@@ -61,6 +63,8 @@ export type DaemonDeps = {
   readonly breadcrumbs: BreadcrumbFolder
   readonly components: DaemonComponents
   readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
+  /** Receives the decisions and messages, for support files. */
+  readonly recorder?: Recorder
   /** The class for multi-instance operation, which is imported only if `pair` is configured. */
   readonly PairService?: typeof PairService
   /** Reads the configuration again. Returns the new components, or the reason why the configuration was rejected. */
@@ -155,6 +159,7 @@ export class RunningDaemon implements Daemon {
       updates: () => this.#services.updates,
       state: initialState(journal.load(), components.policy, clock.now()),
       onEvent: (event) => this.#publish(event),
+      onDecided: (state, input, now, events) => deps.recorder?.recordDecision(state, input, now, events),
       onInboxItems: (incoming, committed) => {
         if (this.#alertService !== undefined) this.#alertService.handleCoreAlerts(incoming, committed)
         else void this.loaded.then(() => this.#alerts.handleCoreAlerts(incoming, committed))
@@ -278,6 +283,7 @@ export class RunningDaemon implements Daemon {
       state: () => this.#engine.state,
       health: () => ({ missedProbeRounds: this.#probeRounds.health().skippedRounds, storeOk: this.#engine.storeOk }),
       senders,
+      recorder: this.#deps.recorder,
       lacksAddress: this.#names.lacksAddress,
       shouldRemind: (incident) => this.#pairService?.shouldRemind(incident) ?? true,
       site: () => ({
@@ -325,6 +331,7 @@ export class RunningDaemon implements Daemon {
     this.archive.save()
     // Alerting stops last, so that events from the shutdown itself can still be delivered.
     await this.#alerts.stop(signal)
+    await this.#deps.recorder?.flush()
     this.#names.uninstall()
   }
 
@@ -538,6 +545,13 @@ export class RunningDaemon implements Daemon {
 
   exportState(): unknown {
     return toExportedSnapshot(this.#engine.state, this.now())
+  }
+
+  async supportFile(request: SupportRequest): Promise<Uint8Array> {
+    await this.loaded
+    await this.#deps.recorder?.flush()
+    const { gatherSupportFile } = await import('./support/gather.ts')
+    return gatherSupportFile(this, this.#configuration, this.#deps.store.journalTails, request)
   }
 
   subscribe(listener: (event: Event) => void): () => void {

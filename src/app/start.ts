@@ -13,6 +13,7 @@ import type { StoreFailure } from '../store/failure.ts'
 import { acquireLock, type StateLock } from '../store/lock.ts'
 import { openOffline } from '../store/offline.ts'
 import { openStore } from '../store/open.ts'
+import { RecordingFolder } from '../store/recordings.ts'
 import { stateFilePath } from '../store/state-directory.ts'
 import type { Store } from '../store/store.ts'
 import { createUnavailableStore } from '../store/unavailable.ts'
@@ -24,6 +25,7 @@ import { type ReloadedConfiguration, summarizeProblems } from './configuration/r
 import { type ReloadedComponents, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
+import { Recorder } from './support/recorder.ts'
 import { SystemClock } from './system-clock.ts'
 
 export type StartOptions = {
@@ -220,6 +222,10 @@ async function createDaemon(
     store,
     breadcrumbs,
     nodeAccess: options.nodeAccess,
+    recorder: new Recorder({
+      folder: new RecordingFolder(configuration.stateDirectory),
+      warn: (sentence) => options.log.warn(sentence),
+    }),
     components: await createComponents(configuration, clock),
     PairService: configuration.pair && (await import('./pair/pair-service.ts')).PairService,
     reloadComponents: async (signal) => rebuildComponents(await reloadConfiguration(signal), changes, clock),

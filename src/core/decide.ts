@@ -16,6 +16,7 @@ import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
 import { expireRequests } from './power/requests.ts'
 import { recordAbsences } from './recovery/absences.ts'
+import { recordBasis } from './recovery/basis.ts'
 import { recordClusterViews } from './recovery/cluster-views.ts'
 import { recoverHosts } from './recovery/recover.ts'
 import { handleLateBreadcrumbs, prepareToStop, resumeAfterRestart } from './restart.ts'
@@ -54,6 +55,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
     arbitratePowerRequests(draft)
   }
   advanceOperations(draft, state.operations)
+  recordBasis(draft)
   updateBuiltInAlerts(draft, state, input)
   return draft.toDecision()
 }

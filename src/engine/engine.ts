@@ -44,6 +44,8 @@ export type EngineDeps = {
   readonly state: State
   /** Called for each event after the engine has tried to store it, whether or not the write succeeded. */
   readonly onEvent: (event: Event) => void
+  /** Called with the arguments and events of each decision, after its effects have started. It must not throw. */
+  readonly onDecided?: (state: State, input: Input, now: Instant, events: readonly Event[]) => void
   /**
    * Called with new alerts after the engine has tried to store them in the inbox. If the write failed, `committed` is
    * false, and the alerts are passed again once they have been stored. The callback must not throw.
@@ -190,6 +192,7 @@ export class Engine {
     const [now, updateStep] = [clock.now(), updates?.()?.step]
     const decision =
       leadership?.decide(this.state, input, now, updateStep) ?? decide(this.state, input, now, updateStep)
+    const stateBefore = this.state
     const previous = this.#stateKeeper.isFlushed
     const { outcome, incoming } = this.#stateKeeper.applyDecision(decision)
     // A command that postpones a shutdown cannot be saved to the reserve file. The postponement is stored in the power
@@ -204,6 +207,7 @@ export class Engine {
     for (const effect of decision.effects)
       this.#runEffect(isNotStored ? withNotStoredWarning(effect) : effect, outcome.ok)
     this.#wakeTimer.set(decision.wakeAt)
+    this.#deps.onDecided?.(stateBefore, input, now, decision.events)
     if (incoming.length > 0) this.#deps.onInboxItems?.(incoming, outcome.ok)
     if (outcome.ok && previous) return
     if (outcome.ok) this.#recordStoreHealth(true, 'The state database is writable again.')

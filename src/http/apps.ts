@@ -15,6 +15,7 @@ import { addGuestOrderRoutes } from './routes/guest-orders.ts'
 import { addGuestWatchdogRoutes } from './routes/guest-watchdogs.ts'
 import { addNodeWatchdogRoutes } from './routes/node-watchdogs.ts'
 import { addPatchingControlRoutes, addPatchingReadRoutes } from './routes/patching.ts'
+import { addSupportRoute } from './routes/support.ts'
 import { addUpdateControlRoutes, addUpdateReadRoutes } from './routes/updates.ts'
 import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
 import { addWhatIfRoutes } from './routes/what-if.ts'
@@ -131,6 +132,7 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
   )
   app.get(ROUTES.stream.path, ({ req, env }) => stream(req.raw, env))
   app.get(ROUTES.export.path, (context) => context.json(daemon.exportState()))
+  addSupportRoute(app, daemon)
   if (daemon.pair !== undefined) restrictRoutesToLeader(app, daemon.pair)
   addWriteRoutes(app, daemon)
   addAlertWriteRoutes(app, daemon)

@@ -96,6 +96,8 @@ export interface Daemon {
   backup(file: string): Promise<BackupOutcome>
   /** Exports the current state, without secrets, in the format that the `plan FILE` command reads. */
   exportState(): unknown
+  /** Builds a support file as JSON, in which names and addresses are replaced. */
+  supportFile?(request: SupportRequest): Promise<Uint8Array>
   /**
    * Calls `listener` for each new event, after attempting to write the event to the database. The listener is called
    * even if the write fails. Returns a function that unsubscribes.
@@ -108,6 +110,9 @@ export interface Daemon {
  * changes.
  */
 export type WhatIfRequest = { readonly host?: string; readonly fresh: boolean }
+
+/** The period of a support file, in Unix milliseconds. */
+export type SupportRequest = { readonly sinceMs: number; readonly untilMs: number; readonly withJournals?: boolean }
 
 export type DaemonInfo = {
   readonly version: string

@@ -7,6 +7,7 @@ export const CAPPED = [
   'src/app/daemon.test.ts',
   'src/app/images/image-service.test.ts',
   'src/app/node-package/settings-file.test.ts',
+  'src/app/support/recorder.test.ts',
   'src/clients/images/check.test.ts',
   'src/clients/images/files/find.test.ts',
   'src/clients/netconsole/sink.test.ts',

@@ -13,6 +13,8 @@ import type { WebhookAuth } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
+import { withRecording } from '../support/record-messages.ts'
+import type { Recorder } from '../support/recorder.ts'
 import { type Channels, createChannels } from './create-channels.ts'
 import { collectHealthFacts } from './health-facts.ts'
 import { localTimeZone, minuteOfDay } from './local-time.ts'
@@ -24,6 +26,8 @@ export type AlertServiceDeps = {
   readonly store: AlertStore
   readonly configuration: AlertingConfiguration
   readonly senders: AlertSenders
+  /** Receives the messages that are sent, for support files. */
+  readonly recorder?: Recorder
   /** The base URL of the status page, which notifications link to. */
   readonly pageUrl?: string
   readonly shouldRemind?: AlertPathDeps['shouldRemind']
@@ -106,7 +110,7 @@ export class AlertService {
       heartbeatsOut: () => this.#outgoingHeartbeats.status(),
       onObservation: (observation) => this.#handleObservation(observation),
       log,
-      ...buildDeliverySettings(configuration, senders, deps.pageUrl),
+      ...buildDeliverySettings(configuration, this.#withRecording(senders), deps.pageUrl),
     })
   }
 
@@ -127,9 +131,16 @@ export class AlertService {
     if (getDrillSettings(this.#configuration) === undefined) this.#drillsEnabledAtMs = this.#deps.clock.now().wallMs
     this.#configuration = configuration
     this.#webhookAuth = createWebhookAuth(configuration)
-    this.path.reconfigure(buildDeliverySettings(configuration, senders, pageUrl))
+    this.path.reconfigure(buildDeliverySettings(configuration, this.#withRecording(senders), pageUrl))
     this.#incomingHeartbeats.reconfigure(listExpectedHeartbeats(configuration))
     this.#outgoingHeartbeats.reconfigure(senders.heartbeats)
+  }
+
+  #withRecording(senders: AlertSenders): AlertSenders {
+    const { recorder, clock } = this.#deps
+    if (recorder === undefined) return senders
+    const notifiers = senders.channels.notifiers.map((notifier) => withRecording(notifier, recorder, clock))
+    return { ...senders, channels: { ...senders.channels, notifiers } }
   }
 
   getWebhookAuth(): WebhookAuth {

@@ -1,12 +1,29 @@
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import type { Cli } from '../cli.ts'
+import type { NightOptions } from '../support-night.ts'
+
+const EXAMPLES = `
+Examples:
+  proxmox-watchdog support night.json --since 24h
+  proxmox-watchdog support strip.json --device strip`
 
 export function supportCommand(cli: Cli): Command {
+  const device = new Option(
+    '--device <name>',
+    'instead, record what this power device or UPS answers, without switching anything',
+  ).conflicts(['since', 'journals'])
   return new Command('support')
-    .description('write a file for a bug report, without secrets or names; nothing is sent anywhere')
+    .description('report a bad night or a device in one file, without secrets or names; nothing is sent anywhere')
     .argument('<file>', 'the file to create')
-    .requiredOption('--device <name>', 'record what this power device or UPS answers, without switching anything')
-    .action(async (file: string, options: { readonly device: string }) => {
+    .option('--since <duration>', 'how far back the file goes (default: 24h)')
+    .option('--journals', 'add the last lines of the nodes’ journals, which may contain names')
+    .addOption(device)
+    .addHelpText('after', EXAMPLES)
+    .action(async (file: string, options: NightOptions & { readonly device?: string }) => {
+      if (options.device === undefined) {
+        const { reportNight } = await import('../support-night.ts')
+        return cli.setExitStatus(await reportNight(cli, file, options))
+      }
       const { reportDevice } = await import('../support-device.ts')
       cli.setExitStatus(await reportDevice(cli, file, options.device))
     })

@@ -1,4 +1,4 @@
-// `npm run generate` writes this file from the messages in the source code. Do not edit it.
+// `bin/node scripts/vocabulary.ts` writes this file from the messages in the source code. Do not edit it.
 
 export const VOCABULARY = `
 a
@@ -108,6 +108,7 @@ an
 and
 anew
 annotations
+announced
 annually
 another
 ansible
@@ -133,6 +134,7 @@ application
 applied
 applies
 apply
+applysubjectchanges
 appversion
 apr
 april
@@ -142,7 +144,7 @@ ara
 arch
 are
 arg
-args
+arguments
 arm
 armed
 arming
@@ -198,6 +200,7 @@ avril
 awaited
 awake
 away
+awk
 aza
 b
 back
@@ -244,6 +247,7 @@ before
 before-pair.sqlite
 began
 begin
+beginning
 begins
 begun
 behalf
@@ -381,6 +385,7 @@ channels
 character
 characters
 charge
+charged
 chargepercent
 charset
 chart
@@ -475,6 +480,7 @@ computersystem.reset
 computing
 condition
 conditions
+conf
 config
 config.json
 configuration
@@ -906,12 +912,14 @@ examples
 exceed
 exceeds
 except
+exchanges
 exclude
 excluded
 excluded.value
 excludes
 excluding
 exclusive
+excuse
 exec
 executed
 exempt
@@ -1089,6 +1097,7 @@ function
 further
 future
 g
+gap
 gaps
 garbage
 gate
@@ -1100,6 +1109,7 @@ gen
 generated
 generatorurl
 generic
+gentler
 get
 getaddrinfo
 getchanneldeliverystate
@@ -1117,6 +1127,7 @@ gives
 giving
 global
 globalknownhostsfile
+gn
 go
 goal
 goes
@@ -1300,6 +1311,7 @@ identified
 identifies
 identify
 identifying
+identities
 identitiesonly
 identity
 identityagent
@@ -1436,11 +1448,13 @@ isbodysent
 iscsi
 isdisabled
 isfinished
+isguess
 isgueststartblocked
 ishidden
 isknown
 iso
 isolated
+ispartial
 ispatching
 ispauserequested
 ispeerlost
@@ -1468,6 +1482,7 @@ journal
 journalctl
 journals
 json
+jsonl.gz
 juil
 juin
 jul
@@ -1495,7 +1510,6 @@ kernel
 kernels
 kes
 key
-keyfile
 keys
 kib
 kill
@@ -1637,6 +1651,7 @@ load.on.delay
 loadavg
 loaded
 loader
+loadtested
 local
 localhost
 locally
@@ -1862,7 +1877,9 @@ nearly
 necessary
 need
 needed
+needless
 needs
+negative
 neither
 nested
 net
@@ -1954,6 +1971,7 @@ nvme
 o
 ob
 object
+objected
 observation
 observed
 observer
@@ -1961,6 +1979,7 @@ observing
 obstacle
 occurred
 occurrence
+oci
 oct
 octet
 october
@@ -2379,6 +2398,7 @@ putrecord
 pve
 pve-cluster.service
 pveapitoken
+pveapiunreadable
 pveauditor
 pveauthcookie
 pvebackupfailed
@@ -2546,6 +2566,8 @@ reconfigure
 reconnect
 record
 recorded
+recording
+recordings
 records
 recover
 recovered
@@ -2797,6 +2819,7 @@ saturday
 save
 saved
 savestate
+saw
 sawsilence
 say
 says
@@ -3084,6 +3107,7 @@ subject
 subjectkind
 submitted
 subnet
+subnets
 subscription
 subteam
 succeeded
@@ -3195,6 +3219,7 @@ things
 thinmetadatafull
 third
 this
+those
 though
 thread
 three
@@ -3324,6 +3349,7 @@ undefined
 undelivered
 under
 underscores
+understand
 undervoltage
 undetermined
 undo

@@ -129,9 +129,9 @@ export function listGuestEvents(daemon: Daemon, id: string, events: readonly Sto
   })
 }
 
-export function toTimelineRow({ at, severity, sentence }: StoredEvent): TimelineRow {
+export function toTimelineRow({ at, severity, sentence, facts }: StoredEvent): TimelineRow {
   const tone = severity === 'warning' || severity === 'critical' ? severity : 'unknown'
-  return { at: toIsoTimestamp(at.wallMs), tone, sentence }
+  return { at: toIsoTimestamp(at.wallMs), tone, sentence, basis: facts?.basis }
 }
 
 /**

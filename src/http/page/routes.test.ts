@@ -79,3 +79,12 @@ test('only an operator gets a preview, and only of a valid action', async () => 
   const endless = '{"order":"switch","goal":"off","target":"pve1","reason":"x"}'
   for (const body of ['', 'null', '[]', '{"order":"backup"}', endless]) expect(await status(operator, body)).toBe(400)
 })
+
+test('only an operator may download a support file', async () => {
+  const [viewer, operator] = (['viewer', 'operator'] as const).map((role) => {
+    const added = addToken(served.directory, { name: role, role })
+    return { authorization: `Bearer ${added.ok && added.token}` }
+  })
+  const status = async (headers = {}) => (await ask(`${PAGE_PATHS.support}?alert=999`, { headers })).status
+  expect([await status(), await status(viewer), await status(operator)]).toEqual([401, 403, 404])
+})

@@ -5,9 +5,11 @@ import { z } from 'zod'
 import { GRAPH_RANGES, PAGE_PATHS } from '../../api/page.ts'
 import { describeUnknownHost } from '../../core/format.ts'
 import { findHostPolicy } from '../../core/power/arbiter.ts'
+import { HOUR_MS } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { getVisitor } from '../access/visitor.ts'
 import { errorResponse, parseJsonBody } from '../responses.ts'
+import { supportFileResponse } from '../routes/support.ts'
 import { streamEvents } from '../server-sent-events.ts'
 import { MAX_PAGE_STREAMS, OverviewFeed } from './feed.ts'
 import { buildGuestList, findGuests, loadGuestDetails } from './guests.ts'
@@ -82,6 +84,20 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
       : compressedJsonResponse(context, report)
   })
 
+  app.get(PAGE_PATHS.support, async (context) => {
+    const { callerName, mayAct } = getVisitor(context)
+    if (!mayAct) {
+      const code = callerName === undefined ? 'unauthorized' : 'forbidden'
+      return errorResponse(context, code, 'Log in as an operator to download a support file.')
+    }
+    const { alert = '' } = context.req.query()
+    const report = /^\d{1,15}$/.test(alert) ? await loadProblemReport(daemon, Number(alert)) : undefined
+    if (report === undefined) return errorResponse(context, 'not-found', `There is no alert ${alert}.`)
+    const endMs = report.ended ?? daemon.now().wallMs
+    const startMs = Math.min(endMs, ...report.timeline.map(({ at }) => Date.parse(at)))
+    context.header('content-disposition', `attachment; filename="proxmox-watchdog-support-${alert}.json"`)
+    return supportFileResponse(context, daemon, { sinceMs: startMs - HOUR_MS, untilMs: endMs + HOUR_MS })
+  })
   app.get(PAGE_PATHS.plan, async (context) => {
     if (daemon.state().policy.ups === undefined) return errorResponse(context, 'not-found', 'No UPS is configured.')
     const result = await forecast()

@@ -1,8 +1,10 @@
 import { useState } from 'preact/hooks'
 import { type Overview, PAGE_PATHS, type ProblemReport } from '../../api/page.ts'
+import { formatClockTime } from '../../api/text/format.ts'
 import { wrapCommandsInBackticks } from '../../core/problems/format.ts'
-import { encodedPath } from '../data/api-client.ts'
+import { encodedPath, toRelativeUrl } from '../data/api-client.ts'
 import { formatApproximateAge, isStale } from '../data/live.ts'
+import { session } from '../data/session.ts'
 import { Headline } from '../frame/headline.tsx'
 import { SubjectLink } from '../overview/problems.tsx'
 import { Card } from '../parts/card.tsx'
@@ -31,6 +33,7 @@ export function ProblemScreen({ id, overview }: { id: string; overview: Overview
                 <SentenceTimeline rows={report.timeline.map(stripProbeDetails)} />
               </Card>
               <div class="stack">
+                <ActionBasis timeline={report.timeline} />
                 {report.guests.length > 0 && (
                   <Card title="Its guests now">
                     <GuestTable guests={report.guests} showCluster={overview.clusters.length > 1} />
@@ -43,6 +46,7 @@ export function ProblemScreen({ id, overview }: { id: string; overview: Overview
                       <AlertLine key={alert.id} alert={alert} overview={overview} />
                     ))}
                   </ul>
+                  {session.value?.mayAct && <SupportDownload id={id} />}
                 </Card>
               </div>
             </div>
@@ -74,6 +78,42 @@ function ProblemHeadline({ id, report, overview }: { id: number; report: Problem
         )}
       </Headline>
     </div>
+  )
+}
+
+/** Lists what each cut, shutdown and start rested on. If there are several, each opens on a click. */
+function ActionBasis({ timeline }: Pick<ProblemReport, 'timeline'>) {
+  const actions = timeline.filter(({ basis }) => basis !== undefined).map(stripProbeDetails)
+  if (actions.length === 0) return null
+  return (
+    <Card title="The evidence for each action">
+      <ul class="items">
+        {actions.map(({ at, sentence, basis = [] }, index) => (
+          <li key={at + sentence}>
+            <details open={index === 0}>
+              <summary>
+                {formatClockTime(at)} {sentence}
+              </summary>
+              <SentenceList sentences={basis} />
+            </details>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  )
+}
+
+function SupportDownload({ id }: { id: string }) {
+  return (
+    <p>
+      <a href={toRelativeUrl(PAGE_PATHS.support + encodedPath`?alert=${id}`)} download>
+        Download a support file
+      </a>{' '}
+      <span class="dim">
+        for a bug report. It holds the version, the configuration, and the events, messages and decisions around this
+        problem. It has no secrets or journals, and names and addresses are replaced.
+      </span>
+    </p>
   )
 }
 

@@ -6,6 +6,7 @@ import { createComponents, type DaemonComponents } from '../../../src/app/assemb
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { RunningDaemon } from '../../../src/app/daemon.ts'
 import { PairService } from '../../../src/app/pair/pair-service.ts'
+import type { Recorder } from '../../../src/app/support/recorder.ts'
 import type { Configuration } from '../../../src/config/configuration.ts'
 import { isGuestServing } from '../../../src/lab/world/cluster/serving.ts'
 import type { Guest } from '../../../src/lab/world/index.ts'
@@ -34,6 +35,8 @@ export class Watchdog {
   sections: object = {}
   /** While this is set, an error in the log is no fault. */
   isDiskFull = false
+  /** Unset by default, because a recorder writes its files in real time. */
+  createRecorder?: (stateDirectory: string) => Recorder
   /** The time at which the running process started. */
   startedAtMs = 0
   readonly machine: Machine
@@ -166,6 +169,7 @@ export class Watchdog {
       store: opened.store,
       breadcrumbs: openBreadcrumbFolder(stateDirectory),
       nodeAccess: wires.ssh(),
+      recorder: this.createRecorder?.(stateDirectory),
       PairService,
       components: await this.#assemble(wires),
       reloadComponents: async () => ({

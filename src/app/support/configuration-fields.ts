@@ -1,0 +1,55 @@
+import { isRecord } from '../../core/json.ts'
+import { REGISTRIES } from '../registry.ts'
+
+/** The settings whose text is exported, with names and addresses replaced. */
+const TEXT_SETTINGS: ReadonlySet<string> = new Set(
+  `address cluster device drain endpoint host hosts kind label localDisks mode name node onBatteryWhen onHungReboot
+  onWedged outlet protocol proves runsIn server severity shedTags shutdownBy startBy transport twoNodes units
+  unmovableGuests ups url whenAlone`.split(/\s+/),
+)
+/** The settings that name one of the drivers. */
+const DRIVER_SETTINGS: ReadonlySet<string> = new Set(['driver', 'type'])
+const DRIVER_NAMES: ReadonlySet<string> = new Set(Object.values(REGISTRIES).flatMap(Object.keys))
+/** The numbers that are exported. Any other number may identify an account, as a chat ID does. */
+const NUMBER_SETTINGS = /(?:Ms|Bytes|Percent|Watts|Threshold)$|^max[A-Z]|^(?:port|count|witnesses|warning|critical)$/
+/** Nothing inside these is exported, because they hold credentials or values under keys that the owner chose. */
+const PRIVATE_SECTIONS: ReadonlySet<string> = new Set(['headers', 'options', 'env', 'labels', 'oidc', 'tls'])
+
+const HIDDEN = '(set)'
+
+/**
+ * Yields the configuration as JSON. A setting that is not allowed above is shown as `(set)`, so the value of a new
+ * setting is never exported by accident.
+ */
+export function* writeConfiguration(value: unknown, replace: (text: string) => string, key = ''): Generator<string> {
+  if (PRIVATE_SECTIONS.has(key)) yield JSON.stringify(HIDDEN)
+  else if (Array.isArray(value)) {
+    yield '['
+    for (const [index, item] of value.entries()) {
+      if (index > 0) yield ','
+      yield* writeConfiguration(item, replace, key)
+    }
+    yield ']'
+  } else if (isSection(value)) {
+    yield '{'
+    const settings = Object.entries(value).filter(([, setting]) => setting !== undefined)
+    for (const [index, [name, setting]] of settings.entries()) {
+      const isOwnKey = /^[a-z]+$/i.test(name) && name.split(/(?=[A-Z])/).every((word) => replace(word) === word)
+      yield `${index > 0 ? ',' : ''}${JSON.stringify(isOwnKey ? name : replace(name))}:`
+      yield* writeConfiguration(setting, replace, name)
+    }
+    yield '}'
+  } else yield JSON.stringify(selectValue(value, key, replace))
+}
+
+/** A secret is an instance of a class, so it is never taken for a section. */
+function isSection(value: unknown): value is Record<string, unknown> {
+  return isRecord(value) && Object.getPrototypeOf(value) === Object.prototype
+}
+
+function selectValue(value: unknown, key: string, replace: (text: string) => string): unknown {
+  if (typeof value === 'boolean' || (typeof value === 'number' && NUMBER_SETTINGS.test(key))) return value
+  if (typeof value !== 'string') return HIDDEN
+  if (DRIVER_SETTINGS.has(key) && DRIVER_NAMES.has(value)) return value
+  return TEXT_SETTINGS.has(key) ? replace(value) : HIDDEN
+}

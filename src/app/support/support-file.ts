@@ -1,0 +1,191 @@
+import { setImmediate } from 'node:timers/promises'
+import type { Configuration } from '../../config/configuration.ts'
+import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import type { State } from '../../core/state/types.ts'
+import { type AnyRule, keep, type Rule, type StringRule, text, writeAllowed } from '../../core/support/field-rules.ts'
+import { type NameKind, Pseudonyms } from '../../core/support/pseudonyms.ts'
+import { type Outcome, SUPPORT_FORMAT_NAME, SUPPORT_FORMAT_VERSION } from '../../core/support/recorded-decision.ts'
+import { chooseInputFields, EVENT_FACTS, STATE_FIELDS } from '../../core/support/state-fields.ts'
+import type { Instant } from '../../core/time.ts'
+import type { StoredEvent, SupportRequest } from '../../ports/daemon.ts'
+import type { Recording, RecordingFolder } from '../../store/recordings.ts'
+import { VERSION } from '../../version.ts'
+import { writeConfiguration } from './configuration-fields.ts'
+import type { RecordedMessage } from './recorder.ts'
+
+export type Journal = { readonly node: string; readonly lines: readonly string[] }
+
+/** What a support file is made from. The optional parts are unavailable while the watchdog is stopped. */
+export type SupportSources = {
+  readonly recordings: Pick<RecordingFolder, 'list' | 'read'>
+  /** The events of the requested period, oldest first. */
+  readonly events: readonly StoredEvent[]
+  readonly configuration?: Configuration
+  readonly current?: { readonly at: Instant; readonly state: State }
+  readonly clusters?: readonly ClusterModel[]
+  readonly journals?: readonly Journal[]
+}
+
+const MB = 1_000_000
+/** The shares of the sections add up to less than the 25 MB that GitHub accepts as an attachment. */
+export const MAX_SECTION_BYTES = {
+  decisions: 14 * MB,
+  current: 2 * MB,
+  configuration: 3 * MB,
+  events: 3 * MB,
+  messages: MB,
+  journals: MB,
+}
+export const MAX_SUPPORT_EVENTS = 10_000
+/** After this many pieces of JSON, which take a few milliseconds, timers and sockets get a turn. */
+const PIECES_PER_SLICE = 2_000
+
+type Section = keyof typeof MAX_SECTION_BYTES
+
+const OUTCOME_FIELDS: Rule<Outcome> = { ...text('host', 'sentence'), code: 'keep', guards: 'code' }
+const DECISION_FIELDS = { at: 'keep', outcomes: OUTCOME_FIELDS, input: chooseInputFields, state: STATE_FIELDS }
+const EVENT_FIELDS: Rule<StoredEvent> = {
+  ...keep('id', 'code', 'severity', 'at'),
+  ...text('host', 'device', 'outlet', 'operation', 'guest', 'sentence'),
+  guards: 'code',
+  facts: EVENT_FACTS,
+}
+const MESSAGE_FIELDS: Rule<RecordedMessage> = {
+  ...keep('atMs', 'isEdit'),
+  ...text('channel', 'title', 'lines'),
+  result: 'code',
+}
+
+/**
+ * Builds a support file, as JSON. It works in short slices, so that it never holds up a running watchdog. What does not
+ * fit is counted in `leftOut`: refusals before actions, and older entries before newer ones.
+ */
+export async function buildSupportFile(sources: SupportSources, request: SupportRequest): Promise<Buffer> {
+  const { sinceMs, untilMs } = request
+  const recordings = (await sources.recordings.list()).filter(({ wallMs }) => wallMs >= sinceMs && wallMs <= untilMs)
+  const { action = [], refusal = [], message = [] } = Object.groupBy(recordings, ({ kind }) => kind)
+  const writer = new SectionWriter()
+  await writer.registerNames(sources)
+  // A damaged or deleted recording is counted as left out.
+  const writeRecording = (rule: AnyRule) => async (recording: Recording) => {
+    const value = await sources.recordings.read(recording).catch(() => undefined)
+    if (value === undefined) return undefined
+    await writer.registerNamesIn(value, rule)
+    return writer.write(value, rule)
+  }
+  const byNumber = (a: Recording, b: Recording) => a.number - b.number
+  // Decisions come first, because they may register the names of hosts and guests that have since been removed.
+  await writer.addSection('decisions', [...action, ...refusal], writeRecording(DECISION_FIELDS), byNumber)
+  await writer.addSection('current', toList(sources.current), (current) => writer.write(current, DECISION_FIELDS))
+  await writer.addSection('configuration', toList(sources.configuration), (configuration) =>
+    writeConfiguration(configuration, (value) => writer.pseudonyms.replace(value)),
+  )
+  const byId = (a: StoredEvent, b: StoredEvent) => a.id - b.id
+  await writer.addSection('events', sources.events.toReversed(), (event) => writer.write(event, EVENT_FIELDS), byId)
+  await writer.addSection('messages', message, writeRecording(MESSAGE_FIELDS), byNumber)
+  await writer.addSection('journals', sources.journals ?? [], (journal) =>
+    writeAllowed(journal, text('node', 'lines'), (line) => writer.pseudonyms.replaceKnown(line)),
+  )
+  return writer.finish({
+    format: SUPPORT_FORMAT_NAME,
+    version: SUPPORT_FORMAT_VERSION,
+    watchdogVersion: VERSION,
+    nodeVersion: process.version,
+    sinceMs,
+    untilMs,
+  })
+}
+
+const toList = <T>(value: T | undefined): T[] => (value === undefined ? [] : [value])
+
+class SectionWriter {
+  readonly pseudonyms = new Pseudonyms()
+  readonly #chunks: Buffer[] = []
+  readonly #leftOut: Partial<Record<Section, number>> = {}
+  #pieceCount = 0
+
+  async registerNames({ current, configuration, clusters = [] }: SupportSources): Promise<void> {
+    await this.registerNamesIn(current, DECISION_FIELDS)
+    const register = (kind: NameKind, items: readonly { readonly name: string }[] = []) =>
+      this.pseudonyms.register(
+        kind,
+        items.map(({ name }) => name),
+      )
+    register('host', configuration?.hosts)
+    register('device', configuration?.powerDevices)
+    register('channel', [...(configuration?.alerting.channels ?? []), ...(configuration?.alerting.heartbeats ?? [])])
+    for (const { guests } of clusters) register('guest', guests)
+  }
+
+  /** Registers the names in a value, so that they are recognized in every sentence that is written afterwards. */
+  async registerNamesIn(value: unknown, rule: AnyRule): Promise<void> {
+    const names = new Map<NameKind, Set<string>>([['host', new Set()]])
+    const collect = (name: string, kind: StringRule) => {
+      if (kind === 'subnet') this.pseudonyms.replaceSubnet(name)
+      else if (kind !== 'text' && kind !== 'code') names.set(kind, (names.get(kind) ?? new Set<string>()).add(name))
+      return ''
+    }
+    for (const _ of writeAllowed(value, rule, collect)) if (this.#isSliceOver()) await setImmediate()
+    for (const [kind, found] of names) {
+      this.pseudonyms.register(kind, found)
+      await setImmediate()
+    }
+  }
+
+  write(value: unknown, rule: AnyRule): Iterable<string> {
+    return writeAllowed(value, rule, (original, kind) =>
+      kind === 'subnet' ? this.pseudonyms.replaceSubnet(original) : this.pseudonyms.replace(original),
+    )
+  }
+
+  /** Adds a list with one item on each line. It takes `items` until its share is full, and sorts them by `compare`. */
+  async addSection<Item>(
+    section: Section,
+    items: readonly Item[],
+    write: (item: Item) => Iterable<string> | Promise<Iterable<string> | undefined>,
+    compare: (a: Item, b: Item) => number = () => 0,
+  ): Promise<void> {
+    const written: { item: Item; json: Buffer }[] = []
+    let freeBytes = MAX_SECTION_BYTES[section]
+    for (const item of items) {
+      const pieces = await write(item)
+      if (pieces === undefined) continue
+      const json = await this.#join(pieces, freeBytes)
+      if (json === undefined) break
+      written.push({ item, json })
+      freeBytes -= json.length
+    }
+    if (written.length < items.length) this.#leftOut[section] = items.length - written.length
+    this.#chunks.push(Buffer.from(`,\n"${section}":[`))
+    for (const [index, { json }] of written.sort((a, b) => compare(a.item, b.item)).entries())
+      this.#chunks.push(Buffer.from(index === 0 ? '\n' : ',\n'), json)
+    this.#chunks.push(Buffer.from(']'))
+  }
+
+  finish(header: object): Buffer {
+    const start = JSON.stringify({ ...header, leftOut: this.#leftOut, keptNames: this.pseudonyms.keptNames })
+    return Buffer.concat([Buffer.from(start.slice(0, -1)), ...this.#chunks, Buffer.from('}\n')])
+  }
+
+  /** Returns undefined if the pieces are larger than `maxBytes`. */
+  async #join(pieces: Iterable<string>, maxBytes: number): Promise<Buffer | undefined> {
+    const slices: Buffer[] = []
+    let slice = ''
+    let bytes = 0
+    for (const piece of pieces) {
+      slice += piece
+      bytes += Buffer.byteLength(piece)
+      if (bytes > maxBytes) return undefined
+      if (!this.#isSliceOver()) continue
+      slices.push(Buffer.from(slice))
+      slice = ''
+      await setImmediate()
+    }
+    return Buffer.concat([...slices, Buffer.from(slice)])
+  }
+
+  #isSliceOver(): boolean {
+    this.#pieceCount += 1
+    return this.#pieceCount % PIECES_PER_SLICE === 0
+  }
+}

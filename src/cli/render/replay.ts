@@ -1,0 +1,46 @@
+import type { SupportFile } from '../../api/support-file.ts'
+import { formatLocalTime } from '../../api/text/format.ts'
+import { formatCount } from '../../core/format.ts'
+import { wrap } from '../../core/layout.ts'
+import type { Outcome } from '../../core/support/recorded-decision.ts'
+import type { ReplayedDecision } from '../../core/support/replay.ts'
+import { VERSION } from '../../version.ts'
+import type { Canvas } from '../text/canvas.ts'
+import { sanitizeLine } from '../text/paint.ts'
+
+const LABEL_WIDTH = 8
+
+/** Renders the decisions of a support file, with both results wherever the current code decides differently. */
+export function renderReplay(file: SupportFile, decisions: readonly ReplayedDecision[], canvas: Canvas): string {
+  const title = `Recorded by version ${sanitizeLine(file.watchdogVersion)}, replayed with version ${VERSION}`
+  return [
+    canvas.paint('bold', title),
+    '',
+    ...decisions.flatMap((decision) => renderDecision(decision, canvas)),
+    summarize(decisions),
+  ].join('\n')
+}
+
+function renderDecision({ at, recorded, replayed, isSame, error }: ReplayedDecision, canvas: Canvas): string[] {
+  const line = (label: string, text: string) =>
+    wrap(`  ${label}`.padEnd(LABEL_WIDTH) + sanitizeLine(text), canvas.columns, ' '.repeat(LABEL_WIDTH))
+  const list = (label: string, outcomes: readonly Outcome[]) =>
+    outcomes.map(({ code, guards = [], sentence }) =>
+      line(label, `${code}${guards.length > 0 ? ` (${guards.join(', ')})` : ''}: ${sentence}`),
+    )
+  const time = formatLocalTime(new Date(at.wallMs).toISOString())
+  if (isSame) return [`${time}  ${canvas.paint('green', 'same')}`, ...list('', recorded), '']
+  const nothing = error === undefined ? 'No action and no new refusal.' : `The replay failed: ${error}`
+  return [
+    `${time}  ${canvas.paint('red', 'different')}`,
+    ...list('then', recorded),
+    ...(replayed.length > 0 ? list('now', replayed) : [line('now', nothing)]),
+    '',
+  ]
+}
+
+function summarize(decisions: readonly ReplayedDecision[]): string {
+  if (decisions.length === 0) return 'The file holds no decision to cut, shut down, start or refuse.'
+  const differences = decisions.filter(({ isSame }) => !isSame).length
+  return `${formatCount(decisions.length, 'decision')} replayed: ${differences === 0 ? 'none' : differences} would now be different.`
+}

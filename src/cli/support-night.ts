@@ -1,0 +1,100 @@
+import { join } from 'node:path'
+import { SOCKET_NAME } from '../api/socket-name.ts'
+import { parseSupportFile, type SupportFile } from '../api/support-file.ts'
+import { buildSupportFile, MAX_SUPPORT_EVENTS } from '../app/support/support-file.ts'
+import { formatCount, formatList } from '../core/format.ts'
+import { openOffline } from '../store/offline.ts'
+import { RecordingFolder } from '../store/recordings.ts'
+import { parseDurationOption } from './arguments.ts'
+import { type Cli, fail } from './cli.ts'
+import { Client, type Reply, resolveStateDirectory } from './client.ts'
+import { loadCliConfiguration } from './configuration.ts'
+import type { ExitStatus } from './exit-codes.ts'
+import { writeNewFile } from './write-new-file.ts'
+
+export type NightOptions = { readonly since?: string; readonly journals?: boolean }
+
+const DEFAULT_PERIOD = '24h'
+/** The watchdog builds the file in short slices, which takes a while for thousands of hosts. */
+const BUILD_TIMEOUT_MS = 5 * 60_000
+
+/** Writes the support file of the recent past, and says what it holds. */
+export async function reportNight(cli: Cli, path: string, options: NightOptions): Promise<ExitStatus> {
+  const { since = DEFAULT_PERIOD, journals = false } = options
+  const period = await parseDurationOption('--since', since)
+  if (!period.ok) return fail(cli, period)
+  const found = await resolveStateDirectory(cli)
+  if (!found.ok) return fail(cli, found)
+  const query = { periodMs: String(period.ms), journals: String(journals) }
+  const client = new Client(join(found.directory, SOCKET_NAME))
+  let reply: Reply<unknown> = await client.call('support', { query, timeoutMs: BUILD_TIMEOUT_MS })
+  if (!reply.ok && reply.exit === 'unavailable') reply = (await buildOffline(cli, found.directory, period.ms)) ?? reply
+  if (!reply.ok) return fail(cli, reply)
+  const parsed = parseSupportFile(reply.value)
+  if (!parsed.ok) return fail(cli, { exit: 'no', sentence: parsed.sentence })
+  const written = writeNewFile(path, formatSupportFile(reply.value as object), 0o644)
+  if (!written.ok) return fail(cli, written)
+  cli.terminal.out(
+    [`Wrote ${path}, which covers the last ${since}.`, ...describeFile(parsed.file, journals)].join('\n'),
+  )
+  return 'ok'
+}
+
+/** Returns undefined if the state cannot be opened, as when a watchdog is running after all. */
+async function buildOffline(cli: Cli, directory: string, periodMs: number): Promise<Reply<unknown> | undefined> {
+  const opened = openOffline(directory)
+  if (!opened.ok) return undefined
+  const untilMs = Date.now()
+  const sinceMs = untilMs - periodMs
+  const history = opened.state.events({ sinceWallMs: sinceMs, limit: MAX_SUPPORT_EVENTS })
+  opened.state.close()
+  if (!history.ok) return { ok: false, exit: 'no', sentence: history.sentence }
+  const loaded = loadCliConfiguration(cli)
+  const sources = {
+    recordings: new RecordingFolder(directory),
+    events: history.events.toReversed(),
+    configuration: loaded.ok ? loaded.configuration : undefined,
+  }
+  cli.terminal.err('The watchdog is not running, so the file has no current state and no journals.')
+  try {
+    return { ok: true, value: JSON.parse(String(await buildSupportFile(sources, { sinceMs, untilMs }))) }
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
+    return { ok: false, exit: 'noPermission', sentence: `Could not read the recordings in ${directory}: use sudo.` }
+  }
+}
+
+/** Puts each event, message and decision on a line of its own, so that the owner can read and search the file. */
+export function formatSupportFile(file: object): string {
+  const formatValue = (value: unknown) =>
+    Array.isArray(value) ? `[${value.map((item) => `\n${JSON.stringify(item)}`).join(',')}]` : JSON.stringify(value)
+  const fields = Object.entries(file).map(([key, value]) => `"${key}":${formatValue(value)}`)
+  return `{${fields.join(',\n')}}\n`
+}
+
+function describeFile(file: SupportFile, wantsJournals: boolean): string[] {
+  const contents = [
+    `the version (${file.watchdogVersion})`,
+    ...(file.configuration.length > 0 ? ['the configuration'] : []),
+    ...(file.current.length > 0 ? ['the current state'] : []),
+    formatCount(file.events.length, 'event'),
+    formatCount(file.messages.length, 'message'),
+    `the state at ${formatCount(file.decisions.length, 'decision')} about power`,
+  ]
+  const leftOut = Object.entries(file.leftOut).map(([section, count]) => `${section} (${count})`)
+  return [
+    `It holds ${formatList(contents)}.`,
+    leftOut.length > 0 && `Left out because they were too large or unreadable: ${leftOut.join(', ')}.`,
+    file.events.length === MAX_SUPPORT_EVENTS && 'Older events of the period did not fit.',
+    'It has no secrets. Names, addresses, serial numbers and URLs are replaced.',
+    file.keptNames.length > 0 && `These names are ordinary words, and were kept: ${file.keptNames.join(', ')}.`,
+    describeJournals(file, wantsJournals),
+    'Nothing was sent anywhere. Attach the file to your report.',
+  ].filter((line) => line !== false)
+}
+
+function describeJournals({ journals }: SupportFile, wantsJournals: boolean): string {
+  if (journals.length > 0)
+    return `It also holds ${formatCount(journals.length, 'journal')}, in which only known names and addresses are replaced. Read them before you post the file.`
+  return wantsJournals ? 'No journals were available.' : 'The nodes’ journals are left out; --journals adds them.'
+}

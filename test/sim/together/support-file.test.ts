@@ -1,0 +1,76 @@
+import { assert, expect, test } from 'vitest'
+import { parseSupportFile } from '../../../src/api/support-file.ts'
+import { Recorder } from '../../../src/app/support/recorder.ts'
+import { replayDecision } from '../../../src/core/support/replay.ts'
+import { RecordingFolder } from '../../../src/store/recordings.ts'
+import { openSite } from './open-faults/known-failure.ts'
+import type { Site } from './site.ts'
+import type { SiteSpec } from './sites/traits.ts'
+
+async function openRecordedSite(spec: SiteSpec) {
+  return openSite(spec, ({ watchdogs }) => {
+    for (const watchdog of watchdogs)
+      watchdog.createRecorder = (directory) =>
+        new Recorder({ folder: new RecordingFolder(directory), warn: assert.fail })
+  })
+}
+
+async function exportNight(site: Site) {
+  const leader = site.watchdogs.find(({ daemon }) => daemon?.state().liveRound.now?.pair?.role !== 'follower')?.daemon
+  assert(leader !== undefined)
+  const text = String(await leader.supportFile({ sinceMs: 0, untilMs: leader.now().wallMs }))
+  const parsed = parseSupportFile(JSON.parse(text))
+  assert(parsed.ok)
+  const { nodes, guests } = site.cluster
+  const names = [...nodes, ...guests].map(({ name }) => name).filter((name) => !parsed.file.keptNames.includes(name))
+  const leaks = [...names, ...nodes.map(({ address }) => address)].filter((name) => text.includes(name))
+  const decisions = parsed.file.decisions.map(replayDecision)
+  const events = leader.events({ limit: 1000 })
+  return {
+    file: parsed.file,
+    leaks,
+    codes: decisions.flatMap(({ replayed }) => replayed.map(({ code }) => code)),
+    differences: decisions.filter(({ isSame }) => !isSame),
+    basisOf: (code: string) => events.find((event) => event.code === code)?.facts?.basis,
+  }
+}
+
+test.each<SiteSpec>([{ ha: 'yes', router: 'guest' }, { watchdog: 'pair' }])(
+  'a power cycle on the site %j keeps its evidence, and is replayed from a file without names',
+  async (spec) => {
+    const { site, wait, cuts } = await openRecordedSite(spec)
+    expect((await exportNight(site)).file.decisions).toEqual([])
+    site.act({ kind: 'hang', host: 'pve3' })
+    await wait(15, () => cuts().length > 0)
+    const { file, leaks, codes, differences, basisOf } = await exportNight(site)
+    expect(leaks).toEqual([])
+    expect(differences).toEqual([])
+    expect(codes).toContain('cycle-begun')
+    expect(file.messages).toContainEqual(expect.objectContaining({ title: expect.stringContaining('host-3') }))
+    expect(basisOf('cycle-begun')).toEqual([
+      expect.stringMatching(/^Probes: icmp got no reply.*failed checks in a row\. The last reply came .* before\.$/),
+      expect.stringMatching(/^Other nodes: none saw it as a cluster member, and they had quorum/),
+      expect.stringMatching(/^Meter: [\d.]+ W/),
+      'UPS: none is configured.',
+      'Guards: none objected. A final probe found no sign of life.',
+    ])
+  },
+)
+
+test('the shutdowns and starts of a power failure keep their evidence, and are replayed', async () => {
+  const { site, wait, stateOf } = await openRecordedSite({ upses: 'one', ha: 'yes' })
+  site.act({ kind: 'mains-off' })
+  await wait(20, () => stateOf('pve3') === 'off')
+  await wait(1)
+  site.act({ kind: 'mains-on' })
+  await wait(40, () => stateOf('pve3') === 'up')
+  const { leaks, codes, differences, basisOf } = await exportNight(site)
+  expect(leaks).toEqual([])
+  expect(differences).toEqual([])
+  expect(codes).toEqual(expect.arrayContaining(['power-node-shutting-down', 'power-node-starting']))
+  expect(basisOf('power-node-shutting-down')?.slice(-2)).toEqual([
+    expect.stringMatching(/^UPS \w+: on battery, \d+% charged/),
+    expect.stringMatching(/^Plan: /),
+  ])
+  expect(basisOf('power-node-starting')).toContainEqual(expect.stringMatching(/^UPS \w+: on mains/))
+})
