@@ -49,25 +49,40 @@ export type Failover = {
  * HA fences and recovers a resource only if it is in one of these states. See `manage` in PVE/HA/Manager.pm
  * (pve-ha-manager 5.2.0).
  */
-const RECOVERABLE_HA_STATES = /^(?:started|stopped|request_\w+|migrate|relocate|fence|recovery)$/
+const RECOVERABLE_HA_STATES =
+  /^(?:started|stopped|request_(?:stop|start|start_balance)|migrate|relocate|fence|recovery)$/
+/** The manager's other states, and those that the API reports for a resource that the manager does not handle. */
+const UNRECOVERABLE_HA_STATES = /^(?:freeze|error|disabled|ignored|queued|deleting|not found)$/
+const REQUESTED_HA_STATES = /^(?:started|enabled|stopped|disabled|ignored)$/
 
-function isRecoveredByHa(guest: GuestModel): boolean {
+/** Returns the current or requested HA state of a guest if this version does not know what it means. */
+function findUnknownHaState({ ha }: GuestModel): string | undefined {
+  if (ha === undefined) return undefined
+  if (!RECOVERABLE_HA_STATES.test(ha.state) && !UNRECOVERABLE_HA_STATES.test(ha.state)) return ha.state
+  return REQUESTED_HA_STATES.test(ha.requestState ?? 'started') ? undefined : ha.requestState
+}
+
+function mayBeRecoveredByHa(guest: GuestModel): boolean {
   const { ha } = guest
-  return (
-    ha !== undefined && isManagedByHa(guest) && ha.requestState !== 'disabled' && RECOVERABLE_HA_STATES.test(ha.state)
-  )
+  if (ha === undefined || !isManagedByHa(guest)) return false
+  return ha.requestState !== 'disabled' && !UNRECOVERABLE_HA_STATES.test(ha.state)
+}
+
+function mayBeStartedByHa(guest: GuestModel): boolean {
+  const wanted = guest.ha?.requestState ?? guest.ha?.state
+  return wanted === 'started' || (wanted !== 'stopped' && findUnknownHaState(guest) !== undefined)
 }
 
 /** Predicts the failover of each guest on `node` whose requested HA state is `started`. */
 export function predictFailover(site: FailoverContext, node: string): readonly Failover[] {
-  const resources = (site.guestsByNode.get(node) ?? []).filter(isRecoveredByHa)
+  const resources = (site.guestsByNode.get(node) ?? []).filter(mayBeRecoveredByHa)
   if (resources.length === 0) return []
   const recovery = new HaRecoverySimulation(site, node)
   // HA recovers resources in the lexical order of their IDs. It also moves stopped resources, and they count towards
   // the load of their new node during the recovery.
   resources.sort((a, b) => (toHaServiceId(a) < toHaServiceId(b) ? -1 : 1))
   const failovers = resources.map((guest) => recovery.recover(guest))
-  const startedFailovers = failovers.filter(({ guest: { ha } }) => (ha?.requestState ?? ha?.state) === 'started')
+  const startedFailovers = failovers.filter(({ guest }) => mayBeStartedByHa(guest))
   return startedFailovers
     .map((failover) => recovery.applyAffinityRisk(failover, startedFailovers))
     .sort((a, b) => a.guest.vmid - b.guest.vmid)
@@ -114,9 +129,14 @@ class HaRecoverySimulation {
 
   recover(guest: GuestModel): Failover {
     const constraints = this.#getConstraints(guest)
-    if (constraints.unknownRuleReason !== undefined) {
+    const unknownState = findUnknownHaState(guest)
+    const unknownReason =
+      unknownState === undefined
+        ? constraints.unknownRuleReason
+        : `this version of the watchdog does not understand its HA state "${unknownState}"`
+    if (unknownReason !== undefined) {
       this.#isExact = false
-      return { guest, outcome: 'unread', reason: constraints.unknownRuleReason }
+      return { guest, outcome: 'unread', reason: unknownReason }
     }
     const preferredCandidates = selectPreferredNodes(constraints, this.#onlineNodes)
     const candidates = this.#applyAffinity(constraints, preferredCandidates)
@@ -305,7 +325,7 @@ function findLostStorages(site: FailoverContext, node: string): ReadonlyMap<stri
       // A certain loss stays certain, even if HA may restart another guest that serves the same storage.
       if (guest?.running === false || (guest !== undefined && lost.get(storage)?.kind === 'fails')) continue
       const reason = `its storage ${storage} is served by ${guest ? `${formatGuestName(guest)} on the same node` : `${node} itself`}`
-      lost.set(storage, { kind: guest && isRecoveredByHa(guest) ? 'doubt' : 'fails', reason })
+      lost.set(storage, { kind: guest && mayBeRecoveredByHa(guest) ? 'doubt' : 'fails', reason })
     }
   }
   return lost

@@ -111,6 +111,19 @@ describe('what-if', () => {
     expect([second?.outcome, second?.target]).toEqual(['restarts', undefined])
   })
 
+  test.each([{ crm_state: 'rebalance' }, { crm_state: 'request_suspend' }, { request_state: 'suspended' }])(
+    'an HA state that is not understood makes the prediction unknown: %o',
+    (fields) => {
+      const site = siteWith([{ ...WEB, haNodes: ['pve2', 'pve3'] }])
+      site.edit = (path, data) =>
+        path === '/cluster/ha/status/current'
+          ? (data as { type: string }[]).map((row) => (row.type === 'service' ? { ...row, ...fields } : row))
+          : data
+      const reason = expect.stringContaining(`does not understand its HA state "${Object.values(fields)[0]}"`)
+      expect(site.predict('pve2').guests).toMatchObject([{ outcome: 'uncertain', reason }])
+    },
+  )
+
   test('a replica whose job fails is reported with its age', () => {
     const replications = [{ id: '101-0', target: 'pve1' }]
     const site = siteWith([{ ...DB, storage: 'tank', haNodes: ['pve1', 'pve2'] }], { replications }, [

@@ -99,15 +99,21 @@ function listConfiguredMacs(config: Row): readonly string[] {
 /** Parses `GET .../agent/network-get-interfaces`, which returns `{ result: [{ ip-addresses: [{ ip-address }] }] }`. */
 export function readAgentAddresses(data: unknown): readonly string[] {
   const interfaces = asRows(asRow(data)?.result) ?? []
-  const found = interfaces.flatMap((iface) =>
-    (asRows(iface['ip-addresses']) ?? []).map((address) => address['ip-address']),
-  )
-  return normalizeAddresses(found)
+  return normalizeAddresses(interfaces.flatMap(listIpAddresses))
 }
 
-/** Parses `GET /nodes/{node}/lxc/{vmid}/interfaces`, whose rows have fields such as `inet: 10.0.0.5/24`. */
+/**
+ * Parses `GET /nodes/{node}/lxc/{vmid}/interfaces`. Since pve-container 5.2.6, `ip-addresses` lists all addresses. The
+ * older fields, such as `inet: 10.0.0.5/24`, have only the last one of each family, and are marked for removal.
+ */
 export function readContainerAddresses(data: unknown): readonly string[] {
-  return normalizeAddresses((asRows(data) ?? []).flatMap((iface) => [iface.inet, iface.inet6]))
+  return normalizeAddresses(
+    (asRows(data) ?? []).flatMap((iface) => [...listIpAddresses(iface), iface.inet, iface.inet6]),
+  )
+}
+
+function listIpAddresses(iface: Row): readonly unknown[] {
+  return (asRows(iface['ip-addresses']) ?? []).map((address) => address['ip-address'])
 }
 
 /** Strips the prefix lengths, and drops the loopback and IPv6 link-local addresses that every machine has. */

@@ -36,3 +36,10 @@ test('devices and bind mounts prevent a container from migrating, unless every n
     'a mount from its host (lxc.mount.entry)',
   ])
 })
+
+test.each([{ 'mapped-resources': ['usb0'] }, { 'mapped-resource-info': { usb0: {} } }])(
+  'a mapped device prevents a migration if only the old or only the new field lists it: %o',
+  (precheck) => {
+    expect(readMigrationConstraints({}, precheck)).toMatchObject({ localResources: ['local device usb0'] })
+  },
+)

@@ -85,9 +85,9 @@ function toStringList(value: unknown): readonly string[] {
  */
 function listDeviceBlockers(check: Row): readonly string[] {
   const info = asRow(check['mapped-resource-info']) ?? {}
-  const mapped = toStringList(check['mapped-resources']).filter(
-    (key) => !asBoolean(asRow(info[key])?.['live-migration']),
-  )
+  // Proxmox VE 8.4 added `mapped-resource-info`, and marked `mapped-resources` for removal.
+  const keys = new Set([...toStringList(check['mapped-resources']), ...Object.keys(info)])
+  const mapped = [...keys].filter((key) => !asBoolean(asRow(info[key])?.['live-migration']))
   return [...toStringList(check.local_resources), ...mapped].map((key) => `local device ${key}`)
 }
 

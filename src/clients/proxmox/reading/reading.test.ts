@@ -303,6 +303,9 @@ describe('a guest’s settings', () => {
     }
     expect(readAgentAddresses(interfaces)).toEqual(['10.0.0.7'])
     expect(readContainerAddresses([{ name: 'eth0', inet: '10.0.0.8/24', inet6: 'fe80::2/64' }])).toEqual(['10.0.0.8'])
+    const addresses = ['10.0.0.8', '10.0.0.9', 'fe80::2'].map((address) => ({ 'ip-address': address }))
+    for (const older of [{}, { inet: '10.0.0.9/24' }])
+      expect(readContainerAddresses([{ 'ip-addresses': addresses, ...older }])).toEqual(['10.0.0.8', '10.0.0.9'])
   })
 
   test('the storages of a guest exclude devices, empty drives and bind mounts', () => {

@@ -248,14 +248,22 @@ export const listAgentInterfaces: RouteHandler = (call) => {
 export const listContainerInterfaces: RouteHandler = (call) => {
   const view = requireLocalGuest(call, 'lxc')
   if (view.status !== 'running') return null
-  const rows = [{ name: 'lo', hwaddr: '00:00:00:00:00:00', inet: '127.0.0.1/8' }]
-  const [ip] = view.guest.addresses
-  const eth0 = {
-    name: 'eth0',
-    hwaddr: guestMacAddress(view.guest).toLowerCase(),
-    ...(ip === undefined ? {} : { inet: `${ip}/24` }),
+  return [
+    describeContainerInterface('lo', '00:00:00:00:00:00', ['127.0.0.1'], 8),
+    describeContainerInterface('eth0', guestMacAddress(view.guest).toLowerCase(), view.guest.addresses, 24),
+  ]
+}
+
+/** Follows `get_interfaces` in PVE/LXC.pm, where `inet` and `inet6` have only the last address of their family. */
+function describeContainerInterface(name: string, mac: string, ips: readonly string[], prefix: number) {
+  const familyOf = (ip: string) => (ip.includes(':') ? 'inet6' : 'inet')
+  return {
+    name,
+    hwaddr: mac,
+    'hardware-address': mac,
+    ...Object.fromEntries(ips.map((ip) => [familyOf(ip), `${ip}/${prefix}`])),
+    'ip-addresses': ips.map((ip) => ({ 'ip-address': ip, 'ip-address-type': familyOf(ip), prefix })),
   }
-  return [...rows, eth0]
 }
 
 function ipAddressFamily(ip: string): 'ipv4' | 'ipv6' {

@@ -29,6 +29,7 @@ export const migrationCheckHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
     )
     const running = toFlag(guest.running)
     if (type === 'lxc') return { running, 'allowed-nodes': allowedNodes, 'not-allowed-nodes': blockedNodes }
+    const mapped = guest.mapping === undefined ? {} : { hostpci1: { name: guest.mapping } }
     return {
       running,
       allowed_nodes: allowedNodes,
@@ -45,8 +46,8 @@ export const migrationCheckHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
           ]
         : [],
       local_resources: guest.hasPassthrough ? ['hostpci0'] : [],
-      'mapped-resources': [],
-      'mapped-resource-info': {},
+      'mapped-resources': Object.keys(mapped),
+      ...(call.version !== '7.4' && { 'mapped-resource-info': mapped }),
     }
   }
 }
