@@ -1,7 +1,7 @@
 import type { HardwareTimerResponse } from '../api/updates.ts'
 import { formatDurationText } from '../core/format.ts'
 import { wrap } from '../core/layout.ts'
-import { TIMER_RISK } from '../core/updates/proof/timer.ts'
+import { TIMER_RISK, TIMER_STATE_TEXTS } from '../core/updates/proof/timer.ts'
 import { type Cli, fail } from './cli.ts'
 import { resolveClient } from './client.ts'
 import { confirm } from './confirm.ts'
@@ -15,16 +15,6 @@ import { sanitizeLine } from './text/paint.ts'
 export type HardwareTimerOptions = { readonly [Flag in 'enable' | 'disable' | 'yes' | 'json']?: boolean }
 
 const TIMEOUT_MS = 300_000
-const STATE_TEXTS: Readonly<Record<HardwareTimerResponse['state'], string>> = {
-  off: 'It is not enabled.',
-  pending: 'It is enabled, and will be used from the next boot.',
-  active: 'It is in use.',
-  ending: 'It is disabled, but stays in use until the next boot.',
-  fallback: 'It failed its check at this boot, so softdog is in use. It will be tried again at the next boot.',
-  braked: 'The node has turned it off by itself.',
-  disarmed: 'It is not in use.',
-  unknown: 'Its state is unknown.',
-}
 
 /** Implements `node-watchdog hardware`. */
 export async function runHardwareTimer(cli: Cli, name: string, options: HardwareTimerOptions): Promise<ExitStatus> {
@@ -57,7 +47,7 @@ export async function runHardwareTimer(cli: Cli, name: string, options: Hardware
 
 function describeTimer(host: string, { name, state, problem, proof, objection, selfReset }: HardwareTimerResponse) {
   if (objection !== undefined) return [objection]
-  const summary = `${host} has a hardware timer: ${name}. ${STATE_TEXTS[state]}`
+  const summary = `${host} has a hardware timer: ${name}. ${TIMER_STATE_TEXTS[state]}`
   if (selfReset !== undefined && proof !== undefined)
     return [summary, `${host} ${selfReset}. In the test, the timer fired after ${formatDurationText(proof.resetMs)}.`]
   if (state === 'pending' || state === 'active')

@@ -5,6 +5,7 @@ import { isKeptOffOnRequest } from '../power/outlets.ts'
 import { findPowerRestoration } from '../power/presence/power-restorations.ts'
 import { getPresence, isKnownOff } from '../power/presence/presence.ts'
 import { findPowerOn } from '../power/presence/signs.ts'
+import { activePowerOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
@@ -251,7 +252,13 @@ function reportHostChanges(
 function explainExpectedDowntime(draft: Draft, host: HostPolicy): string | undefined {
   if (isKeptOffOnRequest(draft.state, host)) return 'its outlet is off, as requested'
   if (findTargetOperation(draft.state, host.name) !== undefined) return 'a power operation is in progress'
-  if (isManagedElsewhere(draft.state, host)) return 'planned work is in progress'
+  if (isManagedElsewhere(draft.state, host)) {
+    const outage = activePowerOutage(draft.state)
+    const progress = outage?.phase === 'on-battery' ? outage.hosts[host.name] : undefined
+    return progress !== undefined && progress.shutdownAt === undefined
+      ? 'mains power has failed, but the plan has not shut it down'
+      : 'planned work is in progress'
+  }
   const { stop, excuse, evidence } = getPresence(draft.state, host, draft.now)
   if (excuse === 'left-off') return stop?.kind === 'shut-down' ? 'it was shut down cleanly' : 'it may be off'
   if (stop !== undefined && elapsedMs(stop.at, draft.now) < host.bootGraceMs)

@@ -2,6 +2,7 @@ import { formatDurationText, formatList } from '../format.ts'
 import { OPERATION_STUCK_AFTER_MS } from '../guards/power.ts'
 import { findHostPolicy, formatOutletSubject } from '../power/arbiter.ts'
 import { hostsOnOutlet } from '../power/outlets.ts'
+import { hasRepliedSince } from '../power/presence/seen-off.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import {
@@ -247,7 +248,9 @@ function reportOperationResult(
     )
   } else if (operation.kind === 'cycle' && operation.aborted === undefined) {
     const host = findHostPolicy(draft.state, operation.target)
-    const graceNote = host === undefined ? '' : ` The host has ${formatDurationText(host.bootGraceMs)} to boot.`
+    const isBack = host !== undefined && hasRepliedSince(draft.state, host.name, operation.allOffAt ?? draft.now)
+    const graceNote =
+      host === undefined || isBack ? '' : ` The host has ${formatDurationText(host.bootGraceMs)} to boot.`
     draft.report('cycle-done', `${formatOutletSubject(operation)} confirmed to be on.${graceNote}`, eventContext)
   } else if (operation.aborted?.code === 'off-failed' || operation.aborted?.code === 'off-unverified') {
     draft.report(

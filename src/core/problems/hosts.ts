@@ -241,7 +241,10 @@ function describeRequestedOperation(
   if (bootGraceUntil !== undefined && !isReached(bootGraceUntil, now) && !isRecovery) {
     const due = toExpectedEvent('back', bootGraceUntil, now)
     const sinceMs = due.atMs - host.bootGraceMs
-    return { ...PLANNED_WORK, title: `${name} is starting`, doing: 'Waiting for it to boot', due, sinceMs }
+    const { verdict, lastUserlandLifeAt } = state.liveHosts[name] ?? {}
+    const hasFailedSince = (verdict === 'down' || verdict === 'wedged') && (lastUserlandLifeAt?.wallMs ?? 0) > sinceMs
+    const title = hasFailedSince ? `${name} started, but has stopped responding` : `${name} is starting`
+    return { ...PLANNED_WORK, title, doing: 'Waiting for it to boot', due, sinceMs }
   }
   if (state.liveHosts[name]?.verdict === 'wedged' || !isKeptOffOnRequest(state, host)) return undefined
   const sinceMs = (state.liveHosts[name]?.verdictSince ?? now).wallMs

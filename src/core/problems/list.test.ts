@@ -6,6 +6,7 @@ import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import { computeFingerprint } from '../alerts/fingerprint.ts'
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { PowerRequest } from '../state/features/power.ts'
+import { getHostRecord } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { listProblems } from './list.ts'
 import { buildResolutionSummary } from './resolution.ts'
@@ -174,4 +175,14 @@ test('a dead node explains a Ceph warning only if it is part of Ceph', () => {
   const dependencies = { site: { key: 'site', services: [], subnets: [], hostAddresses: {}, cephStorages } } as const
   const count = (host: string) => list(withDown([host], { dependencies }), firing('PveCephWarning', {})).length
   expect([count('pve1'), count('pve2')]).toEqual([1, 2])
+})
+
+test('a host that started early and then hung is not called starting', () => {
+  const state = withDown(['pve2'])
+  const title = (lastUserlandLifeAt = ago(HOUR)) => {
+    const hosts = { pve2: { ...getHostRecord(state, 'pve2'), bootGraceUntil: ahead(MINUTE) } }
+    const liveHosts = { ...state.liveHosts, pve2: { ...hostNow('pve2', 'down', 3), lastUserlandLifeAt } }
+    return list({ ...state, hosts, liveHosts })[0]?.title
+  }
+  expect([title(), title(ago(MINUTE))]).toEqual(['pve2 is starting', 'pve2 started, but has stopped responding'])
 })

@@ -1,4 +1,4 @@
-import { formatDurationText, formatGuestName, formatList } from '../format.ts'
+import { formatDurationText, formatGuestName, formatList, formatTruncatedList } from '../format.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
 import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
 import { isIdle } from '../queries/plan-progress.ts'
@@ -110,14 +110,16 @@ export function summarizeOutage(outage: PowerOutage): string {
       : `${unit} was on battery for at least ${duration}${lowestChargeText}, and was not watched for ${formatDurationText(unwatchedMs)}`
   })
   const wasWatched = Object.values(units).every(({ unwatchedMs }) => unwatchedMs === undefined)
-  const hostSummaries = Object.values(hosts).flatMap(({ host, unseen, offAt, shutdownAt = offAt, onAt }) => {
-    if (shutdownAt === undefined || unseen) return []
-    const delayText = ` after ${formatDurationText(elapsedMs(startedAt, shutdownAt))}`
+  const hostSummaries = Object.values(hosts).flatMap(({ host, unseen, offAt, shutdownAt, onAt }) => {
+    const downAt = shutdownAt ?? offAt
+    if (unseen || (downAt ?? onAt) === undefined) return []
+    if (downAt === undefined) return `${host} was down, and came back before mains failed again`
+    const verb = shutdownAt === undefined ? 'went down' : 'began to shut down'
     const recoveryText =
       onAt === undefined || mainsBackAt === undefined || !wasWatched
         ? ''
         : ` and was back ${formatDurationText(elapsedMs(mainsBackAt, onAt))} after mains returned`
-    return `${host} went down${delayText}${recoveryText}`
+    return `${host} ${verb} after ${formatDurationText(elapsedMs(startedAt, downAt))}${recoveryText}`
   })
   const wh = batteryEnergyWh(outage)
   return [
@@ -132,8 +134,12 @@ export function summarizeOutage(outage: PowerOutage): string {
 function describeRestoration(outage: PowerOutage, hostSummaries: readonly string[]): string[] {
   const missing = listUnrestoredResources(outage)
   const unseen = Object.values(outage.hosts).flatMap((host) => (host.unseen && !isIdle(host) ? host.host : []))
+  const spared = Object.values(outage.hosts)
+    .filter((host) => isIdle(host) && !host.unseen && (host.shutdownAt ?? host.offAt ?? host.onAt) === undefined)
+    .map(({ host }) => host)
+  const sparedText = spared.length === 0 ? '' : ` The plan did not shut down ${formatTruncatedList(spared)}.`
   const sentences: string[] = []
-  if (hostSummaries.length > 0) sentences.push(`${hostSummaries.join('; ')}.`)
+  if (hostSummaries.length > 0) sentences.push(`${hostSummaries.join('; ')}.${sparedText}`)
   else if (unseen.length === 0) sentences.push('No node was shut down.')
   if (unseen.length > 0)
     sentences.push(

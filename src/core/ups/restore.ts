@@ -1,6 +1,6 @@
 import { INITIAL_ATTEMPT, isInFlight, sendPowerPlanAction } from '../actions/attempt.ts'
 import { formatDurationText, formatGuestName, formatList, stripFinalPeriod } from '../format.ts'
-import { isHeldByPlan, isShutdownOver } from '../queries/plan-progress.ts'
+import { isHeldByPlan, isLeftToRecovery, isShutdownOver } from '../queries/plan-progress.ts'
 import { estimateMaxBatteryRuntimeMs, getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
 import type { HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
 import { DAY_MS, elapsedMs } from '../time.ts'
@@ -9,7 +9,14 @@ import { startGuests } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/release.ts'
 import { isShuttingDownUnasked, reportIfInMaintenance } from './hosts/presence.ts'
-import { endUpsCycleRequests, hasStartTimedOut, mayStart, releaseHosts, restartHosts } from './hosts/start.ts'
+import {
+  endUpsCycleRequests,
+  hasStartTimedOut,
+  isCycleAhead,
+  mayStart,
+  releaseHosts,
+  restartHosts,
+} from './hosts/start.ts'
 import type { OutageEditor } from './outage-editor.ts'
 import { endOutage } from './report.ts'
 
@@ -118,7 +125,12 @@ function beginRestore(edit: OutageEditor): void {
   const reason = isConfirmed
     ? `Mains has been back for ${formatDurationText(edit.policy.stableMs)}`
     : 'Mains is assumed to be back'
-  edit.report('power-returning', `${reason}: ${action}.${leftText}`)
+  const waits = Map.groupBy(
+    shutDownHosts.filter(({ hostPlan }) => !mayStart(edit, hostPlan)),
+    (host) => describeStartDelay(edit, host),
+  )
+  const waitTexts = [...waits].map(([delay, hosts]) => ` ${formatList(hosts.map(({ host }) => host))} ${delay}.`)
+  edit.report('power-returning', `${reason}: ${action}.${waitTexts.join('')}${leftText}`)
 }
 
 /**
@@ -245,8 +257,9 @@ function clustersWithShutDownNodes(edit: OutageEditor): readonly string[] {
 function reportStalledRestore(edit: OutageEditor, missing: readonly HostProgress[]): void {
   if (edit.outage.notBackReported === true) return
   edit.set({ notBackReported: true })
+  const downHosts = [...missing, ...edit.hosts().filter(isLeftToRecovery)]
   const stuck = [
-    ...missing.map(
+    ...downHosts.map(
       (host) => `${host.host} ${isShutdownOver(host) ? describeStartDelay(edit, host) : 'is not responding'}`,
     ),
     ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAttempt, cephAttempt }) => [
@@ -264,9 +277,15 @@ function reportStalledRestore(edit: OutageEditor, missing: readonly HostProgress
           `${formatGuestName({ name, guest })} is not running${errorSuffix(attempt.lastError)}`,
       ),
   ]
+  // A host that its owner starts just before its outlet is cycled would be cut while it boots.
+  const cycled = downHosts.filter((host) => isLeftToRecovery(host) || isCycleAhead(edit, host)).map(({ host }) => host)
+  const advice =
+    cycled.length === 0
+      ? 'Check this in Proxmox, and start by hand what is still down. The watchdog will keep trying.'
+      : `The watchdog will keep trying, and may power-cycle ${formatList(cycled)}. Check this in Proxmox, and run proxmox-watchdog pause before you start a host by hand.`
   edit.report(
     'power-return-stuck',
-    `The cluster has not fully recovered: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. Check this in Proxmox, and start by hand what is still down. The watchdog will keep trying.`,
+    `The cluster has not fully recovered: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. ${advice}`,
   )
 }
 

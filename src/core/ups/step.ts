@@ -20,6 +20,7 @@ import { listUnrestoredResources, reportUnsavedPlan } from './report.ts'
 import { resumeOutageAfterRestart } from './restart.ts'
 import { stepRestore, trackMainsState } from './restore.ts'
 import { runStages } from './stages.ts'
+import { upcomingStages } from './timing/due.ts'
 
 /**
  * Runs the power failure plan, which shuts hosts down in stages and restarts them later. This function is called before
@@ -158,19 +159,23 @@ export function newHostProgress(
 }
 
 function outageStartMessage(edit: OutageEditor, units: readonly string[]): string {
-  const { state, outage, policy, now } = edit
-  const stage = outage.stages[0]
+  const { state, outage, policy } = edit
   // A low battery or a forced shutdown begins every stage at once, which has its own message.
   const isUrgent = units.some((unit) => state.upsUnits[unit]?.low || state.upsUnits[unit]?.fsd === 'ordered')
-  const afterMs = isUrgent ? undefined : stage?.plan.afterMs
-  const nextStepText =
-    stage === undefined
-      ? ' No shutdown stage is configured, so nothing will be shut down.'
-      : afterMs === undefined
-        ? ''
-        : ` ${outage.dryRun ? 'The watchdog is in dry-run mode, so steps will be reported but not carried out.' : `If the outage continues, stage ${stage.name} will begin in ${formatDurationText(Math.max(0, elapsedMs(now, addMs(outage.startedAt, afterMs))))}.`}`
+  const nextStepText = isUrgent && outage.stages.length > 0 ? '' : describeFirstStage(edit)
   const poweredHosts = policy.hosts
     .filter(({ units: hostUnits }) => hostUnits.some((unit) => units.includes(unit)))
     .map(({ host }) => host)
   return `Power failure: UPS ${formatList(units)} ${units.length === 1 ? 'is' : 'are'} powering ${formatList(poweredHosts)}.${nextStepText}`
+}
+
+function describeFirstStage({ state, outage, now }: OutageEditor): string {
+  const [stage] = outage.stages
+  if (stage === undefined) return ' No shutdown stage is configured, so nothing will be shut down.'
+  if (stage.plan.afterMs === undefined) return ''
+  if (outage.dryRun) return ' The watchdog is in dry-run mode, so steps will be reported but not carried out.'
+  const byTimeMs = elapsedMs(now, addMs(outage.startedAt, stage.plan.afterMs))
+  const byBatteryMs = upcomingStages(state, outage, now).find(({ index }) => index === 0)?.dueInMs ?? byTimeMs
+  const inMs = Math.min(byTimeMs, byBatteryMs)
+  return ` If the outage continues, stage ${stage.name} will begin ${inMs > 0 ? `in ${formatDurationText(inMs)}` : 'now'}.`
 }

@@ -45,6 +45,14 @@ describe('metrics of UPSes', () => {
     })
   })
 
+  it('a stage that the plan has added to the configured ones has its metric', () => {
+    const outage = outageOf({})
+    const plan = { name: 'after-last', shedTags: [], hosts: [] }
+    const stages = [...outage.stages, { name: plan.name, plan, begunAt: ago(SECOND) }]
+    const state = { ...onBattery(healthySiteState()), powerOutages: { [outage.id]: { ...outage, stages } } }
+    expect(samples(state)).toMatchObject({ 'power_failure_stage_begun{stage="after-last"}': 1 })
+  })
+
   it('the UPS metrics show the progress of the plan', () => {
     const found = samples(onBattery(healthySiteState()))
     expect(found).toMatchObject({

@@ -9,6 +9,7 @@ import type { OutageHostStep, PowerOutage } from '../../core/state/features/ups.
 import type { State } from '../../core/state/types.ts'
 import type { UpsPolicy } from '../../core/state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
+import { withOrderedStages } from '../../core/ups/order.ts'
 import { listPlanRisks } from '../../core/ups/risks.ts'
 import { computeBatteryBudget } from '../../core/ups/timing/budget.ts'
 import type { UpsControl } from '../../ports/ups.ts'
@@ -38,7 +39,7 @@ export function collectUps(state: State, now: Instant, put: SampleRecorder): voi
   put('proxmox_watchdog_power_failure_seconds', {}, durationMs / 1_000)
   const isStuck = outage?.phase === 'returning' && outage.notBackReported === true
   put('proxmox_watchdog_power_failure_return_stuck', {}, asNumber(isStuck))
-  for (const { name } of ups.stages) {
+  for (const { name } of outage?.stages ?? withOrderedStages(state, ups).stages) {
     const begunAt = outage?.stages.find((stage) => stage.name === name)?.begunAt
     put('proxmox_watchdog_power_failure_stage_begun', { stage: name }, asNumber(begunAt !== undefined))
   }

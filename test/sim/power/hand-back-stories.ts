@@ -348,3 +348,74 @@ about('a clean shutdown', () => {
     comesBack(site)
   })
 })
+
+about('the messages of a power failure', () => {
+  story('name the time at which the battery makes the first stage begin', () => {
+    const site = night({ world: { ...three, batteryS: 12 * MINUTE } })
+    site.world.mains(false)
+    site.until(() => site.has('power-outage-begun'), MINUTE)
+    const announcedS = site.world.nowS
+    site.until(() => site.has('power-stage-begun'), 10 * MINUTE)
+    const waitedS = site.world.nowS - announcedS
+    const [, minutes = 0, seconds = 0] =
+      /will begin in (?:(\d+) min)? ?(?:(\d+) s)?/.exec(findSentence(site, 'power-outage-begun') ?? '') ?? []
+    expect(waitedS).toBeLessThan(4 * MINUTE)
+    expect(Math.abs(Number(minutes) * MINUTE + Number(seconds) - waitedS)).toBeLessThan(20)
+  })
+
+  story('do not call it planned work if a host hangs on battery', () => {
+    const site = night()
+    site.world.mains(false)
+    site.run(MINUTE)
+    changePve3(site, { state: 'hung' })
+    site.until(() => site.has('host-down', 'pve3'), 3 * MINUTE)
+    expect(findSentence(site, 'host-down')).toBe(
+      'pve3 is not responding: mains power has failed, but the plan has not shut it down.',
+    )
+  })
+
+  story('say that the hosts wait for the battery to charge', () => {
+    const site = night({ ups: { returnChargePercent: 100 } })
+    failMains(site)
+    site.until(() => site.has('power-returning'), HOUR)
+    expect(findSentence(site, 'power-returning')).toMatch(
+      /pve3 will not start until UPS \w+ is on mains and has 100 % charge\.$/,
+    )
+  })
+
+  story('do not ask the owner to start a host whose outlet may yet be cycled', () => {
+    const site = night({ ups: { returnChargePercent: 100 } })
+    failMains(site)
+    site.until(() => site.has('power-return-stuck'), 2 * HOUR)
+    expect(findSentence(site, 'power-return-stuck')).toMatch(
+      /may power-cycle pve1, pve2 and pve3\..* pause before you start/,
+    )
+  })
+
+  story('give no time to boot to a host that is already responding', () => {
+    const site = night({ world: { ...three, hosts: three.hosts.map((host) => ({ ...host, bootS: 1 })) } })
+    failMains(site)
+    site.until(() => site.has('cycle-done', 'pve1'), HOUR)
+    expect(findSentence(site, 'cycle-done')).toMatch(/confirmed to be on\.$/)
+  })
+
+  story('name the host that was not shut down', () => {
+    const site = night()
+    site.world.mains(false)
+    site.until(() => site.has('power-node-off', 'pve3'), 30 * MINUTE)
+    comesBack(site)
+    expect(findSentence(site, 'power-outage-over')).toMatch(
+      /pve3 began to shut down after .* The plan did not shut down pve1\./,
+    )
+  })
+
+  story('name a host that was back before mains failed again', () => {
+    const site = night()
+    failMains(site)
+    site.until(() => site.has('power-node-back', 'pve1'), HOUR)
+    site.world.mains(false)
+    expect(site.until(() => site.has('power-relapsed'), MINUTE)).toBe(true)
+    comesBack(site)
+    expect(findSentence(site, 'power-outage-over')).toContain('pve1 was down, and came back before mains failed again')
+  })
+})

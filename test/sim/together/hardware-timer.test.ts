@@ -101,8 +101,12 @@ test('a node with HA is drained for its test, and afterwards its outlet is cut o
 }, 300_000)
 
 test.each([
-  ['never-fires', CLUSTER, /did not pass\. pve1 uses softdog again: the timer did not fire/],
-  ['no-driver', LONE, /did not pass\. pve1 uses softdog again: iTCO_wdt could not be loaded/],
+  [
+    'never-fires',
+    CLUSTER,
+    /did not pass\. The timer of pve1 is not proved: the timer did not fire.* It is not enabled\./,
+  ],
+  ['no-driver', LONE, /did not pass\. The timer of pve1 is not proved: iTCO_wdt could not be loaded/],
 ] as const)(
   'a test that fails with %s strands nothing and proves nothing',
   async (fault, spec, words) => {

@@ -137,6 +137,14 @@ describe('an alert', () => {
     expect(rig.reload({ disabledAlerts: [] }).words).toEqual(['ProxmoxHostDown firing'])
   })
 
+  test('an outlet that is still off after it tripped is reported again once its alert is enabled', () => {
+    const rig = new Rig()
+    const outlet = { key: 'strip/1', lastState: 'off', manuallyOffSince: rig.now, tripped: 'it overheated' } as const
+    expect(rig.change((draft) => draft.put('outlets', outlet.key, outlet)).words).toEqual(['OutletTripped firing'])
+    expect(rig.reload({ disabledAlerts: ['OutletTripped'] }).words).toEqual(['OutletTripped resolved'])
+    expect(rig.reload({ disabledAlerts: [] }).words).toEqual(['OutletTripped firing'])
+  })
+
   test('an alert record from another version is left unchanged', () => {
     const rig = new Rig()
     const strange = { key: 'Strange/x', name: 'Strange', subject: 'x', state: 'firing', since: rig.now } as const

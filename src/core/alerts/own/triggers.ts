@@ -15,7 +15,7 @@ export const WATCHED = {
   hosts: 'rows',
   liveHosts: 'rows',
   liveDevices: 'rows',
-  outlets: 'once',
+  outlets: 'rows',
   pins: 'rows',
   liveUps: 'rows',
   powerOutages: 'once',

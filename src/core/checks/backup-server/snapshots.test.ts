@@ -99,6 +99,15 @@ test('a guest with old snapshots that joins a job again gets time for its next b
   expect(joined(5).resolved).not.toContain(OVERDUE)
 })
 
+test('a guest whose weekly job becomes daily gets time for its next backup', () => {
+  const answers = groupOf([{ hours: 120 }])
+  const changed = (hoursAgo: number) => {
+    const previous = look(answers, { hoursAgo: hoursAgo + 1, schedule: 'sat 03:00' }).value
+    return look(answers, { previous: look(answers, { hoursAgo, previous }).value })
+  }
+  expect([changed(5).failing, changed(60).failing]).toEqual([[], [OVERDUE]])
+})
+
 test('a damaged snapshot is reported although a newer one is good', () => {
   const answers = groupOf([
     { hours: 29, verification: { state: 'failed' } },

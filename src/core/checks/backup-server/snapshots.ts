@@ -22,14 +22,16 @@ export type GuestSnapshots = {
   /**
    * The guest's backup schedule for this storage, or undefined if no job backs the guest up there.
    * - `gapS` is the longest interval between two runs. If there are several jobs, the most frequent one is used.
-   * - `sinceS` is when the watchdog first saw the guest in such a job, or last saw its node offline.
+   * - `sinceS` is when the watchdog first saw the guest in such a job, saw it get a more frequent schedule, or last saw
+   *   its node offline.
    */
   readonly expectedSchedule?: {
+    readonly schedule: string | undefined
     readonly gapS: number
     readonly sinceS: number
     /**
-     * True if the guest was added to the job after the watchdog first read this storage, or if its node has been
-     * offline. If so, no snapshot is expected from before `sinceS`.
+     * False if the guest has had this schedule, on a node that was online, since the watchdog first read this storage.
+     * Otherwise no snapshot is expected from before `sinceS`.
      */
     readonly isNew: boolean
   }
@@ -171,11 +173,13 @@ function buildGuestSnapshots(
   atS: number,
 ) {
   const byId = new Map(groups.map((group) => [`${asText(group['backup-type'])}/${asText(group['backup-id'])}`, group]))
-  const gapsS = new Map<number, number>()
+  const schedules = new Map<number, { schedule: string | undefined; gapS: number }>()
   for (const job of listEnabledJobs(model).filter((candidate) => candidate.storage === storage)) {
     const gapS = computeLongestGapSeconds(job.schedule, atS)
     if (gapS === undefined) continue
-    for (const { vmid } of listJobGuests(model, job)) gapsS.set(vmid, Math.min(gapS, gapsS.get(vmid) ?? gapS))
+    for (const { vmid } of listJobGuests(model, job))
+      if (gapS < (schedules.get(vmid)?.gapS ?? Number.POSITIVE_INFINITY))
+        schedules.set(vmid, { schedule: job.schedule, gapS })
   }
   const successfulBackups = finishedBackupRuns(model.tasks)
     .flatMap(listGuestBackupResults)
@@ -186,8 +190,8 @@ function buildGuestSnapshots(
   return model.guests.flatMap(({ id, vmid, name, tags, type, node }) => {
     const params = { 'backup-type': type === 'lxc' ? 'ct' : 'vm', 'backup-id': String(vmid) }
     const group = byId.get(`${params['backup-type']}/${vmid}`)
-    const gapS = gapsS.get(vmid)
-    if (group === undefined && gapS === undefined) return []
+    const current = schedules.get(vmid)
+    if (group === undefined && current === undefined) return []
     const subject = `${model.cluster}/${storage}/${vmid}`
     const previousEntry = previousBySubject.get(subject)
     // The manifest is the last file written to a snapshot. The group's `last-backup` may refer to an unfinished
@@ -195,11 +199,13 @@ function buildGuestSnapshots(
     const isFinished = Array.isArray(group?.files) && group.files.includes('index.json.blob')
     const version = `${group?.['last-backup']} ${group?.['backup-count']} ${isFinished}`
     const listing = group && previousEntry?.listing
-    const start = offlineNodes.has(node) ? { sinceS: atS, isNew: true } : previousEntry?.expectedSchedule
+    const before = previousEntry?.expectedSchedule
+    const isMoreFrequent = before && current && current.schedule !== before.schedule && current.gapS < before.gapS
+    const start = offlineNodes.has(node) || isMoreFrequent ? { sinceS: atS, isNew: true } : before
     const guest: GuestSnapshots = {
       ...{ subject, storage, guest: { id, vmid, name, tags }, listing, count: numberOrZero(group?.['backup-count']) },
       newestSnapshotAtS: isFinished ? maybeNumber(group?.['last-backup']) : listing?.newestSnapshotAtS,
-      expectedSchedule: gapS === undefined ? undefined : { sinceS: atS, isNew: wasRead, ...start, gapS },
+      expectedSchedule: current && { sinceS: atS, isNew: wasRead, ...start, ...current },
       lastReportedBackupAtS: reportedBackups.get(vmid)?.startS ?? previousEntry?.lastReportedBackupAtS,
       triedAtS: previousEntry?.triedAtS,
     }

@@ -50,7 +50,9 @@ export class ForecastRun {
     this.#watchdogHost = state.policy.hosts.find(({ name }) => runsWatchdog(state, name) === 'yes')?.name
     this.#round = getRoundState(state).round
     this.site = new SiteModel(state, policy)
-    this.batteries = policy.units.map(({ name }) => new BatteryModel(state, policy, name, assumptions.runtimeMs))
+    // A host that is off has no share in the load that the UPS reports now.
+    const loaded = { ...policy, hosts: policy.hosts.filter(({ host }) => this.site.isRunning(host)) }
+    this.batteries = policy.units.map(({ name }) => new BatteryModel(state, loaded, name, assumptions.runtimeMs))
     const { intervalMs, deviceCheckMs } = state.policy
     this.#periodicTasks = [
       { intervalMs: UPS_POLL_INTERVAL_MS, nextEventAtMs: 0, run: () => this.#pollUpses() },

@@ -220,3 +220,10 @@ describe('the forecast of a power failure', () => {
     expect(forecastOutage({ ...site.state, policy }, site.now())).toBeUndefined()
   })
 })
+
+it('the forecast gives no share of the load to a host that is off', () => {
+  const site = night()
+  Object.assign(site.world.hosts.pve3 ?? {}, { state: 'off' })
+  site.run(2 * MINUTE)
+  expect(of(site).units[0]?.loads.map(({ host }) => host)).toEqual(['pve1', 'pve2'])
+})

@@ -14,6 +14,17 @@ import { guestsToKeepStopped, hasRejoined } from '../steps/reboot.ts'
 
 export const TIMER_RISK = 'a node that stalls for about ten seconds is reset, and a faulty timer resets a healthy one'
 
+export const TIMER_STATE_TEXTS: Readonly<Record<HardwareTimer['state'], string>> = {
+  off: 'It is not enabled.',
+  pending: 'It is enabled, and will be used from the next boot.',
+  active: 'It is in use.',
+  ending: 'It is disabled, but stays in use until the next boot.',
+  fallback: 'It failed its check at this boot, so softdog is in use. It will be tried again at the next boot.',
+  braked: 'The node has turned it off by itself.',
+  disarmed: 'It is not in use.',
+  unknown: 'Its state is unknown.',
+}
+
 /** Returns why the node's timer can be neither enabled nor tested. */
 export function timerBlockers(host: string, timer: HardwareTimer | undefined): Hold[] {
   const refuse = (code: string, sentence: string) => [{ code, sentence, lasting: true }]
@@ -87,8 +98,9 @@ export function awaitTimerTest(editor: UpdateRunEditor, observation: UpdateObser
     } else if (test === undefined) {
       editor.finishTest(false, 'not-started', editor.run.lastAction?.lastError ?? `${host} has no record of the test.`)
     } else {
-      const reason = stripFinalPeriod(timer.problem ?? (test.problem || 'its timer is not in use'))
-      editor.finishTest(false, 'timer-failed', `${host} uses softdog again: ${reason}.`)
+      const reason = stripFinalPeriod(timer.problem ?? (test.problem || 'the node gave no reason'))
+      const sentence = `The timer of ${host} is not proved: ${reason}. ${TIMER_STATE_TEXTS[timer.state]}`
+      editor.finishTest(false, 'timer-failed', sentence)
     }
   }
   editor.goToStep('starting-guests', test ? {} : { keptStopped: undefined })

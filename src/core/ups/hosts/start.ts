@@ -97,6 +97,12 @@ export function hasStartTimedOut(
   return remainingMs <= 0
 }
 
+/** Reports whether the plan has yet to try a host's outlet, and may use it. */
+export function isCycleAhead(editor: OutageEditor, host: HostProgress): boolean {
+  const methods = host.hostPlan.startBy.slice(host.startMethodIndex ?? 0)
+  return methods.includes('outlet') && !wasCycled(editor, host) && findPowerCycleHold(editor, host) === undefined
+}
+
 /** Returns how long a host may take to boot before the next start method is tried. */
 function bootTimeoutMs(editor: OutageEditor, host: string): number {
   return Math.max(editor.policy.bootPatienceMs, 2 * (longestRecentDurationMs(editor.state, bootDurationKey(host)) ?? 0))
