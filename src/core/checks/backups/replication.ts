@@ -60,11 +60,11 @@ const replicationFailedAlert: CheckAlert = {
  */
 function rebootSuppressionReason(
   { source, target, lastTryS }: ReplicationStatus,
-  { boots, cleanStops, model }: ClusterContext,
+  { boots, presence, model }: ClusterContext,
 ): string | undefined {
   const nowS = model.at.wallMs / 1000
   for (const node of [source, target]) {
-    if (cleanStops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
+    if (presence(node).stop === 'rebooting') return `${node} is being rebooted.`
     const bootedS = boots[node]?.bootedAtS ?? 0
     if (lastTryS < bootedS && nowS - bootedS < REPLICATION_BOOT_GRACE_S)
       return `The job has not run since ${node} booted.`

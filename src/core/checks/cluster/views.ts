@@ -58,7 +58,7 @@ const staleViewAlert: CheckAlert = {
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is not reporting its status`,
-  findProblems({ model, cleanStops, evidence }) {
+  findProblems({ model, presence, evidence }) {
     if (!hasBeenPolled(model)) return []
     const hasFreshView = Object.values(model.viewComparison.views).some(
       ({ viewQuality }) => viewQuality === 'fresh' || viewQuality === 'no-quorum',
@@ -80,15 +80,13 @@ const staleViewAlert: CheckAlert = {
     }
     return model.nodes
       .filter((node) => node.online === true && isNotResponding(node, model))
-      .map((node): Finding => {
-        const isPlanned =
-          cleanStops[node.name] !== undefined || evidence.nodesExpectedDown?.includes(node.name) === true
-        return {
+      .map(
+        (node): Finding => ({
           subject: node.name,
           sentence: `${node.name} is online in cluster ${model.cluster}, but is not reporting its status through the API${formatErrorSuffix(node, model)}`,
-          suppressedBy: isPlanned ? `${node.name} is being shut down on purpose.` : undefined,
-        }
-      })
+          suppressedBy: presence(node.name).reason,
+        }),
+      )
   },
   isKnown: ({ model }, subject) => (subject === CLUSTER_SUBJECT ? hasBeenPolled(model) : model.trusted),
   describeResolution(subject, context) {

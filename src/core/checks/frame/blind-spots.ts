@@ -169,7 +169,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
           ([node, nodeSpots]): Finding => ({
             subject: node,
             sentence: describeBlindSpots(node || `${noun} ${context.source}`, nodeSpots),
-            suppressedBy: plannedDowntimeReason(node, asClusterContext(context)),
+            suppressedBy: asClusterContext(context)?.presence(node).reason,
           }),
         )
       },
@@ -237,10 +237,4 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
       ...(kind === 'cluster' && { PveNeverReadable: neverReadable }),
     },
   }
-}
-
-function plannedDowntimeReason(node: string, cluster: ClusterContext | undefined): string | undefined {
-  const isPlanned =
-    cluster?.evidence.nodesExpectedDown?.includes(node) === true || cluster?.cleanStops[node] !== undefined
-  return isPlanned ? `${node} is in maintenance or shutting down.` : undefined
 }

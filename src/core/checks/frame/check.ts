@@ -7,6 +7,7 @@ import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
 import type { Section } from '../../cluster/types.ts'
 import type { Instant } from '../../time.ts'
+import type { NodePresence } from './node-presence.ts'
 import type { JournalReading, Reading, ReadingState } from './reading.ts'
 import type { Threshold, ThresholdTarget } from './thresholds.ts'
 
@@ -60,7 +61,10 @@ export type ClusterFacts = {
 }
 
 export type ClusterContext = CheckContext &
-  ClusterFacts & { journal<T>(reading: JournalReading<T>, node: string): T | undefined }
+  Omit<ClusterFacts, 'cleanStops'> & {
+    presence(node: string): NodePresence
+    journal<T>(reading: JournalReading<T>, node: string): T | undefined
+  }
 
 export type BackupServerContext = CheckContext & { readonly clusters: readonly ClusterModel[] }
 

@@ -2,6 +2,7 @@ import type { ClusterModel } from '../../cluster/model-types.ts'
 import { getAlertFacts } from '../../state/released-text.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import type { BackupServerContext, CheckContext, ClusterContext, ClusterFacts, OpenAlert } from './check.ts'
+import { getNodePresence } from './node-presence.ts'
 import {
   type JournalReading,
   maxReadingAgeMs,
@@ -33,7 +34,10 @@ export function createClusterContext(model: ClusterModel, inputs: ClusterInputs 
   const nodes = model.nodes.map(({ name }) => name)
   return {
     ...createSourceContext(model.cluster, model.at, nodes, inputs),
-    ...{ model, boots, cleanStops, evidence },
+    model,
+    boots,
+    evidence,
+    presence: (node) => getNodePresence(node, model, cleanStops, evidence),
     journal: <T>(reading: JournalReading<T>, node: string) => journals?.get(readingKey(reading, node)) as T | undefined,
   }
 }

@@ -108,13 +108,12 @@ function describeStoppedGuest(guest: GuestModel, context: ClusterContext): strin
  */
 function suppressionReason(
   { node, task, ha }: GuestModel,
-  { model, boots, cleanStops, evidence }: ClusterContext,
+  { model, boots, presence }: ClusterContext,
 ): string | undefined {
   if (task !== undefined) return `A ${task.type} task is running on it.`
-  if (evidence.nodesExpectedDown?.includes(node) === true)
-    return `${node} is in maintenance or was switched off on purpose.`
+  const { reason } = presence(node)
+  if (reason !== undefined) return reason
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
-  if (cleanStops[node] !== undefined) return `${node} is shutting down.`
   if (boots[node]?.isStartupComplete === false) return `${node} is starting its guests.`
   return ha !== undefined && TRANSITIONAL_HA_STATES.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
 }

@@ -28,10 +28,10 @@ const nodeOffline: CheckAlert = {
   describeResolution: nodeResolutionMessage(({ name }) => `${name} is back online.`),
 }
 
-function describeOfflineNode({ name, viewQuality }: NodeModel, { model, cleanStops }: ClusterContext): string {
+function describeOfflineNode({ name, viewQuality }: NodeModel, { model, presence }: ClusterContext): string {
   const { viewComparison, margin } = model
   const marginText = margin === undefined ? '' : ` ${describeQuorumMargin(margin.survivesFailures)}`
-  const shutdownText = cleanStops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
+  const shutdownText = presence(name).stop === 'shut-down' ? ' It was shut down cleanly.' : ''
   const quorumText = viewQuality === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
   return `${name} is offline in cluster ${model.cluster}, according to ${viewComparison.trustedNode}.${shutdownText}${quorumText}${marginText}`
 }

@@ -1,25 +1,16 @@
-import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
 import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
 import { QDEVICE_STOPPED_MESSAGE } from '../../cluster/qdevice.ts'
 import { findBackupServer } from '../../cluster/server-storages.ts'
-import { elapsedMs } from '../../time.ts'
 import type { ClusterContext } from '../frame/check.ts'
 
-/** A node that was rebooted on purpose has this long to come back before an alert fires. */
-const REBOOT_GRACE_MS = 600_000
-
+/** Returns why no alert is due about a node's absence. Proxmox's own maintenance mode counts too. */
 export function plannedAbsenceReason(
   { name, inMaintenance }: NodeModel,
-  { model, cleanStops, evidence }: ClusterContext,
+  { presence }: ClusterContext,
 ): string | undefined {
-  if (evidence.nodesExpectedDown?.includes(name) === true)
-    return `${name} is in maintenance or was switched off on purpose.`
   if (inMaintenance) return `${name} is in maintenance mode in Proxmox.`
-  const stop = cleanStops[name]
-  if (stop === undefined) return undefined
-  const isReboot = stop.kind === 'rebooting'
-  if (elapsedMs(stop.at, model.at) > (isReboot ? REBOOT_GRACE_MS : CLEAN_SHUTDOWN_GRACE_MS)) return undefined
-  return isReboot ? `${name} is being rebooted.` : `${name} was shut down cleanly.`
+  const { reason, isOverdue } = presence(name)
+  return isOverdue ? undefined : reason
 }
 
 /** If a storage is allowed to be unavailable, returns a phrase that completes "The storage is ...". */
@@ -48,10 +39,10 @@ export function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {
  * Returns the reason why a node's QDevice connection is expected to be down, if any. A node stops corosync-qdevice
  * early in its shutdown, and reconnects only some time after it boots.
  */
-export function plannedQdeviceOutageReason({ model, cleanStops, evidence }: ClusterContext): string | undefined {
+export function plannedQdeviceOutageReason({ model, presence }: ClusterContext): string | undefined {
   if (model.qdevice?.value.state !== 'failed') return undefined
   const { node, value } = model.qdevice
   if (hasJustBooted(model, node)) return `${node} has just booted.`
-  const isExpectedDown = value.words === QDEVICE_STOPPED_MESSAGE && evidence.nodesExpectedDown?.includes(node) === true
-  return cleanStops[node] !== undefined || isExpectedDown ? `${node} is shutting down or in maintenance.` : undefined
+  const { stop, reason } = presence(node)
+  return stop !== undefined || value.words === QDEVICE_STOPPED_MESSAGE ? reason : undefined
 }

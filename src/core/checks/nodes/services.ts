@@ -50,10 +50,11 @@ function listEssentialServices({ services }: NodeModel, { nodes, ha }: ClusterMo
   })
 }
 
-function suppressionReason(node: NodeModel, { cleanStops, evidence }: ClusterContext): string | undefined {
+function suppressionReason(node: NodeModel, { presence }: ClusterContext): string | undefined {
   const { name, own, services } = node
-  if (evidence.nodesExpectedDown?.includes(name) === true) return `${name} is in maintenance.`
-  if (cleanStops[name] !== undefined || node.isPresent === false) return `${name} is shutting down or offline.`
+  const { reason } = presence(name)
+  if (reason !== undefined) return reason
+  if (node.isPresent === false) return `${name} is offline.`
   if (own === undefined || services === undefined) return undefined
   const uptimeMs = own.value.uptimeS * 1000 - elapsedMs(services.at, own.at)
   return uptimeMs < STARTUP_GRACE_MS ? `${name} has just booted.` : undefined

@@ -63,18 +63,16 @@ const STORAGE_GRACE_S = 600
 function explainExpectedInactivity(
   { node, shared }: StorageModel,
   affectedStorages: readonly StorageModel[],
-  { model: { nodes }, cleanStops, evidence }: ClusterContext,
+  { model: { nodes }, presence }: ClusterContext,
 ): string | undefined {
   const isStoppingOrBooting = (name: string): boolean =>
-    cleanStops[name] !== undefined ||
+    presence(name).stop !== undefined ||
     (nodes.find((entry) => entry.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
   if (affectedStorages.every((entry) => isStoppingOrBooting(entry.node)))
     return `${node} is shutting down or has just booted.`
   if (shared) return undefined
-  const isExpectedDown = evidence.nodesExpectedDown?.includes(node) === true
-  return isExpectedDown || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)
-    ? `${node} is in maintenance.`
-    : undefined
+  const isInMaintenance = nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)
+  return isInMaintenance ? `${node} is in maintenance.` : presence(node).reason
 }
 
 export const storageAvailability: Check = {
