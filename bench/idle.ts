@@ -59,6 +59,12 @@ export const benchRequestStalls: BenchModule = async () => {
   )
 }
 
+/** Counts the synced writes of a whole day. The simulation replaces parts of Node, so it runs in its own process. */
+export const benchIdleDay: BenchModule = async () => {
+  const program = fileURLToPath(new URL('./idle-day.ts', import.meta.url))
+  return JSON.parse((await promisify(execFile)(process.execPath, [program])).stdout)
+}
+
 async function measureSite(size: ClusterSize, minutes = MINUTES, paths: readonly string[] = []): Promise<Cost> {
   const network = await reserveSubnet()
   const lab = await startLab({ spec: buildWorldSpec(size), timeScale: PACE, ports: EPHEMERAL_PORTS, network })

@@ -12,7 +12,7 @@ import { benchClusterScrapes } from './cluster-scrapes.ts'
 import { benchDaemonMemory } from './daemon-memory.ts'
 import { benchTimeToFirstByte } from './first-byte.ts'
 import { createSubprocessBenchmark } from './growth/subprocess.ts'
-import { benchIdle, benchRequestStalls } from './idle.ts'
+import { benchIdle, benchIdleDay, benchRequestStalls } from './idle.ts'
 import { benchOverduePowerOn } from './overdue-on.ts'
 import { benchOpenPages } from './page-load.ts'
 import { benchFailoverPair } from './pair.ts'
@@ -39,6 +39,7 @@ const BENCHMARKS: Record<string, BenchModule> = {
   proxmox: benchProxmoxPolling,
   'proxmox-memory': benchProxmoxMemory,
   idle: benchIdle,
+  'idle-day': benchIdleDay,
   requests: benchRequestStalls,
   'cluster-faces': benchClusterScrapes,
   ups: benchUps,

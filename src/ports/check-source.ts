@@ -36,8 +36,8 @@ export interface BackupServer extends CheckSource {
 /** Stores the health check readings that must survive a restart. Neither method throws. */
 export interface ReadingStore {
   load(key: string): unknown
-  /** Deletes the key if `value` is undefined. */
-  save(key: string, value: unknown): void
+  /** Deletes the key if `value` is undefined. Writes only if `essentials`, by default the whole value, has changed. */
+  save(key: string, value: unknown, essentials?: unknown): void
 }
 
 /**

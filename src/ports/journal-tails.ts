@@ -58,6 +58,8 @@ export interface JournalTailStore {
   addReboot(reboot: RebootRecord): void
   /** Returns the recorded reboots of a node, newest first. */
   listReboots(node: NodeKey, limit: number): readonly RebootRecord[]
+  /** True if kernel lines or reboots have not been written yet. Unlike journal lines, they cannot be fetched again. */
+  readonly hasPendingRecords: boolean
   /** Writes a bounded batch of pending data in one transaction. `hasMore` is true if some data is still pending. */
   flush(): CommitOutcome & { readonly hasMore?: boolean }
 }

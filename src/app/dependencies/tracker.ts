@@ -51,7 +51,19 @@ export class DependencyTracker {
     }
     const previous = state().dependencies.site
     const value = buildDependencyMap(configuration, clusters, previous, this.#cache.sources)
-    if (JSON.stringify(value) === JSON.stringify(previous)) return
+    if (previous !== undefined && toComparable(value) === toComparable(previous)) return
     dispatch({ kind: 'service-changes', changes: [{ collection: 'dependencies', key: 'site', value }] })
   }
+}
+
+/**
+ * Leaves out the addresses of channels and heartbeats that have a name, because large services have others at every
+ * lookup. A change of their providers still counts.
+ */
+function toComparable(map: DependencyMap): string {
+  const services = map.services.map((service) => {
+    const isNamedReceiver = ['channel', 'heartbeat'].includes(service.kind) && service.hostNames !== undefined
+    return isNamedReceiver ? { ...service, addresses: service.addresses.length > 0 } : service
+  })
+  return JSON.stringify({ ...map, services })
 }

@@ -70,6 +70,16 @@ test('the usual draw follows a lower reading at once, and a higher one after a d
   expect(learn(stateWith(8, justBooted), up)).toEqual([60, undefined])
 })
 
+test('a draw that varies between idle and full load is stored at most six times a day', () => {
+  const up = { ...hostNow('pve2', 'up'), verdictSince: ago(HOUR_MS), healthySince: ago(HOUR_MS), lastLifeAt: NOON }
+  // The worst day begins at full load, and the draw then falls slowly.
+  const stored = new Set([150])
+  for (let watts = 150; watts >= 45; watts -= 1) {
+    stored.add(learn(stateWith(watts, { running: Math.min(...stored) }), up)[0] ?? 0)
+  }
+  expect(stored.size).toBeLessThanOrEqual(6)
+})
+
 test('standby power is learned only after an announced shutdown, and not from a shutdown that hangs', () => {
   const down = { ...hostNow('pve2', 'down', 3), healthySince: undefined, lastLifeAt: ago(2 * MINUTE_MS) }
   const stop = { kind: 'shut-down', by: 'owner', at: ago(3 * MINUTE_MS) } as const

@@ -136,7 +136,8 @@ export class ReadingPoller {
     const key = readingKey(reading, schedule.node)
     if (outcome.ok) {
       this.#records.set(key, { last: { value: outcome.value, at } })
-      if (reading.isStored === true && outcome.value !== NOT_APPLICABLE) this.#deps.store?.save(key, outcome.value)
+      if (reading.isStored === true && outcome.value !== NOT_APPLICABLE)
+        this.#deps.store?.save(key, outcome.value, reading.getEssentials?.(outcome.value))
       if (outcome.value !== NOT_APPLICABLE) this.#deps.store?.save(`was-read/${key}`, true)
       schedule.hangCounts.delete(reading)
       schedule.dueMs.set(reading, at.monoMs + reading.intervalMs)

@@ -1,6 +1,8 @@
+import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import type { ClusterViews, LrmStatus, NodeView } from '../../core/cluster/types.ts'
 import { hasRebootedSince } from '../../core/reboots/boot-change.ts'
 import { scanLiveJournal } from '../../core/reboots/live.ts'
+import { findLogMatches } from '../../core/reboots/log-matches.ts'
 import { parseMembershipChanges } from '../../core/reboots/membership-changes.ts'
 import { getRebootSeverity } from '../../core/reboots/severity.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
@@ -15,6 +17,9 @@ import { JournalFollower } from './journal-follower.ts'
 const UNREACHABLE_AFTER_MS = 60_000
 /** How long to keep trying to read the journal of a node after it has rebooted. */
 const JOURNAL_RETRY_TIMEOUT_MS = 600_000
+
+/** After something has happened to a node, all that is learned about it is written promptly for this long. */
+const QUIET_AFTER_MS = 300_000
 
 /** A newly detected reboot whose cause has not been recorded yet. */
 type UnexplainedBoot = { readonly observation: NodeObservation; readonly peers: readonly string[] }
@@ -45,6 +50,8 @@ export class NodeRebootTracker {
    */
   #lastObservation: NodeObservation | undefined
   #lastSeenAt: Instant | undefined
+  /** When the node last did something that may explain a reboot. */
+  #eventAt: Instant | undefined
   #clockSkewS = 0
   #isAlone = false
   #unexplainedBoot: UnexplainedBoot | undefined
@@ -70,7 +77,10 @@ export class NodeRebootTracker {
       onCursorAdvanced: (newCursor, bootId) => this.#saveCursor(newCursor, bootId),
       onLiveLines: (lines) =>
         this.#fenceDetector.processWarnings(scanLiveJournal(key.node, lines), this.#lastObservation?.haActive),
-      onBootLines: (lines) => this.#trackMembership(lines),
+      onBootLines: (lines) => {
+        if (findLogMatches(lines).length + parseNodeReports(key.node, lines).length > 0) this.#eventAt = clock.now()
+        this.#trackMembership(lines)
+      },
       onNewLines: (lines) => deps.onNewLines?.(key, lines),
       onInitialLines: (lines) => deps.onInitialLines?.(key, lines),
       log: deps.log,
@@ -88,6 +98,14 @@ export class NodeRebootTracker {
   /** True if the node has responded recently. */
   get isResponding(): boolean {
     return this.#lastSeenAt !== undefined && elapsedMs(this.#lastSeenAt, this.#deps.clock.now()) <= UNREACHABLE_AFTER_MS
+  }
+
+  /** True if nothing has happened to the node lately, so that a power cut would lose only routine data about it. */
+  get isQuiet(): boolean {
+    const now = this.#deps.clock.now()
+    const silentMs = this.#lastSeenAt === undefined ? 0 : elapsedMs(this.#lastSeenAt, now)
+    const hasJustFallenSilent = silentMs > UNREACHABLE_AFTER_MS && silentMs < QUIET_AFTER_MS
+    return !hasJustFallenSilent && (this.#eventAt === undefined || elapsedMs(this.#eventAt, now) >= QUIET_AFTER_MS)
   }
 
   start(): void {
@@ -179,6 +197,7 @@ export class NodeRebootTracker {
   #trackMembership(lines: readonly string[]): void {
     const { departedNodeIds, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
     this.#leavingNodeIds = pending
+    if (pending.length + joined.length > 0) this.#eventAt = this.#deps.clock.now()
     if (departedNodeIds.length + joined.length > 0) this.#onMembershipChange(departedNodeIds, joined)
   }
 
@@ -195,6 +214,9 @@ export class NodeRebootTracker {
   }
 
   #saveObservation(observation: NodeObservation): void {
+    const before = this.#lastObservation
+    const hasChanged = (['bootedMs', 'bootId', 'haActive'] as const).some((key) => observation[key] !== before?.[key])
+    if (hasChanged) this.#eventAt = this.#deps.clock.now()
     this.#lastObservation = observation
     this.#deps.journalTails.recordObservation(observation)
   }

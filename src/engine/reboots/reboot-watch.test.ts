@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { MINUTE, RebootHarness } from '../../../test/support/engine/reboot-harness.ts'
 import { MemoryJournalTailStore } from '../../store/tails/memory-tails.ts'
 
@@ -236,5 +236,32 @@ describe('a restart of the watchdog', () => {
     expect(bench.messages.filter((line) => line.startsWith('remembered'))).toEqual([
       expect.stringMatching(/^remembered pve1: pve1: It went down abruptly/),
     ])
+  })
+})
+
+describe('writes to disk', () => {
+  async function startQuietWatch() {
+    bench.startWatch()
+    await bench.advance(10 * MINUTE + 20_000)
+    return vi.spyOn(bench.journalTails, 'flush')
+  }
+
+  it('routine journal lines and replies are written every five minutes', async () => {
+    const flush = await startQuietWatch()
+    await bench.advance(30 * MINUTE)
+    expect(flush).toHaveBeenCalledTimes(6)
+  })
+
+  const LEFT = '  [TOTEM ] A new membership (1.2) was formed. Members left: 2'
+  it.each<[string, number, () => unknown]>([
+    ['a line that may explain a reboot', 30_000, () => bench.pve1.writeJournal('corosync[1]', QUORUM)],
+    ['the departure of a member', 30_000, () => bench.pve1.writeJournal('corosync[1]', LEFT)],
+    ['a netconsole line', 10_000, () => bench.journalTails.addKernelLine('pve1', { atMs: 0, text: 'Oops' })],
+    ['the last reply of a node that stops responding', 80_000, () => bench.cluster.unreachableNodes.add('pve1')],
+  ])('%s is written promptly', async (_, withinMs, happen) => {
+    const flush = await startQuietWatch()
+    happen()
+    await bench.advance(withinMs)
+    expect(flush).toHaveBeenCalled()
   })
 })

@@ -1,8 +1,11 @@
+import { elapsedMs } from '../../core/time.ts'
 import type { RebootListResult } from '../../ports/reboots.ts'
 import type { RebootWatchDeps, RebootWatchTarget } from './deps.ts'
 import { NodeRebootTracker } from './node-reboot-tracker.ts'
 
 const FLUSH_INTERVAL_MS = 10_000
+/** While nothing happens, the nodes' journal lines and last replies are written only this often, to spare SD cards. */
+const IDLE_FLUSH_INTERVAL_MS = 300_000
 const TICK_INTERVAL_MS = 10_000
 /** How long a user's request waits for the latest reboot to be analyzed. */
 const ANALYSIS_TIMEOUT_MS = 12_000
@@ -137,8 +140,12 @@ export class RebootWatch {
 
   async #flushLoop(): Promise<void> {
     const { clock, journalTails } = this.#deps
+    let flushedAt = clock.now()
     while (!this.#closing.signal.aborted) {
       await clock.sleep(FLUSH_INTERVAL_MS, this.#closing.signal)
+      const isIdle = !journalTails.hasPendingRecords && [...this.#trackers.values()].every(({ isQuiet }) => isQuiet)
+      if (isIdle && elapsedMs(flushedAt, clock.now()) < IDLE_FLUSH_INTERVAL_MS) continue
+      flushedAt = clock.now()
       // Write the copied journal lines in batches, so that the engine can commit its own changes in between. Disk
       // failures are ignored here, because the engine reports them.
       while (!this.#closing.signal.aborted && journalTails.flush().hasMore === true)

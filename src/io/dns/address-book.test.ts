@@ -17,7 +17,7 @@ const fail = (code: string) => (systemDns.lookup = () => Promise.reject(Object.a
 const hang = () => (systemDns.lookup = () => new Promise(() => {}))
 
 /** A book whose timers end only when the test calls `runOut`. It starts with an address for strip.lan. */
-function open(fallbackServers: string[] = []) {
+function open(fallbackServers: string[] = [], publicName?: string) {
   const stored = new Map<string, Remembered>([['strip.lan', { addresses: ['127.0.0.1'], atMs: 0 }]])
   const timers: (() => void)[] = []
   const rig = {
@@ -38,6 +38,7 @@ function open(fallbackServers: string[] = []) {
         else stored.delete(name)
       },
       fallbackServers: () => fallbackServers,
+      mayUseOffered: (name) => name === publicName,
     }) as AddressBook,
   }
   onTestFinished(installAddressBook(rig.book))
@@ -55,6 +56,19 @@ test('a new address replaces the remembered one, and is stored only when it chan
   rig.wallMs = HOUR_MS
   await rig.book.refresh('strip.lan')
   expect([...rig.stored]).toEqual([['strip.lan', { addresses: ['10.0.0.2'], atMs: HOUR_MS }]])
+})
+
+test.each([
+  ['a public service is stored once an hour', 'strip.lan', 1, '10.0.0.2'],
+  ['a device of the site is stored at each change', undefined, 3, '10.0.0.4'],
+])('the changing address of %s', async (_, publicName, saves, storedAddress) => {
+  const rig = open([], publicName)
+  for (const address of ['10.0.0.2', '10.0.0.3', '10.0.0.4']) {
+    answer(address)
+    await rig.book.refresh('strip.lan')
+  }
+  expect([rig.saves, rig.stored.get('strip.lan')?.addresses]).toEqual([saves, [storedAddress]])
+  expect(rig.book.recall('strip.lan', true)).toEqual(['10.0.0.4'])
 })
 
 test('the remembered address is used if the resolver fails', async () => {

@@ -36,6 +36,8 @@ export type AddressBookDeps = {
 type Entry = {
   remembered?: Remembered
   stored?: Remembered
+  /** The hour in which a change of the addresses was last stored. */
+  changedHour?: number
   pending?: Promise<Resolution>
   /** Whether the latest lookup took longer than `PATIENCE_MS`. If so, callers do not wait for the next one. */
   isSlow?: boolean
@@ -55,8 +57,6 @@ const FALLBACK_AFTER_MS = 1_000
 const MAX_LOOKUPS = 2
 /** The age limit for a remembered address if nothing verifies which machine replies at that address. */
 const MAX_UNVERIFIED_AGE_MS = DAY_MS
-/** Unchanged addresses are stored again after this long, to keep their age accurate. */
-const STORE_INTERVAL_MS = HOUR_MS
 const NO_USABLE_ANSWER: Resolution = { ok: false, code: 'EAI_AGAIN' }
 
 /**
@@ -208,17 +208,25 @@ export class AddressBook {
     }
   }
 
+  /**
+   * Unchanged addresses are stored again every hour, to keep their age accurate. A public service may have others at
+   * every lookup, so only its first change in an hour is stored at once.
+   */
   #remember(name: string, entry: Entry, remembered: Remembered | undefined): void {
     const { stored } = entry
     entry.remembered = remembered
+    const hour = toHour(remembered)
+    const hasChanged = !isSameSet(remembered?.addresses, stored?.addresses)
+    const isRotating = entry.changedHour === hour && this.#deps.mayUseOffered?.(name.toLowerCase()) === true
     const isStored =
-      isSameSet(remembered?.addresses, stored?.addresses) &&
+      (!hasChanged || (isRotating && remembered !== undefined && stored !== undefined)) &&
       isSameSet(remembered?.offered, stored?.offered) &&
       remembered?.isUnconfirmed === stored?.isUnconfirmed &&
-      Math.abs((remembered?.atMs ?? 0) - (stored?.atMs ?? 0)) < STORE_INTERVAL_MS
+      hour === toHour(stored)
     if (isStored) return
     this.#deps.save?.(name.toLowerCase(), remembered)
     entry.stored = remembered
+    if (hasChanged && stored !== undefined) entry.changedHour = hour
   }
 
   /** A fallback server may not know local names, so "no such name" from it does not make the book forget a name. */
@@ -244,6 +252,7 @@ export class AddressBook {
 }
 
 const isDefinite = (result: Resolution) => result.ok || result.code === 'ENOTFOUND'
+const toHour = (remembered?: Remembered) => Math.floor((remembered?.atMs ?? 0) / HOUR_MS)
 const isSameSet = (a: readonly string[] = [], b: readonly string[] = []) =>
   String(a.toSorted()) === String(b.toSorted())
 

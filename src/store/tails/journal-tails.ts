@@ -60,6 +60,10 @@ export class SqliteJournalTailStore implements JournalTailStore {
     return [...buffered, ...written].slice(0, Math.max(0, limit))
   }
 
+  get hasPendingRecords(): boolean {
+    return this.#writeBuffer.hasPendingRecords
+  }
+
   flush(): CommitOutcome & { readonly hasMore?: boolean } {
     const batch = this.#writeBuffer.dequeueBatch(MAX_CHARACTERS_PER_FLUSH)
     if (isEmpty(batch)) return { ok: true, hasMore: false }

@@ -79,6 +79,10 @@ export class MemoryJournalTailStore implements JournalTailStore {
       .slice(0, Math.max(0, limit))
   }
 
+  get hasPendingRecords(): boolean {
+    return this.#kernelLines.size + this.#reboots.size > 0
+  }
+
   flush(): CommitOutcome {
     return this.#flushOutcome
   }

@@ -72,7 +72,7 @@ test('a lone node that runs the watchdog, its router and its storage proves its 
   site.act({ kind: 'hang', host: 'pve1' })
   await site.pass(10 * MINUTE_MS)
   expect(posts(hungAtMs).filter((text) => text.includes('unexpectedly'))).toEqual([
-    expect.stringMatching(/was away for at least \d+ (s|min).*It was reset by its watchdog timer/s),
+    expect.stringMatching(/was away for up to \d+ (s|min).*It was reset by its watchdog timer/s),
   ])
 }, 300_000)
 

@@ -85,6 +85,11 @@ export type Reading<T = unknown> = {
    * Supported only for clusters.
    */
   readonly isStored?: boolean
+  /**
+   * Returns the parts of a stored value whose change is worth a write to disk. It leaves out what changes at every poll,
+   * so after a restart those parts of `previous` may be old.
+   */
+  getEssentials?(value: T): unknown
   /** The required privileges. `proxmox role` grants them and `proxmox check` verifies them. */
   readonly requiredPrivileges: readonly RequiredPrivilege[]
   /**

@@ -44,6 +44,13 @@ export const vmAgentsReading: Reading<Readonly<Record<string, AgentRecord>>> = {
   intervalMs: POLL_INTERVAL_MS,
   isSlow: true,
   isStored: true,
+  getEssentials: (records) =>
+    Object.entries(records).map(([id, { replacedS, misses, fileSystems }]) => ({
+      id,
+      replacedS,
+      misses: misses && Math.min(misses, MAX_MISSES),
+      usedPercents: fileSystems?.map(({ mountPoint, usedRatio }) => [mountPoint, Math.floor(usedRatio * 100)]),
+    })),
   // The privilege to query guest agents is optional, and belongs to the feature `agent`.
   requiredPrivileges: [],
   *read({ node, now, previous = {}, clusters: [model] }) {

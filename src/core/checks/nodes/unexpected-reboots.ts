@@ -40,7 +40,8 @@ const nodeRebooted: CheckAlert = {
 /** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */
 function describeUnexpectedReboot(node: string, { sentence }: RebootVerdict, lostGuests: string, awayMs = 0): string {
   const cause = sentence.replace(`${node}: `, '')
-  const away = awayMs < 1_000 ? '' : `, and was away for at least ${formatDurationText(awayMs)}`
+  // The node may have run for a while after its last sign of life, above all if the watchdog went down with it.
+  const away = awayMs < 1_000 ? '' : `, and was away for up to ${formatDurationText(awayMs)}`
   return `${node} rebooted unexpectedly${away}. ${cause}${lostGuests} For details, run proxmox-watchdog why ${node}.`
 }
 

@@ -74,6 +74,12 @@ export const disksReading: Reading<DiskList> = {
   isSlow: true,
   // Persist the disk list, so that the watchdog does not list the disks again every time it starts.
   isStored: true,
+  // The age of the list matters only while the list is reused, so that sleeping disks are not woken.
+  getEssentials: ({ disks, removed, listedAt, smartAt }) => [
+    disks,
+    removed,
+    listedAt.wallMs !== smartAt.wallMs && listedAt,
+  ],
   requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read(context) {
     const { node, now, previous } = context

@@ -36,6 +36,7 @@ export const thinPoolsReading: Reading<readonly ThinPool[]> = {
   intervalMs: 10 * MINUTE,
   isSlow: true,
   isStored: true,
+  getEssentials: (pools) => pools.map(({ name, dataRatio }) => [name, dataRatio === 0]),
   requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters, previous }) {
     // Skip the request if all pools are empty and the node has no LVM storage. This is common: the Proxmox installer

@@ -60,6 +60,7 @@ export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
   intervalMs: 5 * MINUTE,
   isSlow: true,
   isStored: true,
+  getEssentials: (pools) => pools.map(({ name, hasHadDetails }) => [name, hasHadDetails]),
   requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters, previous = [] }) {
     const response = yield* tryGet('/nodes/{node}/disks/zfs', { node })
