@@ -142,6 +142,15 @@ groups:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is not reporting its status'
           description: An online node is not reporting the cluster status, or no node is reporting it. Actions that depend on the status are blocked. Run proxmox-watchdog proxmox check to test the connection.
           runbook_url: docs/runbook.md#pveviewstale
+      - alert: PveBondDegraded
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBondDegraded"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Network bond {{ $labels.bond }} on {{ $labels.node }} has lost its link on {{ $labels.port }}
+          description: The kernel has logged that a member of a network bond has no link. Run cat /proc/net/bonding/* on the node, then check the cable, the switch port and the network card.
+          runbook_url: docs/runbook.md#pvebonddegraded
       - alert: PveCertificateExpiring
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
         labels:
@@ -157,7 +166,7 @@ groups:
           severity: warning
         annotations:
           summary: The clock on {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is out of sync
-          description: A node’s clock is out of sync with the other nodes. Check the node’s time service (chrony).
+          description: A node’s clock is out of sync with the other nodes, or a lone node’s with the watchdog. Check the node’s time service (chrony).
           runbook_url: docs/runbook.md#pvetimeskew
       - alert: PveCorosyncLinkDown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkDown"})

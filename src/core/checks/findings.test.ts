@@ -284,6 +284,16 @@ describe('cluster conditions', () => {
       },
       ['PveTimeSkew home/pve2'],
     ],
+    [
+      'a lone node whose clock is minutes off',
+      { nodes: ['pve1'], view: { own: timedReading(nodeStatus({ clockS: NOW_S - 300 })) } },
+      ['PveTimeSkew home/pve1'],
+    ],
+    [
+      'a lone node whose clock is seconds off',
+      { nodes: ['pve1'], view: { own: timedReading(nodeStatus({ clockS: NOW_S + 9 })) } },
+      [],
+    ],
     ['a certificate that ends', { nodes: ['pve1'], ...certificates(11) }, ['PveCertificateExpiring home/pve1']],
     ['a certificate that Proxmox will renew', { nodes: ['pve1'], ...certificates(13) }, []],
     ['a token without a privilege', { specs: { pve1: { view: error('forbidden') } } }, ['PveApiUnreadable home/pve1']],

@@ -12,19 +12,30 @@ const CLOCK_SKEW_THRESHOLD: Threshold = {
   unit: 'duration',
   default: 3 * SECOND,
   scope: ['node'],
-  description: 'How far a node’s clock may drift from the other nodes before PveTimeSkew fires.',
+  description:
+    'How far a node’s clock may drift from the other nodes before PveTimeSkew fires. A lone node is compared with the watchdog, and may drift by at least a minute.',
 }
+
+/** A lone node is compared with the watchdog. It has no peers that a few seconds could confuse. */
+const MIN_LONE_NODE_SKEW_MS = MINUTE
 
 const timeSkew: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
-  description: 'A node’s clock is out of sync with the other nodes.',
+  description: 'A node’s clock is out of sync with the other nodes, or a lone node’s with the watchdog.',
   firstStep: 'Check the node’s time service (chrony).',
   forMs: 5 * MINUTE,
   keepFiringMs: 5 * MINUTE,
   summary: (subjectName) => `The clock on ${subjectName} is out of sync`,
   findProblems({ model, threshold }) {
     const reportingNodes = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
+    if (model.nodes.length === 1) {
+      return findingsPerNode(reportingNodes, ({ name, clockOffsetS = 0 }) => {
+        const limitMs = Math.max(MIN_LONE_NODE_SKEW_MS, threshold(CLOCK_SKEW_THRESHOLD, { node: name }))
+        if (Math.abs(clockOffsetS) * SECOND <= limitMs) return undefined
+        return `The clock on ${name} is ${clockOffsetS > 0 ? 'ahead of' : 'behind'} the watchdog’s clock by more than ${formatDurationText(limitMs)}. Either of them may be wrong.`
+      })
+    }
     if (reportingNodes.length < 2) return []
     // Include the watchdog's own clock (offset 0) in the median, so that it breaks the tie in a two-node cluster.
     const medianOffsetS = median([0, ...reportingNodes.map(({ clockOffsetS = 0 }) => clockOffsetS)])
@@ -45,7 +56,7 @@ const timeSkew: CheckAlert = {
       (others.length === 0 || others.some(({ clockOffsetS }) => clockOffsetS !== undefined))
     )
   },
-  describeResolution: nodeResolutionMessage(({ name }) => `The clock on ${name} is back in sync with the other nodes.`),
+  describeResolution: nodeResolutionMessage(({ name }) => `The clock on ${name} is back in sync.`),
 }
 
 function median(numbers: readonly number[]): number {
