@@ -76,7 +76,7 @@ const bondDegraded: CheckAlert = {
     const state = getMemberState(context, subject)
     if (state === 'up' || isNodeRemoved(context, node)) return true
     // A shutdown releases the members too, and a boot adds them again before the node is online.
-    const isOnline = findNodeByName(context.model, node)?.online === true && context.cleanStops[node] === undefined
+    const isOnline = findNodeByName(context.model, node)?.online === true && context.presence(node).stop === undefined
     const hasLeft =
       state === undefined ? context.journal(bondMembersReading, node)?.isComplete === true : state === 'released'
     return isOnline && hasLeft
