@@ -47,13 +47,14 @@ import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { DiskFullFallbackJournal } from '../store/order-reserve.ts'
 import type { Store } from '../store/store.ts'
 import { type AlertSenders, AlertService, loadSenders } from './alerting/alert-service.ts'
-import { IgnoreRuleKeeper } from './alerting/ignore-rules.ts'
+import { findReplacement, IgnoreRuleKeeper } from './alerting/ignore-rules.ts'
 import type { DaemonComponents } from './assemble.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 import { NameService } from './name-service.ts'
 import { OptionalServices } from './optional-services.ts'
 import type { PairService } from './pair/pair-service.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
+import { forgetOtherClusters } from './proxmox/forget-clusters.ts'
 import type { Recorder } from './support/recorder.ts'
 
 export type DaemonDeps = {
@@ -298,6 +299,7 @@ export class RunningDaemon implements Daemon {
       log,
     })
     this.#alertService.start()
+    this.#forgetUnconfigured()
     const useServices = await this.#services.prepare(components.configuration)
     // The services are usable as soon as `useServices` returns. Resolve `loaded` now, so that API requests do not have
     // to wait for the services to open their sockets.
@@ -518,6 +520,7 @@ export class RunningDaemon implements Daemon {
     this.#engine.reconfigure(policy, prober)
     this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
     await next.activateServices()
+    this.#forgetUnconfigured()
     this.#pendingDevices = [...devices]
     await this.#replaceIdleDevices()
     await previousProber.close()
@@ -559,6 +562,16 @@ export class RunningDaemon implements Daemon {
     return () => this.#listeners.delete(listener)
   }
 
+  /** The core forgets its own rows about hosts, outlets and UPSes. This removes what is stored outside them. */
+  #forgetUnconfigured(): void {
+    const { store, clock } = this.#deps
+    this.#ignoreRules.endUnconfigured(this.#configuration, this.state().policy)
+    forgetOtherClusters(
+      this.#configuration.proxmox.map(({ cluster }) => cluster),
+      { store: store.alerts, state: this.state(), now: clock.now(), dispatch: (input) => this.#engine.dispatch(input) },
+    )
+  }
+
   #publish(event: Event): void {
     for (const listener of [...this.#listeners]) {
       try {
@@ -568,6 +581,8 @@ export class RunningDaemon implements Daemon {
         process.emitWarning(`An event listener failed: ${getErrorMessage(error)}`)
       }
     }
+    const replacement = findReplacement(event)
+    if (replacement !== undefined) void this.loaded.then(() => this.#ignoreRules.apply([replacement]))
     this.#alertService?.scheduleHealthCheck()
     if (this.#pendingDevices.length > 0) void this.#replaceIdleDevices()
   }

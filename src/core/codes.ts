@@ -226,6 +226,7 @@ export const EVENT_CODES = {
     'A UPS has been unreachable for longer than its battery runtime, so it no longer blocks host recovery.',
   ],
   'ups-heard': ['info', 'A UPS is responding again.'],
+  'ups-replaced': ['info', 'A UPS reports another serial number or model.'],
   'ups-replace-battery': ['warning', 'A UPS needs a new battery.'],
   'ups-overload': ['warning', 'A UPS is overloaded.'],
   'ups-bypass': ['warning', 'A UPS is in bypass mode and gives no protection against a power failure.'],

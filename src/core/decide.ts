@@ -5,6 +5,7 @@ import {
   observeRound,
   recordExtraProbeResults,
 } from './evidence/observe.ts'
+import { forgetUnconfigured } from './forget.ts'
 import { formatCount } from './format.ts'
 import { advanceOperations } from './operations/advance.ts'
 import { applyProbesToOperations } from './operations/mapping.ts'
@@ -140,6 +141,7 @@ function applyNewConfiguration(draft: Draft, readdressedHostNames: readonly stri
   const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
   for (const host of Object.keys(draft.state.liveHosts)) if (!names.has(host)) draft.put('liveHosts', host, undefined)
   for (const host of readdressedHostNames) draft.put('liveHosts', host, undefined)
+  forgetUnconfigured(draft)
   draft.report(
     'configuration-loaded',
     `The configuration was loaded with ${formatCount(names.size, 'host')} in ${draft.state.policy.mode} mode.`,

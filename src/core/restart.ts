@@ -1,4 +1,5 @@
 import { runsWatchdog } from './dependencies/queries.ts'
+import { forgetUnconfigured } from './forget.ts'
 import { formatDurationText } from './format.ts'
 import { getSlowestCommandMs } from './operations/command.ts'
 import { startTurningOn } from './operations/turning-off.ts'
@@ -42,6 +43,7 @@ export function resumeAfterRestart(
   reserveIds(draft, breadcrumbs, unreadBreadcrumbs?.lastId ?? 0)
   if (unreadBreadcrumbs !== undefined) draft.updateProbeRound({ hasUnreadBreadcrumbs: true })
   processBreadcrumbs(draft, breadcrumbs)
+  forgetUnconfigured(draft)
   draft.scheduleWakeIn(0)
 }
 

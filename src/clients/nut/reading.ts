@@ -74,6 +74,7 @@ export function buildUpsReading(
     nominalWatts,
     inputVolts: atMost(MAX_INPUT_VOLTS, parseQuantity(variables['input.voltage'], VOLTAGE_UNITS)),
     model: variables['device.model'] ?? variables['ups.model'],
+    serial: variables['device.serial'] ?? variables['ups.serial'],
     alarm: parseAlarm(variables['ups.alarm']),
     testFailed: parseSelfTestFailure(variables['ups.test.result']),
   }

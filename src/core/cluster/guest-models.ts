@@ -61,6 +61,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         agent: configEntry?.config.agent,
         watchdog: configEntry?.config.watchdog,
         addresses: configEntry?.config.addresses ?? [],
+        configuredAddresses: configEntry?.config.configuredAddresses,
         macs: configEntry?.config.macs,
         uuid: configEntry?.config.uuid,
         needs: configEntry?.config.storages,

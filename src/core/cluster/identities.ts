@@ -9,7 +9,11 @@ import type { ClusterModel, GuestModel } from './model-types.ts'
 /** A guest, disk, node or device that has gone, or that now has the labels `to`. The labels are those of its alerts. */
 export type SubjectChange = { readonly from: Labels; readonly to?: Labels; readonly sentence: string }
 
-/** `ids` has the SMBIOS UUID and the MAC addresses. A migration and a restore keep them, but a clone gets new ones. */
+/**
+ * `ids` has the SMBIOS UUID and the MAC addresses. A migration and a restore keep them, but a clone and a restore with
+ * "unique" get new ones. All four keep a VM's creation time (`clone_vm` and `restore_update_config_line` in qemu-server
+ * 9.2.6, `clone_vm` and `sanitize_and_merge_config` in pve-container).
+ */
 type GuestIdentity = { readonly name?: string; readonly ids: readonly string[]; readonly createdS?: number }
 
 type KnownGuest = {

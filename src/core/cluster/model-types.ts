@@ -151,6 +151,7 @@ export type GuestModel = {
   readonly agent?: boolean
   readonly watchdog?: string
   readonly addresses: readonly string[]
+  readonly configuredAddresses?: readonly string[]
   readonly macs?: readonly string[]
   readonly uuid?: string
   /** The storages that the guest needs. Undefined if they are unknown. */

@@ -382,6 +382,8 @@ export type GuestConfig = {
   readonly startNeeds?: GuestRequirements
   /** The addresses from the guest's configuration or agent. */
   readonly addresses: readonly string[]
+  /** Those of `addresses` that are in the configuration, and are therefore listed even while the guest is stopped. */
+  readonly configuredAddresses?: readonly string[]
   /** The MAC addresses of the guest's network cards, in lower case. */
   readonly macs?: readonly string[]
   /** The UUID that a VM's firmware reports (`smbios1`), in lower case. */

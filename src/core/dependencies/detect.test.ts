@@ -207,6 +207,16 @@ describe('the providers of services', () => {
     expect(answer(map(sources, stopped({}), released))).toEqual([])
   })
 
+  it('a router that has run and is stopped is forgotten when the address is removed from its configuration', () => {
+    const configured = { ...router, configuredAddresses: GATEWAY.addresses }
+    const running = map(sources, on('pve1', configured))
+    const unread = map(sources, { ...stopped({}), configs: {} }, running)
+    for (const before of [running, unread, map(sources, stopped(configured), running)])
+      expect(answer(map(sources, stopped({}), before))).toEqual([])
+    // An address that only the guest itself has reported is not listed while it is stopped.
+    expect(answer(map(sources, stopped({}), map(sources, on('pve1', router))))).toEqual(['guest it (100) on pve1'])
+  })
+
   it('a stopped router with its own network card is remembered until another machine replies in its place', () => {
     const own = withMac('a0:36:9f:00:00:01')
     const crashed = map(own, stopped(router), map(own, on('pve1', router)))

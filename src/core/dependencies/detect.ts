@@ -342,7 +342,11 @@ class MachineIndex {
 
   find(knownBy: Provider['knownBy'], values: readonly string[]): Provider[] {
     const machines = values.flatMap((value) => this.#machines.get(`${knownBy} ${value}`) ?? [])
-    return machines.map(({ place }) => ({ ...place, knownBy }))
+    return machines.map(({ place, guest }): Provider => {
+      if (knownBy !== 'address' || !place.guest || !overlap(guest?.configuredAddresses, values))
+        return { ...place, knownBy }
+      return { ...place, guest: { ...place.guest, isAddressConfigured: true }, knownBy }
+    })
   }
 
   /** Returns a provider of an earlier map at its current location, or nothing if it no longer provides the service. */
@@ -353,15 +357,18 @@ class MachineIndex {
     if (before === undefined || !['address', 'mac', 'uuid'].includes(knownBy)) return []
     const { guest, place } = this.#machines.get(`key ${cluster}/${before.vmid}`)?.[0] ?? {}
     if (guest === undefined || place?.guest === undefined || guest.replacedS !== before.replacedS) return []
+    const recalled = { ...place.guest, isAddressConfigured: before.isAddressConfigured }
     if (guest.configAgeMs === undefined)
-      return [{ ...place, guest: { ...place.guest, storages: before.storages }, knownBy }]
-    // A guest that has crashed or hangs reports no addresses, which does not mean that it has lost them.
+      return [{ ...place, guest: { ...recalled, storages: before.storages }, knownBy }]
+    // A guest that has crashed or hangs reports no addresses, which does not mean that it has lost them. An address that
+    // is still in its configuration is found without this memory.
     const isDisproved =
       before.hasRun === false ||
+      (before.isAddressConfigured === true && guest.running === false) ||
       (guest.running === true && guest.addresses.length > 0) ||
       (macs.length > 0 && knownBy === 'mac') ||
       knownBy === 'uuid'
-    return isReplaced || isDisproved ? [] : [{ ...place, knownBy }]
+    return isReplaced || isDisproved ? [] : [{ ...place, guest: recalled, knownBy }]
   }
 
   #addGuest(guest: GuestModel, node: Machine['place']): Machine {

@@ -3,7 +3,7 @@ import type { OutletTestKind, OutletTestProgress, RecoveryProof, RecoveryTimes }
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
-import { isReached } from '../time.ts'
+import { type Instant, isReached } from '../time.ts'
 import { activeUpdateRun, currentHost } from './active-update.ts'
 
 /** Returns the outlets that recovery tries first, as `DEVICE/OUTLET`. */
@@ -40,13 +40,24 @@ function areOutletsProven(state: State, { name }: HostPolicy, outlets: readonly 
 export function findLatestRecoveryProof(state: State, host: HostPolicy): RecoveryProof | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
   if (proofs === undefined && mappingVerifiedAt === undefined) return undefined
-  const applies = ({ outlets }: RecoveryProof) =>
-    areOutletsProven(state, host, outlets) &&
-    host.levels.some((level) => level.length > 0 && level.every((ref) => outlets.includes(outletKey(ref))))
   // Older versions stored only the time of `outlets verify`.
   const legacyProofs: RecoveryProof[] =
     mappingVerifiedAt === undefined ? [] : [{ at: mappingVerifiedAt, by: 'test', outlets: getPrimaryOutletKeys(host) }]
-  return [...legacyProofs, ...(proofs ?? [])].findLast(applies)
+  return [...legacyProofs, ...(proofs ?? [])].findLast(({ outlets }) => areOutletsInUseAndProven(state, host, outlets))
+}
+
+/** Returns the time of the host's last successful test, unless the host has been moved to other outlets since. */
+export function findMappingVerifiedAt(state: State, host: HostPolicy): Instant | undefined {
+  const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
+  const outlets = proofs?.findLast(({ by }) => by === 'test')?.outlets ?? getPrimaryOutletKeys(host)
+  return areOutletsInUseAndProven(state, host, outlets) ? mappingVerifiedAt : undefined
+}
+
+function areOutletsInUseAndProven(state: State, host: HostPolicy, outlets: readonly string[]): boolean {
+  return (
+    areOutletsProven(state, host, outlets) &&
+    host.levels.some((level) => level.length > 0 && level.every((ref) => outlets.includes(outletKey(ref))))
+  )
 }
 
 /**

@@ -489,6 +489,8 @@ export type EventFacts = {
   readonly mode?: Policy['mode']
   /** The names of what dry-run mode has kept the watchdog from shutting down or resetting. */
   readonly spared?: readonly string[]
+  /** The name of the UPS that was replaced. */
+  readonly ups?: string
   /** What a cut, shutdown or start rested on, in a few lines for people. */
   readonly basis?: readonly string[]
 }

@@ -54,7 +54,10 @@ const PLAN_GUEST = {
   storages: 'storage',
 } as const
 
-export const EVENT_FACTS: Rule<EventFacts> = { ...keep('plannedAs', 'mode'), ...text('action', 'spared', 'basis') }
+export const EVENT_FACTS: Rule<EventFacts> = {
+  ...keep('plannedAs', 'mode'),
+  ...text('action', 'spared', 'basis', 'ups'),
+}
 
 const EVIDENCE: Rule<Evidence> = {
   ...keep('round', 'says', 'proves', 'sentAt', 'receivedAt', 'noSuchName'),
@@ -80,13 +83,14 @@ const UPS_READING: Rule<UpsReading> = {
   ),
   ...keep('watts', 'nominalWatts', 'inputVolts'),
   ...text('ups', 'status', 'model', 'alarm', 'testFailed', 'loginRefused', 'sentence'),
+  serial: 'serial',
 }
 
 const PROVIDER: Rule<Provider> = {
   ...keep('knownBy'),
   ...text('host', 'cluster', 'node'),
   guest: {
-    ...keep('vmid', 'isStopped', 'isManagedByHa', 'hasRun', 'replacedS'),
+    ...keep('vmid', 'isStopped', 'isManagedByHa', 'hasRun', 'isAddressConfigured', 'replacedS'),
     id: 'text',
     name: 'guest',
     storages: 'storage',
@@ -250,7 +254,8 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   },
   upsUnits: {
     ...keep('supply', 'since', 'lastReplyAt', 'restoredAt', 'low', 'fsd', 'chargePercent', 'runtimeMs', 'tells'),
-    ...text('unit'),
+    ...text('unit', 'model'),
+    serial: 'serial',
     gap: keep('since', 'until'),
   },
   powerOutages: {

@@ -4,7 +4,7 @@ import { listOutletConflicts } from '../../core/power/outlet-conflicts.ts'
 import { getPresence } from '../../core/power/presence/presence.ts'
 import { SIGNS } from '../../core/power/presence/signs.ts'
 import { describeSelfReset } from '../../core/queries/hardware-timer.ts'
-import { findLatestRecoveryProof } from '../../core/queries/proofs.ts'
+import { findLatestRecoveryProof, findMappingVerifiedAt } from '../../core/queries/proofs.ts'
 import { getVerdictStart } from '../../core/recovery/explain.ts'
 import { outletKey } from '../../core/state/features/power.ts'
 import { memoizeByCollection } from '../../core/state/memoize.ts'
@@ -88,7 +88,7 @@ export function toHostView(policy: HostPolicy, explanation: HostExplanation | un
     ),
     mapping: {
       verifying: mapDefined(record?.verifying, ({ until }) => toFutureTime(until, now)),
-      verified: mapDefined(record?.mappingVerifiedAt, (at) => toPastTime(at, now)),
+      verified: mapDefined(findMappingVerifiedAt(state, policy), (at) => toPastTime(at, now)),
       proven: mapDefined(record?.provenOutlets, (keys) => keys.map((key) => key.replace(/\/$/, ''))),
       doubts: outletMappingConflicts(state, policy),
       suspect: mapDefined(record?.mappingSuspect, ({ at, sentence }) => ({ since: toPastTime(at, now), sentence })),

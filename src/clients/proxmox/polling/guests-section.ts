@@ -84,7 +84,11 @@ export class GuestsSection implements SectionReader<'guests'> {
     if (response.ok && config === undefined) return unexpectedFormatFailure(response.value.at, path)
     const reportedAddresses = config === undefined ? [] : await this.#fetchReportedAddresses(guest, config, context)
     this.#cachedGuests.set(guest.id, {
-      config: config && { ...config, addresses: [...new Set([...config.addresses, ...reportedAddresses])] },
+      config: config && {
+        ...config,
+        configuredAddresses: config.addresses,
+        addresses: [...new Set([...config.addresses, ...reportedAddresses])],
+      },
       key: guestCacheKey(guest),
       cachedAt: context.now(),
       // Add jitter so that cache entries that were created together do not all expire together.

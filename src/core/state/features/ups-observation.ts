@@ -52,6 +52,7 @@ export type UpsReading = {
   readonly nominalWatts?: number
   readonly inputVolts?: number
   readonly model?: string
+  readonly serial?: string
   /** The text of ups.alarm, as the driver reports it. */
   readonly alarm?: string
   /** The value of ups.test.result, if the last self-test failed. */

@@ -38,6 +38,9 @@ export type StoredUpsState = {
    * missing from the UPS.
    */
   readonly tells?: readonly ('charge' | 'volts')[]
+  /** What the UPS last reported on mains power. A change shows that it was replaced. */
+  readonly model?: string
+  readonly serial?: string
 }
 
 /** The current state of one UPS. It is deliberately not persisted. */

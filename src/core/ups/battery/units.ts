@@ -22,11 +22,30 @@ export function recordUpsReadings(draft: Draft, readings: readonly UpsReading[])
   for (const reading of readings) {
     if (findUpsUnitPolicy(ups, reading.ups) === undefined) continue
     const previous = draft.state.liveUps[reading.ups]
+    recordIdentity(draft, reading)
     const row = draft.state.upsUnits[reading.ups]
     const interpreted = reading.hearing === 'heard' ? interpretReading(reading, row, previous) : undefined
     if (interpreted !== undefined) recordStatus(draft, interpreted, row)
     draft.put('liveUps', reading.ups, nextLiveUpsState(reading, interpreted, previous))
   }
+}
+
+/**
+ * Notices that a UPS was replaced, and forgets which sensors the old one had. Readings on battery are not compared, so
+ * that a garbled one cannot discard anything during a power failure.
+ */
+function recordIdentity(draft: Draft, reading: UpsReading): void {
+  const row = draft.state.upsUnits[reading.ups]
+  if (row === undefined || !reading.status.includes('OL') || reading.status.includes('OB')) return
+  const [model, serial] = [reading.model || row.model, reading.serial || row.serial]
+  if (model === row.model && serial === row.serial) return
+  const isReplaced =
+    reading.serial && row.serial ? serial !== row.serial : row.model !== undefined && model !== row.model
+  if (!isReplaced) return draft.put('upsUnits', row.unit, { ...row, model, serial })
+  const identity = { model: reading.model || undefined, serial: reading.serial || undefined }
+  draft.put('upsUnits', row.unit, { ...row, ...identity, tells: undefined, chargePercent: undefined })
+  const sentence = `UPS ${row.unit} reports another serial number or model, so it is taken to have been replaced.`
+  draft.report('ups-replaced', sentence, { facts: { ups: row.unit } })
 }
 
 function nextLiveUpsState(
@@ -79,6 +98,8 @@ function recordStatus(
     fsd,
     ...pickChargeAndRuntime(powerSource === undefined ? previous : reading),
     ...(workingSensors.length === 0 ? {} : { tells: workingSensors }),
+    model: (previous ?? reading).model || undefined,
+    serial: (previous ?? reading).serial || undefined,
   }
   reportUpsChanges(draft, row, previous, reading)
   if (previous === undefined || needsPersisting(row, previous)) draft.put('upsUnits', row.unit, row)

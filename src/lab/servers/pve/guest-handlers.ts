@@ -271,7 +271,11 @@ function ipAddressFamily(ip: string): 'ipv4' | 'ipv6' {
 }
 
 function guestMacAddress(guest: Guest): string {
-  const tail = fnvHash(guest.id).toString(16).toUpperCase().padStart(8, '0').slice(0, 6)
+  const tail = fnvHash(guest.seed ?? guest.id)
+    .toString(16)
+    .toUpperCase()
+    .padStart(8, '0')
+    .slice(0, 6)
   return `BC:24:11:${tail.match(/../g)?.join(':')}`
 }
 
@@ -281,6 +285,12 @@ function configDigest(guest: Guest): string {
 }
 
 export function deterministicUuid(guest: Guest, seed: string): string {
-  const hex = [0, 1, 2, 3].map((part) => fnvHash(`${guest.id}/${seed}/${part}`).toString(16).padStart(8, '0')).join('')
+  const hex = [0, 1, 2, 3]
+    .map((part) =>
+      fnvHash(`${guest.seed ?? guest.id}/${seed}/${part}`)
+        .toString(16)
+        .padStart(8, '0'),
+    )
+    .join('')
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
 }

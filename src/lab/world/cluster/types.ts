@@ -195,6 +195,8 @@ export type Guest = {
   /** Whether the guest is being started automatically because its node has booted. */
   isAutostarting: boolean
   readonly createdMs: number
+  /** Gives a guest that reuses an ID its own UUID and MAC address, as Proxmox does. A restored guest keeps it. */
+  readonly seed?: string
   readonly template: boolean
   tags: readonly string[]
   onboot: boolean
