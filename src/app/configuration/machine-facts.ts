@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { hostname, networkInterfaces } from 'node:os'
+import { hostname, networkInterfaces, release } from 'node:os'
 import type { MachineFacts } from '../../config/risks/risk.ts'
 import { localTimeZone } from '../alerting/local-time.ts'
 import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
@@ -50,11 +50,18 @@ function isMissing(file: string): boolean {
 
 /**
  * Detects whether this machine looks like a Proxmox guest: an LXC container, according to systemd, or a virtual machine
- * whose DMI system vendor is QEMU.
+ * whose DMI system vendor is QEMU. Docker hides an LXC container around it, but not the kernel of the Proxmox node.
  */
 export function detectGuestType(): MachineFacts['guest'] {
   if (readTextFile('/run/systemd/container') === 'lxc') return 'container'
-  return readTextFile('/sys/class/dmi/id/sys_vendor') === 'QEMU' ? 'virtual machine' : undefined
+  if (readTextFile('/sys/class/dmi/id/sys_vendor') === 'QEMU') return 'virtual machine'
+  return isApplicationContainer() && release().endsWith('-pve') ? 'container' : undefined
+}
+
+/** Reports whether Docker, Podman or Kubernetes runs this process. */
+export function isApplicationContainer(): boolean {
+  const hasMarkerFile = ['/.dockerenv', '/run/.containerenv'].some((file) => readTextFile(file) !== undefined)
+  return hasMarkerFile || process.env.KUBERNETES_SERVICE_HOST !== undefined
 }
 
 /**

@@ -9,12 +9,14 @@ import { recallAddresses } from '../../io/dns/address-book.ts'
 import { concealName } from '../../io/dns/concealed-names.ts'
 import { replaceLocalStub } from '../../io/dns/resolver-files.ts'
 import { extractHosts, listChannelHosts, listDeviceHosts, listHeartbeatHosts } from '../configuration/host-names.ts'
-import { detectGuestType, readOuterIdentity, readTextFile } from '../configuration/machine-facts.ts'
+import { detectGuestType, isApplicationContainer, readOuterIdentity } from '../configuration/machine-facts.ts'
 import { defaultGateway } from '../default-gateway.ts'
 import { readArpTable } from '../setup/arp-table.ts'
 
 /** Calico gives this MAC address to its interfaces on every Kubernetes node, so it identifies no machine. */
 const CALICO_MAC = 'ee:ee:ee:ee:ee:ee'
+/** Every link has the same link-local prefix, and an address from DHCPv6 does not show the prefix of its link. */
+const IPV6_WITHOUT_SUBNET = /^fe80:|\/128$/
 
 /** Lists the services that the watchdog uses, from the configuration and this machine's network settings. It asks no name server. */
 export function readDependencySources(configuration: Configuration): DependencySources {
@@ -44,8 +46,8 @@ export function readDependencySources(configuration: Configuration): DependencyS
     runsIn: resolveRunsIn(configuration) ?? runsIn?.toString(),
     uuid: outer.uuid,
     virtualization: detectGuestType() && (isNested ? 'nested' : 'guest'),
-    subnets: (isLoopbackRouted ? external : interfaces).flatMap(({ address, cidr }) =>
-      isIP(address) === 4 ? (cidr ?? []) : [],
+    subnets: (isLoopbackRouted ? external : interfaces).flatMap(({ cidr }) =>
+      cidr && !IPV6_WITHOUT_SUBNET.test(cidr) ? cidr : [],
     ),
     services: [
       { kind: 'watchdog', name: '', addresses: [...new Set(addresses)], macs: [...new Set(macs)] },
@@ -66,10 +68,4 @@ export function readDependencySources(configuration: Configuration): DependencyS
 function listNameServers(): readonly string[] {
   const servers = getServers().map((server) => server.replace(/^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/, '$1$2'))
   return replaceLocalStub(servers)
-}
-
-/** Reports whether Docker, Podman or Kubernetes runs this process. */
-function isApplicationContainer(): boolean {
-  const hasMarkerFile = ['/.dockerenv', '/run/.containerenv'].some((file) => readTextFile(file) !== undefined)
-  return hasMarkerFile || process.env.KUBERNETES_SERVICE_HOST !== undefined
 }

@@ -7,24 +7,36 @@ export const ROUTED = 'routed'
 export const DOCKER_BRIDGE_ADDRESS = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
 
 const IPV4_ADDRESS = /^\d+(?:\.\d+){3}$/
-const toNumber = (address: string) => address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0)
+const IPV6_ADDRESS = /^[\da-f]*:[\da-f:]*$/i
+
+/** Returns the 32 or 128 bits of an IP address as a string of zeros and ones, or undefined if the text is no address. */
+function toBits(address: string): string | undefined {
+  const join = (parts: readonly string[], radix: number, width: number) =>
+    parts.map((part) => Number.parseInt(part, radix).toString(2).padStart(width, '0')).join('')
+  if (IPV4_ADDRESS.test(address)) return join(address.split('.'), 10, 8)
+  if (!IPV6_ADDRESS.test(address)) return undefined
+  const [head = '', tail = ''] = address.split('::').map((half) => join(half.split(':').filter(Boolean), 16, 16))
+  return head.padEnd(128 - tail.length, '0') + tail
+}
 
 /**
  * Returns the subnet of this machine that contains one of the addresses, or `ROUTED` if none does. Returns undefined if
- * that is unknown, as it is without an IPv4 address.
+ * that is unknown, as it is if this machine has no address of the same IP version.
  */
 export function findSubnet(
   { subnets }: Pick<DependencyMap, 'subnets'>,
   addresses: readonly string[],
 ): string | undefined {
-  const candidates = addresses.filter((address) => IPV4_ADDRESS.test(address))
-  if (subnets.length === 0 || candidates.length === 0) return undefined
+  const candidates = addresses.flatMap((address) => toBits(address) ?? [])
+  let isComparable = false
   for (const subnet of subnets) {
-    const [own = '', prefixLength] = subnet.split('/')
-    const network = (address: string) => Math.floor(toNumber(address) / 2 ** (32 - Number(prefixLength)))
-    if (candidates.some((address) => network(address) === network(own))) return subnet
+    const [address = '', prefixLength] = subnet.split('/')
+    const own = toBits(address) ?? ''
+    const sameVersion = candidates.filter((bits) => bits.length === own.length)
+    if (sameVersion.some((bits) => bits.startsWith(own.slice(0, Number(prefixLength))))) return subnet
+    isComparable ||= sameVersion.length > 0
   }
-  return ROUTED
+  return isComparable ? ROUTED : undefined
 }
 
 /** Reports whether an address cannot be on the internet. IPv6 addresses always count as local. */

@@ -69,4 +69,6 @@ test('an address stays inside or outside a subnet', () => {
   const pseudonyms = new Pseudonyms()
   expect(pseudonyms.replaceSubnet('192.168.1.5/24')).toBe('100.64.0.0/16')
   expect(pseudonyms.replace('192.168.1.9 192.168.2.9')).toBe('100.64.0.1 198.18.0.2')
+  expect(pseudonyms.replaceSubnet('fd12:3456::5/64')).toBe('2001:db8:2::0/64')
+  expect(pseudonyms.replace('fd12:3456::9 fd12:3456:0:1::9')).toBe('2001:db8:2::1 2001:db8::0:2')
 })

@@ -105,12 +105,13 @@ export class Pseudonyms {
   }
 
   /**
-   * Returns the pseudonym of an IPv4 subnet such as `192.168.1.5/24`. Addresses in it that are replaced afterwards stay
+   * Returns the pseudonym of a subnet such as `192.168.1.5/24`. Addresses in it that are replaced afterwards stay
    * in it, because some guards ask whether a host is reached through the gateway.
    */
   replaceSubnet(subnet: string): string {
     if (!this.#subnets.includes(subnet)) this.#subnets.push(subnet)
-    return `${formatNetwork(this.#subnets.indexOf(subnet))}.0.0/16`
+    const network = formatInSubnet(subnet, this.#subnets.indexOf(subnet), 0)
+    return `${network}/${subnet.includes(':') ? 64 : 16}`
   }
 
   #needsPseudonym(name: string): boolean {
@@ -172,7 +173,7 @@ export class Pseudonyms {
   #createPseudonym(form: Form, value: string): string {
     const count = this.#count(form)
     const index = this.#subnets.indexOf(findSubnet({ subnets: this.#subnets }, [value]) ?? '')
-    return index < 0 ? formatPseudonym(form, count) : `${formatNetwork(index)}.${count >> 8}.${count & 255}`
+    return index < 0 ? formatPseudonym(form, count) : formatInSubnet(value, index, count)
   }
 
   #count(kind: string): number {
@@ -197,8 +198,11 @@ function findForm(text: string, index: number): { form: Form; text: string } | u
   return undefined
 }
 
-/** Subnets come from the shared address space of RFC 6598. */
-const formatNetwork = (index: number) => `100.${64 + index}`
+/** Returns an address of the same IP version as `original`, in a subnet from the ranges of RFC 6598 and RFC 3849. */
+function formatInSubnet(original: string, subnetIndex: number, count: number): string {
+  if (original.includes(':')) return `2001:db8:${(subnetIndex + 1).toString(16)}::${count.toString(16)}`
+  return `100.${64 + subnetIndex}.${count >> 8}.${count & 255}`
+}
 
 /** Addresses come from ranges that are reserved for tests and documentation (RFC 2544, RFC 3849 and RFC 2606). */
 function formatPseudonym(form: Form, count: number): string {

@@ -64,12 +64,14 @@ describe('a site that depends on itself', () => {
     return sim.runUntilTrue(() => !sim.isOn('strip', 0), 10 * MINUTE)
   }
 
-  test('known failure: a healthy host in another IPv6 subnet is not cut when the router crashes', () => {
+  test('a healthy host in another IPv6 subnet is not cut when the router crashes', () => {
     expect(isCutBehindCrashedRouter('192.0.2.50/24', '192.0.2.1', '192.0.2.9', '198.51.100.7')).toBe(false)
-    expect(isCutBehindCrashedRouter('2001:db8::50/64', '2001:db8::1', '2001:db8::9', '2001:db8:1::7'), FIXED).toBe(true)
+    expect(isCutBehindCrashedRouter('2001:db8::50/64', '2001:db8::1', '2001:db8::9', '2001:db8:1::7')).toBe(false)
+    // A host in the watchdog's own subnet does not need the router.
+    expect(isCutBehindCrashedRouter('2001:db8::50/64', '2001:db8::1', '2001:db8::9', '2001:db8::7')).toBe(true)
   })
 
-  test('known failure: Docker inside an LXC container does not rule out the node that carries it', async () => {
+  test('Docker inside an LXC container does not rule out the node that carries it', async () => {
     const { site } = await openSite({ watchdog: 'guest', on: { watchdog: 'pve3' } }, ({ sockets }) => {
       // Only the kernel's name shows that Docker runs on a Proxmox node.
       Object.assign(sockets.files, { '/run/systemd/container': '', '/.dockerenv': '' })
@@ -79,7 +81,7 @@ describe('a site that depends on itself', () => {
     })
     const { daemon, guest } = site.watchdog
     expect(guest).toMatchObject({ type: 'lxc', node: 'pve3' })
-    expect(daemon && runsWatchdog(daemon.state(), 'pve3'), FIXED).toBe('no')
+    expect(daemon && runsWatchdog(daemon.state(), 'pve3')).toBe('unknown')
   })
 })
 
