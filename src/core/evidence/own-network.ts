@@ -3,7 +3,8 @@ import { findHostSubnet, getDependencies, listServices } from '../dependencies/q
 import { findSubnet, ROUTED } from '../dependencies/subnets.ts'
 import type { Service } from '../state/features/dependencies.ts'
 import type { EvidenceByHost } from '../state/features/evidence.ts'
-import { getClusterFeeds } from '../state/initial.ts'
+import { getClusterFeeds, getRoundState } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 
@@ -20,33 +21,54 @@ const hasReplied = (byHost: EvidenceByHost, name: string) =>
 export function findFailedReferenceCarrier(state: State, byHost: EvidenceByHost, now: Instant): string | undefined {
   const host = findReferenceCarrier(state)
   if (host === undefined) return undefined
-  const cyclesWedged = host.onWedged === 'cycle' && host.channels.some(({ proves }) => proves === 'userland')
   const isAlive = byHost
     .get(host.name)
-    ?.some(({ says, proves }) => says === 'life' && (!cyclesWedged || proves === 'userland'))
+    ?.some(({ says, proves }) => says === 'life' && (!cyclesWedged(host) || proves === 'userland'))
   if (isAlive !== false) return undefined
-  const { intervalMs, deviceCheckMs } = state.policy
-  const liveHost = state.liveHosts[host.name]
-  const lastReplyAt = cyclesWedged ? liveHost?.lastUserlandLifeAt : liveHost?.lastLifeAt
-  // The watchdog's network may have failed up to one round after the host's last reply, so only later evidence counts.
-  const isCurrent = (at: Instant | undefined) =>
-    at !== undefined &&
-    elapsedMs(at, now) <= 2 * Math.max(intervalMs, deviceCheckMs) &&
-    (lastReplyAt === undefined || elapsedMs(lastReplyAt, at) > intervalMs)
-  const report = getClusterFeeds(state).peers[host.cluster]?.words?.[host.name]
   const isProven = provesOwnNetwork(state, host, {
-    peers: report?.quorate === true && report.seenBy.length === 0 && isCurrent(report.at),
+    peers: isLostToPeers(state, host, now),
     host: (other) => other !== host && hasReplied(byHost, other.name),
     device: ({ name }) => {
       const device = state.liveDevices[name]
       return (
         device?.reachable === true &&
         device.failures === 0 &&
-        Object.values(device.readings).some(({ at }) => isCurrent(at))
+        Object.values(device.readings).some(({ at }) => isHeardSinceFailure(state, host, at, now))
       )
     },
   })
   return isProven ? host.name : undefined
+}
+
+/**
+ * Reports whether the failure of the host that carries the reference targets says nothing about `host`: the watchdog
+ * reaches it without the gateway, and still hears nodes with quorum that have lost it too.
+ */
+export function isLostBesideCarrier(state: State, host: HostPolicy, now: Instant): boolean {
+  if (getRoundState(state).failedReferenceCarrier === undefined) return false
+  const subnet = findHostSubnet(getDependencies(state), host)
+  return subnet !== undefined && subnet !== ROUTED && isLostToPeers(state, host, now)
+}
+
+function isLostToPeers(state: State, host: HostPolicy, now: Instant): boolean {
+  const report = getClusterFeeds(state).peers[host.cluster]?.words?.[host.name]
+  return report?.quorate === true && report.seenBy.length === 0 && isHeardSinceFailure(state, host, report.at, now)
+}
+
+/** The watchdog's network may have failed up to one round after the host's last reply, so only later evidence counts. */
+function isHeardSinceFailure(state: State, host: HostPolicy, at: Instant | undefined, now: Instant): boolean {
+  const { intervalMs, deviceCheckMs } = state.policy
+  const liveHost = state.liveHosts[host.name]
+  const lastReplyAt = cyclesWedged(host) ? liveHost?.lastUserlandLifeAt : liveHost?.lastLifeAt
+  return (
+    at !== undefined &&
+    elapsedMs(at, now) <= 2 * Math.max(intervalMs, deviceCheckMs) &&
+    (lastReplyAt === undefined || elapsedMs(lastReplyAt, at) > intervalMs)
+  )
+}
+
+function cyclesWedged({ onWedged, channels }: HostPolicy): boolean {
+  return onWedged === 'cycle' && channels.some(({ proves }) => proves === 'userland')
 }
 
 /**

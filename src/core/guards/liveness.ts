@@ -1,5 +1,6 @@
 import { findHostSubnet, getDependencies } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
+import { isLostBesideCarrier } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { findPowerRestoration } from '../power/presence/power-restorations.ts'
 import { findPowerOn } from '../power/presence/signs.ts'
@@ -67,7 +68,7 @@ function checkWedgedHostPolicy({ host, liveHostState }: GuardContext): string | 
 function checkWatchdogConnectivity({ state, now, host }: GuardContext): string | undefined {
   const { referencesAnswer, isolatedSince, brokenProbes, failedReferenceCarrier, routingInDoubtAt } =
     getRoundState(state)
-  if (failedReferenceCarrier === host.name) return undefined
+  if (failedReferenceCarrier === host.name || isLostBesideCarrier(state, host, now)) return undefined
   if (referencesAnswer === true) {
     // Checks that failed while the gateway was down say nothing about a host behind it, so they have to be repeated.
     const { failureThreshold, intervalMs } = state.policy

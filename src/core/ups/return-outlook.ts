@@ -34,8 +34,7 @@ export function assessReturn(state: State): ReturnOutlook | undefined {
       'The watchdog may stop with one of the hosts, and everything would then stay off unless the UPS cuts its output. Set `runsIn`.',
     unstartableHosts.length > 0 &&
       `If mains power returns before the UPS cuts its output, nothing starts ${formatList(unstartableHosts)}.`,
-    listEssentialRisks(state, ups).some(({ grave }) => grave) &&
-      'If the UPS cuts its output, a guest that the watchdog needs does not start again.',
+    listEssentialRisks(state, ups).some(({ grave }) => grave) && 'A guest that the watchdog needs may not start again.',
   ].filter((sentence) => typeof sentence === 'string')
   if (obstacles.length > 0)
     return { byItself: false, sentences: ['The site may stay off after a power failure.', ...obstacles] }

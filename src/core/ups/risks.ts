@@ -12,6 +12,7 @@ import type { Provider } from '../state/features/dependencies.ts'
 import type { PowerPlanCluster } from '../state/features/ups-observation.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { countRemainingVotes } from './ha/quorum.ts'
@@ -181,6 +182,11 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
   const routedHosts = state.policy.hosts
     .filter((other) => service.kind === 'gateway' && stagedHosts.includes(other.name))
     .flatMap((other) => (findHostSubnet(getDependencies(state), other) === ROUTED ? [other.name] : []))
+  // Only an outlet could start the gateway's own host, if that is behind the gateway too.
+  const isGatewayStranded =
+    routedHosts.includes(host) &&
+    findRemaining(state)?.hosts.has(host) !== true &&
+    getPolicyIndex(state.policy).host(host)?.levels.length === 0
   const hostedStorages = (guest.storages ?? []).filter((name) =>
     listEssentials(getDependencies(state)).some(
       (other) =>
@@ -213,6 +219,7 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
     routedHosts.length > 0 &&
       risk(
         `The watchdog reaches ${formatList(routedHosts)} only through ${title}. While that guest is down, it cannot wake a host there, and uses its outlet only if a meter shows that it is off. Set the firmware to boot when power returns, or give the watchdog an address in that subnet.`,
+        isGatewayStranded,
       ),
     isOwn &&
       hostedStorages.length > 0 &&

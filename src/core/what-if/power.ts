@@ -119,6 +119,7 @@ function simulateFailure({ state, now }: WhatIfInput, failure: SimulatedFailure,
     : [state.policy.hosts.find(isSurvivor) ?? []].flat()
   const replies = [
     ...failedHosts.map(({ name }) => [name, false] as const),
+    ...(round.failedReferenceCarrier === undefined ? [] : [[round.failedReferenceCarrier, false] as const]),
     ...survivors.map(({ name }) => [name, true] as const),
     ...state.policy.references.map(
       ({ name }) => [REFERENCE_PREFIX + name, round.referencesAnswer !== false && !isLost('reference', name)] as const,

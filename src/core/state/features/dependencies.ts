@@ -78,7 +78,7 @@ export type DependencyMap = {
   readonly services: readonly Service[]
   /** The storages on a cluster's own Ceph. They are not services, because they outlast some of their providers. */
   readonly cephStorages?: readonly CephStorage[]
-  /** This machine's IPv4 addresses with their prefix lengths, such as `192.168.1.50/24`. */
+  /** This machine's IP addresses with their prefix lengths, such as `192.168.1.50/24`. */
   readonly subnets: readonly string[]
   /** The IP addresses of the hosts that are configured by DNS name. */
   readonly hostAddresses: Readonly<Record<string, readonly string[]>>

@@ -34,6 +34,11 @@ export const EXCEPTIONS: readonly Exception[] = [
     applies: (finding) => is(finding, 'not restored', 'own node off', 'own node shut down on battery'),
   },
   {
+    name: 'only the router’s guest could carry a packet to its own node, as the owner had been warned',
+    warning: () => /While that guest is down, it cannot wake a host there/,
+    applies: (finding) => is(finding, 'not restored', 'several subnets', 'router down', 'no outlets'),
+  },
+  {
     name: 'the watchdog’s guest has no quorum to start',
     manual: ['install.md', 'On a cluster node, the container cannot start without quorum.'],
     applies: (finding) => is(finding, 'not restored', 'own guest without quorum'),

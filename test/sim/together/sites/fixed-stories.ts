@@ -409,4 +409,15 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [0, 'blackout', '', 10],
     ],
   },
+  'a hung node is recovered while the router’s node stays down, because its peers report it lost': {
+    site: { nodes: '5', router: 'guest' },
+    episodes: [
+      [0, 'shutdown', 'pve1'],
+      [5, 'hang', 'pve2'],
+    ],
+  },
+  'without outlets, the owner is warned that nothing can wake the nodes behind a router that is their own guest': {
+    site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', outlets: 'none' },
+    episodes: [[0, 'blackout', '', 17]],
+  },
 }

@@ -11,25 +11,6 @@ export type KnownFailure = {
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
-    title: 'a hung node is not recovered while the router’s node stays down, although its peers report it lost',
-    story: {
-      site: { nodes: '5', router: 'guest' },
-      episodes: [
-        [0, 'shutdown', 'pve1'],
-        [5, 'hang', 'pve2'],
-      ],
-    },
-    matches: (finding) => is(finding, 'not recovered', 'router down', 'router on another node'),
-  },
-  {
-    title: 'without outlets, nothing warns that Wake-on-LAN cannot reach nodes behind a router that is their own guest',
-    story: {
-      site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', outlets: 'none' },
-      episodes: [[0, 'blackout', '', 17]],
-    },
-    matches: (finding) => is(finding, 'not restored', 'several subnets', 'router down', 'no outlets'),
-  },
-  {
     title: 'a database that is lost in a power failure loses what to restore, and the messages that were waiting',
     story: {
       site: { version: '7.4', ha: 'yes', storage: 'nas', upses: 'one' },
