@@ -10,6 +10,7 @@ import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { parseNodeReports } from '../../core/cluster/node-reports.ts'
+import { findQdeviceProvider } from '../../core/dependencies/order.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
 import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
@@ -223,6 +224,7 @@ export class ClusterService {
           ...this.#journalFindings.getFacts(cluster),
           ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustRevertSetting }) => mustRevertSetting),
           backupServers: this.#monitor?.listBackupServerFacts(),
+          qdeviceNode: findQdeviceProvider(getDependencies(state()), cluster)?.node,
           listStorageHosts: (storage) =>
             listServices(getDependencies(state()), 'storage')
               .filter((service) => service.cluster === cluster && service.name === storage)

@@ -1,4 +1,5 @@
 import { compareSeverity } from '../alert-catalog/severity.ts'
+import { findQdeviceProvider } from '../dependencies/order.ts'
 import { accessFindings } from './access-findings.ts'
 import type { FindingSeverity } from './codes.ts'
 import { disarmedHaFindings } from './disarm-findings.ts'
@@ -15,7 +16,7 @@ export function audit(input: AuditInput): readonly AuditFinding[] {
   const { clusters, path } = input
   const found = [
     ...clusters.flatMap((cluster) => [
-      ...quorumFindings(cluster),
+      ...quorumFindings(cluster, findQdeviceProvider(input.dependencies, cluster.cluster)?.node),
       ...cluster.nodes.flatMap((facts) => nodeFindings(cluster, facts)),
       ...softdogFindings(cluster),
       ...disarmedHaFindings(cluster),

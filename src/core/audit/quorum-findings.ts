@@ -1,5 +1,6 @@
 import { clusterWideMargin, computeQuorumMargin } from '../cluster/quorum-margin.ts'
 import { formatList, stripFinalPeriod } from '../format.ts'
+import type { QuorumMargin } from '../state/features/update-observation.ts'
 import { createFinding } from './finding.ts'
 import { isSelfFencingActive } from './node-watchdog-state.ts'
 import type { AuditedCluster, AuditFinding, NodeFacts, UpsStage } from './types.ts'
@@ -7,7 +8,7 @@ import type { AuditedCluster, AuditFinding, NodeFacts, UpsStage } from './types.
 const QUORUM_LOST_REMEDY = 'Bring the missing nodes or the QDevice back online, and check the network between them.'
 
 /** Checks whether one more failure would cause a loss of quorum, and whether the remaining nodes would then reset. */
-export function quorumFindings(auditedCluster: AuditedCluster): readonly AuditFinding[] {
+export function quorumFindings(auditedCluster: AuditedCluster, qdeviceNode?: string): readonly AuditFinding[] {
   const { cluster, model, endpoints } = auditedCluster
   const scope = { cluster }
   if (model === undefined || !model.trusted) {
@@ -30,7 +31,7 @@ export function quorumFindings(auditedCluster: AuditedCluster): readonly AuditFi
     ]
   }
   const { nodes } = model
-  const margin = clusterWideMargin(model)
+  const margin = clusterWideMargin(model, qdeviceNode)
   if (margin === undefined) return []
   if (!margin.quorate) {
     const sentence = `Cluster ${cluster} has no quorum: it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}.`
@@ -42,19 +43,24 @@ export function quorumFindings(auditedCluster: AuditedCluster): readonly AuditFi
     const sentence = `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes.${qdeviceText}`
     found.push(createFinding('votes-missing', sentence, 'Bring the missing nodes or the QDevice back online.', scope))
   }
-  if (margin.survivesFailures === 0 && nodes.length > 1) found.push(quorumAtRiskFinding(auditedCluster, scope))
+  if (margin.survivesFailures === 0 && nodes.length > 1)
+    found.push(quorumAtRiskFinding(auditedCluster, margin, qdeviceNode))
   return [...found, ...upsFindings(auditedCluster, auditedCluster.upsStages ?? [])]
 }
 
-function quorumAtRiskFinding(auditedCluster: AuditedCluster, scope: { readonly cluster: string }): AuditFinding {
-  const criticalNodes = Object.entries(auditedCluster.model?.margin?.isQuorumCritical ?? {})
+function quorumAtRiskFinding(auditedCluster: AuditedCluster, margin: QuorumMargin, qdeviceNode?: string): AuditFinding {
+  const scope = { cluster: auditedCluster.cluster }
+  const criticalNodes = Object.entries(margin.isQuorumCritical)
     .filter(([, costsQuorum]) => costsQuorum)
     .map(([node]) => node)
   const fencingNodes = selfFencingNodes(auditedCluster)
   const nodeText = criticalNodes.length === 0 ? 'one more node' : criticalNodes.join(' or ')
   const prefix = `Cluster ${auditedCluster.cluster} will lose quorum if ${nodeText} fails`
-  const remedy =
-    'Restore any missing votes, or add a QDevice. Before maintenance, disarm HA: proxmox-watchdog node-watchdog disarm NODE --for 2h.'
+  const qdeviceRemedy =
+    qdeviceNode === undefined
+      ? 'add a QDevice'
+      : `move the QDevice from ${qdeviceNode} to a machine outside the cluster`
+  const remedy = `Restore any missing votes, or ${qdeviceRemedy}. Before maintenance, disarm HA: proxmox-watchdog node-watchdog disarm NODE --for 2h.`
   if (fencingNodes.length === 0) {
     return createFinding(
       'next-loss-costs-quorum',

@@ -41,6 +41,8 @@ export type ExternalFacts = {
    */
   readonly endpoints?: readonly { readonly endpoint: string; readonly node?: string }[]
   readonly backupServers?: readonly BackupServerFacts[]
+  /** The node that runs the cluster's QDevice, itself or in a guest. */
+  readonly qdeviceNode?: string
   /** Returns the configured hosts that serve a storage, themselves or in a guest. */
   readonly listStorageHosts?: (storage: string) => readonly string[]
   /** Reports whether the host of a node is configured with `mayBeOff`. */

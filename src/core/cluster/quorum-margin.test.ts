@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { QDevice } from '../state/features/update-observation.ts'
-import { computeQuorumMargin } from './quorum-margin.ts'
+import { clusterWideMargin, computeQuorumMargin } from './quorum-margin.ts'
 import type { ClusterStatus } from './types.ts'
 
 function cluster(online: readonly boolean[], quorate = true): ClusterStatus {
@@ -17,6 +17,17 @@ const qdevice = (state: QDevice['state'], algorithm = 'ffsplit'): QDevice => ({ 
 const three = [true, true, true]
 
 describe('the quorum margin', () => {
+  it.each([
+    ['two nodes', [true, true], 'ffsplit', 0, ['pve1']],
+    ['three nodes', three, 'lms', 0, ['pve1']],
+    ['four nodes', [true, true, true, true], 'ffsplit', 1, []],
+  ])('the votes of a QDevice on one of %s fail with that node', (_, online, algorithm, survives, critical) => {
+    const margin = computeQuorumMargin(cluster(online), undefined, qdevice('connected', algorithm))
+    const { survivesFailures, isQuorumCritical = {} } = clusterWideMargin({ margin }, 'pve1') ?? {}
+    expect(survivesFailures).toBe(survives)
+    expect(Object.keys(isQuorumCritical).filter((node) => isQuorumCritical[node])).toEqual(critical)
+  })
+
   it.each([
     ['one node', [true], undefined, [1, 1, 1, 0]],
     ['two nodes', [true, true], undefined, [2, 2, 2, 0]],

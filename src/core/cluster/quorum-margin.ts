@@ -3,10 +3,29 @@ import type { ClusterStatus, NodeVotes } from './types.ts'
 
 /**
  * Returns the quorum margin (spare votes) to show in alerts, metrics and the user interface. If some nodes have lost
- * their QDevice connection, returns the margin of the nodes that are still connected.
+ * their QDevice connection, returns the margin of the nodes that are still connected. `qdeviceNode` is the node that
+ * runs the QDevice, itself or in a guest. Its failure takes the QDevice's votes along.
  */
-export function clusterWideMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
-  return margin?.withQdevice ?? margin
+export function clusterWideMargin(
+  model: { readonly margin?: QuorumMargin; readonly votes?: readonly NodeVotes[] },
+  qdeviceNode?: string,
+): QuorumMargin | undefined {
+  const margin = model.margin?.withQdevice ?? model.margin
+  if (margin?.qdevice !== 'connected' || qdeviceNode === undefined) return margin
+  const spareVotes = margin.presentVotes - margin.neededVotes
+  const onlineVotes = Object.keys(margin.isQuorumCritical).map((node) => {
+    const ownVotes = model.votes?.find((entry) => entry.node === node)?.votes ?? 1
+    return [node, ownVotes + (node === qdeviceNode ? margin.qdeviceVotes : 0)] as const
+  })
+  const survivesFailures = countSurvivableFailures(
+    onlineVotes.map(([, votes]) => votes),
+    spareVotes,
+  )
+  return {
+    ...margin,
+    survivesFailures: Math.min(margin.survivesFailures, survivesFailures),
+    isQuorumCritical: Object.fromEntries(onlineVotes.map(([node, votes]) => [node, votes > spareVotes])),
+  }
 }
 
 /**

@@ -20,7 +20,7 @@ import { clusterWideMargin } from '../../core/cluster/quorum-margin.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { elapsedMs } from '../../core/time.ts'
-import { runClusterChecks } from './cluster-models.ts'
+import { getCheckContext, runClusterChecks } from './cluster-models.ts'
 import { mapDefined, pastTimeFromWallMs } from './timestamps.ts'
 
 /** Converts a cluster model for the API. Data that could not be read is omitted, and listed in `notRead`. */
@@ -80,7 +80,7 @@ function listNodeDisagreements({ viewComparison }: ClusterModel): string[] {
 
 function toQuorumView(model: ClusterModel): Quorum | undefined {
   const { qdevice } = model
-  const margin = clusterWideMargin(model)
+  const margin = clusterWideMargin(model, getCheckContext(model).evidence.qdeviceNode)
   if (margin === undefined) return undefined
   const failingIds = findFailingSubjects(model, 'PveHaUnrecoverable')
   const unrecoverable = failingIds.size === 0 ? [] : model.guests.filter(({ id }) => failingIds.has(id))
@@ -97,7 +97,9 @@ function toQuorumView(model: ClusterModel): Quorum | undefined {
   }
 }
 
-function toNodeView(node: NodeModel, { viewComparison }: ClusterModel): ClusterNode {
+function toNodeView(node: NodeModel, model: ClusterModel): ClusterNode {
+  const { viewComparison } = model
+  const { qdeviceNode } = getCheckContext(model).evidence
   const currentViews = Object.values(viewComparison.views).filter(
     ({ viewQuality }) => viewQuality === 'fresh' || viewQuality === 'no-quorum',
   )
@@ -110,7 +112,8 @@ function toNodeView(node: NodeModel, { viewComparison }: ClusterModel): ClusterN
     sees: [...(viewComparison.views[node.name]?.visibleNodes ?? [])],
     seenBy: currentViews.filter(({ visibleNodes }) => visibleNodes.includes(node.name)).map((view) => view.node),
     notSeenBy: currentViews.filter(({ visibleNodes }) => !visibleNodes.includes(node.name)).map((view) => view.node),
-    losingCostsQuorum: node.costsQuorum,
+    losingCostsQuorum:
+      node.name === qdeviceNode ? clusterWideMargin(model, qdeviceNode)?.isQuorumCritical[node.name] : node.costsQuorum,
     uptimeS: node.uptimeS,
     version: node.version,
     kernel: node.kernel,

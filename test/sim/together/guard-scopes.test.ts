@@ -1,5 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { RunningDaemon } from '../../../src/app/daemon.ts'
+import { toClusterView } from '../../../src/http/views/cluster.ts'
+import { currentClusters } from '../../../src/http/views/cluster-models.ts'
 import { buildHostReport } from '../../../src/http/views/hosts.ts'
 import { appendJournal } from '../../../src/lab/world/cluster/journal.ts'
 import type { Action, ClusterNode, GuestSpec } from '../../../src/lab/world/index.ts'
@@ -295,3 +297,13 @@ describe('a UPS', () => {
     expect(await outcome('pve2', 3)).toBe('ups-on-battery')
   })
 })
+
+test('two nodes are not said to survive a failure if one of them runs their QDevice', async () => {
+  const { site, wait } = await watch({ nodes: '2', qdevice: 'node' })
+  await wait(3)
+  const daemon = site.watchdog.daemon as RunningDaemon
+  const [view] = currentClusters(daemon).map(({ model }) => toClusterView(model))
+  expect(view?.quorum).toMatchObject({ qdevice: 'connected', survivesFailures: 0 })
+  expect(view?.nodes.filter(({ losingCostsQuorum }) => losingCostsQuorum)).toHaveLength(1)
+  expect(Object.keys(daemon.state().alerts)).not.toContain('PveMarginZero/main')
+}, 120_000)

@@ -95,14 +95,15 @@ const quorumAtRiskAlert: CheckAlert = {
   summary: (subjectName) => `${subjectName} will lose quorum if one more vote is lost`,
   findProblems(context) {
     const { nodes } = context.model
-    const margin = clusterWideMargin(context.model)
-    // A single node, or a two-node cluster without a QDevice, can never survive a node failure. The audit reports such
-    // setups, so they do not trigger this alert.
+    const margin = clusterWideMargin(context.model, context.evidence.qdeviceNode)
+    // A single node, or a two-node cluster without a QDevice outside it, can never survive a node failure. The audit
+    // reports such setups, so they do not trigger this alert.
     if (
       margin === undefined ||
       nodes.length < 2 ||
       margin.survivesFailures > 0 ||
-      isCompleteTwoNodeCluster(margin, nodes)
+      isCompleteTwoNodeCluster(margin, nodes) ||
+      (context.evidence.qdeviceNode !== undefined && margin.missingVotes === 0)
     )
       return []
     const offlineNodes = nodes.filter(({ online }) => online === false)
@@ -120,8 +121,8 @@ const quorumAtRiskAlert: CheckAlert = {
     ]
   },
   isKnown: hasTrustedView,
-  describeResolution: (_subject, { model }) =>
-    (clusterWideMargin(model)?.survivesFailures ?? 0) > 0
+  describeResolution: (_subject, { model, evidence }) =>
+    (clusterWideMargin(model, evidence.qdeviceNode)?.survivesFailures ?? 0) > 0
       ? 'The cluster can survive a node failure again.'
       : 'All votes are present, but the cluster is too small to survive a node failure.',
 }
@@ -191,8 +192,11 @@ export const quorum: Check = {
     proxmox_watchdog_cluster_quorum_margin: {
       help: 'Number of additional nodes that can fail in the worst case without the cluster losing quorum.',
       labels: [],
-      samples: ({ model }) =>
-        buildMetricSamples([clusterWideMargin(model)], (margin) => [{}, margin?.survivesFailures]),
+      samples: ({ model, evidence }) =>
+        buildMetricSamples([clusterWideMargin(model, evidence.qdeviceNode)], (margin) => [
+          {},
+          margin?.survivesFailures,
+        ]),
     },
     proxmox_watchdog_cluster_votes_present: {
       help: 'Number of votes present in the cluster.',
@@ -212,7 +216,11 @@ export const quorum: Check = {
     proxmox_watchdog_cluster_losing_costs_quorum: {
       help: 'Whether the cluster would lose quorum if this node failed; absent if the node is offline.',
       labels: ['node'],
-      samples: ({ model }) => buildMetricSamples(model.nodes, ({ name, costsQuorum }) => [{ node: name }, costsQuorum]),
+      samples: ({ model, evidence }) => {
+        const margin =
+          evidence.qdeviceNode === undefined ? model.margin : clusterWideMargin(model, evidence.qdeviceNode)
+        return buildMetricSamples(model.nodes, ({ name }) => [{ node: name }, margin?.isQuorumCritical[name]])
+      },
     },
   },
 }

@@ -1,4 +1,5 @@
 import type { NodeModel } from '../../cluster/model-types.ts'
+import { clusterWideMargin } from '../../cluster/quorum-margin.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, hasTrustedView, nodeResolutionMessage } from '../frame/subjects.ts'
 import { plannedAbsenceReason } from './planned-downtime.ts'
@@ -28,8 +29,9 @@ const nodeOffline: CheckAlert = {
   describeResolution: nodeResolutionMessage(({ name }) => `${name} is back online.`),
 }
 
-function describeOfflineNode({ name, viewQuality }: NodeModel, { model, presence }: ClusterContext): string {
-  const { viewComparison, margin } = model
+function describeOfflineNode({ name, viewQuality }: NodeModel, { model, presence, evidence }: ClusterContext): string {
+  const { viewComparison } = model
+  const margin = clusterWideMargin(model, evidence.qdeviceNode)
   const marginText = margin === undefined ? '' : ` ${describeQuorumMargin(margin.survivesFailures)}`
   const shutdownText = presence(name).stop === 'shut-down' ? ' It was shut down cleanly.' : ''
   const quorumText = viewQuality === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
