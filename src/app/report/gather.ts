@@ -1,5 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { REPORT_DAYS } from '../../config/schema/report.ts'
+import { createIgnoreFilter } from '../../core/alerts/routing/ignoring.ts'
 import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
 import { buildCheckResult } from '../../core/checks/frame/results.ts'
@@ -19,8 +20,11 @@ const MAX_DECISIONS = 2
 
 /** Collects the facts for the report. It works in small steps, so that a large cluster does not delay a round. */
 export async function gatherReport(daemon: Daemon, configuration: Configuration): Promise<WeeklyReport> {
+  const isIgnored = createIgnoreFilter(daemon.alerting?.silences() ?? [])
+  const isGuestIgnored = (cluster: string, guest: string) =>
+    isIgnored({ alertname: 'PveHaUnrecoverable', cluster, guest })
   // The polled data is used, because a refresh first predicts every failover in one step.
-  const input = await buildWhatIfInput(daemon, configuration, false)
+  const input = { ...(await buildWhatIfInput(daemon, configuration, false)), isGuestIgnored }
   const predictions = await mapInSteps(input.state.policy.hosts, (host) => predictHostFailure(input, host))
   const models = currentClusters(daemon).map(({ model }) => model)
   const clusters = await mapInSteps(models, runClusterChecks)

@@ -27,6 +27,8 @@ export type WhatIfInput = {
   readonly now: Instant
   readonly clusters: readonly WhatIfCluster[]
   readonly path: Pick<AlertingPath, 'heartbeats' | 'hasRelay'>
+  /** Reports whether the owner has accepted that HA cannot restart a guest. No line then says so. */
+  readonly isGuestIgnored?: (cluster: string, guest: string) => boolean
 }
 
 /** A hypothetical host failure, including everything that is unavailable while the host is down. */

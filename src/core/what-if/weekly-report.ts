@@ -143,16 +143,14 @@ function formatNames(names: readonly string[]): string {
 /** Lists what would go wrong if a host failed. A consequence that several hosts share is listed once. */
 function listPredictedConcerns(predictions: readonly WhatIfResult[]): Concern[] {
   const lines = predictions.flatMap(({ host, lines }) => lines.map((line) => ({ ...line, host })))
-  const groups = Map.groupBy(lines, ({ host, sentence }) => sentence.replaceAll(host, 'the host'))
-  return [...groups].flatMap(([general, group]) =>
-    group.slice(0, 1).map(({ severity, sentence, host }) => {
-      if (group.length === 1) return { severity, sentence: `If ${host} failed: ${sentence}` }
+  return [...Map.groupBy(lines, ({ sentence }) => sentence).values()].flatMap((group) =>
+    group.slice(0, 1).map(({ severity, sentence }) => {
       const names = formatTruncatedNames(
         group.map((line) => ({ name: line.host })),
         'or',
       )
-      const subject = group.length === predictions.length ? 'any host' : names
-      return { severity, sentence: `If ${subject} failed: ${general.replace(/(^|\. )the host/g, '$1The host')}` }
+      const subject = group.length > 1 && group.length === predictions.length ? 'any host' : names
+      return { severity, sentence: `If ${subject} failed: ${sentence}` }
     }),
   )
 }

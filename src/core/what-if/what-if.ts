@@ -109,7 +109,8 @@ type ClusterPrediction = Pick<WhatIfResult, 'quorum' | 'ceph' | 'unseen'> &
     readonly predictionLines: readonly PredictionLine[]
   }
 
-function predictCluster({ state }: WhatIfInput, cluster: WhatIfCluster, node: string, host: string): ClusterPrediction {
+function predictCluster(input: WhatIfInput, cluster: WhatIfCluster, node: string, host: string): ClusterPrediction {
+  const { state, isGuestIgnored } = input
   const { model } = cluster
   const qdevice = predictQdeviceLoss(getDependencies(state), model, node, host)
   const costsQuorum = qdevice?.costsQuorum ?? model.margin?.isQuorumCritical[node]
@@ -134,6 +135,9 @@ function predictCluster({ state }: WhatIfInput, cluster: WhatIfCluster, node: st
         ? 'HA is disarmed'
         : undefined
   const guests = predictGuests(getCachedFailoverContext(cluster), node, noHaReason)
+  const describedGuests = guests.filter(
+    ({ id, failover }) => !(failover?.reason && isGuestIgnored?.(model.cluster, id)),
+  )
   const ceph = isSingleNode ? undefined : predictCephAfterNodeLoss(cluster, node)
   const isQuorumLost = costsQuorum && !isSingleNode
   const fencedNodes = isQuorumLost ? selfFencingNodes(model).filter((name) => name !== node) : []
@@ -150,7 +154,7 @@ function predictCluster({ state }: WhatIfInput, cluster: WhatIfCluster, node: st
       ...(isSingleNode ? [] : describeQuorum(cluster, node, costsQuorum)),
       ...(qdevice === undefined ? [] : [qdevice.statement]),
       ...(ceph === undefined ? [] : [describeCeph(ceph)]),
-      ...describeGuests(guests, host),
+      ...describeGuests(describedGuests, host),
     ],
     unseen: listClusterCaveats(cluster, guests),
   }

@@ -548,3 +548,12 @@ describe('a guest that HA could not restart', () => {
     expect(alert.isKnown?.(contextOf(site), 'qemu/100')).toBe(false)
   })
 })
+
+test('a prediction for the report does not repeat that HA cannot restart a guest if the owner ignores that', () => {
+  const input = siteWith([WEB, DB]).input()
+  const predict = (isIgnored: boolean) =>
+    textOf(predictHostFailure({ ...input, isGuestIgnored: () => isIgnored }, input.state.policy.hosts[1]!))
+  expect(predict(false)).toContain('HA cannot restart db1')
+  expect(predict(true)).not.toContain('db1')
+  expect(predict(true)).toContain('HA would restart web1')
+})

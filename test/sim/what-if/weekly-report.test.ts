@@ -53,7 +53,7 @@ test('silenced and disabled alerts are counted, but need no attention', () => {
 
 test('the most severe concerns come first, and one that several hosts share is listed once', () => {
   const predictions = [
-    ...['pve1', 'pve2'].map((host) => prediction(host, 'warning', `${host} would not be power-cycled.`)),
+    ...['pve1', 'pve2'].map((host) => prediction(host, 'warning', 'The host would not be power-cycled.')),
     prediction('pve3', 'critical', 'HA cannot restart db1.'),
     prediction('pve4', 'info', 'web1 would wait.'),
   ]
@@ -69,4 +69,12 @@ test('the message about a site with many problems stays short, and says how many
   const text = toMessageLines(build({ firing })).join('\n')
   expect(text).toContain('- 96 more: run proxmox-watchdog report.')
   expect(text.length).toBeLessThan(1_000)
+})
+
+test('a concern keeps the name of a storage that is called like the host', () => {
+  const predictions = ['nas', 'nas2'].map((host) => prediction(host, 'critical', `Storage ${host} would be lost.`))
+  expect(build({ predictions }).attention).toEqual([
+    'If nas failed: Storage nas would be lost.',
+    'If nas2 failed: Storage nas2 would be lost.',
+  ])
 })
