@@ -108,8 +108,8 @@ describe('alerts', () => {
 
   it.each([
     ['guest=100', ['100', 'qemu/100', 'lxc/100']],
-    ['guest="web1"', ['web1', 'qemu/100']],
-    ['guest=WEB1', ['qemu/100']],
+    ['guest="web1"', ['100', 'web1', 'qemu/100']],
+    ['guest=WEB1', ['100', 'qemu/100']],
     ['guest!=100', ['web1', 'qemu/1000', 'qemu/101']],
     ['guest=qemu/100', ['qemu/100']],
     ['guest=~"10.*"', ['100']],
@@ -125,7 +125,7 @@ describe('alerts', () => {
       err: expect.stringContaining('cluster=NAME'),
       guests: ['web1'],
     })
-    expect(await silence('guest=web1', 'cluster=home')).toMatchObject({ err: '', guests: ['web1', 'qemu/100'] })
+    expect(await silence('guest=web1', 'cluster=home')).toMatchObject({ err: '', guests: ['100', 'web1', 'qemu/100'] })
   })
 
   it.each([

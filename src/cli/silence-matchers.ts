@@ -4,8 +4,9 @@ import { type Matcher, matchesAll, parseMatcher } from '../core/alerts/routing/m
 import type { Client } from './client.ts'
 
 /**
- * Makes `guest=104` and `guest=media` match the label `qemu/104`, and warns of names that nothing has. The typed value
- * still matches too, because alerts from other systems may have it. Invalid matchers are left for the watchdog to refuse.
+ * Makes `guest=104` and `guest=media` match `qemu/104` and a Backup Server's `104`, and warns of names that nothing has.
+ * The typed value still matches too, because alerts from other systems may have it. Invalid matchers are left for the
+ * watchdog to refuse.
  */
 export async function resolveMatchers(client: Client, texts: readonly string[], warn: (sentence: string) => void) {
   const parsed = texts.map(parseMatcher).map((result) => (result.ok ? result.matcher : undefined))
@@ -44,5 +45,5 @@ async function findGuestIds(client: Client, name: string, scope: Matcher[], warn
   if (isShared)
     warn(`The ID of ${name} is also used in another cluster, so the name does not match it. Add cluster=NAME.`)
   if (ids.size === 0) warn(`No guest is called ${name}.`)
-  return isShared ? [] : [...ids]
+  return isShared ? [] : named.flatMap(({ id, vmid }) => [id, String(vmid)])
 }

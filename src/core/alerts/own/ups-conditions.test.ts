@@ -256,3 +256,18 @@ describe('alerts about power', () => {
     expect(rig.state.alerts).toEqual({})
   })
 })
+
+test('the alert about a small battery does not flap while the runtime stays close to what the plan needs', () => {
+  const rig = new Rig()
+  const wordsAt = (runtimeMs: number) =>
+    [0, 6 * MINUTE].flatMap((ms) => {
+      rig.pass(ms)
+      return [...read(rig, { runtimeMs }).words, ...show(rig).words]
+    })
+  expect([380, 400, 380, 480].map((seconds) => wordsAt(seconds * SECOND))).toEqual([
+    ['UpsBudgetTooSmall firing'],
+    [],
+    [],
+    ['UpsBudgetTooSmall resolved'],
+  ])
+})

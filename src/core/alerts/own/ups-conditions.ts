@@ -17,6 +17,7 @@ import type { State } from '../../state/types.ts'
 import type { UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { UPS_PROBLEMS, type UpsProblem } from '../../ups/battery/units.ts'
 import { findInsufficientRuntimeRisk, listPlanRisks } from '../../ups/risks.ts'
+import { computeBatteryBudget } from '../../ups/timing/budget.ts'
 import type { AlertContext, Condition } from './condition.ts'
 import { firstClause, notice, type OwnAlert, warnIfEventDoes } from './declaration.ts'
 
@@ -316,7 +317,9 @@ export const POWER_ALERTS = {
       const { state, now } = context
       // Do not evaluate the alert on battery power. The power failure plan already accounts for the remaining runtime.
       if (getPowerSource(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
-      return describeRuntimeShortfall(state, unit.name) === undefined ? 'over' : 'holds'
+      if (describeRuntimeShortfall(state, unit.name) !== undefined) return 'holds'
+      const isFiring = state.alerts[`UpsBudgetTooSmall/${unit.name}`]?.state === 'firing'
+      return isFiring && hasNarrowReserve(state, unit.name) ? 'unsure' : 'over'
     }),
     summary: (_context, ups) => `The battery of UPS ${ups} would not last through a shutdown`,
     describe: ({ state }, ups) => describeRuntimeShortfall(state, ups) ?? '',
@@ -348,6 +351,15 @@ function seriousPlanRisks(state: State): readonly string[] {
   return listPlanRisks(state, ups).flatMap(({ code, grave, sentence }) =>
     grave && code !== 'too-short' ? [sentence] : [],
   )
+}
+
+/** The runtime follows the load. The alert would flap if it ended with less than this share of the runtime to spare. */
+const MIN_RESERVE_RATIO = 0.1
+
+function hasNarrowReserve(state: State, unit: string): boolean {
+  const { ups } = state.policy
+  const { marginMs = 0, runtimeMs = 0 } = (ups && computeBatteryBudget(state, ups, unit)) ?? {}
+  return marginMs < runtimeMs * MIN_RESERVE_RATIO
 }
 
 function describeRuntimeShortfall(state: State, unit: string): string | undefined {

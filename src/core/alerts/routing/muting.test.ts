@@ -24,6 +24,14 @@ const hostDown = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'e
 const read = (...silences: Silence[]) => silences.flatMap((each) => parseSilence(each) ?? [])
 
 describe('a silence', () => {
+  test('a silence for the number of a guest covers its alerts from a Backup Server', () => {
+    const silences = read(silence({ matchers: ['guest=~"104|(qemu|lxc)/104"'] }))
+    const isSilenced = (vmid: string) =>
+      findMatchingSilence(silences, { labels: { alertname: 'PbsSnapshotOverdue', vmid }, severity: 'warning' }, 150) !==
+      undefined
+    expect([isSilenced('104'), isSilenced('105')]).toEqual([true, false])
+  })
+
   test('a silence is active from its start until its end', () => {
     expect([99, 100, 199, 200].map((nowMs) => isSilenceActive(silence(), nowMs))).toEqual([false, true, true, false])
   })

@@ -118,6 +118,13 @@ export function isSilenceActive({ startsMs, endsMs }: Silence, nowMs: number): b
   return startsMs <= nowMs && nowMs < endsMs
 }
 
+/** The alerts of a Backup Server name a guest by `vmid`. A silence with `guest=104` covers them too. */
+function getSilenceLabels(alert: Parameters<typeof getMatchLabels>[0]): Labels {
+  const labels = getMatchLabels(alert)
+  const { alertname = '', vmid } = labels
+  return alertname.startsWith('Pbs') && vmid !== undefined ? { guest: vmid, ...labels } : labels
+}
+
 /**
  * Returns the active silence that matches an alert. If several match, it returns the one that ends last. Ignore rules
  * rank lowest, so that a silence can still let an update pass an ignored alert.
@@ -127,7 +134,7 @@ export function findMatchingSilence(
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
   nowMs: number,
 ): Silence | undefined {
-  const labels = getMatchLabels(alert)
+  const labels = getSilenceLabels(alert)
   const rank = (silence: Silence) => (isIgnoreRule(silence) ? 0 : silence.endsMs)
   let found: Silence | undefined
   for (const { silence, matchers } of silences) {
@@ -142,7 +149,7 @@ const MAX_NAMED_ALERTS = 5
 /** Says which of the firing alerts a new silence matches. `isPartial` means that more alerts may be firing. */
 export function describeMatchingAlerts(texts: readonly string[], firing: readonly Incident[], isPartial: boolean) {
   const matchers = parseMatcherList(texts)
-  const alerts = firing.filter((alert) => matchers !== undefined && matchesAll(matchers, getMatchLabels(alert)))
+  const alerts = firing.filter((alert) => matchers !== undefined && matchesAll(matchers, getSilenceLabels(alert)))
   const names = alerts.map((alert) => stripFinalPeriod(getAlertSummary(alert)))
   const count = `${isPartial ? 'at least ' : ''}${formatCount(alerts.length, 'firing alert')}`
   const sentence =
