@@ -43,6 +43,8 @@ function servicesWith(alerts: object = {}, disarms: object = {}) {
           policy: { hosts: [] },
         }) as State,
       write: () => true,
+      order: () => expect.unreachable(),
+      firingIncidents: () => [],
       listEventsSince: () => [],
       log: () => {},
     },

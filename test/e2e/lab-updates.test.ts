@@ -85,6 +85,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     order: (order) => engine.submitUpdateOrder(order),
     findHostName: (_cluster, node) => node,
     dependencies: () => getDependencies(engine.state),
+    perform: (action) => runner.perform(action),
     isPatching: () => false,
     blockingAlerts: () => [],
     minuteOfWeek: () => Math.floor(nowMs / 60_000),

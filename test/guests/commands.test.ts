@@ -119,9 +119,9 @@ test.for<[string, string, (site: GuestSite) => unknown]>([
   'the watchdog test runs to its end even if the reply to the hang command is lost: %s, %s',
   async ([state, words, happen]) => {
     const site = await openGuestSite(GUARDED)
-    const { triggerKernelPanic } = site.parts.vms
+    const { triggerKernelPanic } = site.vms
     site.parts.clock.sleep = () => site.advance(20_000)
-    vi.spyOn(site.parts.vms, 'triggerKernelPanic').mockImplementation(async (...asked) => {
+    vi.spyOn(site.vms, 'triggerKernelPanic').mockImplementation(async (...asked) => {
       await triggerKernelPanic(...asked)
       happen(site)
       expect(await site.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject(saying('already being tested'))

@@ -1,12 +1,15 @@
 import { expect, test, vi } from 'vitest'
 import { findGlobalResetBlocker } from '../../src/core/guests/recover.ts'
+import { createRequest } from '../../src/core/power/requests.ts'
 import { failure } from '../../src/core/result.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import type { PowerRequest } from '../../src/core/state/features/power.ts'
 import type { State } from '../../src/core/state/types.ts'
+import { addMs, DAY_MS } from '../../src/core/time.ts'
 import { addTask } from '../../src/lab/world/cluster/tasks.ts'
 import { NOON } from '../faces/clock.ts'
 import { healthySiteState } from '../faces/situation.ts'
+import { onBattery } from '../faces/ups-situation.ts'
 import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WEB } from './site.ts'
 
 const DB = 'qemu/101'
@@ -24,6 +27,13 @@ async function hung(spec: SiteSpec = {}, before?: Happening) {
   return site
 }
 
+function withHandsOffRequest(state: State, target: string, purpose: PowerRequest['purpose']): State {
+  const draft = new Draft(state, NOON)
+  const until = { at: addMs(NOON, DAY_MS) }
+  createRequest(draft, { target, purpose, by: 'anna', reason: 'work', goal: 'hands-off', blocks: ['recovery'], until })
+  return draft.state
+}
+
 const resets = (site: GuestSite) => site.calls(/reset$/).length
 const lock: Happening = ({ lab }) => lab.applyAction({ kind: 'guest-lock', guest: WEB, lock: 'snapshot' })
 const task = (type: string, id: string) => (site: GuestSite) =>
@@ -32,15 +42,14 @@ const halt = (haltReason: string, id?: string) => (site: GuestSite) => Object.as
 const handsOff =
   (target: string, purpose: PowerRequest['purpose']) =>
   ({ core }: GuestSite) => {
-    const request = { id: 'r', target, purpose, by: 'anna', reason: 'work', goal: 'hands-off', blocks: ['recovery'] }
-    core.state = { ...core.state, requests: { r: request as unknown as PowerRequest } }
+    core.state = withHandsOffRequest(core.state, target, purpose)
   }
 
 test('a hung VM is reset once after its timeout, and the budget is persisted first', async () => {
   const site = await hung()
-  const { reset } = site.parts.vms
+  const { reset } = site.vms
   let stored: unknown
-  site.parts.vms.reset = (vm) => {
+  site.vms.reset = (vm) => {
     stored = site.store.state().guestRecords[`main/${WEB}`]
     return reset(vm)
   }
@@ -306,26 +315,21 @@ test('a leader that etcd does not confirm sends no reset', async () => {
 
 test('no guest is reset during a power failure, or if it is recovered as a host', () => {
   const state = healthySiteState()
-  const policy = { ...state.policy, ups: { units: [] } }
-  const failing = { ...state, policy, powerOutages: { 1: { phase: 'on-battery', dryRun: false } } } as unknown as State
+  const failing = { ...onBattery(state), upsUnits: {}, liveUps: {} }
   expect(findGlobalResetBlocker(state, { host: 'pve1' }, NOON)).toBeUndefined()
   expect(findGlobalResetBlocker(failing, { host: 'pve1' }, NOON)?.code).toBe('power-failure')
   expect(findGlobalResetBlocker(state, { host: 'pve1', guestHost: 'pve2' }, NOON)?.code).toBe('has-power-device')
 })
 
 test.for(['pve1', 'web'])('a pause of %s holds back a guest that is itself a host', (target) => {
-  const request = { id: 'r', target, purpose: 'operator', goal: 'hands-off', blocks: ['recovery'] }
-  const state = healthySiteState({ requests: { r: request as unknown as PowerRequest } })
+  const state = withHandsOffRequest(healthySiteState(), target, 'operator')
   expect(findGlobalResetBlocker(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
 })
 
 test('no guest is reset from the first second on battery, or in a forced dry run', () => {
   const state = healthySiteState()
-  const policy = { ...state.policy, ups: { units: [{ name: 'rack' }] } }
-  const upsUnits = { rack: { supply: 'battery', lastReplyAt: NOON } }
-  expect(findGlobalResetBlocker({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(
-    'power-failure',
-  )
+  const discharging = { ...onBattery(state), powerOutages: {} }
+  expect(findGlobalResetBlocker(discharging, { host: 'pve1' }, NOON)?.code).toBe('power-failure')
   const draft = new Draft(state, NOON)
   draft.updateMeta({ forcedDryRun: 'The state was lost.' })
   expect(findGlobalResetBlocker(draft.state, { host: 'pve1' }, NOON)?.code).toBe('dry-run')

@@ -65,7 +65,7 @@ test('a reset while the watchdog was not running is reported when it starts', as
 
 test.for<[string, boolean, (site: GuestSite) => unknown]>([
   ['rebooted from inside, as its agent shows', true, rebootInside],
-  ['reset in Proxmox', false, (site) => site.parts.vms.reset(site.guest())],
+  ['reset in Proxmox', false, (site) => site.vms.reset(site.guest())],
   [
     'restored and started between two polls',
     false,

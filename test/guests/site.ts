@@ -104,6 +104,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     core,
     store,
     parts,
+    vms,
     cluster,
     guest,
     advance,

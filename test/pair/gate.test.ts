@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ImageService } from '../../src/app/images/image-service.ts'
+import { getDependencies } from '../../src/core/dependencies/queries.ts'
 import { listPowerCutHolds } from '../../src/core/guards/evaluate.ts'
 import { decideWithMultipleInstances } from '../../src/core/pair/decide.ts'
 import { decodeRow, encodeRow } from '../../src/core/pair/shared-clock.ts'
@@ -95,7 +96,8 @@ test.each([
     findHostName: vi.fn(),
     minuteOfWeek: () => 0,
     blockingAlerts: none,
-    ownAddresses: none,
+    perform: vi.fn(),
+    dependencies: () => getDependencies(state),
   }
   const loop = new UpdateLoop({
     ...unused,

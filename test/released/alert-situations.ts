@@ -85,7 +85,7 @@ export const SITUATIONS: Readonly<Record<string, readonly [TestClusterSpec, Exte
   'HA gives up': [{ guests, ha: { services: [service('error')] } }],
   'HA fences': [{ guests, ha: { services: [service('fence')], nodeStates: { pve1: 'fence' } } }],
   'a node is about to be reset': [{}, { imminentFences: { pve1: { at: NOW, sentence: 'Its watchdog expires.' } } }],
-  'a node has rebooted': [{}, { reboots: { pve1: { at: NOW, verdict: buildRebootVerdict('unknown') } } }],
+  'a node has rebooted': [{}, { reboots: { pve1: { at: NOW, verdict: buildRebootVerdict('cannot-tell') } } }],
   'a certificate expires': [
     { nodes: ['pve1'], view: { certificates: timedReading([{ file: 'pve-ssl.pem', notAfterS: NOW_S + 86_400 }]) } },
   ],

@@ -103,7 +103,7 @@ describe('nodes', () => {
   })
 
   it('a node that is merely offline has not left', () => {
-    const spec = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { noReply: true } }
-    expect(play([{}, { spec }]).changes).toEqual([])
+    const specs = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { noReply: true } }
+    expect(play([{}, { spec: { specs } }]).changes).toEqual([])
   })
 })

@@ -11,9 +11,10 @@ import type { ActionResult, ClusterAction, PowerPlanClusterAction } from '../../
 import type { State } from '../../core/state/types.ts'
 import { LEGACY_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
 import type { Action } from '../../ports/actions.ts'
-import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../ports/cluster.ts'
+import type { ApiOutcome, TaskOutcome } from '../../ports/cluster.ts'
 import type { NodeCommand, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
 import { type LeaderGate, NO_LONGER_LEADER } from '../../ports/pair.ts'
+import type { WritableCluster } from '../../ports/write-access.ts'
 
 const DONE = { ok: true, value: undefined } as const
 const ENDED: ApiOutcome<TaskOutcome> = { ok: true, value: { ok: true, exitStatus: 'OK' } as TaskOutcome }
@@ -68,7 +69,7 @@ function bench() {
     sent.push(mac)
     return { ok: true }
   }
-  const watches = () => [cluster as unknown as ClusterWatch]
+  const watches = () => [cluster as unknown as WritableCluster]
   const runner = createTestRunner({ clock, watches, shells: () => [shell], sendWakeOnLan })
   const run = (work: PowerPlanClusterAction, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
   return { clock, cluster, shell, sent, run }

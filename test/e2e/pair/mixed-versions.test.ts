@@ -84,7 +84,7 @@ test.skipIf(reason)(
     /** The leader disarms HA and stops. Its successor must arm HA again, and not before the deadline. */
     async function handOver(leader: InProcess, successor: InProcess) {
       const watchdogs = leader.daemon.nodeWatchdogs()!
-      const request = { node: 'pve1', by: 'anna', forMs: DISARM_MS, mode: 'freeze' }
+      const request = { node: 'pve1', by: 'anna', forMs: DISARM_MS, mode: 'freeze', acceptsQuorumLoss: false } as const
       const beganMs = successor.daemon.now().monoMs
       expect(await watchdogs.disarm(request)).toMatchObject({ code: 'disarming' })
       await leader.reports('node-watchdog-disarmed')
