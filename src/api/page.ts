@@ -491,6 +491,8 @@ export type PowerPlan = {
   }[]
   /** Sentences that describe how the power failure plan affects each cluster's quorum and HA. */
   readonly clusters: readonly string[]
+  /** Sentences that say why the order of the shutdown differs from the configured stages. */
+  readonly order: readonly string[]
   readonly assumptions: readonly string[]
 }
 

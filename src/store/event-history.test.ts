@@ -56,6 +56,14 @@ describe('querying events', () => {
     })
   })
 
+  test('the guest of an event is kept among its facts', () => {
+    store.commit(
+      [],
+      [{ code: 'guest-hung', severity: 'warning', at: timestampAt(1), sentence: 'x', guest: 'main/qemu/100' }],
+    )
+    expect(store.events({ limit: 1 })).toMatchObject({ events: [{ facts: { guest: 'main/qemu/100' } }] })
+  })
+
   test('events can be filtered by each field and by all together', () => {
     store.commit(
       [],

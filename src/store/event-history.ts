@@ -110,7 +110,8 @@ export class EventWriter {
         event.guards === undefined ? null : JSON.stringify(event.guards),
         event.sentence,
       )
-      if (event.facts !== undefined) this.#saveFacts(lastInsertRowid, JSON.stringify(event.facts))
+      const facts = event.guest === undefined ? event.facts : { ...event.facts, guest: event.guest }
+      if (facts !== undefined) this.#saveFacts(lastInsertRowid, JSON.stringify(facts))
     }
   }
 

@@ -4,7 +4,7 @@ import type { GuestOrder } from '../../src/core/guests/orders.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import { addMs } from '../../src/core/time.ts'
 import { GuestOrderService } from '../../src/engine/guests/orders.ts'
-import { buildGuestList, loadGuestDetails } from '../../src/http/page/guests.ts'
+import { buildGuestList, listGuestEvents, loadGuestDetails } from '../../src/http/page/guests.ts'
 import { buildPreview } from '../../src/http/page/preview.ts'
 import type { WritableCluster } from '../../src/ports/write-access.ts'
 import { NOON } from '../faces/clock.ts'
@@ -178,4 +178,12 @@ test('a guest’s screen lists its own events and tasks, and not those of a gues
     'Started app3 (102).',
   ])
   expect(await loadGuestDetails(daemon, 'home/qemu/999')).toBeUndefined()
+})
+
+test('a guest’s events are found by their facts, whatever their text says', () => {
+  const { daemon } = siteWith(FROZEN)
+  const event = (guest: string, sentence: string) =>
+    ({ id: 1, code: 'guest-order', severity: 'info', at: daemon.now(), sentence, facts: { guest } }) as const
+  const events = [event('home/qemu/102', 'Started under its old name.'), event('attic/qemu/102', 'Started app3 (102).')]
+  expect(listGuestEvents(daemon, 'home/qemu/102', events)).toMatchObject([{ sentence: 'Started under its old name.' }])
 })

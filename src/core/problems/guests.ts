@@ -11,7 +11,7 @@ import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import { findCheckContext, hostToNodeName } from './subjects.ts'
-import type { Cause, Consequence, ProblemContext } from './types.ts'
+import type { Cause, CauseEffect, Consequence, ProblemContext } from './types.ts'
 
 // This file says what has become of the guests that were running on the hosts of a problem.
 
@@ -76,7 +76,7 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
 }
 
 /** Returns one line for each fate, such as `db (101) and web (102) are down until HA moves them`. */
-export function describeGuestFates(fates: readonly GuestFate[]): readonly Consequence[] {
+export function describeGuestFates(fates: readonly GuestFate[]): readonly CauseEffect[] {
   const listFailovers = memoizeByIdentity((context: ClusterContext) => {
     const nodes = new Set(
       fates.flatMap((fate) => (fate.context === context && isLeftToHa(fate) ? fate.guest.node : [])),
@@ -89,13 +89,14 @@ export function describeGuestFates(fates: readonly GuestFate[]): readonly Conseq
       ? listFailovers(fate.context).find(({ guest }) => guest.id === fate.guest.id)
       : undefined
     const [severity, ...texts] = describeFate(fate, failover) ?? []
-    return severity === undefined ? [] : [{ severity, texts, name: formatGuestName(fate.guest) }]
+    return severity === undefined ? [] : [{ severity, texts, fate }]
   })
-  const groups = [...Map.groupBy(lines, ({ texts }) => texts[0]).values()].map((group): Consequence => {
+  const groups = [...Map.groupBy(lines, ({ texts }) => texts[0]).values()].map((group): CauseEffect => {
     const { severity, texts } = group[0] as (typeof lines)[number]
-    const names = group.map(({ name }) => name)
+    const names = group.map(({ fate }) => formatGuestName(fate.guest))
+    const downGuests = group.flatMap(({ fate }) => (fate.state === 'down' ? fate.guest.id : []))
     const text = (names.length > 1 ? texts.at(-1) : texts[0]) ?? ''
-    return { severity, sentence: text.replace('#', () => formatShortList(names, MAX_NAMES)) }
+    return { severity, sentence: text.replace('#', () => formatShortList(names, MAX_NAMES)), downGuests }
   })
   return groups.toSorted((a, b) => compareSeverity(b, a))
 }

@@ -73,7 +73,7 @@ export const isStandingNotice = ({ isGroup, severity }: Cause) => isGroup === tr
 
 /** Builds a problem from a root cause and its alerts. Resolved alerts are ignored. */
 export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], nowMs: number): Problem {
-  const { id, kind, doing, sinceMs, host, cluster, guest, storage, effects = [] } = cause
+  const { id, kind, doing, sinceMs, host, cluster, guest, storage } = cause
   const members = allMembers.filter(({ alert }) => alert.status !== 'resolved')
   const firing = members.filter(({ alert }) => alert.status === 'firing')
   const urgentAlerts = members.filter((member) => isCurrentlyUrgent(member, cause, nowMs)).map(({ alert }) => alert)
@@ -115,10 +115,9 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     ...{ id, kind, severity, planned, title, detail, doing, action, sinceMs, host, cluster, guest, storage },
     due: cause.due !== undefined && cause.due.atMs > nowMs ? cause.due : undefined,
     needsPerson: action !== undefined || isUnattended,
-    consequences: dedupeConsequences(
-      isStandingNotice(cause) ? [] : [...effects, ...members.filter(isListedConsequence).map(toConsequence)],
-      title,
-    ).map((consequence) => (planned ? { ...consequence, severity: 'info' } : consequence)),
+    consequences: dedupeConsequences(isStandingNotice(cause) ? [] : listConsequences(cause, members), title).map(
+      (consequence) => (planned ? { ...consequence, severity: 'info' } : consequence),
+    ),
     alerts: [...orderedAlerts].flatMap(({ id }) => id ?? []),
     acknowledgedBy: leadAlert?.acknowledgedBy,
     silenced: members.length > 0 && members.every(({ alert }) => alert.muted?.by === 'silence'),
@@ -141,6 +140,17 @@ export function isListedConsequence({ alert, role }: ProblemMember): boolean {
 
 export function listFrozenGuests(members: readonly ProblemMember[]): readonly string[] {
   return [...new Set(members.flatMap(({ alert }) => (alert.name === 'PveGuestFrozen' && alert.guestTitle) || []))]
+}
+
+/** A guest that an effect reports as down is not listed again for its own alert. */
+function listConsequences({ effects = [] }: Cause, members: readonly ProblemMember[]): Consequence[] {
+  const downGuests = new Set(effects.flatMap((effect) => effect.downGuests ?? []))
+  const isRepeated = ({ alert }: ProblemMember) =>
+    alert.name === 'PveGuestDown' && downGuests.has(alert.labels.guest ?? '')
+  return [
+    ...effects.map(({ downGuests: _, ...consequence }) => consequence),
+    ...members.filter((member) => isListedConsequence(member) && !isRepeated(member)).map(toConsequence),
+  ]
 }
 
 function toConsequence({ alert }: ProblemMember): Consequence {

@@ -79,6 +79,9 @@ export type ProblemMember = { readonly alert: ProblemAlert; readonly role: Alert
 
 export type Consequence = { readonly sentence: string; readonly severity: AlertSeverity; readonly alert?: number }
 
+/** A consequence that has no alert. `downGuests` has the IDs of the guests that it reports as down. */
+export type CauseEffect = Consequence & { readonly downGuests?: readonly string[] }
+
 /** The next expected event and its time. `what` selects the wording, such as `back` in "back in about 12 min". */
 export type ExpectedEvent = { readonly what: 'back' | 'ends' | 'done' | 'starting' | 'restart'; readonly atMs: number }
 
@@ -134,7 +137,7 @@ export type Cause = ProblemBase & {
    */
   readonly isGroup?: boolean
   /** Consequences that are computed from the watchdog's state. They can be shown before any alert has fired. */
-  readonly effects?: readonly Consequence[]
+  readonly effects?: readonly CauseEffect[]
   /** The names of the escalations that have occurred so far. Each one triggers a single notification. */
   readonly milestones?: readonly string[]
   /** For a power failure, the time since which mains power has been back. */

@@ -1,4 +1,5 @@
 import type { AlertFacts } from '../alert-catalog/built-in-types.ts'
+import { formatGuestName } from '../format.ts'
 import type { GuestMove, HostUpdate, SentAction } from './features/updates.ts'
 import type { Event } from './types.ts'
 
@@ -52,4 +53,21 @@ export function isSameAction(sent: SentAction | undefined, key: string, what: st
 export function isUpdateReboot({ code, facts, sentence, host }: Event): boolean {
   if (code !== 'update-progress') return false
   return facts ? facts.action === 'reboot' || facts.action === 'timer-test' : sentence.includes(`: reboot ${host}`)
+}
+
+/**
+ * Returns a test for whether an event is about a guest. An event without that fact counts if it names the guest. A bare
+ * ID such as `qemu/100` names it only if `isIdUnique` is true, because different clusters can use the same ID.
+ */
+export function createGuestEventFilter(
+  cluster: string,
+  { id, vmid, name }: { readonly id: string; readonly vmid: number; readonly name: string },
+  isIdUnique: boolean,
+): (event: Event) => boolean {
+  const idPattern = new RegExp(`\\b(?:qemu/|lxc/|vm:|ct:)${vmid}\\b`)
+  const titles = [formatGuestName({ id, name }), `${name} (${vmid})`, `${name} (${id})`]
+  return ({ facts, sentence }) =>
+    facts?.guest === undefined
+      ? titles.some((title) => sentence.includes(title)) || (isIdUnique && idPattern.test(sentence))
+      : facts.guest === `${cluster}/${id}`
 }

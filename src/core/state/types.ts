@@ -471,7 +471,7 @@ export type Event = {
   readonly device?: string
   readonly outlet?: string
   readonly operation?: string
-  /** The guest, such as `main/qemu/100`. It is used for notification labels and is not stored. */
+  /** The guest, such as `main/qemu/100`. It is used for notification labels, and is stored as a fact. */
   readonly guest?: string
   readonly guards?: readonly string[]
   readonly facts?: EventFacts
@@ -483,6 +483,8 @@ export type Event = {
 export type EventFacts = {
   /** The kind of action that an update has sent, such as `reboot`. */
   readonly action?: string
+  /** The guest that the event is about, such as `main/qemu/100`. */
+  readonly guest?: string
   /** Why power was cut, unless it was to recover a host that had failed. */
   readonly plannedAs?: PlannedCycle
   /** The configured mode, at a start or a reload. */

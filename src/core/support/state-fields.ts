@@ -56,7 +56,7 @@ const PLAN_GUEST = {
 
 export const EVENT_FACTS: Rule<EventFacts> = {
   ...keep('plannedAs', 'mode'),
-  ...text('action', 'spared', 'basis', 'ups'),
+  ...text('action', 'guest', 'spared', 'basis', 'ups'),
 }
 
 const EVIDENCE: Rule<Evidence> = {

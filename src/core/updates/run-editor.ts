@@ -141,12 +141,12 @@ export class UpdateRunEditor {
     if (!onlyFailsTest) stopRun(this.draft, this.run, code, sentence)
   }
 
-  reportProgress(what: string, action?: UpdateActionPayload['do']): void {
-    const { host, proof } = this.host
+  reportProgress(what: string, work?: UpdateActionPayload): void {
+    const { host, cluster, proof } = this.host
     const activity = this.run.drain ? 'Maintenance of' : proof ? 'Testing' : 'Updating'
     this.draft.report('update-progress', `${activity} ${host}: ${what}.`, {
       host,
-      ...(action && { facts: { action } }),
+      ...(work && { facts: { action: work.do, ...('guest' in work && { guest: `${cluster}/${work.guest}` }) } }),
     })
   }
 
@@ -253,7 +253,7 @@ export class UpdateRunEditor {
     this.setHost(hostPatch)
     this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
     const attemptSuffix = attempt.attempts > 1 ? ` (attempt ${attempt.attempts})` : ''
-    this.reportProgress(withGuestTitles(what, this.host.guests) + attemptSuffix, work.do)
+    this.reportProgress(withGuestTitles(what, this.host.guests) + attemptSuffix, work)
     return undefined
   }
 

@@ -9,6 +9,7 @@ import {
   scheduleRetry,
 } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import type { EventCode } from '../../core/codes.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import type { Instant } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -77,7 +78,7 @@ export class GuestAutostartRetrier {
     if (verdict.kind === 'missed') await this.#start(start)
     const isRetryPostponed = !reading.ok && start.failures > 0 && this.#scheduleRetry(start) !== undefined
     if (verdict.kind === 'unsure' && !isRetryPostponed)
-      this.#feed({ kind: 'noted', code: 'guest-not-started', sentence: describeSkippedStart(start, verdict.reason) })
+      this.#report(start, 'guest-not-started', describeSkippedStart(start, verdict.reason))
     this.#running = undefined
     if (signal.aborted) return
     await this.#watch.refresh(['resources', 'tasks'])
@@ -91,13 +92,17 @@ export class GuestAutostartRetrier {
     const result = await this.#actions.perform({ purpose: 'missed-start', cluster, request }, this.#closing.signal)
     if (this.#closing.signal.aborted) return
     if (result.outcome === 'done') {
-      this.#feed({ kind: 'noted', code: 'guest-started', sentence: describeLateStart(start) })
+      this.#report(start, 'guest-started', describeLateStart(start))
       return
     }
     const pauseMs = this.#scheduleRetry(start)
     const next = pauseMs === undefined ? 'will not try again' : `will try again in ${formatDurationText(pauseMs)}`
     const message = `${formatGuestName(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence} The watchdog ${next}.`
-    this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: message })
+    this.#report(start, 'guest-start-failed', message)
+  }
+
+  #report({ guest }: MissedStart, code: EventCode, sentence: string): void {
+    this.#feed({ kind: 'noted', code, sentence, facts: { guest: `${this.#watch.cluster}/${guest.id}` } })
   }
 
   /** Returns the pause before the next attempt, or undefined if there will be none. */

@@ -65,7 +65,8 @@ export class GuestOrderService implements GuestOrders {
     const { dispatch, perform } = this.#deps
     const { id, node, vmid } = guest
     const [name, pastTense] = [`${formatGuestName(guest)} on ${node}`, order === 'start' ? 'started' : 'resumed']
-    dispatch({ kind: 'noted', code: 'guest-order', sentence: `${by} asked to ${order} ${name}.` })
+    const facts = { guest: `${cluster}/${id}` }
+    dispatch({ kind: 'noted', code: 'guest-order', sentence: `${by} asked to ${order} ${name}.`, facts })
     const request =
       order === 'start' ? ({ do: 'start-guest', guest: id, node } as const) : ({ do: 'resume-vm', node, vmid } as const)
     const result = await perform({ purpose: 'guest-order', cluster, request, target, limitMs: ORDER_TIMEOUT_MS })
@@ -75,7 +76,7 @@ export class GuestOrderService implements GuestOrders {
         ? `It is not known whether ${name} was ${pastTense}`
         : `${name} could not be ${pastTense}`
     const sentence = `${failureText}. ${result.sentence}`
-    dispatch({ kind: 'noted', code: 'guest-order-failed', sentence })
+    dispatch({ kind: 'noted', code: 'guest-order-failed', sentence, facts })
     return { ok: false, code: result.outcome === 'unclear' ? 'unclear' : result.code, sentence }
   }
 

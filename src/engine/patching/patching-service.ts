@@ -192,7 +192,12 @@ export class PatchingService implements Patching {
     if (patchingSnapshots.at(-1) !== snapshot)
       return refuse(`${snapshot} is not the most recent pre-patch snapshot of ${name}.`)
     const sentence = `${formatGuestName({ name, id: guest.id })} is being rolled back to snapshot ${snapshot}, because patching it failed.`
-    this.#deps.dispatch({ kind: 'noted', code: 'patching-rollback', sentence })
+    this.#deps.dispatch({
+      kind: 'noted',
+      code: 'patching-rollback',
+      sentence,
+      facts: { guest: `${found.cluster}/${guest.id}` },
+    })
     const result = await this.#runSnapshotAction(found, { do: 'roll-back', snapshot })
     return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)
   }

@@ -34,6 +34,7 @@ function buildPowerPlan({ state, at }: ForecastInput): PowerPlan {
     clusters: forecast.clusters.flatMap((clusterForecast) =>
       describeClusterForecast(clusterForecast).map((line) => `Cluster ${clusterForecast.cluster}: ${line}`),
     ),
+    order: forecast.order,
     assumptions: forecast.supposed,
   }
 }

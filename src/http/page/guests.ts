@@ -5,6 +5,7 @@ import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts
 import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
+import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { buildBackupsView } from '../views/backups.ts'
 import { listCheckResults } from '../views/checks.ts'
@@ -13,10 +14,7 @@ import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
 
-/**
- * How many recent events are searched for a guest's name or ID. Stored events have no guest field, so the search uses
- * their text.
- */
+/** How many recent events are searched for those of a guest. The store has no index by guest. */
 export const MAX_SEARCHED_EVENTS = 2_000
 const MAX_SHOWN_EVENTS = 30
 
@@ -121,9 +119,9 @@ export async function loadGuestDetails(daemon: Daemon, id: string): Promise<Gues
 /** Returns those of `events` that are about a guest, and its Proxmox tasks. */
 export function listGuestEvents(daemon: Daemon, id: string, events: readonly StoredEvent[]): TimelineRow[] {
   return findGuests(daemon, id).flatMap(({ model, guest }) => {
-    const mentionsGuest = createMentionMatcher(guest, currentClusters(daemon).length === 1)
+    const isAboutGuest = createGuestEventFilter(model.cluster, guest, currentClusters(daemon).length === 1)
     return [
-      ...events.filter(({ sentence }) => mentionsGuest(sentence)).map(toTimelineRow),
+      ...events.filter(isAboutGuest).map(toTimelineRow),
       ...model.tasks.filter((task) => task.id === String(guest.vmid)).map(describeTask),
     ]
   })
@@ -132,16 +130,6 @@ export function listGuestEvents(daemon: Daemon, id: string, events: readonly Sto
 export function toTimelineRow({ at, severity, sentence, facts }: StoredEvent): TimelineRow {
   const tone = severity === 'warning' || severity === 'critical' ? severity : 'unknown'
   return { at: toIsoTimestamp(at.wallMs), tone, sentence, basis: facts?.basis }
-}
-
-/**
- * Returns a function that reports whether a message mentions the guest. A bare ID such as `qemu/100` matches only if
- * `isIdUnique` is true, because different clusters can use the same ID.
- */
-function createMentionMatcher({ id, vmid, name }: GuestModel, isIdUnique: boolean): (sentence: string) => boolean {
-  const idPattern = new RegExp(`\\b(?:qemu/|lxc/|vm:|ct:)${vmid}\\b`)
-  const titles = [formatGuestName({ id, name }), `${name} (${vmid})`, `${name} (${id})`]
-  return (sentence) => titles.some((title) => sentence.includes(title)) || (isIdUnique && idPattern.test(sentence))
 }
 
 function listGuestFacts(guest: GuestModel): GuestDetails['facts'] {

@@ -217,3 +217,33 @@ test('alerts beyond the limit are counted, and keep the headline from being gree
     headline: { tone: 'warning' },
   })
 })
+
+test('a guest that went down with its node is listed once, although it has an alert of its own', async () => {
+  const labels = { alertname: 'PveGuestDown', cluster: 'home', node: 'pve2', guest: 'qemu/101' }
+  const alert = incident(1, {
+    source: 'own',
+    labels,
+    annotations: { summary: 'db1 (101) is down but should be running' },
+    startsMs: NOON.wallMs,
+  })
+  const { problems } = await look({
+    ...pve2(hostNow('pve2', 'down', 5)),
+    watched: [new FakeCluster(healthyViews())],
+    ...firing(alert),
+  })
+  const { alerts, consequences = [] } = problems.find(({ id }) => id === 'host/pve2') ?? {}
+  expect([alerts, consequences.filter(({ sentence }) => sentence.includes('db1')).length]).toEqual([[1], 1])
+})
+
+test('a notice about several nodes does not offer to ignore just one of them', async () => {
+  const notice = (id: number) =>
+    incident(id, {
+      source: 'own',
+      severity: 'info',
+      fingerprint: `notice-${id}`,
+      labels: { alertname: 'PveUpdatesPending', cluster: 'home', node: `pve${id}` },
+    })
+  const offered = async (...ids: number[]) =>
+    (await look(firing(...ids.map(notice)))).problems.map(({ alert }) => alert?.ignorable)
+  expect([await offered(1), await offered(1, 2)]).toEqual([['node'], [undefined]])
+})

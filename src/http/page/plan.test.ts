@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { MINUTE, night } from '../../../test/sim/power/story.ts'
+import { MINUTE, night, three } from '../../../test/sim/power/story.ts'
 import { createForecaster, MAX_FORECAST_MS } from './plan.ts'
 
 function open(closing = new AbortController().signal) {
@@ -24,4 +24,10 @@ test('a forecast is cancelled when it takes too long, or when the watchdog stops
   const planned = open().forecast()
   vi.advanceTimersByTime(MAX_FORECAST_MS)
   expect(await planned).toEqual({ ok: false, sentence: expect.stringContaining('took longer than 1 min') })
+})
+
+test('the forecast of the page says why a host is shut down later than its stage', async () => {
+  const site = night({ world: { ...three, guests: [{ id: 'qemu/100', host: 'pve3', provides: 'watchdog' }] } })
+  const forecast = createForecaster({ state: () => site.state, now: () => site.now() }, new AbortController().signal)
+  expect(await forecast()).toMatchObject({ plan: { order: expect.arrayContaining([expect.stringContaining('pve3')]) } })
 })

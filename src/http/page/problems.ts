@@ -25,6 +25,8 @@ export function buildProblemRows(
   return (status.problems ?? []).map((problem) => {
     const { id, kind, planned, title, detail, doing, due, action, acknowledgedBy, silenced, runbook } = problem
     const alert = alerts.find((row) => row.id === problem.alerts[0])
+    // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.
+    const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
     const withoutTitle = (text: string | undefined) => text && stripTitlePrefix(text, stripFinalPeriod(title))
     return {
       ...{ id, kind, planned, title: stripFinalPeriod(title), doing, acknowledgedBy, silenced, runbook },
@@ -41,7 +43,7 @@ export function buildProblemRows(
       link: buildProblemLink(problem),
       alerts: problem.alerts,
       name: runbook ?? alert?.name,
-      alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: alert.ignorable },
+      alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
       remedy: findRemedy(problem, status, models),
     }
   })

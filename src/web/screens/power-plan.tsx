@@ -68,11 +68,11 @@ function PowerPlanView({ ups, powerFailure, events }: Overview & { ups: object }
   )
 }
 
-function Forecast({ risks, clusters, timeline, assumptions }: PowerPlan) {
+function Forecast({ risks, clusters, order, timeline, assumptions }: PowerPlan) {
   return (
     <>
       <StatusList messages={risks} />
-      <SentenceList sentences={clusters} />
+      <SentenceList sentences={[...clusters, ...order]} />
       <Timeline
         entries={timeline.map(({ afterMs, sentence, supposed }) => ({
           timeLabel: `+${formatElapsed(afterMs)}`,

@@ -5,7 +5,7 @@ import { isHostTargeted } from '../../power/managed-elsewhere.ts'
 import { findEventHost } from '../../state/node-hosts.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listRequests } from '../../state/rows.ts'
-import type { State } from '../../state/types.ts'
+import type { Event, State } from '../../state/types.ts'
 import { addMs, HOUR_MS, type Instant } from '../../time.ts'
 import { computeFingerprint } from '../fingerprint.ts'
 import { buildAlertLabels, buildFiringUpdate, buildResolvedUpdate, isAlertDisabled } from './build-update.ts'
@@ -185,10 +185,10 @@ function fireAlertWhenDue(
   })
 }
 
-/** Returns the host of the node that an alert names, so that the alert's events are part of that host's history. */
-function toEventSubject(context: AlertContext, { host, cluster, node }: Labels): { readonly host?: string } {
+/** Returns the host and the guest that an alert names, so that the alert's events are part of their history. */
+function toEventSubject(context: AlertContext, { host, cluster, node, guest }: Labels): Pick<Event, 'host' | 'facts'> {
   const name = host ?? (node && findEventHost(context.state, cluster, node))
-  return name ? { host: name } : {}
+  return { ...(name && { host: name }), ...(guest && { facts: { guest: `${cluster}/${guest}` } }) }
 }
 
 const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(FLAP_COOLDOWN_MS)}.`

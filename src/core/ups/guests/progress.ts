@@ -83,6 +83,7 @@ export function recordGuestBlocked(editor: OutageEditor, key: string, reason: st
   editor.report(
     'power-guest-held-up',
     `${summary}: ${stripFinalPeriod(reason)}. The watchdog will retry, and is continuing with the other guests.`,
+    { facts: { guest: key } },
   )
 }
 

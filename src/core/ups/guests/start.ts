@@ -141,5 +141,6 @@ function giveUpStartingGuest(editor: OutageEditor, key: string, guest: GuestProg
   editor.report(
     'power-guest-not-back',
     `${formatGuestName(guest)} was running before the power failure but is still not running ${formatDurationText(GUEST_START_DEADLINE_MS)} after its node came back${errorSuffix}.`,
+    { facts: { guest: key } },
   )
 }

@@ -283,7 +283,9 @@ export function recordGuestStopped(editor: OutageEditor, guest: GuestProgress): 
   if (stopAskedAt !== undefined && attempt.attempts === 1) {
     recordDuration(editor.draft, guestDurationKey(guest.cluster, guest.guest), elapsedMs(stopAskedAt, editor.now))
   }
-  editor.report('power-guest-stopped', `${formatGuestName(guest)} on ${guest.node} has shut down.`)
+  editor.report('power-guest-stopped', `${formatGuestName(guest)} on ${guest.node} has shut down.`, {
+    facts: { guest: guestKey(guest) },
+  })
 }
 
 /**
@@ -330,7 +332,7 @@ function deferGuestStopToNode(editor: OutageEditor, guest: GuestProgress): void 
   const guestLabel = `${formatGuestName(guest)} on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
     const sentence = `${guestLabel} will be stopped along with its node, because there is not enough time to shut it down first.`
-    return editor.report('power-guest-left', sentence)
+    return editor.report('power-guest-left', sentence, { facts: { guest: guestKey(guest) } })
   }
   const guestStatus = trustedGuestState(editor, guest)
   const error = (guestStatus === undefined ? undefined : describeGuestLock(guestStatus)) ?? guest.attempt.lastError
@@ -338,5 +340,6 @@ function deferGuestStopToNode(editor: OutageEditor, guest: GuestProgress): void 
   editor.report(
     'power-guest-left',
     `${guestLabel} did not stop within ${formatDurationText(elapsedMs(guest.stopAskedAt, editor.now))}${errorSuffix}.`,
+    { facts: { guest: guestKey(guest) } },
   )
 }
