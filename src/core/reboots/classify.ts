@@ -104,11 +104,22 @@ function listCandidateDiagnoses(evidence: RebootEvidence, tail: BootLogTail | un
     ...journalDiagnoses,
     kernelDiagnosis,
     detectHardwareError(evidence),
+    diagnoseFromOwnShutdown(evidence, tail),
     diagnoseFromExternalEvidence(evidence),
   ].filter((finding) => finding !== undefined)
   return kernelDiagnosis?.cause === 'watchdog-reset'
     ? diagnoses.map((finding) => confirmWithKernelEvidence(finding, kernelDiagnosis))
     : diagnoses
+}
+
+/** If the end of the journal is not available, the watchdog's own record shows that it shut the node down. */
+function diagnoseFromOwnShutdown({ external }: RebootEvidence, tail?: BootLogTail): RebootDiagnosis | undefined {
+  if (external.ownShutdown === undefined || tail?.endMissing === false) return undefined
+  return {
+    cause: 'clean-shutdown',
+    confidence: 'probable',
+    lines: [{ source: 'watchdog', text: external.ownShutdown }],
+  }
 }
 
 /**

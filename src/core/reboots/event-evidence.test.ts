@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { night } from '../../../test/sim/power/story.ts'
 import type { Event } from '../state/types.ts'
+import { classifyReboot } from './classify.ts'
 import { extractEventEvidence } from './event-evidence.ts'
 import { getRebootSeverity, isExpectedReboot } from './severity.ts'
 import { REBOOT_CAUSES, type RebootCause } from './types.ts'
@@ -53,4 +55,16 @@ describe('the severity of a reboot', () => {
     expect(of('warning')).toEqual(['power-loss', 'hard-reset', 'cannot-tell'])
     expect(causes.filter((cause) => isExpectedReboot({ cause }))).toEqual(of('info'))
   })
+})
+
+it('a node without a journal has not rebooted unexpectedly if the power failure plan shut it down', () => {
+  const site = night()
+  site.world.mains(false)
+  site.until(() => site.has('power-node-off', 'pve3'), 30 * 60)
+  const nowMs = site.now().wallMs
+  const causeOf = (node: string) => {
+    const external = extractEventEvidence(node, { fromMs: nowMs - MINUTE, untilMs: nowMs + 10 * MINUTE }, site.events)
+    return classifyReboot({ node, external }).cause
+  }
+  expect([causeOf('pve3'), causeOf('pve1')]).toEqual(['clean-shutdown', 'cannot-tell'])
 })

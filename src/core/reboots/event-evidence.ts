@@ -35,7 +35,7 @@ export function extractEventEvidence(
   host: string,
   window: RebootWindow,
   events: readonly Event[],
-): Pick<ExternalEvidence, 'ownCycle' | 'outletOff' | 'diedTogether'> {
+): Pick<ExternalEvidence, 'ownCycle' | 'ownShutdown' | 'outletOff' | 'diedTogether'> {
   const { fromMs, untilMs } = getRebootHistoryWindow(window)
   const nearbyEvents = events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs)
   const cycleEvent = nearbyEvents.findLast(
@@ -44,6 +44,7 @@ export function extractEventEvidence(
   const manualOffEvent = nearbyEvents.findLast(
     (event) => event.host === host && MANUAL_POWER_OFF_EVENTS.includes(event.code),
   )
+  const shutdownEvent = nearbyEvents.findLast((event) => event.host === host && event.facts?.action === 'shut-down')
   const otherDownHosts = findSimultaneouslyFailedHosts(host, nearbyEvents)
   return {
     ...(cycleEvent === undefined
@@ -55,6 +56,7 @@ export function extractEventEvidence(
             plannedAs: cycleEvent.facts?.plannedAs,
           },
         }),
+    ownShutdown: shutdownEvent?.sentence,
     outletOff: manualOffEvent?.sentence,
     ...(otherDownHosts.length === 0 ? {} : { diedTogether: otherDownHosts }),
   }

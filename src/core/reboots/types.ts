@@ -81,6 +81,8 @@ export type BootRecord = {
 export type ExternalEvidence = {
   /** The watchdog's power operation, if the watchdog cut the node's power during the downtime. */
   readonly ownCycle?: { readonly operation: string; readonly reason: string; readonly plannedAs?: PlannedCycle }
+  /** The event message, if the power failure plan shut the node down and saw it go off. */
+  readonly ownShutdown?: string
   /** The event message, if the node's outlet was turned off manually or the power strip lost power. */
   readonly outletOff?: string
   /** The relevant UPS event, such as `ups1 shut its load off`. */

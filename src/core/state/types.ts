@@ -481,7 +481,7 @@ export type Event = {
 
 /** The fields of an event that other code reads. Facts are stored, but are not part of the API. */
 export type EventFacts = {
-  /** The kind of action that an update has sent, such as `reboot`. */
+  /** The kind of action that an update has sent, such as `reboot`, or `shut-down` if the plan has shut a host down. */
   readonly action?: string
   /** The guest that the event is about, such as `main/qemu/100`. */
   readonly guest?: string

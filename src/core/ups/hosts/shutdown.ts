@@ -423,7 +423,11 @@ function recordHostOff(editor: OutageEditor, host: HostProgress): void {
   if (durationMs !== undefined && host.step === 'shutting-down')
     recordDuration(editor.draft, nodeDurationKey(host.host), durationMs)
   const durationSuffix = durationMs === undefined ? '' : ` ${formatDurationText(durationMs)} after the shutdown command`
-  editor.report('power-node-off', `${host.host} was confirmed to be off${durationSuffix}.`, { host: host.host })
+  const hasObeyed = host.step === 'shutting-down' && host.attempt.attempts > 0
+  editor.report('power-node-off', `${host.host} was confirmed to be off${durationSuffix}.`, {
+    host: host.host,
+    ...(hasObeyed && { facts: { action: 'shut-down' } }),
+  })
 }
 
 function recordShutdownOverdue(editor: OutageEditor, host: HostProgress, from: Instant): void {
