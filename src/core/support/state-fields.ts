@@ -36,7 +36,7 @@ const ATTEMPT = {
 } satisfies Rule<ActionAttempt>
 const PAIR = {
   ...keep('role'),
-  ...text('refusal'),
+  ...text('refusal', 'observers'),
   policy: keep('witnesses', 'aloneForMs', 'whenAlone'),
   vantages: [[keep('verdict', 'answerMs', 'loss')]],
   aloneSince: ['keep'],

@@ -45,7 +45,8 @@ export function predictServiceLoss(
     (provider) => provider.host === host.name || isFenced(provider) || staysAway(provider),
   )
   const [own] = listServices(map, 'watchdog')
-  const hasOtherInstance = Object.keys(getRoundState(state).pair?.vantages ?? {}).length > 0
+  const { vantages = {}, observers = [] } = getRoundState(state).pair ?? {}
+  const hasOtherInstance = Object.keys(vantages).some((name) => !observers.includes(name))
   const ending = hasOtherInstance ? 'is-replaced' : own !== undefined && lost.has(own) ? 'stops' : 'restarts'
   return { host, fencedNodes, interrupted, lost, watchdog: own !== undefined && interrupted.has(own) ? ending : 'runs' }
 }

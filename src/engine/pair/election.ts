@@ -357,7 +357,14 @@ export class Election {
   #reportState(extraFields: Partial<MultiInstanceInput> = {}): void {
     const { witnesses, aloneForMs, whenAlone } = this.#deps.settings
     const policy = { witnesses, aloneForMs, whenAlone }
-    const pair = { role: this.role, policy, refusal: this.getRefusalReason(), vantages: this.roster.getPeerVerdicts() }
+    const observers = this.roster.others().flatMap(({ name, observer }) => (observer ? name : []))
+    const pair = {
+      role: this.role,
+      policy,
+      refusal: this.getRefusalReason(),
+      vantages: this.roster.getPeerVerdicts(),
+      observers,
+    }
     this.#deps.dispatch({ ...extraFields, kind: 'pair', pair })
   }
 

@@ -4,6 +4,7 @@ import { readFailoverFacts } from '../../../src/app/proxmox/failover-facts.ts'
 import { failoverFindings } from '../../../src/core/audit/failover-findings.ts'
 import { haRecovery } from '../../../src/core/checks/cluster/ha-recovery.ts'
 import { createClusterContext } from '../../../src/core/checks/frame/context.ts'
+import { Draft } from '../../../src/core/state/draft.ts'
 import type { ServiceKind } from '../../../src/core/state/features/dependencies.ts'
 import type { State } from '../../../src/core/state/types.ts'
 import { addMs } from '../../../src/core/time.ts'
@@ -556,4 +557,16 @@ test('a prediction for the report does not repeat that HA cannot restart a guest
   expect(predict(false)).toContain('HA cannot restart db1')
   expect(predict(true)).not.toContain('db1')
   expect(predict(true)).toContain('HA would restart web1')
+})
+
+test('an instance that only observes is not expected to take over', () => {
+  const input = siteWith([DNS]).input({ ownAddresses: ['192.0.2.53'] })
+  const predict = (observers: string[]) => {
+    const draft = new Draft(input.state, input.now)
+    const policy = { witnesses: 1, aloneForMs: 0, whenAlone: 'hold' } as const
+    draft.updateProbeRound({ pair: { role: 'leader', policy, vantages: { b: {} }, observers } })
+    return textOf(predictHostFailure({ ...input, state: draft.state }, input.state.policy.hosts[1]!))
+  }
+  expect(predict([])).toContain('Another instance would take over')
+  expect(predict(['b'])).toContain('you would get no alerts')
 })

@@ -39,6 +39,8 @@ export type MultiInstanceStatus = {
   readonly refusal?: string
   /** The recent probe results of the other instances, by instance name. */
   readonly vantages: Readonly<Record<string, SharedVerdicts>>
+  /** The names of the other instances that only observe, and therefore never take over. */
+  readonly observers?: readonly string[]
   /**
    * Tracks hosts that appear dead but have been probed by fewer than `witnesses` other instances. Maps each host name
    * to the time at which the host entered this state.
