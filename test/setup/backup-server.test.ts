@@ -143,3 +143,13 @@ test('the emulated server rejects the parameters of Proxmox VE, and says why', a
   ] as const)
     expect(await admin.call(request)).toMatchObject({ sentence: expect.stringContaining(reason) })
 })
+
+test('a Backup Server is marked as often off, and as always on again, without editing the file', async () => {
+  const { site, address, connect } = await open()
+  await connect()
+  await site.setup('pbs', {}, [address, ...AS_ROOT, WRITE])
+  await site.setup('proxmox', { mayBeOff: 'pbs', yes: true })
+  expect(site.written().pbs[0].mayBeOff).toBe(true)
+  await site.setup('proxmox', { alwaysOn: 'pbs', yes: true })
+  expect(site.written().pbs[0].mayBeOff).toBe(false)
+})

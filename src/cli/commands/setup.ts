@@ -56,7 +56,7 @@ export function setupCommand(cli: Cli): Command {
     )
     .option('--no-accept-self-cut', 'undo --accept-self-cut')
     .option('--hosts <name=address,...>', 'the hosts to monitor if you skip the Proxmox step')
-    .option('--may-be-off <hosts>', 'the hosts that are often off on purpose, separated by commas')
+    .option('--may-be-off <hosts>', 'the hosts and Backup Servers that are often off on purpose, separated by commas')
     .option('--always-on <hosts>', 'the hosts for which to undo --may-be-off')
     .option('--start-missed', 'start guests that failed to start with their node')
     .option('--no-start-missed', 'undo --start-missed')

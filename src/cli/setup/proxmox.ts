@@ -163,19 +163,31 @@ function findHostIndex({ draft }: SetupSession, flag: string, host: string): num
 export async function chooseClusterOptions(session: SetupSession, mayAsk: boolean): Promise<void> {
   const { dialogue, draft, options } = session
   const START_MISSED = ['guests', 'startMissed']
-  const hostPath = (flag: string, host: string) => ['hosts', findHostIndex(session, flag, host), 'mayBeOff']
+  const machines = ['hosts', 'pbs'].flatMap((section) =>
+    draft.entries([section]).map(({ name }, index) => ({ name: String(name), path: [section, index, 'mayBeOff'] })),
+  )
+  const findPaths = (flag: string, name: string) => {
+    const paths = machines.flatMap((machine) => (machine.name === name ? [machine.path] : []))
+    if (paths.length > 0) return paths
+    throw new SetupAbortedError(
+      'usage',
+      `${flag} ${name}: expected one of ${formatList(machines.map((machine) => machine.name))}.`,
+    )
+  }
   const set = (path: Path, isOn: boolean) => (isOn || draft.get(path) === true) && draft.set(path, isOn)
-  for (const host of splitList(options.mayBeOff ?? '')) set(hostPath('--may-be-off', host), true)
-  for (const host of splitList(options.alwaysOn ?? '')) set(hostPath('--always-on', host), false)
+  for (const host of splitList(options.mayBeOff ?? ''))
+    for (const path of findPaths('--may-be-off', host)) set(path, true)
+  for (const host of splitList(options.alwaysOn ?? ''))
+    for (const path of findPaths('--always-on', host)) set(path, false)
   if (options.startMissed !== undefined) set(START_MISSED, options.startMissed)
   const isAnswered = dialogue.hasAnyOption('yes', 'mayBeOff', 'alwaysOn', 'startMissed')
   if (!mayAsk || isAnswered || !dialogue.canPrompt || session.visitedClusters.size === 0) return
   const choices = [
     { value: START_MISSED.join('.'), path: START_MISSED, label: 'Start guests that failed to start with their node' },
-    ...draft.entries(['hosts']).map(({ name }, index) => ({
-      value: String(name),
-      path: ['hosts', index, 'mayBeOff'],
-      label: `${name} is often off on purpose`,
+    ...machines.map(({ name, path }) => ({
+      value: path[0] === 'pbs' ? `pbs.${name}` : name,
+      path,
+      label: `${path[0] === 'pbs' ? 'Backup Server ' : ''}${name} is often off on purpose`,
       hint: 'no alert while it is off',
     })),
   ]
