@@ -64,7 +64,7 @@ function endOffPeriod(draft: Draft, operation: PowerOperation): void {
  * machine has rebooted since power was cut, the wall clock is used instead. Because the wall clock may be wrong, the
  * period ends at most `holdMs` after this process started.
  */
-export function offPeriodEnd(draft: Draft, operation: PowerOperation): Instant {
+export function offPeriodEnd(draft: Pick<Draft, 'state' | 'now'>, operation: PowerOperation): Instant {
   const allOffAt = operation.allOffAt ?? draft.now
   const scheduledEnd = addMs(allOffAt, operation.holdMs)
   if (allOffAt.bootId === draft.now.bootId) return scheduledEnd

@@ -1,4 +1,5 @@
 import type { Device, Operation, Outlet, PowerRequest as RequestView } from '../../api/power.ts'
+import { offPeriodEnd } from '../../core/operations/off-period.ts'
 import {
   type OutletProgress,
   outletKey,
@@ -10,7 +11,7 @@ import type { DevicePolicy, HostPolicy } from '../../core/state/policy.ts'
 import { getPolicyIndex } from '../../core/state/policy-index.ts'
 import type { State } from '../../core/state/types.ts'
 import { addMs, type Instant } from '../../core/time.ts'
-import { mapDefined, msUntilDue, toFutureTime, toPastTime } from './timestamps.ts'
+import { mapDefined, toFutureTime, toPastTime } from './timestamps.ts'
 
 /**
  * Compares outlet names in natural order. Most names are plain numbers, so a numeric comparison is tried first. This
@@ -137,10 +138,10 @@ function needsPowerRestore(operation: PowerOperation, progress: OutletProgress):
 }
 
 export function listOperationViews(state: State, now: Instant): Operation[] {
-  return Object.values(state.operations).map((operation) => toOperationView(operation, now))
+  return Object.values(state.operations).map((operation) => toOperationView(state, operation, now))
 }
 
-export function toOperationView(operation: PowerOperation, now: Instant): Operation {
+function toOperationView(state: State, operation: PowerOperation, now: Instant): Operation {
   return {
     id: operation.id,
     target: operation.target,
@@ -152,7 +153,7 @@ export function toOperationView(operation: PowerOperation, now: Instant): Operat
     basis: [...operation.evidence],
     created: toPastTime(operation.createdAt, now),
     holdMs: operation.holdMs,
-    holdEnds: mapDefined(computePowerOnDueTime(operation, now), (at) => toFutureTime(at, now)),
+    holdEnds: mapDefined(operation.allOffAt, () => toFutureTime(offPeriodEnd({ state, now }, operation), now)),
     mustBeOnBy: mapDefined(operation.mustBeOnBy, (at) => toFutureTime(at, now)),
     aborted: operation.aborted,
     verifiesMapping: operation.verifiesMapping === true,
@@ -172,19 +173,6 @@ export function toOperationView(operation: PowerOperation, now: Instant): Operat
 
 function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
   return progress.timerArmed === 'yes' ? progress.deviceTimerAt : undefined
-}
-
-/**
- * Returns the time at which the outlets should be turned back on: `holdMs` after the last one was turned off. Older
- * versions also saved `holdSeenAt`, the time at which they found the outlets off after a restart. If it is set,
- * `holdMs` is measured from the earlier of the two times.
- */
-function computePowerOnDueTime(operation: PowerOperation, now: Instant): Instant | undefined {
-  const ends = [operation.allOffAt, operation.holdSeenAt]
-    .filter((at) => at !== undefined)
-    .map((at) => addMs(at, operation.holdMs))
-    .sort((a, b) => msUntilDue(a, now) - msUntilDue(b, now))
-  return operation.allOffAt === undefined ? undefined : ends[0]
 }
 
 export function toRequestView(request: PowerRequest, now: Instant): RequestView {
