@@ -1,10 +1,17 @@
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { diskHealth } from '../src/core/checks/storage/disk-health.ts'
 import { disksReading } from '../src/core/checks/storage/disk-list.ts'
 import { listInstanceProblems } from '../src/core/pair/members.ts'
 import type { GuestMove, HostUpdate, SentAction, UpdateActionPayload } from '../src/core/state/features/updates.ts'
-import { getAlertFacts, isLeftToHa, isSameAction, wasTestSkipped } from '../src/core/state/released-text.ts'
+import {
+  formatLeftToHaNote,
+  formatSkippedTestNote,
+  formatUpdateProgress,
+  getAlertFacts,
+  isLeftToHa,
+  isSameAction,
+  wasTestSkipped,
+} from '../src/core/state/released-text.ts'
 import type { State } from '../src/core/state/types.ts'
 import { describeUpdateAction } from '../src/core/updates/run-editor.ts'
 import { evaluateCheck, runReadingWithResponses } from './support/core/checks/scenario.ts'
@@ -38,12 +45,10 @@ test.each<[UpdateActionPayload, string]>([
   expect(describeUpdateAction(work, HOST)).toBe(words)
 })
 
-test.each([
-  ['run-editor.ts', /report\('update-progress', `\S+ \$\{host\}: \$\{what\}\.`/],
-  ['steps/drain.ts', /note\(`HA did not move \S+ on request, so it chose the node itself\.`/],
-  ['proof/periodic.ts', /note\(`The recovery of \S+ was not tested\. /],
-])('%s writes the text that an older instance looks for', (file, note) => {
-  expect(readFileSync(new URL(`../src/core/updates/${file}`, import.meta.url), 'utf8')).toMatch(note)
+test('the notes and the progress of an update have the text that an older instance looks for', () => {
+  expect(formatLeftToHaNote('web')).toBe('HA did not move web on request, so it chose the node itself.')
+  expect(formatSkippedTestNote('pve1', 'Why.')).toBe('The recovery of pve1 was not tested. Why.')
+  expect(formatUpdateProgress('Updating', 'pve1', 'reboot pve1')).toContain(': reboot pve1')
 })
 
 test('an older instance compares the problems of the instances by these phrases', () => {

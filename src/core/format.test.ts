@@ -3,6 +3,7 @@ import {
   formatCommaList,
   formatDurationText,
   formatGuestName,
+  formatGuestOnNode,
   formatList,
   formatShortList,
   limitLines,
@@ -50,4 +51,9 @@ test('a long list ends with the number of items that it leaves out', () => {
   expect(formatShortList(items, 3, 2, 'or')).toBe('a, b or 2 more')
   expect([formatCommaList(items, 4), formatCommaList(items, 2)]).toEqual(['a, b, c, d', 'a, b and 2 more'])
   expect([limitLines(items, 4), limitLines(items, 1)]).toEqual([items, ['a', 'and 3 more']])
+})
+
+test('a guest on a node is called a guest once, with or without a name', () => {
+  const phrases = ['pihole', ''].map((name) => formatGuestOnNode({ name, id: 'lxc/105' }, 'pve1'))
+  expect(phrases).toEqual(['guest pihole (105) on pve1', 'guest (105) on pve1'])
 })

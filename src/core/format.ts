@@ -47,7 +47,14 @@ export function limitLines(lines: readonly string[], max: number): readonly stri
 export function formatGuestName(item: { name: string; id: string } | { name: string; guest: string }): string {
   const id = 'id' in item ? item.id : item.guest
   const vmid = id.replace(/^.*[/:]/, '')
-  return `${['', vmid, id].includes(item.name) ? 'guest' : item.name} (${vmid})`
+  return `${hasName(item.name, id) ? item.name : 'guest'} (${vmid})`
+}
+
+const hasName = (name: string, id: string) => !['', id.replace(/^.*[/:]/, ''), id].includes(name)
+
+/** Returns a phrase such as `guest pihole (105) on pve1`. */
+export function formatGuestOnNode(guest: { name: string; id: string }, node: string): string {
+  return `${hasName(guest.name, guest.id) ? 'guest ' : ''}${formatGuestName(guest)} on ${node}`
 }
 
 /** Replaces guest IDs such as `qemu/100` in a text with names such as `web1 (100)`. Unknown IDs are kept. */

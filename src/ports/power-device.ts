@@ -29,6 +29,8 @@ export type DeviceError = {
    * then timed out.
    */
   readonly mayHaveTakenEffect: boolean
+  /** True if the device was reached, but no trusted TLS connection could be made. */
+  readonly isTlsFailure?: boolean
 }
 
 export type DeviceOutcome<T> =

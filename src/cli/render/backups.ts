@@ -2,6 +2,7 @@ import { BACKUP_STATE_LABELS, type BackupState, type Backups } from '../../api/b
 import type { CheckResult } from '../../api/checks.ts'
 import { formatByteSize, formatDurationText, formatLocalTime, formatPercentage } from '../../api/text/format.ts'
 import type { FutureTime, PastTime } from '../../api/values.ts'
+import { formatGuestName } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -49,7 +50,7 @@ export function renderBackups({ guests, jobs, checks }: Backups & { checks: Chec
   const guestRows = guests
     .toSorted((a, b) => rank(a) - rank(b))
     .map((guest) => [
-      `${guest.name} (${guest.vmid})`,
+      formatGuestName(guest),
       hasMultipleClusters ? guest.cluster : '',
       guest.node,
       stateCell(guest.state),

@@ -4,14 +4,13 @@ import { createServer, isIP } from 'node:net'
 import { listAccounts, validateCredentials } from '../../app/access/manage-accounts.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { formatList } from '../../core/format.ts'
+import { isLoopback } from '../../core/loopback.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const DEFAULT_USER = 'admin'
 const [LOOPBACK, ANY_ADDRESS] = ['127.0.0.1', '0.0.0.0']
 const MAX_PORTS_TRIED = 20
-
-const isLoopback = (address: string) => /^(?:127\.|::1$|localhost$)/.test(address)
 
 /**
  * Asks for a web UI account and whether the web UI should be reachable from the network. The account is not created

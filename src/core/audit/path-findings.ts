@@ -1,5 +1,5 @@
 import { listServices } from '../dependencies/queries.ts'
-import { formatList } from '../format.ts'
+import { formatGuestOnNode, formatList } from '../format.ts'
 import type { DependencyMap, Service } from '../state/features/dependencies.ts'
 import { createFinding } from './finding.ts'
 import type { AlertingPath, AuditFinding, AuditInput } from './types.ts'
@@ -13,7 +13,7 @@ export function alertingPathFindings({ path, dependencies }: AuditInput): readon
 function findOwner(service: Service | undefined) {
   const { cluster, node, guest } = service?.providers.find((provider) => provider.node !== undefined) ?? {}
   if (node === undefined) return undefined
-  return { cluster, node, label: guest ? `guest ${guest.name} (${guest.vmid}) on ${node}` : `node ${node}` }
+  return { cluster, node, label: guest ? formatGuestOnNode(guest, node) : `node ${node}` }
 }
 
 function colocationFindings(path: AlertingPath, map: DependencyMap): AuditFinding[] {

@@ -179,7 +179,10 @@ export function isStartTask({ type }: Task): boolean {
   return type === 'qmstart' || type === 'vzstart'
 }
 
-/** A task that a user has stopped ends with `received interrupt` or `interrupted by signal`, and has not failed. */
+/**
+ * A task that a user has stopped has not failed. It ends with `received interrupt` (`fork_worker` in pve-common) or
+ * `interrupted by signal`.
+ */
 function isFailedStart(task: Task): boolean {
   return isStartTask(task) && !isRunning(task) && !isTaskSuccessful(task) && !task.status?.includes('interrupt')
 }

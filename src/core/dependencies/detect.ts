@@ -1,6 +1,7 @@
 import { isManagedByHa } from '../cluster/guest-state.ts'
 import { type ClusterHost, matchNodesToHosts } from '../cluster/host-matching.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { isLoopback } from '../loopback.ts'
 import type {
   CephStorage,
   DependencyMap,
@@ -292,7 +293,7 @@ function findUnknownHosts(
   if (kind !== 'watchdog' && unknown.size === 0) return { unknownHosts: [], uncheckedGuests }
   // Without its API, nothing rules a host out as the watchdog's own. Only simulated hosts have loopback addresses.
   const isUnmonitored = ({ cluster, address }: DependencyHost) =>
-    isMissing && !clusters.some(({ name }) => name === cluster) && !/^127\.|^::1$|^localhost$/.test(address)
+    isMissing && !clusters.some(({ name }) => name === cluster) && !isLoopback(address)
   const unknownHosts = hosts.filter(
     (host) => host.node !== NOT_A_NODE && (unknown.has(host.name) || isUnmonitored(host)),
   )

@@ -1,4 +1,4 @@
-import { formatList } from '../format.ts'
+import { formatGuestOnNode, formatList } from '../format.ts'
 import type { DependencyMap, Provider, Service, ServiceKind } from '../state/features/dependencies.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
@@ -154,5 +154,5 @@ export function describeService({ kind, name }: Pick<Service, 'kind' | 'name'>):
 
 /** Returns a phrase such as `guest pihole (105) on pve1`. */
 export function describeProvider({ guest, host, node }: Provider): string {
-  return guest === undefined ? `${host ?? node}` : `guest ${guest.name} (${guest.vmid}) on ${host ?? node}`
+  return guest === undefined ? `${host ?? node}` : formatGuestOnNode(guest, `${host ?? node}`)
 }

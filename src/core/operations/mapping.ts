@@ -2,7 +2,7 @@ import { findHostPolicy } from '../power/arbiter.ts'
 import { markMappingSuspect } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
-import { isRecoveryTestPowerCut, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { formatOutletList, isRecoveryTestPowerCut, type PowerOperation } from '../state/features/power.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { listOperations } from '../state/rows.ts'
 import { addMs, isReached } from '../time.ts'
@@ -35,8 +35,6 @@ export function applyProbesToOperations(draft: Draft, evidenceByHost: EvidenceBy
   }
 }
 
-const formatOutlets = ({ outlets }: PowerOperation) => outlets.map(({ ref }) => outletKey(ref)).join(', ')
-
 /**
  * Checks whether the host of a power cycle has replied since it should have lost power, and returns undefined if not.
  *
@@ -55,13 +53,14 @@ export function checkReplyWhileOff(draft: Draft, operation: PowerOperation): 'ab
     return reading?.state === 'off' && isReached(addMs(lastLifeAt, -FASTEST_BOOT_MS), reading.at)
   })
   if (!wasOff) return 'unexplained'
-  const sentence = `${target} is still responding although its outlet ${formatOutlets(operation)} is off.`
+  const sentence = `${target} is still responding although its ${formatOutletList(outlets)} ${outlets.length === 1 ? 'is' : 'are'} off.`
   abortForWrongMapping(draft, operation, sentence)
   return 'aborted'
 }
 
 function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: EvidenceByHost): void {
   const offAt = operation.allOffAt
+  // The host's own reply is stronger evidence than the silence of another host, so it is checked first.
   if (offAt === undefined || checkReplyWhileOff(draft, operation) === 'aborted') return
   const expectedDownAt = addMs(offAt, MAX_REPLY_AFTER_POWER_OFF_MS)
   const targetResults = (evidenceByHost.get(operation.target) ?? []).filter(({ sentAt }) =>
@@ -77,7 +76,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: E
     )
     if (results.length === 0) continue
     if (recordOtherHostProbe(draft, draft.state.operations[operation.id] as PowerOperation, name, results)) {
-      const sentence = `${name} stopped responding when outlet ${formatOutlets(operation)} of ${operation.target} was turned off.`
+      const sentence = `${name} stopped responding when ${formatOutletList(operation.outlets)} of ${operation.target} ${operation.outlets.length === 1 ? 'was' : 'were'} turned off.`
       if (mayHaveFencedItself(draft, operation, name)) return abortForUncertainMapping(draft, operation, sentence)
       // The other host lost power and will be down until it has booted. Mark its outlet mapping as suspect too, so that
       // recovery does not try to power-cycle it through the wrong outlet in the meantime.

@@ -29,14 +29,19 @@ export function withoutFirstStep(sentence: string, firstStep: string): string {
   return sentence.replace(` ${firstStep}`, '')
 }
 
+export const formatLeftToHaNote = (name: string) => `HA did not move ${name} on request, so it chose the node itself.`
+export const formatSkippedTestNote = (host: string, reason: string) =>
+  `The recovery of ${host} was not tested. ${reason}`
+export const formatUpdateProgress = (activity: string, host: string, what: string) => `${activity} ${host}: ${what}.`
+
 /** Reports whether an update has left the choice of a guest's node to HA. */
 export function isLeftToHa({ leftToHa = [], notes }: HostUpdate, { guest, name }: GuestMove): boolean {
-  return leftToHa.includes(guest) || notes.includes(`HA did not move ${name} on request, so it chose the node itself.`)
+  return leftToHa.includes(guest) || notes.includes(formatLeftToHaNote(name))
 }
 
 /** Reports whether an update has decided against the recovery test of a host. */
 export function wasTestSkipped({ testSkipped, notes, host }: HostUpdate): boolean {
-  return testSkipped ?? notes.some((note) => note.startsWith(`The recovery of ${host} was not tested.`))
+  return testSkipped ?? notes.some((note) => note.startsWith(formatSkippedTestNote(host, '').trim()))
 }
 
 /** Reports whether the error of a dead letter says that no channel was configured. */

@@ -17,7 +17,7 @@ import type {
   UpdatesPolicy,
 } from '../state/features/updates.ts'
 import { getMeta } from '../state/initial.ts'
-import { isSameAction } from '../state/released-text.ts'
+import { formatUpdateProgress, isSameAction } from '../state/released-text.ts'
 import type { Instant } from '../time.ts'
 
 export const MAX_ATTEMPTS = 3
@@ -144,7 +144,7 @@ export class UpdateRunEditor {
   reportProgress(what: string, work?: UpdateActionPayload): void {
     const { host, cluster, proof } = this.host
     const activity = this.run.drain ? 'Maintenance of' : proof ? 'Testing' : 'Updating'
-    this.draft.report('update-progress', `${activity} ${host}: ${what}.`, {
+    this.draft.report('update-progress', formatUpdateProgress(activity, host, what), {
       host,
       ...(work && { facts: { action: work.do, ...('guest' in work && { guest: `${cluster}/${work.guest}` }) } }),
     })

@@ -9,6 +9,7 @@ import {
 } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
 import { formatList } from '../format.ts'
+import { isLoopback } from '../loopback.ts'
 import type { Failure, Result } from '../result.ts'
 import type { DependencyMap, Provider, Service } from '../state/features/dependencies.ts'
 import { memoizeByCollection, memoizeByIdentity } from '../state/memoize.ts'
@@ -98,7 +99,7 @@ function listNeededServices(state: State): readonly Service[] {
   const stagedHosts = listStagedHosts(state).flatMap((name) => getPolicyIndex(state.policy).host(name) ?? [])
   const isAnyHostRouted = stagedHosts.some((host) => findHostSubnet(map, host) === ROUTED)
   const neededDevices = stagedHosts
-    .filter(({ name }) => runsWatchdog(state, name) !== 'yes' && !canBeWoken(state, name))
+    .filter(({ name }) => runsWatchdog(state, name) !== 'yes' && !isKnownToBeWakeable(state, name))
     .flatMap(({ levels }) => levels.flat().map(({ device }) => device))
   const services = new Set([
     ...listServices(map, 'watchdog'),
@@ -112,7 +113,8 @@ function listNeededServices(state: State): readonly Service[] {
   return [...services]
 }
 
-function canBeWoken({ policy, powerSites }: State, name: string): boolean {
+/** A hub may go only if Wake-on-LAN is known to be possible. The restart itself also tries it if that is unknown. */
+function isKnownToBeWakeable({ policy, powerSites }: State, name: string): boolean {
   const hostPlan = policy.ups?.hosts.find(({ host }) => host === name)
   const isWakeableNode = Object.values(powerSites).some(({ nodes }) =>
     nodes.some(({ host, wakeable }) => host === name && wakeable === true),
@@ -170,7 +172,6 @@ function cannotStayUp(reason: string, remedy: string): Failure {
 
 /** Reports whether upsd, and therefore usually NUT's primary, runs on a host or in one of its guests. */
 export function runsUpsd(state: State, host: string): boolean {
-  const isLoopback = (address: string) => address.startsWith('127.') || address === '::1' || address === 'localhost'
   return listServices(getDependencies(state), 'upsd').some(({ providers, addresses, hostNames = [] }) =>
     providers.length > 0
       ? providers.some((provider) => provider.host === host)

@@ -24,8 +24,10 @@ export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<
     reportExchange(() => describeExchange(request, response))
     return { ok: true, value: response }
   }
-  const code = response.code === 'tls' ? 'unreachable' : response.code
-  return failed(code, response.sentence, response.mayHaveArrived && call.canSend !== undefined)
+  const { code, sentence } = response
+  const mayHaveTakenEffect = response.mayHaveArrived && call.canSend !== undefined
+  if (code !== 'tls') return failed(code, sentence, mayHaveTakenEffect)
+  return { ok: false, error: { code: 'unreachable', sentence, mayHaveTakenEffect, isTlsFailure: true } }
 }
 
 function describeExchange({ url, body }: HttpCall, { status, headers, text }: HttpResponse): DeviceExchange {

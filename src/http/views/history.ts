@@ -2,6 +2,7 @@ import type { History, HistoryQuery, HistorySeriesResponse } from '../../api/clu
 import type { ApiErrorCode } from '../../api/errors.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { findName } from '../../core/find-name.ts'
+import { formatGuestOnNode } from '../../core/format.ts'
 import { getSeriesDefinitions, type HistorySubjectKind, type RrdPoint } from '../../core/history/metrics.ts'
 import {
   combineSeries,
@@ -184,8 +185,8 @@ function clusterTargetResult({ cluster: name, nodes }: ClusterModel): TargetLook
   return { ok: true, target: { id: 'cluster', title, subject: 'node', members } }
 }
 
-function formatHistoryTitle({ vmid, name, node }: GuestModel): string {
-  return `guest ${name} (${vmid}) on ${node}`
+function formatHistoryTitle(guest: GuestModel): string {
+  return formatGuestOnNode(guest, guest.node)
 }
 
 type HistoryPointsResult = ApiOutcome<readonly HistoryPoint[]>

@@ -7,7 +7,7 @@ import { toRelativeUrl } from '../data/api-client.ts'
 import { formatApproximateAge, getRemainingMs } from '../data/live.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { InlineText, joinWithDots } from '../parts/text.tsx'
+import { InlineText, joinWithDots, OmittedCount } from '../parts/text.tsx'
 import { WithStatusIcon } from '../parts/tone.tsx'
 
 /** The number of problems shown initially. A longer list would push the hosts off the screen. */
@@ -105,7 +105,7 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
       </ul>
       {hiddenCount > 0 &&
         (isKiosk ? (
-          <p class="dim">and {hiddenCount} more</p>
+          <OmittedCount count={hiddenCount} />
         ) : (
           <button type="button" onClick={() => setVisibleCount(visibleCount * 4)}>
             Show more ({problems.length} total)

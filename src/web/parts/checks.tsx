@@ -3,7 +3,7 @@ import { formatByteSize, formatTimeUntil } from '../../api/text/format.ts'
 import { formatApproximateAge, serverNow } from '../data/live.ts'
 import { Card } from './card.tsx'
 import { useFetch } from './fetch.tsx'
-import { InlineText } from './text.tsx'
+import { InlineText, OmittedCount } from './text.tsx'
 import { Badge, compareTones, Gauge, Note, SEVERITY_TONE, type Tone, WithStatusIcon } from './tone.tsx'
 import { VirtualList } from './virtual-list.tsx'
 
@@ -81,7 +81,7 @@ function CheckCard({ check }: { check: CheckResult }) {
           <InlineText text={text} />
         </Note>
       ))}
-      {notes.length > MAX_NOTES && <p class="dim">and {notes.length - MAX_NOTES} more</p>}
+      <OmittedCount count={notes.length - MAX_NOTES} />
       {rows.length > 0 && (
         <VirtualList
           items={rows.toSorted((a, b) => compareTones(getRowTone(a), getRowTone(b)))}

@@ -36,3 +36,8 @@ export function SentenceList({ sentences }: { sentences: readonly string[] }) {
 export function joinWithDots(...parts: readonly (string | false | undefined)[]): string {
   return parts.filter(Boolean).join(' · ')
 }
+
+/** Ends a shortened list with the number of items that it leaves out. */
+export function OmittedCount({ count }: { count: number }) {
+  return count > 0 ? <p class="dim">and {count} more</p> : null
+}

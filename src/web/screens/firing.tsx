@@ -4,7 +4,7 @@ import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
 import { formatServerAge } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { joinWithDots } from '../parts/text.tsx'
+import { joinWithDots, OmittedCount } from '../parts/text.tsx'
 import { SEVERITY_TONE, WithStatusIcon } from '../parts/tone.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 
@@ -18,7 +18,7 @@ export function FiringAlerts({ alerts, total }: { alerts: readonly AlertRow[]; t
       ) : (
         <VirtualList items={alerts} renderRow={(alert) => <AlertLine key={alert.id} alert={alert} />} />
       )}
-      {total > alerts.length && <p class="dim">and {total - alerts.length} more</p>}
+      <OmittedCount count={total - alerts.length} />
     </Card>
   )
 }

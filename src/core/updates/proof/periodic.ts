@@ -8,7 +8,7 @@ import {
 } from '../../queries/proofs.ts'
 import type { UpdatesPolicy } from '../../state/features/updates.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import { wasTestSkipped } from '../../state/released-text.ts'
+import { formatSkippedTestNote, wasTestSkipped } from '../../state/released-text.ts'
 import type { State } from '../../state/types.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { guestsOnNode } from '../cluster-state.ts'
@@ -79,7 +79,7 @@ export function startRecoveryTestIfDue(editor: UpdateRunEditor, context: HostCon
       : inspection.sentence
   if (skipReason !== undefined) {
     editor.setHost({ testSkipped: true })
-    editor.note(`The recovery of ${host.name} was not tested. ${skipReason}`)
+    editor.note(formatSkippedTestNote(host.name, skipReason))
     return false
   }
   const durationMs = estimatePowerCutMs(state, host.name) + estimateGuestMovesMs(context.clusterState, update.guests)

@@ -1,7 +1,7 @@
 import { formatList } from '../../format.ts'
 import type { GuestForUpdate } from '../../state/features/update-observation.ts'
 import type { GuestMove, Placement } from '../../state/features/updates.ts'
-import { isLeftToHa } from '../../state/released-text.ts'
+import { formatLeftToHaNote, isLeftToHa } from '../../state/released-text.ts'
 import { findGuestById, runningGuestsOnNode } from '../cluster-state.ts'
 import type { HostContext } from '../host-context.ts'
 import { placeGuests, rankForMigration } from '../placement.ts'
@@ -34,7 +34,7 @@ export function enterMaintenance(editor: UpdateRunEditor, context: HostContext):
     if (failure === undefined) return
     if (manualMove.handling === 'shut-down') return editor.stop('guest-not-moved', failure)
     editor.setHost({ leftToHa: [...(editor.host.leftToHa ?? []), manualMove.guest] })
-    return editor.note(`HA did not move ${manualMove.name} on request, so it chose the node itself.`)
+    return editor.note(formatLeftToHaNote(manualMove.name))
   }
   editor.send({ do: 'maintenance', target: context.node.node, enable: true }, { maintenance: true })
 }

@@ -155,7 +155,7 @@ class RedfishProtocol implements DeviceProtocol {
     if (response.ok && !this.#settings.https && String(response.value.headers.location).startsWith('https:')) {
       return failed('refused', 'the BMC redirects to HTTPS: remove `https: false`, and check the port')
     }
-    if (!response.ok && /certificate|CERT|UNABLE_TO_VERIFY/.test(response.error.sentence)) {
+    if (!response.ok && response.error.isTlsFailure === true) {
       return failed(
         response.error.code,
         `${response.error.sentence}. If you trust the BMC's certificate, pin it with tls.fingerprint`,

@@ -4,7 +4,7 @@ import { parseAst } from 'rolldown/parseAst'
 type Node = { readonly type: string; readonly start: number; readonly end: number; readonly [key: string]: unknown }
 
 /** The code that writes the sentences of a night. The rest of `src/` also has SQL, scripts and Proxmox's own words. */
-const SCRAMBLED_FILES = /\/src\/(?:core|engine|app|api|clients\/proxmox)\//
+const SCRAMBLED_FILES = /\/src\/(?:core|engine|app|api|http|drivers|clients\/proxmox)\//
 const FOREIGN_FILES = /\/node_modules\/|\/reboots\/months\.ts$/
 const CEPH_CHECK = /^[A-Z]+_[A-Z_]+: /
 const SEARCHING_METHODS = /^(?:includes|startsWith|endsWith|indexOf|has|split|replace|replaceAll)$/
