@@ -1,15 +1,15 @@
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import { parseSupportFile, type SupportFile } from '../api/support-file.ts'
 import { buildSupportFile, MAX_SUPPORT_EVENTS } from '../app/support/support-file.ts'
 import { formatCount, formatList } from '../core/format.ts'
-import { openOffline } from '../store/offline.ts'
 import { RecordingFolder } from '../store/recordings.ts'
 import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
-import { Client, type Reply, resolveStateDirectory } from './client.ts'
+import { Client, type CliFailure, type Reply, resolveStateDirectory } from './client.ts'
 import { loadCliConfiguration } from './configuration.ts'
 import type { ExitStatus } from './exit-codes.ts'
+import { readStoppedWatchdog } from './stored-state.ts'
 import { writeNewFile } from './write-new-file.ts'
 
 export type NightOptions = { readonly since?: string; readonly journals?: boolean }
@@ -27,8 +27,8 @@ export async function reportNight(cli: Cli, path: string, options: NightOptions)
   if (!found.ok) return fail(cli, found)
   const query = { periodMs: String(period.ms), journals: String(journals) }
   const client = new Client(join(found.directory, SOCKET_NAME))
-  let reply: Reply<unknown> = await client.call('support', { query, timeoutMs: BUILD_TIMEOUT_MS })
-  if (!reply.ok && reply.exit === 'unavailable') reply = (await buildOffline(cli, found.directory, period.ms)) ?? reply
+  const online = await client.call('support', { query, timeoutMs: BUILD_TIMEOUT_MS })
+  const reply = online.ok ? online : await buildOffline(cli, client, online, period.ms)
   if (!reply.ok) return fail(cli, reply)
   const parsed = parseSupportFile(reply.value)
   if (!parsed.ok) return fail(cli, { exit: 'no', sentence: parsed.sentence })
@@ -40,15 +40,13 @@ export async function reportNight(cli: Cli, path: string, options: NightOptions)
   return 'ok'
 }
 
-/** Returns undefined if the state cannot be opened, as when a watchdog is running after all. */
-async function buildOffline(cli: Cli, directory: string, periodMs: number): Promise<Reply<unknown> | undefined> {
-  const opened = openOffline(directory)
-  if (!opened.ok) return undefined
+async function buildOffline(cli: Cli, client: Client, failure: CliFailure, periodMs: number): Promise<Reply<unknown>> {
   const untilMs = Date.now()
   const sinceMs = untilMs - periodMs
-  const history = opened.state.events({ sinceWallMs: sinceMs, limit: MAX_SUPPORT_EVENTS })
-  opened.state.close()
-  if (!history.ok) return { ok: false, exit: 'no', sentence: history.sentence }
+  const query = { sinceWallMs: sinceMs, limit: MAX_SUPPORT_EVENTS }
+  const history = readStoppedWatchdog(client, failure, (state) => state.events(query))
+  if (!history.ok) return history
+  const directory = dirname(client.path)
   const loaded = loadCliConfiguration(cli)
   const sources = {
     recordings: new RecordingFolder(directory),

@@ -36,6 +36,7 @@ async function everythingOf(site: LabSite, daemon: DaemonProcess): Promise<[stri
     seen.push([path, (await daemon.get(path)).text])
   }
   seen.push(['/api/v1/export', (await daemon.ask('GET', '/api/v1/export')).text])
+  seen.push(['/api/v1/support', (await daemon.ask('GET', '/api/v1/support?journals=true')).text])
   for (const file of filesIn(site.stateDirectory)) seen.push([file, readFileSync(file, 'latin1')])
   return seen
 }

@@ -10,36 +10,41 @@ const TEXT_SETTINGS: ReadonlySet<string> = new Set(
 /** The settings that name one of the drivers. */
 const DRIVER_SETTINGS: ReadonlySet<string> = new Set(['driver', 'type'])
 const DRIVER_NAMES: ReadonlySet<string> = new Set(Object.values(REGISTRIES).flatMap(Object.keys))
-/** The numbers that are exported. Any other number may identify an account, as a chat ID does. */
-const NUMBER_SETTINGS = /(?:Ms|Bytes|Percent|Watts|Threshold)$|^max[A-Z]|^(?:port|count|witnesses|warning|critical)$/
+/** The numbers that are exported, besides the thresholds. Any other may identify an account, as a chat ID does. */
+const NUMBER_SETTINGS = /(?:Ms|Bytes|Percent|Watts|Threshold|Port)$|^max[A-Z]|^(?:port|timeout|count|witnesses)$/
 /** Nothing inside these is exported, because they hold credentials or values under keys that the owner chose. */
-const PRIVATE_SECTIONS: ReadonlySet<string> = new Set(['headers', 'options', 'env', 'labels', 'oidc', 'tls'])
+const PRIVATE_SECTIONS: ReadonlySet<string> = new Set(['headers', 'options', 'env', 'labels', 'openId', 'tls'])
 
-const HIDDEN = '(set)'
+const HIDDEN = '(hidden)'
 
 /**
- * Yields the configuration as JSON. A setting that is not allowed above is shown as `(set)`, so the value of a new
+ * Yields the configuration as JSON. A setting that is not allowed above is shown as `(hidden)`, so the value of a new
  * setting is never exported by accident.
  */
-export function* writeConfiguration(value: unknown, replace: (text: string) => string, key = ''): Generator<string> {
+export function* writeConfiguration(
+  value: unknown,
+  replace: (text: string) => string,
+  path: readonly string[] = [],
+): Generator<string> {
+  const key = path.at(-1) ?? ''
   if (PRIVATE_SECTIONS.has(key)) yield JSON.stringify(HIDDEN)
   else if (Array.isArray(value)) {
     yield '['
     for (const [index, item] of value.entries()) {
       if (index > 0) yield ','
-      yield* writeConfiguration(item, replace, key)
+      yield* writeConfiguration(item, replace, path)
     }
     yield ']'
   } else if (isSection(value)) {
     yield '{'
     const settings = Object.entries(value).filter(([, setting]) => setting !== undefined)
     for (const [index, [name, setting]] of settings.entries()) {
-      const isOwnKey = /^[a-z]+$/i.test(name) && name.split(/(?=[A-Z])/).every((word) => replace(word) === word)
-      yield `${index > 0 ? ',' : ''}${JSON.stringify(isOwnKey ? name : replace(name))}:`
-      yield* writeConfiguration(setting, replace, name)
+      yield `${index > 0 ? ',' : ''}${JSON.stringify(name)}:`
+      yield* writeConfiguration(setting, replace, [...path, name])
     }
     yield '}'
-  } else yield JSON.stringify(selectValue(value, key, replace))
+  } else if (path[0] === 'thresholds' && typeof value === 'number') yield JSON.stringify(value)
+  else yield JSON.stringify(selectValue(value, key, replace))
 }
 
 /** A secret is an instance of a class, so it is never taken for a section. */

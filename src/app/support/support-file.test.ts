@@ -1,13 +1,17 @@
-import { expect, test, vi } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { powerCyclingState } from '../../../test/faces/situation.ts'
+import { CHANNELS, DEVICES, HEARTBEATS, key, url } from '../../../test/support/driver-examples.ts'
 import { configurationJsonSchema, type JsonSchema } from '../../config/json-schema.ts'
+import { toPolicy } from '../../config/policy.ts'
 import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { isRecord } from '../../core/json.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../core/state/initial.ts'
 import type { AnyRule } from '../../core/support/field-rules.ts'
-import { STATE_FIELDS } from '../../core/support/state-fields.ts'
+import { INPUT_FIELDS, STATE_FIELDS } from '../../core/support/state-fields.ts'
+import { loadConfiguration } from '../configuration/load.ts'
 import { REGISTRIES } from '../registry.ts'
-import { buildSupportFile, type SupportSources } from './support-file.ts'
+import { buildSupportFile, EVENT_FIELDS, MESSAGE_FIELDS, type SupportSources } from './support-file.ts'
 
 /** Every planted value contains one of these. */
 const MARKS = /zzmark|203\.0\.113|de:ad:be|fd77|987654321/i
@@ -16,6 +20,8 @@ const PLANTED = [
   'The disk ZZMARK1234 of Zzmärk’s PC failed, see https://a:zzmark@power.net/on?id=987654321.',
   '203.0.113.9:8006 [fd77::1] DE:AD:BE:EF:00:01 zzmark@power.net 987654321',
 ]
+
+afterEach(() => void vi.unstubAllEnvs())
 
 async function exportText(sources: Partial<SupportSources>, recording?: object, kind = 'action'): Promise<string> {
   const list = async () => (recording === undefined ? [] : [{ name: '', number: 1, wallMs: 1, kind }])
@@ -32,25 +38,79 @@ function plantByRule(rule: AnyRule, planted: string): unknown {
   return { ...Object.fromEntries(fields), unlisted: planted, unlistedNumber: 987654321 }
 }
 
-/** Lists every key of the configuration, which includes those of all channels, heartbeats and drivers. */
-function listKeys(schema: unknown): string[] {
+/** Lists every setting of the configuration, which includes those of all channels, heartbeats and drivers. */
+function listSettings(schema: unknown = configurationJsonSchema(REGISTRIES)): [key: string, schema: unknown][] {
   if (typeof schema !== 'object' || schema === null) return []
-  return [...Object.keys((schema as JsonSchema).properties ?? {}), ...Object.values(schema).flatMap(listKeys)]
+  const nested = Object.values(schema).flatMap((part) => listSettings(part ?? null))
+  return [...Object.entries((schema as JsonSchema).properties ?? {}), ...nested]
+}
+
+/** Reports whether the owner chooses the keys of a setting, as with HTTP headers. */
+function hasFreeKeys(schema: unknown): boolean {
+  if (!isRecord(schema)) return false
+  return isRecord(schema.additionalProperties) || [schema.items, schema.anyOf, schema.oneOf].flat().some(hasFreeKeys)
+}
+
+/** Returns a valid configuration with every channel, heartbeat, power driver and probe, and a mark in each name. */
+function configureEverything() {
+  const configure = (typeKey: string, registry: object, examples: typeof CHANNELS) =>
+    Object.keys(registry).map((type) => ({
+      name: `zzmark-${typeKey}-${type}`,
+      [typeKey]: type,
+      ...examples[type]?.[0],
+    }))
+  const token = { id: 'zzmark@pve!zzmark', secret: key }
+  const text = JSON.stringify({
+    hosts: [
+      {
+        name: 'zzmark1',
+        address: '203.0.113.1',
+        probes: ['icmp', 'https', { http: { path: '/zzmark' } }, { tcp: { port: 22, banner: 'zzmark' } }],
+        power: [{ device: 'zzmark-driver-kasa', outlet: 0 }],
+      },
+    ],
+    references: [{ name: 'zzmark2', address: 'fd77::1' }],
+    channels: [...configure('type', REGISTRIES.channels, CHANNELS), { name: 'zzmark3', type: 'url', url }],
+    heartbeats: configure('type', REGISTRIES.heartbeats, HEARTBEATS),
+    powerDevices: configure('driver', REGISTRIES.drivers, DEVICES),
+    proxmox: [{ token, endpoints: [{ url: 'https://api.test:8006' }] }],
+    pbs: [{ token, url: 'https://pbs.test' }],
+    ups: {
+      units: [{ name: 'zzmark4', server: 'upsd.test' }],
+      hosts: [{ host: 'zzmark1', units: ['zzmark4'], mac: 'de:ad:be:ef:00:01' }],
+    },
+    thresholds: { overrides: [{ node: 'zzmark1', ssdWear: 50 }] },
+    pair: { name: 'zzmark5', endpoints: ['http://etcd.test:2379'] },
+  })
+  vi.stubEnv('KEY', 'zzmark')
+  vi.stubEnv('URL', 'ntfy://zzmark:zzmark@zzmark.net/zzmark')
+  const marked = text.replaceAll('.test', '.zzmark.net').replace('switch.pve1', 'switch.zzmark')
+  const loaded = loadConfiguration({ file: '/etc/zzmark.yaml', text: marked, env: {} })
+  if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
+  return loaded.configuration
 }
 
 test.each(PLANTED)('no field of the state exports %s', async (planted) => {
   const state = plantByRule(STATE_FIELDS, planted)
-  const input = { kind: 'operator', order: { by: planted, reason: planted, unlisted: planted } }
-  const text = await exportText({}, { at: { ...NOON, bootId: planted }, state, input })
+  const text = await exportText({}, { at: { ...NOON, bootId: planted }, state })
   expect(JSON.parse(text).decisions[0].state.policy.hosts.name).toBeTypeOf('string')
   expect(text).not.toMatch(MARKS)
   expect(text).not.toContain('unlisted')
 })
 
+test.each(Object.entries(INPUT_FIELDS))('no field of the input %s exports a planted value', async (kind, rule) => {
+  for (const planted of PLANTED) {
+    const rows = [{ collection: 'hosts', key: planted, value: { host: planted, unlisted: planted } }]
+    const input = { ...(plantByRule(rule, planted) as object), kind, rows, changes: rows }
+    const text = await exportText({}, { at: NOON, input })
+    expect(JSON.parse(text).decisions[0].input?.kind).toBe(rule === 'omit' ? undefined : kind)
+    expect(text).not.toMatch(MARKS)
+  }
+})
+
 test.each(PLANTED)('no event or message exports %s', async (planted) => {
-  const texts = (...keys: string[]) => Object.fromEntries(keys.map((key) => [key, planted]))
-  const event = { id: 1, ...texts('host', 'device', 'outlet', 'guest', 'sentence'), facts: { basis: [planted] } }
-  const message = { ...texts('channel', 'title'), lines: [planted] }
+  const event = plantByRule(EVENT_FIELDS, planted)
+  const message = plantByRule(MESSAGE_FIELDS, planted) as object
   const text = await exportText({ events: [event] as never }, message, 'message')
   expect(JSON.parse(text)).toMatchObject({ events: [{ id: 1 }], messages: [{ title: expect.any(String) }] })
   expect(text).not.toMatch(MARKS)
@@ -58,12 +118,13 @@ test.each(PLANTED)('no event or message exports %s', async (planted) => {
 
 test('no setting of any section, channel or driver exports a planted value or reads a secret', async () => {
   const reveal = vi.spyOn(Secret.prototype, 'reveal')
-  const keys = [...new Set(listKeys(configurationJsonSchema(REGISTRIES)))]
+  const keys = [...new Set(listSettings().map(([key]) => key))]
   expect(keys).toEqual(expect.arrayContaining(['chats', 'pingKey', 'entity', 'password']))
-  const values = [...PLANTED, new Secret({ file: '/zzmark' }), new InMemorySecret('zzmark'), { zzmark: 'zzmark' }]
+  const values = [...PLANTED, new Secret({ file: '/zzmark' }), new InMemorySecret('zzmark')]
   const settings = [
     ...values.map((value) => Object.fromEntries(keys.map((key) => [key, value]))),
     { chats: [987654321] },
+    Object.fromEntries(listSettings().flatMap(([key, schema]) => (hasFreeKeys(schema) ? [[key, { zzmark: 1 }]] : []))),
   ]
   const channels = settings.map((each) => ({ name: 'zzmark', type: 'telegram', settings: each }))
   const text = await exportText({ configuration: { alerting: { channels, heartbeats: [] } } as never })
@@ -71,9 +132,23 @@ test('no setting of any section, channel or driver exports a planted value or re
   expect(JSON.parse(text).configuration[0].alerting.channels[0]).toMatchObject({
     name: 'channel-1',
     type: 'telegram',
-    settings: { password: '(set)', token: '(set)', address: 'channel-1' },
+    settings: { password: '(hidden)', token: '(hidden)', address: 'channel-1' },
   })
   expect(reveal).not.toHaveBeenCalled()
+})
+
+test('a configuration with every channel, heartbeat, driver and probe exports their types and no planted value', async () => {
+  const configuration = configureEverything()
+  const state = initialState(EMPTY_SNAPSHOT, toPolicy(configuration), NOON)
+  const text = await exportText({ configuration, current: { at: NOON, state } })
+  expect(text).not.toMatch(MARKS)
+  for (const type of [REGISTRIES.channels, REGISTRIES.heartbeats].flatMap(Object.keys))
+    expect(text).toContain(`"type":"${type}"`)
+  for (const driver of Object.keys(REGISTRIES.drivers)) expect(text).toContain(`"driver":"${driver}"`)
+  expect(JSON.parse(text).configuration[0]).toMatchObject({
+    recovery: { cycleSpacingMs: configuration.recovery.cycleSpacingMs },
+    thresholds: { ssdWear: configuration.thresholds?.ssdWear ?? Number.NaN },
+  })
 })
 
 test('a host has one pseudonym in the state, the events and the journals', async () => {

@@ -44,13 +44,13 @@ type Section = keyof typeof MAX_SECTION_BYTES
 
 const OUTCOME_FIELDS: Rule<Outcome> = { ...text('host', 'sentence'), code: 'keep', guards: 'code' }
 const DECISION_FIELDS = { at: 'keep', outcomes: OUTCOME_FIELDS, input: chooseInputFields, state: STATE_FIELDS }
-const EVENT_FIELDS: Rule<StoredEvent> = {
+export const EVENT_FIELDS: Rule<StoredEvent> = {
   ...keep('id', 'code', 'severity', 'at'),
   ...text('host', 'device', 'outlet', 'operation', 'guest', 'sentence'),
   guards: 'code',
   facts: EVENT_FACTS,
 }
-const MESSAGE_FIELDS: Rule<RecordedMessage> = {
+export const MESSAGE_FIELDS: Rule<RecordedMessage> = {
   ...keep('atMs', 'isEdit'),
   ...text('channel', 'title', 'lines'),
   result: 'code',

@@ -16,6 +16,7 @@ import { listOperations, listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, HOUR_MS } from '../time.ts'
 import { firstUsableDeviceLevel } from './level.ts'
+import { readMeter } from './meter.ts'
 import { findDevicePolicy, listIntentionallyOffOutlets } from './outlets.ts'
 import { describeRequest, endRequest, findWinningRequest } from './requests.ts'
 
@@ -232,6 +233,7 @@ export function createOperation(
     mappingHash: host?.mappingHash ?? request.target,
     outlets: refs.map((ref) => newOutletProgress(draft, request, ref)),
     evidence: [request.reason],
+    watts: host && readMeter(draft.state, host).watts,
     phase: request.goal === 'on' ? 'all-on' : 'checking',
     createdAt: draft.now,
     holdMs: request.holdMs ?? host?.offHoldMs ?? 0,

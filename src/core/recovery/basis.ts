@@ -20,6 +20,9 @@ const ACTION_EVENTS: ReadonlySet<EventCode> = new Set<EventCode>([
   'power-node-starting',
 ])
 
+/** A stage of the power failure plan has no host of its own, and rests on the UPSes alone. */
+const STAGE_EVENTS: ReadonlySet<EventCode> = new Set<EventCode>(['power-stage-begun', 'power-stage-would-begin'])
+
 const PROBE_RESULTS = { life: 'replied', silence: 'got no reply', 'probe-broken': 'could not run' } as const
 const POWER_SOURCES = { mains: 'on mains', battery: 'on battery', unknown: 'in an unknown state' } as const
 const METER_RESULTS = { off: ', so the host was off', running: ', so the host was powered up', unknown: '' } as const
@@ -28,18 +31,22 @@ const METER_RESULTS = { off: ', so the host was off', running: ', so the host wa
 export function recordBasis(draft: Draft): void {
   const { state, now, events } = draft
   for (const [index, event] of events.entries()) {
-    if (!ACTION_EVENTS.has(event.code) || event.host === undefined) continue
-    const host = findHostPolicy(state, event.host)
-    if (host === undefined) continue
-    const basis = [
-      describeProbes(state, host, now),
-      describePeers(state, host, now),
-      describeMeter(state, host, now),
-      ...describeUpses(state, host, now),
-      ...describeGuards(state, event),
-    ]
-    events[index] = { ...event, facts: { ...event.facts, basis } }
+    const basis = describeBasis(state, event, now)
+    if (basis !== undefined) events[index] = { ...event, facts: { ...event.facts, basis } }
   }
+}
+
+function describeBasis(state: State, event: Event, now: Instant): string[] | undefined {
+  if (STAGE_EVENTS.has(event.code)) return describeUpses(state, undefined, now)
+  const host = ACTION_EVENTS.has(event.code) ? findHostPolicy(state, event.host ?? '') : undefined
+  if (host === undefined) return undefined
+  return [
+    describeProbes(state, host, now),
+    describePeers(state, host, now),
+    describeMeter(state, host, event, now),
+    ...describeUpses(state, host, now),
+    ...describeGuards(state, event),
+  ]
 }
 
 function formatAge(at: Instant, now: Instant): string {
@@ -70,17 +77,23 @@ function describePeers(state: State, { name }: HostPolicy, now: Instant): string
   return `Other nodes: ${view} as a cluster member, and they had ${quorate ? '' : 'no '}quorum (read ${formatAge(at, now)}).`
 }
 
-function describeMeter(state: State, host: HostPolicy, now: Instant): string {
+const formatWatts = (watts: number) => `${Math.round(watts * 10) / 10} W`
+
+function describeMeter(state: State, host: HostPolicy, { operation: id = '' }: Event, now: Instant): string {
   const { shows, watts, at } = readMeter(state, host)
-  if (watts === undefined) return 'Meter: there was no current reading.'
-  const age = at === undefined ? '' : ` (read ${formatAge(at, now)})`
-  return `Meter: ${Math.round(watts * 10) / 10} W${METER_RESULTS[shows]}${age}.`
+  if (watts !== undefined) {
+    const age = at === undefined ? '' : ` (read ${formatAge(at, now)})`
+    return `Meter: ${formatWatts(watts)}${METER_RESULTS[shows]}${age}.`
+  }
+  const operation = state.operations[id]
+  if (operation?.watts === undefined) return 'Meter: there was no current reading.'
+  return `Meter: ${formatWatts(operation.watts)} when the action was planned, ${formatAge(operation.createdAt, now)}.`
 }
 
-function describeUpses(state: State, { name }: HostPolicy, now: Instant): string[] {
+function describeUpses(state: State, host: HostPolicy | undefined, now: Instant): string[] {
   const { ups } = state.policy
   if (ups === undefined) return ['UPS: none is configured.']
-  const ownUnits = findUpsHostPolicy(ups, name)?.units
+  const ownUnits = host && findUpsHostPolicy(ups, host.name)?.units
   return ups.units
     .filter((unit) => ownUnits?.includes(unit.name) ?? true)
     .map((unit) => {

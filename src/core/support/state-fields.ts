@@ -220,7 +220,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'mustBeOnBy',
     ),
     ...keep('overridesProtected', 'verifiesMapping', 'stoppedResponding', 'mappingProbes', 'turningOnSince'),
-    ...keep('onFailureReported'),
+    ...keep('onFailureReported', 'watts'),
     ...text('id', 'target', 'reason', 'outage', 'mappingHash', 'evidence', 'othersAlive', 'othersUnresponsive'),
     request: { ...keep('revision'), ...text('id') },
     finalProbe: { ...keep('askedAt', 'answeredAt', 'alive', 'spent'), ...text('sentence') },
@@ -436,7 +436,7 @@ const DEVICE_POLL = {
 } as const satisfies Rule<DevicePoll>
 
 /** The inputs of updates are left out, because they list the packages of a host and do not decide about its power. */
-const INPUTS: { readonly [Kind in Input['kind']]: Rule<Extract<Input, { kind: Kind }>> } = {
+export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Input, { kind: Kind }>> } = {
   started: { ...keep('kind'), ...text('stateLossReason'), breadcrumbs: BREADCRUMB, unreadBreadcrumbs: keep('lastId') },
   'marks-found': { ...keep('kind'), breadcrumbs: BREADCRUMB },
   configured: { ...keep('kind'), ...text('readdressedHosts'), policy: POLICY },
@@ -481,4 +481,4 @@ const INPUTS: { readonly [Kind in Input['kind']]: Rule<Extract<Input, { kind: Ki
   wake: keep('kind'),
 }
 
-export const chooseInputFields = ({ kind }: Input): AnyRule => INPUTS[kind] ?? 'omit'
+export const chooseInputFields = ({ kind }: Input): AnyRule => INPUT_FIELDS[kind] ?? 'omit'

@@ -61,6 +61,7 @@ advanced
 aes
 affect
 affected
+affects
 affinity
 after
 aftercommit
@@ -276,9 +277,14 @@ board
 body
 body.text
 bomb
+bond
+bonding
+bonds
+bonds.ts
 boolean
 boot
 booted
+bootedms
 bootgate
 bootgrace
 bootid
@@ -421,6 +427,7 @@ clean
 cleaned
 cleaning
 cleanly
+cleanstops
 clear
 clearallforwardings
 cleared
@@ -468,6 +475,7 @@ commonlabels
 community
 compact
 compare
+compared
 compatibility
 complete
 completed
@@ -1180,6 +1188,7 @@ h
 ha
 ha-recovery.ts
 ha.ts
+haactive
 haask
 haasked
 haattempt
@@ -1409,6 +1418,7 @@ integer
 integration
 integrity
 intelmodular
+intended
 intent
 intentional
 intents
@@ -1543,6 +1553,7 @@ labels.name
 labels.node
 labels.state
 lack
+lacked
 lacks
 lacksaddress
 lan
@@ -1673,6 +1684,7 @@ loglevel
 logout
 logs
 loka
+lone
 long
 longer
 longest
@@ -1688,6 +1700,7 @@ loses
 losing
 loss
 lost
+lost-privileges.ts
 low
 lower
 lowercase
@@ -2269,6 +2282,7 @@ pr
 pragma
 pre
 preceding
+predict
 predicted
 prediction
 preferredauthentications
@@ -2406,6 +2420,7 @@ pvebackupjoboverdue
 pvebackupoverdue
 pvebackuprunninglong
 pvebackupskipped
+pvebonddegraded
 pveceph
 pvecepherror
 pvecephwarning

@@ -1,8 +1,9 @@
-import { assert, expect, test } from 'vitest'
+import { assert, expect, test, vi } from 'vitest'
 import { parseSupportFile } from '../../../src/api/support-file.ts'
 import { Recorder } from '../../../src/app/support/recorder.ts'
 import { replayDecision } from '../../../src/core/support/replay.ts'
 import { RecordingFolder } from '../../../src/store/recordings.ts'
+import { Audience } from '../problems/audience.ts'
 import { openSite } from './open-faults/known-failure.ts'
 import type { Site } from './site.ts'
 import type { SiteSpec } from './sites/traits.ts'
@@ -13,6 +14,17 @@ async function openRecordedSite(spec: SiteSpec) {
       watchdog.createRecorder = (directory) =>
         new Recorder({ folder: new RecordingFolder(directory), warn: assert.fail })
   })
+}
+
+/** Returns the times at which the outlet of a hung host went off and on again. */
+async function timeRecovery(createRecorder?: () => Recorder) {
+  const { site, wait, stateOf } = await openSite({ nodes: '3' }, ({ watchdog }) =>
+    Object.assign(watchdog, { createRecorder }),
+  )
+  site.act({ kind: 'hang', host: 'pve3' })
+  await wait(20, () => stateOf('pve3') === 'booting')
+  site.watchdog.close()
+  return site.world.relayChanges
 }
 
 async function exportNight(site: Site) {
@@ -72,5 +84,29 @@ test('the shutdowns and starts of a power failure keep their evidence, and are r
     expect.stringMatching(/^UPS \w+: on battery, \d+% charged/),
     expect.stringMatching(/^Plan: /),
   ])
+  expect(basisOf('power-stage-begun')).toEqual([expect.stringMatching(/^UPS \w+: on battery, \d+% charged/)])
   expect(basisOf('power-node-starting')).toContainEqual(expect.stringMatching(/^UPS \w+: on mains/))
+})
+
+test('an outlet is turned on at the same moment whether recording is absent, stalled or failing', async () => {
+  const expected = await timeRecovery()
+  expect(expected).toHaveLength(2)
+  for (const write of [() => new Promise<void>(() => {}), () => Promise.reject(new Error('ENOSPC'))]) {
+    const add = vi.fn(write)
+    expect(await timeRecovery(() => new Recorder({ folder: { add }, warn() {} }))).toEqual(expected)
+    expect(add).toHaveBeenCalled()
+  }
+})
+
+test('a healthy site records nothing, not even the drills of its channels', async () => {
+  const add = vi.fn(async () => {})
+  const audience = new Audience()
+  const prepare = ({ watchdog }: Site) => {
+    watchdog.sections = { alerts: { drill: { every: '20m' } } }
+    watchdog.createRecorder = () => new Recorder({ folder: { add }, warn: assert.fail })
+  }
+  const { wait } = await openSite({ nodes: '1', upses: 'one' }, prepare, audience)
+  await wait(30)
+  expect(audience.arrivals.map(({ message }) => message.kind)).toContain('drill')
+  expect(add).not.toHaveBeenCalled()
 })

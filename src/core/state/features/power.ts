@@ -165,6 +165,8 @@ export type PowerOperation = {
   readonly outlets: readonly OutletProgress[]
   /** Descriptions of the evidence that led to the operation. */
   readonly evidence: readonly string[]
+  /** The host's power draw when the operation was created. The reading just before a cut may not include the meter. */
+  readonly watts?: number
   readonly phase: OperationPhase
   readonly createdAt: Instant
   readonly holdMs: number
