@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
+import { evaluateCheck } from '../../../../test/support/core/checks/scenario.ts'
 import { NOW } from '../../../../test/support/core/cluster/lab.ts'
 import { activeAlertKeys, evaluateClusterFindings } from '../../../../test/support/core/cluster/run-checks.ts'
+import { apiAccess } from './api-access.ts'
 
 it('a response that was too large raises PveApiUnreadable', () => {
   const errors = { tasks: { at: NOW, code: 'too-large', sentence: 'Too large.' } } as const
@@ -19,4 +21,15 @@ it('a token that every node rejects raises one alert, which names the command th
 it('a token that only one node rejects is a fault of that node', () => {
   const keys = activeAlertKeys(evaluateClusterFindings({ specs: { pve2: { view: rejected } } }))
   expect(keys.filter((key) => key.startsWith('PveApiUnreadable'))).toEqual(['PveApiUnreadable home/pve2'])
+})
+
+it('the nodes that rejected a deleted token first raise no alerts of their own, but one that has fired stays', () => {
+  const open = ['pve1', 'pve2'].map((node) => ({
+    name: 'PveApiUnreadable',
+    subject: `home/${node}`,
+    firing: node === 'pve2',
+  }))
+  expect(evaluateCheck(apiAccess, { cluster: { view: rejected }, open }).resolved).toEqual([
+    'PveApiUnreadable home/pve1',
+  ])
 })

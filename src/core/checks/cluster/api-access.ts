@@ -1,7 +1,8 @@
+import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { formatList } from '../../format.ts'
 import { PERSISTENT_FAILURES } from '../frame/blind-spots.ts'
-import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
+import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { findNodeByName } from '../frame/subjects.ts'
 
 /** Returns the endpoints whose status request was refused because Proxmox does not accept the credentials. */
@@ -20,6 +21,16 @@ const hasCurrentView = ({ viewQuality }: ClusterModel['nodes'][number]) =>
 export const isRejectedEverywhere = (model: ClusterModel) =>
   listRejectingEndpoints(model).length > 0 &&
   !model.nodes.some((node) => hasCurrentView(node) && node.errors.status === undefined)
+
+/**
+ * The nodes are polled one after another, so the first rejections look like faults of single nodes. Reports whether such
+ * an alert has not fired yet, and is now explained by the token.
+ */
+export function isExplainedByToken(context: ClusterContext, alert: CheckAlertName, subject: string): boolean {
+  return (
+    isRejectedEverywhere(context.model) && context.open(alert).some((open) => open.subject === subject && !open.firing)
+  )
+}
 
 const apiUnreadableAlert: CheckAlert = {
   severity: 'warning',
@@ -53,8 +64,9 @@ const apiUnreadableAlert: CheckAlert = {
     })
     return [...endpoints, ...nodes]
   },
-  isKnown({ model }, subject) {
-    if (isRejectedEverywhere(model)) return false
+  isKnown(context, subject) {
+    const { model } = context
+    if (isRejectedEverywhere(model)) return isExplainedByToken(context, 'PveApiUnreadable', subject)
     if (subject === '') return model.nodes.some(hasCurrentView)
     const node = findNodeByName(model, subject)
     if (node === undefined) return model.unreachableEndpointErrors[subject] === undefined

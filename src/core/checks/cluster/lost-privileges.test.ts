@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { evaluateCheck, runReadingWithResponses } from '../../../../test/support/core/checks/scenario.ts'
-import { ago } from '../../../../test/support/core/cluster/lab.ts'
+import { ago, guest } from '../../../../test/support/core/cluster/lab.ts'
 import { listOptionalFeatures, type ProxmoxFeature } from '../../audit/access/features.ts'
 import { lostPrivileges, tokenPrivilegesReading } from './lost-privileges.ts'
 
@@ -20,7 +20,7 @@ function evaluate(features: readonly ProxmoxFeature[], ...polls: readonly Poll[]
   }
   const grants = new Set<string>()
   const { failing, observations } = evaluateCheck(lostPrivileges, {
-    cluster: { guests: [{ vmid: 100, node: 'pve1' }] },
+    cluster: { guests: [guest(100, 'pve1')] },
     readings: [[tokenPrivilegesReading, '', value]],
     evidence: { optionalFeatures: listOptionalFeatures(features) },
     open: [{ name: 'PvePrivilegeLost', subject: 'home', firing: true }],

@@ -3,7 +3,7 @@ import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type Finding, MINUTE, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, nodeResolutionMessage } from '../frame/subjects.ts'
 import { hasJustBooted } from '../nodes/planned-downtime.ts'
-import { isRejectedEverywhere } from './api-access.ts'
+import { isExplainedByToken, isRejectedEverywhere } from './api-access.ts'
 
 const CLUSTER_SUBJECT = ''
 
@@ -88,7 +88,10 @@ const staleViewAlert: CheckAlert = {
         }),
       )
   },
-  isKnown: ({ model }, subject) => (subject === CLUSTER_SUBJECT ? hasBeenPolled(model) : model.trusted),
+  isKnown(context, subject) {
+    if (subject === CLUSTER_SUBJECT) return hasBeenPolled(context.model)
+    return context.model.trusted || isExplainedByToken(context, 'PveViewStale', subject)
+  },
   describeResolution(subject, context) {
     if (subject === CLUSTER_SUBJECT) return 'The cluster is reporting its status again.'
     return nodeResolutionMessage(({ name, online, viewQuality }) => {
