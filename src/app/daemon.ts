@@ -565,11 +565,17 @@ export class RunningDaemon implements Daemon {
   /** The core forgets its own rows about hosts, outlets and UPSes. This removes what is stored outside them. */
   #forgetUnconfigured(): void {
     const { store, clock } = this.#deps
+    const { hosts, proxmox } = this.#configuration
     this.#ignoreRules.endUnconfigured(this.#configuration, this.state().policy)
-    forgetOtherClusters(
-      this.#configuration.proxmox.map(({ cluster }) => cluster),
-      { store: store.alerts, state: this.state(), now: clock.now(), dispatch: (input) => this.#engine.dispatch(input) },
-    )
+    store.journalTails.forget({ host: (host) => !hosts.some(({ name }) => name === host) })
+    const clusters = proxmox.map(({ cluster }) => cluster)
+    forgetOtherClusters(clusters, {
+      store: store.alerts,
+      journalTails: store.journalTails,
+      state: this.state(),
+      now: clock.now(),
+      dispatch: (input) => this.#engine.dispatch(input),
+    })
   }
 
   #publish(event: Event): void {

@@ -41,6 +41,9 @@ export type RebootRecord = NodeKey & {
   readonly verdict: RebootVerdict
 }
 
+/** Selects nodes, for their journal lines, observations and reboots, and hosts, for their kernel lines. */
+export type TailSelector = { readonly node?: (key: NodeKey) => boolean; readonly host?: (name: string) => boolean }
+
 /**
  * Keeps a bounded local copy of each node's recent journal lines, kernel messages and reboot causes. Added data is
  * readable at once and is written to disk by the next `flush`. No method throws or blocks.
@@ -58,6 +61,8 @@ export interface JournalTailStore {
   addReboot(reboot: RebootRecord): void
   /** Returns the recorded reboots of a node, newest first. */
   listReboots(node: NodeKey, limit: number): readonly RebootRecord[]
+  /** Removes everything about the selected nodes and hosts at once, also from the disk. */
+  forget(selector: TailSelector): CommitOutcome
   /** True if kernel lines or reboots have not been written yet. Unlike journal lines, they cannot be fetched again. */
   readonly hasPendingRecords: boolean
   /** Writes a bounded batch of pending data in one transaction. `hasMore` is true if some data is still pending. */

@@ -286,7 +286,8 @@ export class ClusterService {
         const watch = this.#clients.getWatch(settings.cluster)
         if (watch === undefined) return []
         const findHostName = (node: string) => this.findHostName(settings.cluster, node)
-        return [{ watch, canReadJournals: features.includes('journals'), findHostName }]
+        const listMembers = () => this.#monitor?.listMembers(settings.cluster)
+        return [{ watch, canReadJournals: features.includes('journals'), findHostName, listMembers }]
       }),
       rebootCallbacks: this.#rebootCallbacks(),
       onNewLines: (key, lines) => {

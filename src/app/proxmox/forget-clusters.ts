@@ -3,9 +3,11 @@ import type { Input, ServiceChange, State } from '../../core/state/types.ts'
 import { DAY_MS, elapsedMs, type Instant } from '../../core/time.ts'
 import { guestDurationKey } from '../../core/ups/timing/measured-durations.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
+import type { JournalTailStore } from '../../ports/journal-tails.ts'
 
 type ForgetClustersDeps = {
   readonly store: Pick<AlertStore, 'transact'>
+  readonly journalTails: JournalTailStore
   readonly state: State
   readonly now: Instant
   readonly dispatch: (input: Input) => void
@@ -20,6 +22,7 @@ export function forgetOtherClusters(configured: readonly string[], deps: ForgetC
   deps.store.transact((rows) => {
     for (const [key] of rows.listRecords('reading')) if (!isConfigured(key)) rows.deleteRecord('reading', key)
   })
+  deps.journalTails.forget({ node: ({ cluster }) => !configured.includes(cluster) })
   const changes = [...listGuestChanges(configured, deps), ...listMetaChanges(configured, deps.state)]
   if (changes.length > 0) deps.dispatch({ kind: 'service-changes', changes })
 }

@@ -106,6 +106,10 @@ export class ClusterMonitor implements CheckDataProvider {
     return this.#clusters.find(({ name }) => name === cluster)?.inputs
   }
 
+  listMembers(cluster: string): readonly string[] | undefined {
+    return this.#clusters.find(({ name }) => name === cluster)?.members
+  }
+
   /** Passes new journal lines of a node to the checks. */
   processJournalLines(cluster: string, node: string, lines: readonly string[]): void {
     this.#clusters.find(({ name }) => name === cluster)?.processJournalLines(node, lines)

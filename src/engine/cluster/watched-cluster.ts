@@ -73,6 +73,7 @@ export class WatchedCluster {
   #occurrenceIds: OccurrenceIds = {}
   #identities: Identities
   #identitiesDueAt: Instant
+  #members: readonly string[] | undefined
   #checksDueAt: Instant | undefined
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
@@ -112,6 +113,11 @@ export class WatchedCluster {
 
   get name(): string {
     return this.#cluster.watch.cluster
+  }
+
+  /** The nodes that a node with quorum has last listed. Undefined until they have been compared with the stored ones. */
+  get members(): readonly string[] | undefined {
+    return this.#members
   }
 
   /** The number of API endpoints that are polled. */
@@ -219,6 +225,7 @@ export class WatchedCluster {
       hosts: this.#deps.listClusterHosts(this.name),
       listDisks: (node) => getLatestDiskList(context, node)?.disks,
     })
+    if (model.members !== undefined) this.#members = identities.nodes
     if (changes.length > 0 && this.#deps.applySubjectChanges?.(changes) === false) return
     for (const { guest, node, disk } of changes.map(({ from }) => from)) {
       if (guest !== undefined) this.#guestRuns = { ...this.#guestRuns, [guest]: undefined }

@@ -17,6 +17,8 @@ export type RebootWatchTarget = {
   readonly canReadJournals: boolean
   /** Returns the configured host name of a node, if it has one. */
   readonly findHostName: (node: string) => string | undefined
+  /** Returns the nodes that belong to the cluster, online or not, or undefined while that is unknown. */
+  readonly listMembers?: () => readonly string[] | undefined
 }
 
 export type RebootWatchDeps = {

@@ -34,6 +34,28 @@ describe('a reboot', () => {
     })
   })
 
+  it('a node that leaves the cluster loses its history, and its successor is not reported as rebooted', async () => {
+    let members: readonly string[] | undefined
+    const target = { watch: bench.cluster, canReadJournals: true, findHostName: (node: string) => node }
+    const watch = bench.startWatch({ clusters: [{ ...target, listMembers: () => members }] })
+    await bench.advance(MINUTE)
+    await bench.cutPower(bench.pve1, 3 * MINUTE)
+    bench.cluster.unreachableNodes.add('pve1')
+    members = ['pve2']
+    await bench.advance(MINUTE)
+    const key = { cluster: 'home', node: 'pve1' }
+    expect([bench.journalTails.listReboots(key, 9), bench.journalTails.getObservation(key)]).toEqual([[], undefined])
+    expect(await watch.reboots('pve1')).toMatchObject({ code: 'no-such-node' })
+    members = ['pve1', 'pve2']
+    await bench.advance(MINUTE)
+    bench.pve1.boot()
+    bench.cluster.unreachableNodes.delete('pve1')
+    await bench.advance(3 * MINUTE)
+    expect(bench.rebootReports).toHaveLength(1)
+    await bench.cutPower(bench.pve1, 3 * MINUTE)
+    expect(bench.rebootReports).toHaveLength(2)
+  })
+
   it('the last lines before a reboot are kept even if they never reached the disk of the node', async () => {
     bench.startWatch()
     await bench.advance(5 * MINUTE)

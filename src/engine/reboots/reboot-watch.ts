@@ -1,4 +1,5 @@
-import { elapsedMs } from '../../core/time.ts'
+import { elapsedMs, type Instant } from '../../core/time.ts'
+import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { RebootListResult } from '../../ports/reboots.ts'
 import type { RebootWatchDeps, RebootWatchTarget } from './deps.ts'
 import { NodeRebootTracker } from './node-reboot-tracker.ts'
@@ -22,6 +23,10 @@ export class RebootWatch {
   readonly #closing = new AbortController()
   /** Each response changes only one node's view. */
   readonly #inspectedViews = new WeakSet<object>()
+  /** The members of each cluster when the records of all other nodes were last removed. */
+  readonly #members = new Map<string, string>()
+  /** The times of the statuses of former nodes. A later node with the same name is not compared with them. */
+  readonly #formerStatusTimes = new WeakSet<Instant>()
   #unsubscribe: readonly (() => void)[] = []
   #running: Promise<unknown> = Promise.resolve()
 
@@ -97,8 +102,12 @@ export class RebootWatch {
 
   #checkCluster(cluster: RebootWatchTarget): void {
     const views = cluster.watch.views()
+    const members = cluster.listMembers?.()
+    if (members !== undefined) this.#forgetFormerNodes(views.cluster, members)
     for (const [node, view] of Object.entries(views.views)) {
-      if (this.#inspectedViews.has(view)) continue
+      const isFormer = members?.includes(node) === false
+      if (isFormer && view.own) this.#formerStatusTimes.add(view.own.at)
+      if (isFormer || this.#inspectedViews.has(view) || (view.own && this.#formerStatusTimes.has(view.own.at))) continue
       this.#inspectedViews.add(view)
       const key = { cluster: views.cluster, node }
       const id = JSON.stringify([key.cluster, key.node])
@@ -112,6 +121,18 @@ export class RebootWatch {
       tracker.inspect(views)
       if (existing === undefined) tracker.start()
     }
+  }
+
+  /** Discards the history of the nodes that have left, so that a later node with the same name starts afresh. */
+  #forgetFormerNodes(cluster: string, members: readonly string[]): void {
+    if (this.#members.get(cluster) === members.join()) return
+    const isFormer = (key: NodeKey) => key.cluster === cluster && !members.includes(key.node)
+    for (const [id, tracker] of this.#trackers) {
+      if (!isFormer(tracker.key)) continue
+      this.#trackers.delete(id)
+      this.#running = Promise.all([this.#running, tracker.close()])
+    }
+    if (this.#deps.journalTails.forget({ node: isFormer }).ok) this.#members.set(cluster, members.join())
   }
 
   /** Maps corosync node IDs to node names, and notifies the trackers of the nodes that left or joined. */

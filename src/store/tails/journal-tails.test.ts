@@ -52,6 +52,32 @@ function flushAll(tails: JournalTailStore): void {
 }
 
 describe('journal tails', () => {
+  test('a node or host that is forgotten loses its written and its pending data, and the others keep theirs', () => {
+    const { journalTails } = store
+    const fill = () => {
+      for (const key of [PVE1, PVE2]) {
+        journalTails.add(key, 'a', ['line'])
+        journalTails.recordObservation(seen(key))
+        journalTails.addReboot(reboot(5, key))
+        journalTails.addKernelLine(key.node, { atMs: 7, text: 'words' })
+      }
+    }
+    fill()
+    flushAll(journalTails)
+    fill()
+    expect(journalTails.forget({ node: ({ node }) => node === 'pve1', host: (name) => name === 'pve2' }).ok).toBe(true)
+    flushAll(journalTails)
+    const again = reopen()
+    const count = (key: typeof PVE1) => [
+      ...[again.tail(key, 'a'), again.listReboots(key, 9), again.kernelLines(key.node, 0)].map((rows) => rows?.length),
+      again.getObservation(key)?.seenMs,
+    ]
+    expect([count(PVE1), count(PVE2)]).toEqual([
+      [0, 0, 2, undefined],
+      [2, 2, undefined, 2],
+    ])
+  })
+
   test('journal tails are readable at once and after a restart', () => {
     const { journalTails } = store
     journalTails.add(PVE1, 'a', lines(0, 3))

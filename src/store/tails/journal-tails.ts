@@ -1,5 +1,12 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
-import type { JournalTailStore, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import type {
+  JournalTailStore,
+  KernelLine,
+  NodeKey,
+  NodeObservation,
+  RebootRecord,
+  TailSelector,
+} from '../../ports/journal-tails.ts'
 import { toStoreFailure } from '../failure.ts'
 import type { Writer } from '../writer.ts'
 import { MAX_CHARACTERS_PER_FLUSH, TAIL_LIMITS, trimToNewestLines } from './limits.ts'
@@ -58,6 +65,17 @@ export class SqliteJournalTailStore implements JournalTailStore {
     const buffered = this.#writeBuffer.listReboots(node, limit)
     const written = this.#read([], () => this.#rows.listReboots(node, limit))
     return [...buffered, ...written].slice(0, Math.max(0, limit))
+  }
+
+  forget(selector: TailSelector): CommitOutcome {
+    this.#writeBuffer.forget(selector)
+    const nodes = this.#read([], () => this.#rows.listNodes()).filter((key) => selector.node?.(key))
+    const hosts = this.#read([], () => this.#rows.listHosts()).filter((name) => selector.host?.(name))
+    if (nodes.length + hosts.length === 0) return { ok: true }
+    return this.#writer.write('Could not remove the journal entries of a former node', () => {
+      for (const node of nodes) this.#rows.deleteNode(node)
+      for (const host of hosts) this.#rows.deleteHost(host)
+    })
   }
 
   get hasPendingRecords(): boolean {

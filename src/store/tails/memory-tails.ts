@@ -1,5 +1,12 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
-import type { JournalTailStore, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import type {
+  JournalTailStore,
+  KernelLine,
+  NodeKey,
+  NodeObservation,
+  RebootRecord,
+  TailSelector,
+} from '../../ports/journal-tails.ts'
 import { TAIL_LIMITS, trimToNewestLines } from './limits.ts'
 
 export type BootLines = NodeKey & { readonly boot: string; readonly lines: readonly string[] }
@@ -79,6 +86,14 @@ export class MemoryJournalTailStore implements JournalTailStore {
       .slice(0, Math.max(0, limit))
   }
 
+  forget({ node: isNodeSelected, host: isHostSelected }: TailSelector): CommitOutcome {
+    for (const byNode of [this.#tails, this.#observations, this.#reboots]) {
+      for (const key of byNode.keys()) if (isNodeSelected?.(fromNodeMapKey(key))) byNode.delete(key)
+    }
+    for (const host of this.#kernelLines.keys()) if (isHostSelected?.(host)) this.#kernelLines.delete(host)
+    return { ok: true }
+  }
+
   get hasPendingRecords(): boolean {
     return this.#kernelLines.size + this.#reboots.size > 0
   }
@@ -142,6 +157,11 @@ export type JournalTailBatch = {
 
 export function toNodeMapKey({ cluster, node }: NodeKey): string {
   return JSON.stringify([cluster, node])
+}
+
+function fromNodeMapKey(key: string): NodeKey {
+  const [cluster, node] = JSON.parse(key) as [string, string]
+  return { cluster, node }
 }
 
 /** Returns the entry for a key and creates it if necessary. If the map is full, the oldest key is evicted. */

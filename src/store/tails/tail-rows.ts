@@ -5,6 +5,8 @@ import type { KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../p
 import { TAIL_LIMITS } from './limits.ts'
 import type { BootLines } from './memory-tails.ts'
 
+const NODE_TABLES = ['journal_piece', 'seen_node', 'judged_reboot']
+
 /**
  * Reads and writes the journal tail tables. All methods throw SQLite errors, and writes run in the caller's
  * transaction.
@@ -92,6 +94,28 @@ export class JournalTailTables {
         const value = parseJsonObject(String(row.value))
         return isRebootRecord(value) ? [{ ...value, cluster, node, id: Number(row.id) }] : []
       })
+  }
+
+  listNodes(): readonly NodeKey[] {
+    const sql = NODE_TABLES.map((table) => `select cluster, node from ${table}`).join(' union ')
+    return this.#prepare(sql)
+      .all()
+      .map(({ cluster, node }) => ({ cluster: String(cluster), node: String(node) }))
+  }
+
+  listHosts(): readonly string[] {
+    return this.#prepare('select distinct host from kernel_line')
+      .all()
+      .map(({ host }) => String(host))
+  }
+
+  deleteNode({ cluster, node }: NodeKey): void {
+    for (const table of NODE_TABLES)
+      this.#prepare(`delete from ${table} where cluster = ? and node = ?`).run(cluster, node)
+  }
+
+  deleteHost(host: string): void {
+    this.#prepare('delete from kernel_line where host = ?').run(host)
   }
 
   #selectChunks({ cluster, node }: NodeKey, boot: string) {
