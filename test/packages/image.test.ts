@@ -148,6 +148,22 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     await containers.run('podman', 'stop', '--time=60', id)
   }, 120_000)
 
+  test('the container warns that its schedules run in UTC, and uses the time zone that it is given', async () => {
+    const file = join(folder, 'report.yaml')
+    writeFileSync(file, 'hosts: [{ name: pve1, address: 127.0.0.2 }]\nreport: { weekly: true }\n', { mode: 0o644 })
+    const options = [
+      ...asComposed.filter((option) => !option.startsWith('--env=')),
+      `--volume=${file}:/etc/proxmox-watchdog/config.yaml:ro`,
+    ]
+    const run = (...words) => containers.run('podman', 'run', '--rm', ...options, ...words)
+    expect(await run(image, 'config', 'check')).toContain('[time-zone-unset]')
+    const zone = '--env=TZ=Europe/Berlin'
+    expect(await run(zone, image, 'config', 'check')).not.toContain('[time-zone-unset]')
+    expect(await run(zone, '--entrypoint=/opt/proxmox-watchdog/bin/node', image, '-p', 'new Date(0).getHours()')).toBe(
+      '1',
+    )
+  }, 120_000)
+
   test('the container reports what is wrong with its volume', async () => {
     const volume = join(folder, 'volume')
     const start = (mode) =>

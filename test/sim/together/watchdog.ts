@@ -145,8 +145,13 @@ export class Watchdog {
   readonly replace: Sockets['replace'] = (owner, key, value) => this.#site.sockets.replace(owner, key, value)
 
   close(): void {
-    this.kill()
+    this.remove()
     this.#site.sockets.restore()
+  }
+
+  /** Ends the process and deletes its state, while the site goes on. */
+  remove(): void {
+    this.kill()
     rmSync(this.#directory, { recursive: true, force: true })
   }
 
