@@ -117,7 +117,6 @@ const operationRowSchema = z.looseObject({
   createdAt: timestampSchema,
   holdMs: z.number(),
   allOffAt: timestampSchema.optional(),
-  holdSeenAt: timestampSchema.optional(),
   mustBeOnBy: timestampSchema.optional(),
   finalProbe: z.looseObject({ askedAt: timestampSchema, answeredAt: timestampSchema.optional() }).optional(),
   aborted: failureSchema.optional(),

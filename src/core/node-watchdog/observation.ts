@@ -1,5 +1,6 @@
 import { detectHaTransition } from '../cluster/ha-transition.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
+import { clusterWideMargin } from '../cluster/quorum-margin.ts'
 import type { Instant } from '../time.ts'
 import { nodesHoldingWatchdog } from './lrm.ts'
 import type { DisarmObservation, NodeInspection } from './types.ts'
@@ -10,6 +11,8 @@ export type DisarmObservationInput = {
   readonly isReachable: boolean
   readonly inside?: NodeInspection
   readonly owners: DisarmObservation['owners']
+  /** The node that runs the cluster's QDevice, itself or in a guest. */
+  readonly qdeviceNode?: string
 }
 
 /** Returns the parts of the cluster model that are needed to arm or disarm one node's watchdog. */
@@ -24,7 +27,8 @@ export function buildDisarmObservation(
   const nodeModel = model.nodes.find(({ name }) => name === node)
   const onlineNodes = model.nodes.filter((member) => member.online === true).map(({ name }) => name)
   const isSingleNode = model.nodes.length === 1
-  const costsQuorum = isSingleNode ? false : nodeModel?.costsQuorum
+  const takesQuorumAlong = clusterWideMargin(model, input.qdeviceNode)?.isQuorumCritical[node] === true
+  const costsQuorum = isSingleNode ? false : takesQuorumAlong || nodeModel?.costsQuorum
   const { busy } = detectHaTransition(model)
   // HA activity is expected while HA is being disarmed, so it is not reported as a reason to wait.
   const haActivity = ha?.armed === 'disarming' ? undefined : busy

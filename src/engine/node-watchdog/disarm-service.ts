@@ -2,6 +2,8 @@ import { decideWhetherToRevert, listSettingOwners, type SettingOwner } from '../
 import { nodeFindings } from '../../core/audit/node-findings.ts'
 import { quorumFindings } from '../../core/audit/quorum-findings.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
+import { findQdeviceProvider } from '../../core/dependencies/order.ts'
+import { getDependencies } from '../../core/dependencies/queries.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { formatDeferredRearmMessage } from '../../core/node-watchdog/next-step.ts'
 import { buildDisarmObservation } from '../../core/node-watchdog/observation.ts'
@@ -236,6 +238,7 @@ export class DisarmService implements NodeWatchdogs {
       isReachable: this.#findShell(watch.cluster)?.hasAccess(requestedRow.node) === true,
       owners: this.#haDisarmOwners(watch.cluster),
       inside: inspection,
+      qdeviceNode: findQdeviceProvider(getDependencies(this.#deps.state()), watch.cluster)?.node,
     })
     return checkDisarm(requestedRow, observation)
   }

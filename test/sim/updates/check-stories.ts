@@ -101,6 +101,14 @@ export const checkStories: Stories = {
     { nodes: 5, updates: { hosts: ['pve1'] } },
     { kind: 'shutdown', host: 'pve5' },
   ),
+  'a spare that is off is refused like any other node': refuses(
+    'node-offline',
+    { nodes: 5, spare: 'pve5', updates: { hosts: ['pve1'] } },
+    { kind: 'shutdown', host: 'pve5' },
+  ),
+  'a spare that is running is updated, and comes back from its reboot'(open) {
+    expect(open({ spare: 'pve3' }).order('run').finishes().results).toBe('pve1 updated, pve2 updated, pve3 updated')
+  },
   'somebody else’s maintenance is refused': refuses('maintenance', {}, { kind: 'node-maintenance', host: 'pve1' }),
   'disarmed HA is refused': refuses('ha-disarmed', {}, { kind: 'disarm-ha', mode: 'freeze' }),
   'a running backup is refused': refuses('task-running', {}, { kind: 'backup-start', guest: 'lxc/102', forMs: HOUR }),

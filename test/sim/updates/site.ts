@@ -17,6 +17,8 @@ export type SiteOptions = {
   readonly guests?: readonly GuestSpec[]
   readonly batteryWattHours?: number
   readonly runsOn?: string
+  /** This host has `mayBeOff`. */
+  readonly spare?: string
   /** This host is switched by its BMC instead of its outlet. */
   readonly bmcOf?: string
 }
@@ -35,7 +37,7 @@ export const GUESTS: readonly GuestSpec[] = [
 ]
 
 export function updateSite(options: SiteOptions): Setup {
-  const { nodes = 3, guests = GUESTS, batteryWattHours: capacityWattHours, runsOn, bmcOf } = options
+  const { nodes = 3, guests = GUESTS, batteryWattHours: capacityWattHours, runsOn, bmcOf, spare } = options
   const names = Array.from({ length: nodes }, (_, index) => `pve${index + 1}`)
   const cluster: ClusterSpec = {
     name: 'main',
@@ -65,7 +67,11 @@ export function updateSite(options: SiteOptions): Setup {
     },
     policy: policyOf(
       names.map((name, outlet) =>
-        host(name, [[name === bmcOf ? ref('bmc', '') : ref('strip', outlet)]], { ...quick, runsHere: name === runsOn }),
+        host(name, [[name === bmcOf ? ref('bmc', '') : ref('strip', outlet)]], {
+          ...quick,
+          runsHere: name === runsOn,
+          mayBeOff: name === spare,
+        }),
       ),
       [device('strip', 6), ...(bmcOf === undefined ? [] : [BMC])],
       {

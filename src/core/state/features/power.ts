@@ -171,11 +171,6 @@ export type PowerOperation = {
   readonly createdAt: Instant
   readonly holdMs: number
   readonly allOffAt?: Instant
-  /**
-   * The time at which the watchdog first found the outlets off after a restart. Only older versions set this field, but
-   * it is still read from their stored state.
-   */
-  readonly holdSeenAt?: Instant
   readonly mustBeOnBy?: Instant
   /** The final probe of the host, which is sent just before the first OFF command. */
   readonly finalProbe?: {
