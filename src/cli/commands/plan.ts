@@ -28,7 +28,7 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
   if (isRecord(input.value) && input.value.format === SUPPORT_FORMAT_NAME) return showReplay(cli, input.value, json)
   const parsed = parseStateSnapshot(input.value)
   if (!parsed.ok) {
-    const sentence = `${file} is not a state export from this version of the watchdog:\n  ${parsed.messages.join('\n  ')}`
+    const sentence = `${file} is neither a night that \`support\` wrote nor a state export from this version of the watchdog:\n  ${parsed.messages.join('\n  ')}`
     return fail(cli, { exit: 'no', sentence })
   }
   const result = previewNextDecision(parsed.snapshot)

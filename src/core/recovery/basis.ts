@@ -100,7 +100,7 @@ function describeUpses(state: State, host: HostPolicy | undefined, now: Instant)
       const { chargePercent, runtimeMs, at } = getStatusReading(state.liveUps[unit.name]) ?? {}
       const facts = [
         POWER_SOURCES[getPowerSource(state, unit, now)],
-        chargePercent !== undefined && `${Math.round(chargePercent)}% charged`,
+        chargePercent !== undefined && `${Math.round(chargePercent)} % charged`,
         runtimeMs !== undefined && `${formatDurationText(runtimeMs)} of runtime`,
       ]
       const age = at === undefined ? '' : ` (read ${formatAge(at, now)})`

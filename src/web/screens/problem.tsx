@@ -94,7 +94,9 @@ function ActionBasis({ timeline }: Pick<ProblemReport, 'timeline'>) {
               <summary>
                 {formatClockTime(at)} {sentence}
               </summary>
-              <SentenceList sentences={basis} />
+              <div class="dim">
+                <SentenceList sentences={basis} />
+              </div>
             </details>
           </li>
         ))}

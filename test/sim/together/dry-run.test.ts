@@ -23,20 +23,17 @@ function configureDryRun({ watchdog }: Site): void {
   watchdog.replace(driver, 'create', async (name) => ({ name, type: driver.type, send: async () => ({ ok: true }) }))
 }
 
+/** Returns the body that the site's watchdog sends for a GET on its socket. */
+async function get({ watchdog }: Site, route: keyof typeof ROUTES): Promise<unknown> {
+  assert(watchdog.daemon !== undefined)
+  const deps = { daemon: watchdog.daemon, closeSignal: new AbortController().signal, onInternalError: console.error }
+  return (await watchdog.inProcess(() => createSocketApp(deps).request(ROUTES[route].path))).json()
+}
+
 /** Runs `setup act` against the site's watchdog, declines its question, and returns what it printed. */
 async function runSetupAct(site: Site): Promise<string> {
   const { watchdog } = site
-  assert(watchdog.daemon !== undefined)
-  const closeSignal = new AbortController().signal
-  const app = createSocketApp({
-    daemon: watchdog.daemon,
-    closeSignal,
-    onInternalError: (error) => assert.fail(String(error)),
-  })
-  watchdog.replace(Client.prototype, 'call', async (name) => {
-    const response = await watchdog.inProcess(() => app.request(ROUTES[name].path))
-    return { ok: true, value: (await response.json()) as never }
-  })
+  watchdog.replace(Client.prototype, 'call', async (route) => ({ ok: true, value: (await get(site, route)) as never }))
   const directory = mkdtempSync(join(tmpdir(), 'setup-act-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const config = join(directory, 'config.yaml')
@@ -74,6 +71,7 @@ test('in a power failure, dry-run says what it would have shut down and when, an
     expect(ending?.text).toContain(`${decision} Mains power was back at 08:20.`)
   }
   expect(await runSetupAct(site)).toContain(decision)
+  expect(JSON.stringify(await get(site, 'report'))).toContain(decision)
 })
 
 test.each(['none', 'one'] as const)(

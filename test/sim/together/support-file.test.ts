@@ -81,10 +81,10 @@ test('the shutdowns and starts of a power failure keep their evidence, and are r
   expect(differences).toEqual([])
   expect(codes).toEqual(expect.arrayContaining(['power-node-shutting-down', 'power-node-starting']))
   expect(basisOf('power-node-shutting-down')?.slice(-2)).toEqual([
-    expect.stringMatching(/^UPS \w+: on battery, \d+% charged/),
+    expect.stringMatching(/^UPS \w+: on battery, \d+ % charged/),
     expect.stringMatching(/^Plan: /),
   ])
-  expect(basisOf('power-stage-begun')).toEqual([expect.stringMatching(/^UPS \w+: on battery, \d+% charged/)])
+  expect(basisOf('power-stage-begun')).toEqual([expect.stringMatching(/^UPS \w+: on battery, \d+ % charged/)])
   expect(basisOf('power-node-starting')).toContainEqual(expect.stringMatching(/^UPS \w+: on mains/))
 })
 

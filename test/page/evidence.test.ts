@@ -1,0 +1,60 @@
+// These tests share one lab and run in order: first in dry-run mode, and then in act mode.
+import { readFileSync } from 'node:fs'
+import { assert, expect, test } from 'vitest'
+import { parseSupportFile } from '../../src/api/support-file.ts'
+import { replayDecision } from '../../src/core/support/replay.ts'
+import { accessibilityProblems } from './accessibility.ts'
+import { SCREENS } from './browser.ts'
+import { button, card, dialog, headline, link, shows, useSite } from './visits.ts'
+
+const DOWNLOAD = 'Download a support file'
+
+const { site, visit } = useSite({
+  configure: async (configuration, site) => {
+    configuration.mode = 'dry-run'
+    await site.addUser('admin')
+  },
+})
+
+test('the question before a cut names the guests that would lose power', async () => {
+  const page = await visit('#/hosts/pve2', { as: 'admin' })
+  await button(page, 'Power-cycle').click()
+  await shows(dialog(page), /lose power.*db1 \(101\) and app3 \(102\)/)
+})
+
+test('in dry-run mode, the overview says what the watchdog would have done', async () => {
+  const page = await visit()
+  await site().lab.applyAction({ kind: 'hang', host: 'pve3' })
+  await shows(card(page, 'What it would have done'), /has watched for .* pve3 would have been power-cycled at \d/)
+})
+
+test('a problem shows what its power cycle rested on, and an operator downloads a file that replays it', async () => {
+  site().configuration.mode = 'act'
+  expect(await site().daemon.reload()).toMatchObject({ ok: true })
+  await site().reports('cycle-begun')
+  const overview = await visit()
+  await shows(headline(overview), /^pve3 is down/)
+  const problem = (await link(card(overview, 'Status'), 'Details').getAttribute('href'))!
+
+  const page = await visit(problem, { ...SCREENS.phone, as: 'admin' })
+  const evidence = card(page, 'The evidence for each action')
+  await evidence.getByText('pve3 is being power-cycled').click()
+  await shows(
+    evidence,
+    /being power-cycled.*Probes: .*Other nodes: none saw it.*Meter: 95 W.*UPS ups: on mains.*Guards: none/,
+  )
+  expect(await accessibilityProblems(page)).toEqual([])
+
+  const [download] = await Promise.all([page.waitForEvent('download'), link(page, DOWNLOAD).click()])
+  const text = readFileSync(await download.path(), 'utf8')
+  expect(text).not.toMatch(/pve\d|db1|admin/)
+  const parsed = parseSupportFile(JSON.parse(text))
+  assert(parsed.ok)
+  const decisions = parsed.file.decisions.map(replayDecision)
+  expect(decisions.flatMap(({ replayed }) => replayed.map(({ code }) => code))).toContain('cycle-begun')
+  expect(decisions.filter(({ isSame }) => !isSame)).toEqual([])
+
+  const anonymous = await visit(problem)
+  await shows(card(anonymous, 'Details'), 'pve3 is down')
+  expect(await link(anonymous, DOWNLOAD).count()).toBe(0)
+})
