@@ -3,10 +3,12 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ConfigurationDraft } from '../../src/app/setup/draft.ts'
 import type { Path } from '../../src/config/path.ts'
+import type { Change } from '../../src/core/state/types.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
 import { LAB_CREDENTIALS, LAB_ROOT } from '../../src/lab/servers/index.ts'
 import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
+import { openOrFail, samplePowerOperation, timestampAt } from '../support/store/samples.ts'
 import { CANCEL, ENTER, SetupSite } from './site.ts'
 
 const OLD_STRIP = { name: 'old', driver: 'tasmota', address: '127.0.0.9' }
@@ -111,6 +113,22 @@ describe('a power device', () => {
       return true
     }
     const { exit, output } = await site.setup(step, { remove }, [['Save these changes', turnOff]])
+    expect([exit, site.text()]).toEqual(['no', before])
+    expect(output).toContain('has turned off old/1')
+  })
+
+  const offOnPurpose = { request: 'c1', target: 'pve1', by: 'anna', at: timestampAt(0) }
+  const outlets = [{ ref: { device: 'old', outlet: '1' }, step: 'planned', attempts: 0 }] as const
+  test.each<Change>([
+    { collection: 'outlets', key: 'old/1', value: { key: 'old/1', offOnPurpose } },
+    { collection: 'operations', key: samplePowerOperation.id, value: { ...samplePowerOperation, outlets } },
+  ])('is not removed while the stored $collection hold one of its outlets', async (change) => {
+    const site = await withOldStrip()
+    const store = openOrFail(join(site.folder, 'state'))
+    expect(store.commit([change], []).ok).toBe(true)
+    store.close()
+    const before = site.text()
+    const { exit, output } = await site.setup('power', { remove: 'old', yes: true })
     expect([exit, site.text()]).toEqual(['no', before])
     expect(output).toContain('has turned off old/1')
   })
