@@ -132,6 +132,12 @@ export function findLingeringAlerts({ alerts }: State): ReadonlySet<string> {
   return new Set(lingering.flatMap(({ fired }) => fired?.fingerprint ?? []))
 }
 
+/** Returns the records of the firing alerts that are flapping, by fingerprint. */
+export function indexFlappingAlerts({ alerts }: State): ReadonlyMap<string | undefined, AlertRecord> {
+  const flapping = listAlertRecords(alerts).filter(({ state, flapping }) => state === 'firing' && flapping === true)
+  return new Map(flapping.map((record) => [record.fired?.fingerprint, record]))
+}
+
 function recordToProblemAlert(
   site: ProblemContext,
   context: AlertContext,

@@ -151,9 +151,10 @@ export class ClusterMonitor implements CheckDataProvider {
     this.#evaluationScheduled = false
     this.#evaluatedAt = now
     const sharedInputs = this.#sharedInputs()
+    const coolingDown = this.#alerts.listCoolingDown()
     const evaluations = this.#clusters.map((cluster) => ({
       name: cluster.name,
-      ...cluster.evaluateChecks(sharedInputs),
+      ...cluster.evaluateChecks(sharedInputs, coolingDown),
     }))
     if (this.#dependenciesDueAt === undefined || isReached(this.#dependenciesDueAt, now)) {
       this.#dependenciesDueAt = addMs(now, MAX_EVALUATION_INTERVAL_MS)
@@ -166,7 +167,7 @@ export class ClusterMonitor implements CheckDataProvider {
     this.#alerts.reportFindings(
       [
         ...evaluations.flatMap(({ findings }) => findings),
-        ...this.#backupServers.flatMap((server) => server.evaluateChecks(sharedInputs)),
+        ...this.#backupServers.flatMap((server) => server.evaluateChecks(sharedInputs, coolingDown)),
       ],
       sharedInputs.open,
     )

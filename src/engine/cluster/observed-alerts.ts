@@ -42,6 +42,15 @@ export class AlertConditionReporter {
     return open
   }
 
+  /** Returns the flapping alerts whose problem has gone, each as the observation that would renew it. */
+  listCoolingDown(): readonly AlertObservation[] {
+    return Object.values(this.#deps.alerts()).flatMap(({ name, subject, flapping, raised, fired }) =>
+      flapping === true && raised?.holds === false && isCheckAlert(name)
+        ? [{ name, subject, holds: true, sentence: `${fired?.summary}.` }]
+        : [],
+    )
+  }
+
   /** Reports the alert conditions that have changed. */
   reportFindings(findings: readonly AlertObservation[], open: readonly OpenAlert[]): void {
     const firing = new Set(open.filter((alert) => alert.firing).map(keyOf))

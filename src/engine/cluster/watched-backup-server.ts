@@ -55,8 +55,11 @@ export class WatchedBackupServer {
     return runChecks('backup-server', CHECKS['backup-server'], context)
   }
 
-  evaluateChecks(sharedInputs: Pick<CheckInputs, 'open' | 'settings'>): readonly AlertObservation[] {
-    const { findings, occurrenceIds } = toAlertObservations(this.check(sharedInputs), this.#occurrenceIds)
+  evaluateChecks(
+    sharedInputs: Pick<CheckInputs, 'open' | 'settings'>,
+    coolingDown: readonly AlertObservation[],
+  ): readonly AlertObservation[] {
+    const { findings, occurrenceIds } = toAlertObservations(this.check(sharedInputs), this.#occurrenceIds, coolingDown)
     this.#occurrenceIds = occurrenceIds
     return findings
   }

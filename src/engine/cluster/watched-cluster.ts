@@ -152,7 +152,10 @@ export class WatchedCluster {
     return { name: this.name, model, settings, ceph }
   }
 
-  evaluateChecks(sharedInputs: Pick<CheckInputs, 'open' | 'settings'>): ClusterEvaluation {
+  evaluateChecks(
+    sharedInputs: Pick<CheckInputs, 'open' | 'settings'>,
+    coolingDown: readonly AlertObservation[],
+  ): ClusterEvaluation {
     const model = this.#rebuildModel()
     const { name } = this
     const deps = this.#deps
@@ -206,7 +209,7 @@ export class WatchedCluster {
     }
     this.#checksDueAt = addMs(model.at, CHECK_INTERVAL_MS)
     const checkResults = runChecks('cluster', CHECKS.cluster, createClusterContext(model, this.#inputs))
-    const { findings, occurrenceIds } = toAlertObservations(checkResults, this.#occurrenceIds)
+    const { findings, occurrenceIds } = toAlertObservations(checkResults, this.#occurrenceIds, coolingDown)
     this.#occurrenceIds = occurrenceIds
     return { peers, findings, wakeAt: startAt }
   }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { forecastOutage } from '../../../src/core/plan/ups/forecast.ts'
 import { openSite } from '../together/open-faults/known-failure.ts'
 import { MINUTE_MS } from '../together/site.ts'
 import type { SiteSpec } from '../together/sites/traits.ts'
@@ -9,7 +10,7 @@ async function begin(spec: SiteSpec) {
   const { site, wait, stateOf } = await openSite(spec, undefined, audience)
   const startMs = site.time.nowMs
   const posts = () => audience.on('slack', 'post').filter(({ atMs }) => atMs >= startMs)
-  return { site, wait, stateOf, posts }
+  return { site, wait, stateOf, posts, audience }
 }
 
 test('while mains flaps, a channel that cannot edit gets few posts, and the last one is true', async () => {
@@ -54,3 +55,56 @@ test('a backup that fails on a running node is not hidden under the death of the
   const lines = posts().flatMap(({ text }) => text.split('\n'))
   expect(lines).toContainEqual(expect.stringMatching(/backup.*postgres.*fail/i))
 })
+
+test('the preview of a plan that stops the watchdog’s own node shows no failure', async () => {
+  const on = { watchdog: 'pve3', router: 'pve1' }
+  const { site } = await begin({ upses: 'one', watchdog: 'guest', router: 'guest', stayUp: 'no', on })
+  const { daemon } = site.watchdog
+  const { timeline = [], ends } = (daemon && forecastOutage(daemon.state(), daemon.now())) ?? {}
+  expect(timeline.filter(({ code }) => code === 'power-node-not-off')).toEqual([])
+  expect(ends).toBe('over')
+})
+
+/** Lets nodes lose power in turn, until the alert about the cluster's votes counts as flapping. */
+async function beginFlapping() {
+  const night = await begin({ outlets: 'none' })
+  const { site, wait } = night
+  const margin = () => site.watchdog.daemon?.state().alerts['PveMarginZero/main']
+  for (const host of ['pve2', 'pve3', 'pve2', 'pve3']) {
+    await wait(3, () => margin()?.state !== 'firing')
+    site.act({ kind: 'hold-power-button', host })
+    expect(await wait(5, () => margin()?.state === 'firing')).toBe(true)
+    await wait(0.5)
+    site.act({ kind: 'press-power-button', host })
+    expect(await wait(5, () => margin()?.overSince !== undefined)).toBe(true)
+  }
+  expect(margin()?.flapping).toBe(true)
+  return { ...night, margin }
+}
+
+test('a flapping consequence does not hold up the end of its problem, and is posted if it returns', async () => {
+  const { site, wait, posts, margin } = await beginFlapping()
+  await wait(4)
+  expect(posts().at(-1)?.text).toMatch(/pve3 is back.*was one vote away/s)
+  expect(margin()?.state).toBe('firing')
+
+  const count = posts().length
+  site.act({ kind: 'hold-power-button', host: 'pve2' })
+  await wait(4)
+  expect(posts().slice(count).map(({ text }) => text).join()).toMatch(/will lose quorum/)
+}, 120_000)
+
+test.each([
+  ['a node is shut down on purpose', [{ kind: 'shutdown', host: 'pve2' }]],
+  ['quorum is lost', ['pve2', 'pve3'].map((host) => ({ kind: 'hold-power-button', host }) as const)],
+] as const)(
+  'a flapping alert gives no all-clear if %s during its cooldown',
+  async (_, actions) => {
+    const { site, wait, margin } = await beginFlapping()
+    await wait(5)
+    for (const action of actions) site.act(action)
+    await wait(7)
+    expect(margin()?.state).toBe('firing')
+  },
+  120_000,
+)

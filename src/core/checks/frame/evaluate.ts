@@ -169,10 +169,12 @@ export type Observations = { readonly findings: readonly AlertObservation[]; rea
 /**
  * Converts check results to alert observations. The result contains each current problem, and each open alert whose
  * problem is confirmed to be gone. Alerts with stale data are omitted, so their state does not change.
+ * `coolingDown` has the flapping alerts whose problem has gone, each as the observation that would renew it.
  */
 export function toAlertObservations(
   { context, alerts }: SourceCheckResults,
   previousIds: OccurrenceIds = {},
+  coolingDown: readonly AlertObservation[] = [],
 ): Observations {
   const findings: AlertObservation[] = []
   const occurrenceIds: Record<string, string> = {}
@@ -194,7 +196,25 @@ export function toAlertObservations(
       findings.push({ name, subject: qualifySubject(context.source, subject), holds: false, sentence })
     }
   }
+  findings.push(...coolingDown.filter((renewal) => isAllClearOutdated(renewal, alerts, context)))
   return { findings, occurrenceIds }
+}
+
+/**
+ * A flapping alert ends long after its problem has gone. It must not end if the problem is back by then, even as an
+ * expected one, or if nothing is known about it any more.
+ */
+function isAllClearOutdated(
+  { name, subject: qualified }: AlertObservation,
+  alerts: readonly EvaluatedCheckAlert[],
+  context: CheckContext,
+): boolean {
+  const evaluated = alerts.find((each) => each.name === name)
+  if (evaluated === undefined || qualified.split('/')[0] !== context.source) return false
+  const subject = qualified.slice(context.source.length + 1)
+  const finding = evaluated.findings.find((each) => each.subject === subject)
+  if (finding !== undefined) return finding.suppressedBy !== undefined
+  return !isDataCurrent(evaluated.check, context, subject) && evaluated.alert.isKnown?.(context, subject) !== true
 }
 
 function findingToObservations(

@@ -162,7 +162,7 @@ export class ForecastRun {
     this.state = initialState(toDurableSnapshot(this.state), this.state.policy, this.#now())
     this.#round = 0
     this.#deliverInput({ kind: 'started', breadcrumbs: [] })
-    this.#deliverInput({ kind: 'fed', feeds })
+    this.#deliverInput({ kind: 'fed', feeds: { ...feeds, peers: this.site.peers(this.#now(), this.nowMs) } })
   }
 
   #deliverInput(input: Input): void {

@@ -5,7 +5,7 @@ import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-
 import { getClusterFeeds } from '../../state/initial.ts'
 import type { ClusterPeerStatus, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import type { Instant } from '../../time.ts'
+import { addMs, type Instant } from '../../time.ts'
 import { guestKey } from '../../ups/guests/progress.ts'
 import {
   bootDurationKey,
@@ -44,6 +44,8 @@ export class SiteModel {
    * has no entry while HA is managing its services.
    */
   readonly #haReleasedAtMs = new Map<string, number>()
+  /** When each host last began to boot in the simulation. */
+  readonly #bootedAtMs = new Map<string, number>()
   /** The hosts that were still running when their UPS battery ran out. */
   readonly powerLosses: { readonly host: string; readonly atMs: number }[] = []
   /** The time at which each host finished its first shutdown, whether or not the watchdog was running to see it. */
@@ -205,9 +207,19 @@ export class SiteModel {
       const isUp = (host: string) => this.#hosts.get(host)?.state === 'up'
       const site = this.#sites.get(cluster)
       const quorate = site === undefined ? view.quorate : this.#simulatedCluster(site, at, nowMs).trusted
-      views[cluster] = { ...view, at, quorate, members: view.nodes.filter(isUp), cleanStops: {}, tasks: {} }
+      const members = view.nodes.filter(isUp)
+      views[cluster] = { ...view, at, quorate, members, cleanStops: {}, tasks: {}, boots: this.#boots(view, at, nowMs) }
     }
     return views
+  }
+
+  /** Returns the boot times that the watchdog would know. It forgets them when its own machine reboots. */
+  #boots({ nodes, boots = {} }: ClusterPeerStatus, at: Instant, nowMs: number): ClusterPeerStatus['boots'] {
+    const remembered = Object.entries(boots).filter(([, { readAt }]) => readAt.bootId === at.bootId)
+    const rebooted = [...this.#bootedAtMs]
+      .filter(([host]) => nodes.includes(host) && this.#hosts.get(host)?.state === 'up')
+      .map(([host, bootedAtMs]) => [host, { at: addMs(at, bootedAtMs - nowMs), readAt: at }] as const)
+    return Object.fromEntries([...remembered, ...rebooted])
   }
 
   #simulatedCluster(site: PowerPlanCluster, at: Instant, nowMs: number): PowerPlanCluster {
@@ -264,6 +276,7 @@ export class SiteModel {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost === undefined) return
     simulatedHost.state = 'booting'
+    this.#bootedAtMs.set(host, nowMs)
     simulatedHost.nextTransitionAtMs =
       nowMs + (longestRecentDurationMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
   }

@@ -1,6 +1,6 @@
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
-import { toProblemAlert } from '../../../core/problems/alerts.ts'
+import { indexFlappingAlerts, toProblemAlert } from '../../../core/problems/alerts.ts'
 import {
   nextProblemMessage,
   type ProblemMessage,
@@ -22,17 +22,25 @@ export type SentProblemMessage = ProblemSendOptions & { readonly key: number }
 
 const MAX_TIMELINE_ENTRIES = 20
 
+/**
+ * A flapping alert keeps firing long after its condition has cleared. If it is only a consequence, it counts as resolved
+ * from that moment, so that it does not hold up the end of the problem.
+ */
 export function loadProblemMembers(
   { rows, setup }: AlertTransaction,
   { members }: ProblemRecord,
 ): readonly LoadedProblemMember[] {
   const incidents = new Map(rows.incidents(members.map(({ id }) => id)).map((incident) => [incident.id, incident]))
   const site = setup.site?.()
+  const flapping = site && indexFlappingAlerts(site.state)
   return members.flatMap(({ id, role, left }) => {
     const incident = incidents.get(id)
-    return incident === undefined
-      ? []
-      : [{ incident, alert: toProblemAlert(incident, site), role, hasLeftProblem: left === true }]
+    if (incident === undefined) return []
+    const isFiringEffect = role === 'effect' && incident.status === 'firing'
+    const { overSince, raised } = (isFiringEffect && flapping?.get(incident.fingerprint)) || {}
+    const ending =
+      overSince && ({ status: 'resolved', endsMs: overSince.wallMs, description: raised?.sentence ?? '' } as const)
+    return [{ incident, alert: { ...toProblemAlert(incident, site), ...ending }, role, hasLeftProblem: left === true }]
   })
 }
 

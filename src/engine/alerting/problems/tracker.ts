@@ -1,5 +1,5 @@
 import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
-import { findLingeringAlerts } from '../../../core/problems/alerts.ts'
+import { findLingeringAlerts, indexFlappingAlerts } from '../../../core/problems/alerts.ts'
 import { listGuestFates } from '../../../core/problems/guests.ts'
 import { isUrgentRole } from '../../../core/problems/list.ts'
 import type { ProblemRecord } from '../../../core/problems/record.ts'
@@ -52,6 +52,7 @@ export class ProblemTracker {
   inspect(tx: AlertTransaction): false {
     const isDue = Math.abs(tx.nowMs - this.#lastCheckMs) >= Math.min(this.maxSleepMs, IDLE_INTERVAL_MS)
     if (tx.setup.site === undefined || !(isDue || (!this.#hasActiveProblems && hasCachedRecords(tx)))) return false
+    detachRelapsedAlerts(tx)
     const activeRecords = listProblemRecords(tx).filter(({ key }) => updateProblem(tx, key))
     pruneRecords(tx)
     tx.afterCommit(() => {
@@ -143,14 +144,38 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   if (firing.some(({ alert }) => lingering.has(alert.fingerprint))) return clearedRecord
   if (isUnsettled && tx.nowMs - goneMs < DEPENDENT_ALERT_GRACE_MS) return clearedRecord
   if (isAwaitingGuests(context, clearedRecord)) return clearedRecord
+  return detachAlerts(tx, { ...clearedRecord, ending: buildResolutionSummary(context, clearedRecord, members) }, firing)
+}
+
+/**
+ * Reports the flapping alerts that were cooling down when their problem ended, and whose condition has returned. They
+ * have never stopped firing, so nothing else would take back the all-clear.
+ */
+function detachRelapsedAlerts(tx: AlertTransaction): void {
+  const site = tx.setup.site?.()
+  const flapping = site && indexFlappingAlerts(site.state)
+  if (flapping === undefined || flapping.size === 0) return
+  for (const record of listProblemRecords(tx).filter((each) => !isProblemOpen(each))) {
+    const relapsed = loadProblemMembers(tx, record).filter(
+      ({ alert, role, hasLeftProblem }) =>
+        role === 'effect' && !hasLeftProblem && alert.status === 'firing' && flapping.has(alert.fingerprint),
+    )
+    if (relapsed.length > 0) detachAlerts(tx, record, relapsed)
+  }
+}
+
+function detachAlerts(
+  tx: AlertTransaction,
+  ended: ProblemRecord,
+  firing: readonly LoadedProblemMember[],
+): ProblemRecord {
   const isStillFiring = (id: number) => firing.some(({ incident }) => incident.id === id)
-  const ended = saveRecord(tx, {
-    ...clearedRecord,
-    ending: buildResolutionSummary(context, clearedRecord, members),
-    members: record.members.map((member) => (isStillFiring(member.id) ? { ...member, left: true } : member)),
-  })
-  for (const member of firing) detachAlertFromProblem(tx, member, ended)
-  return ended
+  const members = ended.members.map((member) =>
+    isStillFiring(member.id) ? { ...member, left: true as const } : member,
+  )
+  const record = saveRecord(tx, { ...ended, members })
+  for (const member of firing) detachAlertFromProblem(tx, member, record)
+  return record
 }
 
 /**
