@@ -113,6 +113,8 @@ export interface AlertRows {
    * number of requeued deliveries.
    */
   requeueInFlightDeliveries(nowMs: number): number
+  /** Returns the channel's queued deliveries, oldest first, also those that are not due yet. */
+  listQueuedDeliveries(channel: string, limit: number): readonly Delivery[]
   /** Returns the channel's queued deliveries for the given incidents, except the delivery with the ID `excludedId`. */
   listQueuedIncidentDeliveries(
     channel: string,

@@ -3,6 +3,7 @@ import type { AlertingConfiguration } from '../../config/alerting.ts'
 import { toAlertPolicy } from '../../config/alerting.ts'
 import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { evaluateHealth, type HealthResult } from '../../core/alerts/heartbeats/health-checks.ts'
+import { countNetworkFaults } from '../../core/queries/network-faults.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
 import type { AlertingObservation, AlertPathDeps, DrillSettings, LogLevel } from '../../engine/alerting/deps.ts'
@@ -92,6 +93,7 @@ export class AlertService {
       clock,
       senders: senders.heartbeats,
       checkHealth: () => this.checkHealth(),
+      countNetworkFaults: () => countNetworkFaults(deps.state()),
       name: getSenderName(configuration),
       onFailureChange: (name, failure) => {
         if (failure === undefined) log('info', `Heartbeat ${name} is working again.`)

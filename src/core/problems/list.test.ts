@@ -8,7 +8,8 @@ import type { RebootVerdict } from '../reboots/types.ts'
 import type { PowerRequest } from '../state/features/power.ts'
 import { getHostRecord } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import { listProblems } from './list.ts'
+import { toProblemAlert } from './alerts.ts'
+import { listProblems, toProblem } from './list.ts'
 import { buildResolutionSummary } from './resolution.ts'
 
 let lastId = 0
@@ -186,3 +187,18 @@ test('a host that started early and then hung is not called starting', () => {
   }
   expect([title(), title(ago(MINUTE))]).toEqual(['pve2 is starting', 'pve2 started, but has stopped responding'])
 })
+
+test.each(['UpsForcedShutdown', 'PowerNodeNotOff', 'PowerFailureTrouble'])(
+  'the notice %s is outdated by the return of mains power, unless it came later',
+  (name) => {
+    const cause = {
+      ...({ id: 'power', kind: 'power', planned: true, severity: 'info', title: 'Mains power is back' } as const),
+      ...{ sinceMs: NOON.wallMs - 300_000, improvedMs: NOON.wallMs - 60_000 },
+    }
+    const titleAfter = (agoMs: number) => {
+      const alert = toProblemAlert(firing(name, {}, { status: 'notice', startsMs: NOON.wallMs - agoMs }), undefined)
+      return toProblem(cause, [{ alert, role: 'worse' }], NOON.wallMs).title
+    }
+    expect([titleAfter(120_000), titleAfter(30_000)]).toEqual(['Mains power is back', name])
+  },
+)

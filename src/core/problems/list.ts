@@ -48,16 +48,15 @@ export function isUrgentRole({ role }: Pick<ProblemMember, 'role'>): boolean {
 
 /**
  * One-time alerts (status `notice`), such as a failed shutdown step, never resolve. They stop being treated as urgent
- * after this time.
+ * after this time, or when their problem takes a turn for the better.
  */
 const NOTICE_TTL_MS = 10 * 60_000
 
 /** Reports whether an alert in a problem requires an immediate notification and is still current. */
 export function isCurrentlyUrgent(member: ProblemMember, cause: Cause, nowMs: number): boolean {
-  const { name, status, startsMs } = member.alert
-  // The notice of a forced shutdown is outdated as soon as mains power is back.
-  if (name === 'UpsForcedShutdown' && cause.planned) return false
-  return isUrgentRole(member) && (status === 'firing' || (status === 'notice' && nowMs - startsMs < NOTICE_TTL_MS))
+  const { status, startsMs } = member.alert
+  const isFresh = nowMs - startsMs < NOTICE_TTL_MS && startsMs >= (cause.improvedMs ?? 0)
+  return isUrgentRole(member) && (status === 'firing' || (status === 'notice' && isFresh))
 }
 
 /**

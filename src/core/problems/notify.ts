@@ -163,7 +163,7 @@ function isMainsNewsDue(context: NotificationContext, { news }: ChannelRecord): 
     const lastNews = news.findLast((key) => key.startsWith('mains-back-') || key.startsWith('failure-'))
     return context.members.length > 0 && lastNews?.startsWith('mains-back-') === true
   }
-  const hasLasted = failures === 0 || nowMs - (cause.mainsBackMs ?? 0) >= MAINS_BACK_DELAY_MS
+  const hasLasted = failures === 0 || nowMs - (cause.improvedMs ?? 0) >= MAINS_BACK_DELAY_MS
   return hasLasted && listMainsBackKeys(context).some((key) => !news.includes(key))
 }
 
@@ -222,17 +222,19 @@ function buildProblemText(context: NotificationContext): ProblemText {
     due: undefined,
     action: undefined,
     effects: [],
+    improvedMs: record.goneMs,
     ...(isFailedHost(record.cause) && {
       title: `${formatNameList(record.cause.hosts ?? [])} had stopped responding`,
       detail: '',
     }),
   }
-  const problem = toProblem({ ...record.cause, ...(record.goneMs === undefined ? {} : settlingFields) }, members, nowMs)
+  const cause = { ...record.cause, ...(record.goneMs === undefined ? {} : settlingFields) }
+  const problem = toProblem(cause, members, nowMs)
   const { detail, doing, due, action, planned, acknowledgedBy } = problem
   const isHidden = isCauseHidden(context)
   const urgent = members.filter(
     (member) =>
-      isCurrentlyUrgent(member, record.cause, nowMs) ||
+      isCurrentlyUrgent(member, cause, nowMs) ||
       (isHidden && member.role !== 'expected' && member.alert.status === 'firing'),
   )
   const latest = urgent.findLast(isUrgentRole)?.alert

@@ -60,7 +60,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       planned: true,
       severity: 'info',
       title: isPresumed ? 'Mains power is assumed to be back' : 'Mains power is back',
-      mainsBackMs: outage.mainsBackAt.wallMs,
+      improvedMs: outage.mainsBackAt.wallMs,
       ...describeRestartProgress(site, outage),
     }
   }

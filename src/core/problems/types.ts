@@ -140,8 +140,8 @@ export type Cause = ProblemBase & {
   readonly effects?: readonly CauseEffect[]
   /** The names of the escalations that have occurred so far. Each one triggers a single notification. */
   readonly milestones?: readonly string[]
-  /** For a power failure, the time since which mains power has been back. */
-  readonly mainsBackMs?: number
+  /** When the problem last took a turn for the better, such as the return of mains power. Earlier notices are outdated. */
+  readonly improvedMs?: number
 }
 
 /**

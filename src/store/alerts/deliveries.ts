@@ -144,6 +144,7 @@ type QueueAccessors = Pick<
   | 'findNextDueDelivery'
   | 'nextDeliveryAtMs'
   | 'requeueInFlightDeliveries'
+  | 'listQueuedDeliveries'
   | 'listQueuedIncidentDeliveries'
   | 'removeDeliveryEvents'
   | 'listExpiredDeliveries'
@@ -170,6 +171,14 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
     nextDeliveryAtMs: (channel) => nextDeliveryMs(sql, channel),
     requeueInFlightDeliveries: (nowMs) =>
       sql.run(`update delivery set state = 'queued', due_ms = ?, waiting = 0 where state = 'sending'`, nowMs),
+    listQueuedDeliveries: (channel, limit) =>
+      sql
+        .rows(
+          `select * from delivery where channel = ? and state = 'queued' order by id limit ?`,
+          channel,
+          clampPageSize(limit),
+        )
+        .map(decodeDelivery),
     listQueuedIncidentDeliveries: (channel, incidents, excludedId, limit) =>
       sql
         .rows(

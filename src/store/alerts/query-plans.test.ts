@@ -56,6 +56,7 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   findNextDueDelivery: (rows) => rows.findNextDueDelivery('discord', 1),
   nextDeliveryAtMs: (rows) => rows.nextDeliveryAtMs('discord'),
   requeueInFlightDeliveries: (rows) => rows.requeueInFlightDeliveries(1),
+  listQueuedDeliveries: (rows) => rows.listQueuedDeliveries('discord', 10),
   listQueuedIncidentDeliveries: (rows) => rows.listQueuedIncidentDeliveries('discord', [1], 2, 10),
   removeDeliveryEvents: (rows) => rows.removeDeliveryEvents(1, [1], 2),
   listExpiredDeliveries: (rows) => rows.listExpiredDeliveries(1, 10),

@@ -44,6 +44,25 @@ test('messages go out as soon as the router is back, and none says that the inte
   expect(posts().filter(({ text }) => text.includes('internet connection is down'))).toEqual([])
 })
 
+test('what has ended while the router was down is told in one account, and the end of the outage in another', async () => {
+  const { site, wait, posts, audience } = await begin({ outlets: 'none' })
+  const before = audience.on('discord', 'post').length
+  site.act({ kind: 'gateway-down' })
+  for (const host of ['pve2', 'pve3']) {
+    site.act({ kind: 'hold-power-button', host })
+    await wait(4)
+    site.act({ kind: 'press-power-button', host })
+    await wait(8)
+  }
+  site.act({ kind: 'gateway-up' })
+  await wait(5)
+  expect(posts().map(({ text }) => text)).toEqual([
+    expect.stringMatching(/pve3 is back.*pve2 is back/s),
+    expect.stringMatching(/^✅ RESOLVED.*uplink is working again.*Names are being resolved again/s),
+  ])
+  expect(audience.on('discord', 'post').length - before).toBe(2)
+}, 120_000)
+
 test('a backup that fails on a running node is not hidden under the death of the guest’s former node', async () => {
   const { site, wait, posts } = await begin({ ha: 'yes', storage: 'nas', outlets: 'none' })
   const postgres = site.cluster.guests.find(({ name }) => name === 'postgres')
@@ -91,7 +110,12 @@ test('a flapping consequence does not hold up the end of its problem, and is pos
   const count = posts().length
   site.act({ kind: 'hold-power-button', host: 'pve2' })
   await wait(4)
-  expect(posts().slice(count).map(({ text }) => text).join()).toMatch(/will lose quorum/)
+  expect(
+    posts()
+      .slice(count)
+      .map(({ text }) => text)
+      .join(),
+  ).toMatch(/will lose quorum/)
 }, 120_000)
 
 test.each([

@@ -233,6 +233,8 @@ function recordDelivered(
   rows.updateDelivery(withoutProgress(delivery))
   const isFinal = isFinalMessage(outgoing, setup.getEditSupport(channel))
   if (outgoing.problem !== undefined) recordProblemSent(tx, channel, outgoing.problem, outcome.ref)
+  else if (outgoing.endedProblems !== undefined)
+    for (const problem of outgoing.endedProblems) recordProblemSent(tx, channel, problem)
   else storeMessageRef(tx, channel, outgoing, isFinal ? undefined : (outcome.ref ?? outgoing.edit))
   const note = outcome.note === undefined ? '.' : `, but only partially: ${outcome.note}`
   addTimelineEntries(tx, outgoing.incidents, [

@@ -19,8 +19,7 @@ import {
 import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/outcome.ts'
 import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import { parseJson } from '../../../core/json.ts'
-import { toProblemAlert } from '../../../core/problems/alerts.ts'
-import { splitTitle, stripTitlePrefix, wrapCommandsInBackticks } from '../../../core/problems/format.ts'
+import { wrapCommandsInBackticks } from '../../../core/problems/format.ts'
 import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/notify.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
 import type { Message } from '../../../ports/notifier.ts'
@@ -34,6 +33,7 @@ import {
 import { findProblemByGroup, saveChannelRecord } from '../problems/records.ts'
 import { advanceProblem } from '../problems/tracker.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
+import { type CatchUp, describeOwnAlert, findCatchUp, isAwaitingConnectionAlerts } from './catch-up.ts'
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
@@ -55,6 +55,8 @@ export type OutgoingMessage = {
   readonly update?: boolean
   /** Set if the message describes a problem (a group of alerts with a common cause) rather than individual alerts. */
   readonly problem?: SentProblemMessage
+  /** The ended problems that the message reports, if it is an account of several things. */
+  readonly endedProblems?: readonly SentProblemMessage[]
 }
 
 export type PreparedDelivery =
@@ -73,6 +75,7 @@ const TRY_AGAIN: PreparedDelivery = { kind: 'again' }
 const MAX_MERGED_DELIVERIES = 50
 const MAX_TIMELINE_ENTRIES = 20
 const POSTPONE_MS = 1_000
+const CONNECTION_RECHECK_MS = 10_000
 
 /** Picks the next delivery of a channel, marks it as being sent, and composes its message. */
 export function prepareDelivery(
@@ -91,6 +94,9 @@ export function prepareDelivery(
   const relayKeys = listRelayQueryKeys(tx, delivery, otherPaths)
   if (relayKeys.length > 0) return { kind: 'ask', eventKeys: relayKeys }
   if (dropAlreadySentEvents(tx, delivery, otherPaths)) return TRY_AGAIN
+  if (isAwaitingConnectionAlerts(tx, delivery)) return postponeDelivery(tx, delivery, nowMs + CONNECTION_RECHECK_MS)
+  const catchUp = findCatchUp(tx, delivery)
+  if (catchUp !== undefined) return prepareCatchUp(tx, delivery, catchUp)
   const events = rows.listDeliveryEvents(delivery.id)
   const problem = findProblemForDelivery(tx, delivery)
   if (problem !== undefined) return prepareProblemMessage(tx, delivery, events, advanceProblem(tx, problem))
@@ -98,7 +104,7 @@ export function prepareDelivery(
     .listQueuedIncidentDeliveries(channel, listIncidentIds(events), delivery.id, MAX_MERGED_DELIVERIES)
     .filter((other) => !isPartialRetry(other))
   const blockingDelivery = otherDeliveries.find(({ progress }) => progress !== undefined)
-  if (blockingDelivery !== undefined) return postponeDelivery(tx, delivery, blockingDelivery)
+  if (blockingDelivery !== undefined) return postponeDelivery(tx, delivery, blockingDelivery.dueMs)
   const isUpdateOnly = hasOnlyUpdateEvents(events)
   // Drop a delivery that would only edit an existing message, because another queued message will show the same
   // changes.
@@ -171,6 +177,36 @@ function prepareProblemMessage(
   })
 }
 
+/** The other deliveries of an ended problem need no merging, because they find that the channel is up to date. */
+function prepareCatchUp(tx: AlertTransaction, delivery: Delivery, { lead, lines, stories }: CatchUp): PreparedDelivery {
+  const { rows, nowMs } = tx
+  const merged = stories.flatMap(({ problem, incident, events }) => {
+    if (problem !== undefined) return []
+    const others = rows.listQueuedIncidentDeliveries(
+      delivery.channel,
+      [incident.id],
+      delivery.id,
+      MAX_MERGED_DELIVERIES,
+    )
+    const allEvents = [...events, ...others.flatMap(({ id }) => rows.listDeliveryEvents(id))]
+    return [
+      ...others.map(({ id }) => ({ delivery: id, incidents: [incident.id] })),
+      ...queueResolutionsForMerge(tx, delivery, allEvents, [{ incident }]),
+    ]
+  })
+  const content = {
+    ...{ ...lead, nowMs, isReminder: false, thread: buildThreadId(lead.incident) },
+    lines: lines.map(wrapCommandsInBackticks),
+    late: describeDeliveryDelay(lead.delivery, nowMs),
+  }
+  return markSending(tx, delivery, {
+    message: composeProblemMessage(delivery, lead.incident, content, tx.setup.senderInfo),
+    incidents: listIncidentIds(stories.flatMap(({ events }) => events)),
+    merged,
+    endedProblems: stories.flatMap(({ problem }) => problem ?? []),
+  })
+}
+
 function prepareMessage(
   tx: AlertTransaction,
   delivery: Delivery,
@@ -221,19 +257,14 @@ function prepareMessage(
  * Formats a single built-in alert in the style of a problem (a group of alerts with a common cause). Alerts from other
  * sources are returned unchanged.
  */
-function formatStandaloneAlert({ setup, nowMs }: AlertTransaction, entry: NotifiedIncident): NotifiedIncident {
+function formatStandaloneAlert(tx: AlertTransaction, entry: NotifiedIncident): NotifiedIncident {
   const { incident } = entry
   if (incident.source !== 'own') return entry
-  const { summary, description } = toProblemAlert(incident, setup.site?.())
-  // The title of an ending says how the alert ended, because its summary is no longer true.
-  const ending = incident.status === 'resolved' ? splitTitle(description) : undefined
-  const title = ending?.title ?? summary
-  const lines =
-    title === summary ? [stripTitlePrefix(description, summary)] : [...(ending?.lines ?? []), `Earlier: ${summary}.`]
+  const { title, description, lines } = describeOwnAlert(tx, incident)
   return {
     ...entry,
     incident: { ...incident, annotations: { ...incident.annotations, summary: title, description } },
-    problem: { lines: lines.map(wrapCommandsInBackticks), asOfMs: nowMs },
+    problem: { lines: lines.map(wrapCommandsInBackticks), asOfMs: tx.nowMs },
   }
 }
 
@@ -246,7 +277,7 @@ function queueResolutionsForMerge(
   { rows, nowMs }: AlertTransaction,
   delivery: Delivery,
   events: readonly AlertEvent[],
-  notified: readonly NotifiedIncident[],
+  notified: readonly Pick<NotifiedIncident, 'incident'>[],
 ): readonly MergedDelivery[] {
   const resolutionEvents = notified
     .filter(({ incident }) => incident.status === 'resolved')
@@ -318,9 +349,9 @@ function markSending(tx: AlertTransaction, delivery: Delivery, outgoing: Outgoin
   return { kind: 'send', delivery: next, outgoing }
 }
 
-/** Postpones a delivery until a partly sent message about the same incidents is complete. */
-function postponeDelivery(tx: AlertTransaction, delivery: Delivery, blockingDelivery: Delivery): PreparedDelivery {
-  tx.rows.updateDelivery({ ...delivery, dueMs: Math.max(blockingDelivery.dueMs, tx.nowMs) + POSTPONE_MS })
+/** Postpones a delivery, for example until a partly sent message about the same incidents is complete. */
+function postponeDelivery(tx: AlertTransaction, delivery: Delivery, untilMs: number): PreparedDelivery {
+  tx.rows.updateDelivery({ ...delivery, dueMs: Math.max(untilMs, tx.nowMs) + POSTPONE_MS })
   return TRY_AGAIN
 }
 

@@ -27,11 +27,12 @@ function setUp(proof: HealthResult, intervalMs = MINUTE, maxPerMinute = DEFAULT_
   const clock = new ManualClock()
   const sender = new FakeSender('outside', clock)
   const failing: [string, HeartbeatFailure | undefined][] = []
-  const health = { proof }
+  const health = { proof, networkFaults: 0 }
   const out = new HeartbeatScheduler({
     clock,
     senders: [{ sender, intervalMs, maxPerMinute }],
     checkHealth: () => health.proof,
+    countNetworkFaults: () => health.networkFaults,
     name: 'pve-watch',
     onFailureChange: (name, failure) => failing.push([name, failure]),
   })
@@ -378,4 +379,21 @@ test('heartbeats are always sequential, at most five per minute, and end with th
     ),
     { numRuns: 40 },
   )
+})
+
+test.each([
+  ['got no response is sent again', DOWN, 1],
+  ['was refused is not sent again', { ok: false, code: 'rate-limited', sentence: 'HTTP 429' } as const, 0],
+])('a heartbeat that %s as soon as the network is back', async (_, outcome, retries) => {
+  const { clock, sender, health, out, beats } = setUp(HEALTHY, 10 * MINUTE)
+  await clock.advance(MINUTE)
+  sender.respond = async () => outcome
+  health.networkFaults = 1
+  await clock.advance(11 * MINUTE)
+  const before = beats().length
+  sender.respond = async () => ({ ok: true })
+  health.networkFaults = 0
+  await clock.advance(CHECK_INTERVAL_MS)
+  expect(beats().length - before).toBe(retries)
+  await out.close()
 })

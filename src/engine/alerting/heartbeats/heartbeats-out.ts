@@ -4,6 +4,7 @@ import type { OutgoingHeartbeatStatus } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
 import { WakeTimer } from '../../wake-timer.ts'
+import { UNREACHABLE_CODES } from '../proof/channel-health.ts'
 
 export type OutgoingHeartbeat = {
   readonly sender: HeartbeatSender
@@ -19,6 +20,8 @@ type HeartbeatSchedulerDeps = {
   readonly senders: readonly OutgoingHeartbeat[]
   /** Returns the current health of the watchdog. This function must be fast, because it is called every few seconds. */
   readonly checkHealth: () => HealthResult
+  /** Counts the signs of a broken network. When the number falls, a heartbeat that got no response is sent again. */
+  readonly countNetworkFaults?: () => number
   /** The name of this watchdog, which is reported as the sender. */
   readonly name: string
   /**
@@ -136,6 +139,7 @@ class HeartbeatLoop {
   #lastAttempt: { readonly wallMs: number; readonly outcome: HeartbeatOutcome } | undefined
   #reportedFailureCode: string | undefined
   #graceEndsAtMs = 0
+  #networkFaults = 0
 
   /** `previous` is the loop that the new loop replaces after a configuration reload. */
   constructor(deps: HeartbeatSchedulerDeps, heartbeat: OutgoingHeartbeat, previous: HeartbeatLoop | undefined) {
@@ -176,11 +180,20 @@ class HeartbeatLoop {
       await this.#call('start', this.#deps.checkHealth())
     while (!this.#closing.signal.aborted) {
       this.#sleepAbort = new AbortController()
+      this.#retryIfNetworkIsBack()
       const health = this.#deps.checkHealth()
       const waitMs = this.#waitMs(health)
       if (waitMs <= 0) await this.#sendHeartbeat(health)
       else await this.#sleep(Math.min(waitMs, CHECK_INTERVAL_MS))
     }
+  }
+
+  #retryIfNetworkIsBack(): void {
+    const outcome = this.#lastAttempt?.outcome
+    const isUnreachable = outcome?.ok === false && UNREACHABLE_CODES.includes(outcome.code)
+    const faults = isUnreachable ? (this.#deps.countNetworkFaults?.() ?? 0) : 0
+    if (isUnreachable && faults < this.#networkFaults) this.#dueMs = this.#deps.clock.now().monoMs
+    this.#networkFaults = faults
   }
 
   async #sleep(ms: number): Promise<void> {

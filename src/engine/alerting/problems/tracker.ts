@@ -130,7 +130,8 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
     (firing.length === 0 || context.state.liveHosts[currentCause.host ?? '']?.verdict === 'up')
   if (currentCause !== undefined && !isNowInMaintenance) {
     const failures = record.cause.planned && !currentCause.planned ? (record.failures ?? 0) + 1 : record.failures
-    const cause = { ...currentCause, sinceMs: Math.min(currentCause.sinceMs, record.cause.sinceMs) }
+    const improvedMs = currentCause.improvedMs ?? record.cause.improvedMs
+    const cause = { ...currentCause, improvedMs, sinceMs: Math.min(currentCause.sinceMs, record.cause.sinceMs) }
     const guests = [...new Set([...record.guests, ...listGuestFates(context, cause).map(({ key }) => key)])]
     const next = { ...record, goneMs: undefined, failures, cause, guests }
     const isSame = record.goneMs === undefined && guests.length === record.guests.length

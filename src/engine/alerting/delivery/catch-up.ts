@@ -1,0 +1,138 @@
+import type { AlertRecord } from '../../../core/alert-catalog/built-in-types.ts'
+import { severityRank } from '../../../core/alert-catalog/severity.ts'
+import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
+import type { ProblemContent } from '../../../core/alerts/delivery/compose.ts'
+import { hasOnlyUpdateEvents, listIncidentIds } from '../../../core/alerts/delivery/events.ts'
+import { toProblemAlert } from '../../../core/problems/alerts.ts'
+import { formatUtcTime } from '../../../core/problems/dry-run.ts'
+import { splitTitle, stripTitlePrefix } from '../../../core/problems/format.ts'
+import type { ProblemRecord } from '../../../core/problems/record.ts'
+import { listAlertRecords } from '../../../core/state/rows.ts'
+import { buildNextProblemMessage, loadProblemMembers, type SentProblemMessage } from '../problems/messages.ts'
+import { findProblemByGroup } from '../problems/records.ts'
+import type { AlertTransaction } from '../transaction-runner.ts'
+
+// After a channel could not be reached, its queue holds messages about things that are already over. This file combines
+// them into one account. Whatever still goes on keeps its own message, which can be updated and acknowledged.
+
+/** Something that has ended, and whose message is still queued. */
+type Story = Pick<ProblemContent, 'title' | 'lines' | 'status' | 'severity' | 'planned' | 'startsMs' | 'endsMs'> & {
+  readonly delivery: Delivery
+  readonly events: readonly AlertEvent[]
+  readonly incident: Incident
+  /** Set if the story is a problem and not a single alert. */
+  readonly problem?: SentProblemMessage
+}
+
+/** `lead` is the most important of `stories`, and gives the account its title. */
+export type CatchUp = { readonly lead: Story; readonly lines: readonly string[]; readonly stories: readonly Story[] }
+
+const CONNECTION_ALERTS: readonly string[] = [
+  'WatchdogSelfIsolated',
+  'WatchdogDnsFailing',
+  'WatchdogUplinkDown',
+  'WatchdogChannelFailing',
+]
+/** Messages are combined only if one of them has waited this long. */
+const MIN_WAIT_MS = 60_000
+const MAX_DELIVERIES = 50
+/** Pushover takes 1,024 characters. What does not fit goes into the next account. */
+const MAX_CHARACTERS = 900
+const CHARACTERS_PER_TIME = 30
+
+/** Returns the account that includes `delivery`, or undefined if that should be sent by itself. */
+export function findCatchUp(tx: AlertTransaction, delivery: Delivery): CatchUp | undefined {
+  const { setup } = tx
+  const stories = setup.site !== undefined && setup.isHumanFacing(delivery.channel) ? listStories(tx, delivery) : []
+  const backlog = stories.length === 0 ? [] : listBacklog(tx, delivery.channel)
+  if (backlog.length === 0) return undefined
+  for (const story of backlog.flatMap((other) => listStories(tx, other))) {
+    const isNew = !stories.some(({ incident }) => incident.id === story.incident.id)
+    if (isNew && countCharacters([...stories, story]) <= MAX_CHARACTERS) stories.push(story)
+  }
+  const [lead, ...others] = stories.toSorted((a, b) => rank(b) - rank(a) || a.startsMs - b.startsMs)
+  if (lead === undefined || others.length === 0) return undefined
+  const formatTime = setup.site?.().formatTime ?? formatUtcTime
+  const otherLines = others
+    .toSorted((a, b) => a.startsMs - b.startsMs)
+    .flatMap(({ title, lines, startsMs, endsMs = startsMs }) => [`${title} (${formatTime(endsMs)}).`, ...lines])
+  return { lead, stories, lines: [...lead.lines, 'Also while messages were delayed:', ...otherLines].filter(Boolean) }
+}
+
+/**
+ * Reports whether a delayed message about the watchdog's connection should wait a moment longer. When the connection
+ * returns, its alerts end one after another, and each would otherwise be posted although it is no longer true.
+ */
+export function isAwaitingConnectionAlerts(tx: AlertTransaction, { id, channel }: Delivery): boolean {
+  const site = tx.setup.isHumanFacing(channel) ? tx.setup.site?.() : undefined
+  const isEnding = ({ name, state, overSince, flapping }: AlertRecord) =>
+    CONNECTION_ALERTS.includes(name) && state === 'firing' && overSince !== undefined && flapping !== true
+  if (site === undefined || !listAlertRecords(site.state.alerts).some(isEnding)) return false
+  const incidents = tx.rows.incidents(listIncidentIds(tx.rows.listDeliveryEvents(id)))
+  const isAboutConnection = ({ source, labels }: Incident) =>
+    source === 'own' && CONNECTION_ALERTS.includes(labels.alertname ?? '')
+  return incidents.every(isAboutConnection) && listBacklog(tx, channel).length > 0
+}
+
+/** Returns a channel's queued deliveries, if they have been held up. */
+function listBacklog({ rows, nowMs }: AlertTransaction, channel: string): readonly Delivery[] {
+  const queued = rows.listQueuedDeliveries(channel, MAX_DELIVERIES)
+  return queued.some(({ createdMs }) => nowMs - createdMs >= MIN_WAIT_MS) ? queued : []
+}
+
+/** Notices of trouble come first, then failures that have ended, and then the rest. */
+function rank({ status, severity, problem, planned }: Story): number {
+  return (status === 'notice' ? severityRank(severity) : 0) + (problem !== undefined && !planned ? 0.5 : 0)
+}
+
+function countCharacters(stories: readonly Story[]): number {
+  return stories.reduce((sum, { title, lines }) => sum + [title, ...lines].join('\n').length + CHARACTERS_PER_TIME, 0)
+}
+
+/** Returns the stories of a delivery, or none if anything in it still goes on. */
+function listStories(tx: AlertTransaction, delivery: Delivery): Story[] {
+  const events = tx.rows.listDeliveryEvents(delivery.id)
+  if (delivery.digest || delivery.progress !== undefined || hasOnlyUpdateEvents(events)) return []
+  const record = findProblemByGroup(tx, tx.rows.notification(delivery.notification)?.group)
+  return record === undefined
+    ? listAlertStories(tx, delivery, events)
+    : listProblemStories(tx, delivery, events, record)
+}
+
+function listProblemStories(
+  tx: AlertTransaction,
+  delivery: Delivery,
+  events: readonly AlertEvent[],
+  record: ProblemRecord,
+): Story[] {
+  if (record.ending === undefined) return []
+  const members = loadProblemMembers(tx, record)
+  const { text, sendOptions } = buildNextProblemMessage(tx, record, members, delivery.channel, events) ?? {}
+  const incident = members[0]?.incident
+  if (!text || !incident || sendOptions?.how !== 'post' || sendOptions.ref !== undefined) return []
+  const times = { startsMs: record.cause.sinceMs, endsMs: record.ending.atMs }
+  return [{ ...text, ...times, delivery, events, incident, problem: { ...sendOptions, key: record.key } }]
+}
+
+/** An alert whose message has already been posted is not a story, because that message is edited. */
+function listAlertStories(tx: AlertTransaction, delivery: Delivery, allEvents: readonly AlertEvent[]): Story[] {
+  const incidents = tx.rows.incidents(listIncidentIds(allEvents))
+  const isStory = ({ id, source, status }: Incident) =>
+    source === 'own' && status !== 'firing' && tx.rows.findPostedMessage(delivery.channel, id) === undefined
+  if (!incidents.every(isStory)) return []
+  return incidents.map((incident) => {
+    const events = allEvents.filter((event) => event.incident === incident.id)
+    return { ...incident, ...describeOwnAlert(tx, incident), planned: false, delivery, events, incident }
+  })
+}
+
+/** Words one of the watchdog's own alerts in the style of a problem. */
+export function describeOwnAlert({ setup }: AlertTransaction, incident: Incident) {
+  const { summary, description } = toProblemAlert(incident, setup.site?.())
+  // The title of an ending says how the alert ended, because its summary is no longer true.
+  const ending = incident.status === 'resolved' ? splitTitle(description) : undefined
+  const title = ending?.title ?? summary
+  const lines =
+    title === summary ? [stripTitlePrefix(description, summary)] : [...(ending?.lines ?? []), `Earlier: ${summary}.`]
+  return { title, description, lines }
+}
