@@ -1,5 +1,6 @@
 import { NutConnection } from '../../clients/nut/connection.ts'
 import type { NutOutcome } from '../../clients/nut/protocol.ts'
+import { parseBattery } from '../../clients/nut/reading.ts'
 import type { NutUpsSettings } from '../../clients/nut/settings.ts'
 
 const TIMEOUT_MS = 5_000
@@ -9,6 +10,9 @@ export type DiscoveredUps = {
   readonly description: string
   /** The NUT variables of the UPS, such as `battery.charge`. Empty if the UPS driver is not running. */
   readonly variables: Readonly<Record<string, string | undefined>>
+  /** The charge and runtime, if the UPS reports plausible ones. */
+  readonly chargePercent?: number
+  readonly runtimeMs?: number
 }
 
 export type UpsLogin = Pick<NutUpsSettings, 'username' | 'password'>
@@ -32,7 +36,7 @@ export function listUpsUnits(
       const variables = Object.fromEntries(
         variableList.ok ? variableList.value.map(([, , name, value]) => [name, value]) : [],
       )
-      units.push({ upsName, description, variables })
+      units.push({ upsName, description, variables, ...parseBattery(variables) })
     }
     return { ok: true, value: units }
   })

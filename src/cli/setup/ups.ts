@@ -149,12 +149,11 @@ function explainStayingUp(session: SetupSession): readonly string[] {
   ]
 }
 
-function describeUps({ description, variables }: DiscoveredUps): string {
-  const [charge, runtime] = [variables['battery.charge'], Number(variables['battery.runtime'])]
+function describeUps({ description, variables, chargePercent, runtimeMs = 0 }: DiscoveredUps): string {
   const parts = [
     variables['device.model'] ?? variables['ups.model'] ?? description,
-    charge && `${Math.round(Number(charge))} % charged`,
-    runtime > 0 && `${formatDurationText(runtime * 1000)} of runtime`,
+    chargePercent !== undefined && `${Math.round(chargePercent)} % charged`,
+    runtimeMs > 0 && `${formatDurationText(runtimeMs)} of runtime`,
   ]
   return parts.filter(Boolean).join(', ')
 }

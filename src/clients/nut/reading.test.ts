@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ago } from '../../../test/faces/clock.ts'
-import { buildUpsReading, type NutVariables } from './reading.ts'
+import { buildUpsReading, type NutVariables, parseBattery } from './reading.ts'
 
 const BASE = { ups: 'rack', at: ago(0), connection: 1 }
 const read = (status: string, variables: NutVariables = {}) => buildUpsReading(BASE, status, variables)
@@ -117,4 +117,8 @@ test.each([
 
 test('a power of 0 W under load is replaced by an estimate', () => {
   expect(read('OL', { 'ups.realpower': '0', 'ups.load': '25', 'ups.realpower.nominal': '400' }).watts).toBe(100)
+})
+
+test('an impossible charge is not offered to setup', () => {
+  expect(parseBattery({ 'battery.charge': '255', 'battery.runtime': '600' })).toEqual({ runtimeMs: 600_000 })
 })

@@ -65,9 +65,8 @@ export function buildUpsReading(
     ...base,
     hearing: 'heard',
     status: tokens,
-    chargePercent: atMost(MAX_CHARGE_PERCENT, parseQuantity(variables['battery.charge'], PERCENT_UNITS)),
+    ...parseBattery(variables),
     lowChargePercent: atMost(MAX_LOW_CHARGE_PERCENT, parseQuantity(variables['battery.charge.low'], PERCENT_UNITS)),
-    runtimeMs: parseRuntimeMs(variables['battery.runtime']),
     lowRuntimeMs: atMost(MAX_LOW_RUNTIME_MS, parseRuntimeMs(variables['battery.runtime.low'])),
     loadPercent,
     watts: reportedWatts ?? estimatedWatts,
@@ -160,4 +159,12 @@ function sanitizeUpsText(text: string | undefined): string | undefined {
   const line = (text ?? '').replaceAll(/[\s\p{C}]+/gu, ' ').trim()
   if (line === '') return undefined
   return line.length <= MAX_TEXT_LENGTH ? line : `${line.slice(0, MAX_TEXT_LENGTH - 1)}…`
+}
+
+/** Returns the battery's charge and runtime. An implausible value is left undefined. */
+export function parseBattery(variables: NutVariables): Pick<UpsReading, 'chargePercent' | 'runtimeMs'> {
+  return {
+    chargePercent: atMost(MAX_CHARGE_PERCENT, parseQuantity(variables['battery.charge'], PERCENT_UNITS)),
+    runtimeMs: parseRuntimeMs(variables['battery.runtime']),
+  }
 }

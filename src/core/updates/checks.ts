@@ -1,13 +1,14 @@
 import { listActiveHolds } from '../actions/holds.ts'
 import type { Hold } from '../codes.ts'
 import { shellQuote } from '../escape.ts'
-import { formatList } from '../format.ts'
+import { formatDurationText, formatList } from '../format.ts'
 import { activeUpdateRun } from '../queries/active-update.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { HostFacts, HostProblem } from '../state/features/update-host.ts'
 import type { BlockingAlert, ClusterStateForUpdate } from '../state/features/update-observation.ts'
 import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
-import type { Instant } from '../time.ts'
+import { HOUR_MS, type Instant } from '../time.ts'
 import { findTwoNodePeer, runningGuestsOnNode } from './cluster-state.ts'
 import type { HostContext, InspectedHostContext } from './host-context.ts'
 
@@ -119,6 +120,26 @@ export function cephBlockers({ ceph }: ClusterStateForUpdate): Hold[] {
   return temporaryBlockerIf(healthIssues.length > 0, 'ceph', `Ceph is not healthy: ${formatList(healthIssues)}.`)
 }
 
+/** A UPS that never reports its charge counts as charged once it has been on mains power for this long. */
+const RECHARGE_MS = 8 * HOUR_MS
+
+/** Returns why a UPS cannot be relied on to have the charge that an update needs, if there is a reason. */
+function findChargeDoubt(
+  state: State,
+  { minChargePercent }: UpdatesPolicy,
+  ups: string,
+  now: Instant,
+): string | undefined {
+  const chargePercent = state.liveUps[ups]?.heard?.chargePercent
+  if (minChargePercent === 0 || (chargePercent ?? 0) >= minChargePercent) return undefined
+  if (chargePercent !== undefined) return `UPS ${ups} has less than ${minChargePercent} % charge.`
+  const { tells, restoredAt } = state.upsUnits[ups] ?? {}
+  if (tells?.includes('charge'))
+    return `The charge of UPS ${ups} is unknown. If it stays so, set updates.minCharge to 0.`
+  if (restoredAt === undefined || elapsedSinceMs(state, restoredAt, now) >= RECHARGE_MS) return undefined
+  return `UPS ${ups} does not report its charge, and was on battery less than ${formatDurationText(RECHARGE_MS)} ago.`
+}
+
 /**
  * Returns the conditions that block starting work on a host. They are not rechecked later, because the update itself
  * raises alerts and delays replication.
@@ -130,9 +151,9 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = clusterState
   const staleJobs = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
-  const lowChargeUnits = (state.policy.ups?.units ?? [])
-    .map(({ name }) => name)
-    .filter((name) => (state.liveUps[name]?.heard?.chargePercent ?? 100) < policy.minChargePercent)
+  const chargeDoubts = (state.policy.ups?.units ?? []).flatMap(
+    ({ name }) => findChargeDoubt(state, policy, name, now) ?? [],
+  )
   return [
     ...permanentBlockerIf(missing.length > 0, 'privileges', `The API token lacks ${formatList(missing)}.`),
     ...temporaryBlockerIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
@@ -141,11 +162,7 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
       'replication',
       `Replication is failing or overdue: ${formatList(staleJobs)}.`,
     ),
-    ...temporaryBlockerIf(
-      lowChargeUnits.length > 0,
-      'ups-charge',
-      `UPS ${formatList(lowChargeUnits)} has less than ${policy.minChargePercent} % charge.`,
-    ),
+    ...temporaryBlockerIf(chargeDoubts.length > 0, 'ups-charge', chargeDoubts.join(' ')),
     ...temporaryBlockerIf(isDegraded, 'pair-degraded', 'Not all watchdog instances are healthy.'),
     ...listActiveHolds(state, 'update-take-out', { patching: isPatching }, now, ['work']),
     ...alertBlockers(alerts),

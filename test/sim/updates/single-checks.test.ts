@@ -82,6 +82,10 @@ const inside = (facts: Partial<HostFacts>) => (at: Moment) => {
   return inspection.ok && Object.assign(inspection.facts, facts)
 }
 const supply = (supply: string) => (at: Moment) => Object.assign(at.state.upsUnits.rack!, { supply })
+const withoutCharge = (stored: (at: Moment) => object) => (at: Moment) => {
+  Object.assign(at.state.liveUps.rack!.heard!, { chargePercent: undefined })
+  Object.assign(at.state.upsUnits.rack!, stored(at))
+}
 const switching = (target: string) => (at: Moment) =>
   Object.assign(at.state.operations, { cycle: { ...Object.values(powerCyclingState().operations)[0], target } })
 const NO_MODULE = { code: 'dkms', blocks: 'reboot', sentence: 'A module is missing.' } as const
@@ -110,6 +114,18 @@ test.each<[Decision, string, string, Change]>([
     IN_THE_CLUSTER.map((row): [Decision, string, string, Change] => [decision, ...row]),
   ),
   ['the start of a host', 'the token lacks a privilege', 'privileges', site({ missingPrivileges: ['VM.Migrate'] })],
+  [
+    'the start of a host',
+    'the UPS has stopped reporting its charge',
+    'ups-charge',
+    withoutCharge(() => ({ tells: ['charge'] })),
+  ],
+  [
+    'the start of a host',
+    'a UPS that never reports its charge may be recharging',
+    'ups-charge',
+    withoutCharge(({ now }) => ({ tells: [], restoredAt: now })),
+  ],
   ['the start of a host', 'apt is running', 'packages-busy', inside({ packagesBusy: true })],
   ['the start of a host', 'a service is down', 'services', inside({ servicesDown: ['pve-cluster'] })],
   [
@@ -160,4 +176,12 @@ test('the late result of another action is not taken for the result of the reboo
     undefined,
     'done',
   ])
+})
+
+test('a UPS that never reports its charge holds nothing back after a long time on mains', () => {
+  const moment = changed(
+    'the start of a host',
+    withoutCharge(() => ({ tells: [], restoredAt: undefined })),
+  )
+  expect(replay(moment).code).toBeUndefined()
 })
