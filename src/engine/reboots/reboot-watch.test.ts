@@ -268,10 +268,10 @@ describe('writes to disk', () => {
     return vi.spyOn(bench.journalTails, 'flush')
   }
 
-  it('routine journal lines and replies are written every five minutes', async () => {
+  it('routine journal lines and replies are written every ten minutes', async () => {
     const flush = await startQuietWatch()
     await bench.advance(30 * MINUTE)
-    expect(flush).toHaveBeenCalledTimes(6)
+    expect(flush).toHaveBeenCalledTimes(3)
   })
 
   const LEFT = '  [TOTEM ] A new membership (1.2) was formed. Members left: 2'

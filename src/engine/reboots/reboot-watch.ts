@@ -6,7 +6,7 @@ import { NodeRebootTracker } from './node-reboot-tracker.ts'
 
 const FLUSH_INTERVAL_MS = 10_000
 /** While nothing happens, the nodes' journal lines and last replies are written only this often, to spare SD cards. */
-const IDLE_FLUSH_INTERVAL_MS = 300_000
+const IDLE_FLUSH_INTERVAL_MS = 600_000
 const TICK_INTERVAL_MS = 10_000
 /** How long a user's request waits for the latest reboot to be analyzed. */
 const ANALYSIS_TIMEOUT_MS = 12_000

@@ -13,11 +13,11 @@ export const MAX_IDLE_WRITES_PER_DAY = 500
 const WARM_UP_MS = 75 * MINUTE_MS
 
 /**
- * Runs the daemon beside five healthy, metered nodes, and counts its transactions and written files by what they save.
+ * Runs the daemon beside five healthy, metered nodes and a UPS, and counts its transactions and written files by what they save.
  * The names of the channels have another address every minute, as those of large services have.
  */
 export async function countIdleWrites(hours: number, onHour?: () => void): Promise<ReadonlyMap<string, number>> {
-  const spec = { nodes: '5' } as const
+  const spec = { nodes: '5', upses: 'one' } as const
   const site = new Site(buildLayout(spec), 0)
   const counts = new Map<string, number>()
   const count = (what: string) => counts.set(what, (counts.get(what) ?? 0) + 1)

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { HeartbeatMonitorHarness } from '../../../../test/support/engine/alerting/heartbeats/monitor-harness.ts'
 import { UNKNOWN_PERIOD_TIMEOUT_MS } from '../../../core/alerts/heartbeats/sender-tracking.ts'
 import type { CommitOutcome } from '../../../ports/journal.ts'
@@ -34,6 +34,18 @@ describe('a restart', () => {
     await watch.clock.settle()
     expect(watch.received().at(-1)).toBe('resolved HeartbeatMissing site')
     expect(watch.emittedUpdates[1]?.startsMs).toBe(watch.emittedUpdates[0]?.startsMs)
+    await watch.monitor.close()
+  })
+
+  test('regular heartbeats are written every ten minutes, and their period survives a crash', async () => {
+    const watch = new HeartbeatMonitorHarness({ name: 'site' })
+    await watch.sendHeartbeats('site', 30, MINUTE)
+    const transact = vi.spyOn(watch.recordStore, 'transact')
+    await watch.sendHeartbeats('site', 60, MINUTE)
+    expect(transact.mock.calls.length).toBeLessThanOrEqual(6)
+    watch.restart()
+    await watch.sendHeartbeats('site', 3, MINUTE)
+    expect([watch.received(), watch.monitor.status()]).toMatchObject([[], [{ state: 'well', periodMs: MINUTE }]])
     await watch.monitor.close()
   })
 

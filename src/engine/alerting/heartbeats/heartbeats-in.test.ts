@@ -241,8 +241,8 @@ test('heartbeats are stored periodically rather than individually', async () => 
   const watch = new HeartbeatMonitorHarness({ name: 'site' })
   const before = watch.recordStore.writes
   await watch.sendHeartbeats('site', 600, 1_000)
-  expect(watch.recordStore.writes - before).toBeLessThanOrEqual(61)
-  expect(watch.recordStore.writes - before).toBeGreaterThan(30)
+  expect(watch.recordStore.writes - before).toBeLessThanOrEqual(30)
+  expect(watch.recordStore.writes - before).toBeGreaterThan(0)
   await watch.monitor.close()
 })
 

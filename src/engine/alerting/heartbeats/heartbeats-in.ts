@@ -238,7 +238,7 @@ function parseSenderMatchers({ alertMatchers = [] }: ExpectedSender): readonly M
 }
 
 /** If only the heartbeat timestamp has changed, a sender's record is saved at most once per this interval. */
-const SAVE_INTERVAL_MS = 10_000
+const SAVE_INTERVAL_MS = 600_000
 
 /** Persists the state of the expected heartbeats. A failed write is retried on the next save. */
 class HeartbeatRowStore {
@@ -282,6 +282,7 @@ class HeartbeatRowStore {
     if (savedRow === row) return false
     if (force || savedRow === undefined) return true
     if (savedRow.owed !== row.owed || savedRow.missing !== row.missing || savedRow.ill !== row.ill) return true
+    if (savedRow.intervalsMs.length !== row.intervalsMs.length) return true
     const { last } = row
     if (last === undefined) return savedRow.since.bootId !== row.since.bootId
     return savedRow.last?.bootId !== last.bootId || last.monoMs - savedRow.last.monoMs >= SAVE_INTERVAL_MS
