@@ -4,11 +4,13 @@ import { createIgnoreFilter } from '../../core/alerts/routing/ignoring.ts'
 import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
 import { buildCheckResult } from '../../core/checks/frame/results.ts'
+import { describeForgottenGuests } from '../../core/checks/nodes/unexpected-reboots.ts'
 import { DAY_MS } from '../../core/time.ts'
 import { buildWeeklyReport, REPORTED_EVENT_CODES, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
 import { predictHostFailure } from '../../core/what-if/what-if.ts'
 import { currentClusters, runClusterChecks } from '../../http/views/cluster-models.ts'
 import { loadDryRunRecord } from '../../http/views/dry-run-record.ts'
+import { listProblemViews } from '../../http/views/problems.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { mapInSteps } from '../map-in-steps.ts'
 import { buildWhatIfInput } from '../what-if.ts'
@@ -46,6 +48,8 @@ export async function gatherReport(daemon: Daemon, configuration: Configuration)
   const record = await loadDryRunRecord(daemon)
   const report = buildWeeklyReport({
     ...{ state: daemon.state(), now, week: getIsoWeek(now.wallMs), predictions, checks, firing },
+    problems: listProblemViews(daemon),
+    forgottenGuests: contexts.flatMap(describeForgottenGuests),
     backups: backups.flat(),
     nodes: models.flatMap(({ nodes }) => nodes),
     silences: daemon.alerting?.silences(),

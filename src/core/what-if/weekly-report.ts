@@ -1,3 +1,4 @@
+import { highestSeverity } from '../alert-catalog/severity.ts'
 import type { Incident, Silence } from '../alert-catalog/types.ts'
 import { getAlertSummary } from '../alerts/incidents/incident.ts'
 import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
@@ -8,6 +9,7 @@ import type { NodeModel } from '../cluster/model-types.ts'
 import type { EventCode } from '../codes.ts'
 import { formatCount, formatDurationText, stripFinalPeriod } from '../format.ts'
 import { getPresence } from '../power/presence/presence.ts'
+import type { Problem } from '../problems/types.ts'
 import { describeSelfReset, findTimerProof } from '../queries/hardware-timer.ts'
 import { findLatestRecoveryProof } from '../queries/proofs.ts'
 import type { Event, State } from '../state/types.ts'
@@ -16,7 +18,7 @@ import { assessReturn } from '../ups/return-outlook.ts'
 import { listPlanRisks } from '../ups/risks.ts'
 import { computeBatteryBudget } from '../ups/timing/budget.ts'
 import { formatTruncatedNames } from './guests.ts'
-import type { WhatIfResult } from './types.ts'
+import { WHAT_IF_SEVERITIES, type WhatIfLine, type WhatIfResult } from './types.ts'
 
 export const REPORTED_EVENT_CODES = [
   'host-down',
@@ -37,6 +39,10 @@ export type WeeklyReportInput = {
   readonly backups: ReturnType<typeof buildBackupReport>['guests']
   readonly nodes: readonly NodeModel[]
   readonly firing: readonly Incident[]
+  /** The current problems, which say which of the firing alerts have one cause. */
+  readonly problems: readonly Pick<Problem, 'title' | 'planned' | 'alerts'>[]
+  /** Sentences about the guests that went down with their node, and that nothing has started since. */
+  readonly forgottenGuests: readonly string[]
   readonly silences?: readonly Silence[]
   readonly disabledAlerts: readonly string[]
   /** Further things that are not known, as sentences. */
@@ -68,10 +74,6 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
   const findings = input.checks
     .flatMap(({ source, findings }) => findings.map((finding) => ({ ...finding, source })))
     .filter(({ alert, suppressedBy }) => suppressedBy === undefined && !firingNames.has(alert))
-  const toConcern = (incident: Incident) => ({
-    ...incident,
-    sentence: `${stripFinalPeriod(getAlertSummary(incident))}.`,
-  })
   const risks = state.policy.ups === undefined ? [] : listPlanRisks(state, state.policy.ups)
   const downHosts = state.policy.hosts.filter(({ name }) =>
     ['down', 'wedged'].includes(state.liveHosts[name]?.verdict ?? ''),
@@ -84,7 +86,8 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     ...downHosts
       .filter((host) => !awayHosts.includes(host))
       .map(({ name }) => ({ severity: 'critical', sentence: `${name} is down.` })),
-    ...firing.filter(({ muted }) => muted === undefined).map(toConcern),
+    ...listAlertConcerns(input),
+    ...input.forgottenGuests.map((sentence) => ({ severity: 'warning', sentence })),
     ...listPredictedConcerns(input.predictions.filter(({ host }) => !downHosts.some(({ name }) => name === host))),
     ...risks.flatMap(({ grave, sentence }) => (grave ? [{ severity: 'critical', sentence }] : [])),
     ...(needsAttention ? [{ severity: 'warning', sentence: outlook.sentences[0] }] : []),
@@ -140,9 +143,36 @@ function formatNames(names: readonly string[]): string {
   return formatTruncatedNames(names.map((name) => ({ name })))
 }
 
+function toConcern(incident: Incident): Concern {
+  return { severity: incident.severity, sentence: `${stripFinalPeriod(getAlertSummary(incident))}.` }
+}
+
+/** Lists the firing alerts. Several alerts of one problem are listed once, under its title. */
+function listAlertConcerns({ firing, problems }: WeeklyReportInput): Concern[] {
+  const problemsByAlert = new Map(
+    problems.flatMap((problem) => (problem.planned ? [] : problem.alerts.map((id) => [id, problem] as const))),
+  )
+  const unmuted = firing.filter(({ muted }) => muted === undefined)
+  return [...Map.groupBy(unmuted, ({ id }) => problemsByAlert.get(id))].flatMap(([problem, incidents]) => {
+    if (problem === undefined || incidents.length === 1) return incidents.map(toConcern)
+    const severity = highestSeverity(incidents.map((incident) => incident.severity))
+    return { severity, sentence: `${stripFinalPeriod(problem.title)}.` }
+  })
+}
+
+/** Keeps the most severe line about each cause. `what-if` shows them all. */
+function pickMainLines({ lines, quorum, recovery }: WhatIfResult): readonly WhatIfLine[] {
+  const rank = ({ severity }: WhatIfLine) => WHAT_IF_SEVERITIES.indexOf(severity)
+  const findCause = (line: WhatIfLine) => {
+    if (line.topic === 'watchdog' || (line.topic === 'power' && recovery.outcome === 'blocked')) return 'watchdog'
+    return quorum === 'lost' && ['quorum', 'guests'].includes(line.topic) ? 'quorum' : line
+  }
+  return [...Map.groupBy(lines, findCause).values()].map((group) => group.reduce((a, b) => (rank(b) > rank(a) ? b : a)))
+}
+
 /** Lists what would go wrong if a host failed. A consequence that several hosts share is listed once. */
 function listPredictedConcerns(predictions: readonly WhatIfResult[]): Concern[] {
-  const lines = predictions.flatMap(({ host, lines }) => lines.map((line) => ({ ...line, host })))
+  const lines = predictions.flatMap((result) => pickMainLines(result).map((line) => ({ ...line, host: result.host })))
   return [...Map.groupBy(lines, ({ sentence }) => sentence).values()].flatMap((group) =>
     group.slice(0, 1).map(({ severity, sentence }) => {
       const names = formatTruncatedNames(
@@ -237,8 +267,11 @@ function describeUpdates(nodes: readonly NodeModel[]): string | undefined {
 
 function describeEvents(events: WeeklyReportInput['events']): string {
   const downHosts = new Set<string | undefined>()
-  const clauses = events.flatMap(({ code, severity, host, at, day }, index) => {
-    if (code === 'ups-on-battery') return `the power failed on ${day}`
+  const powerClauses = events.flatMap(({ code, day }) =>
+    code === 'ups-on-battery' ? `the power failed on ${day}` : [],
+  )
+  const otherClauses = events.flatMap(({ code, severity, host, at, day }, index) => {
+    if (code === 'ups-on-battery') return []
     if (code === 'guest-recovering' || code === 'guest-watchdog-expired') return `a hung VM was reset on ${day}`
     if (code === 'host-recovered') downHosts.delete(host)
     // A host that is down on purpose is recorded with the severity `info`.
@@ -248,13 +281,18 @@ function describeEvents(events: WeeklyReportInput['events']): string {
     const downMs = back && Math.max(1, Math.round((back.at.wallMs - at.wallMs) / 60_000)) * 60_000
     return `${host} went down on ${day}${downMs === undefined ? '' : ` and was back after ${formatDurationText(downMs)}`}`
   })
-  const counted = [...Map.groupBy(clauses, (clause) => clause)].map(([clause, { length }]) =>
+  const [power, others] = [countRepeats(powerClauses), countRepeats(otherClauses)]
+  // A power failure affects the whole site, so the failures of single hosts do not crowd it out.
+  const latestPower = power.slice(others.length === 0 ? -MAX_LISTED_EVENTS : 1 - MAX_LISTED_EVENTS)
+  const listed = [...latestPower, ...others.slice(latestPower.length - MAX_LISTED_EVENTS)]
+  const omittedCount = power.length + others.length - listed.length
+  return (
+    [...listed, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join('; ') || 'no failures were recorded'
+  )
+}
+
+function countRepeats(clauses: readonly string[]): string[] {
+  return [...Map.groupBy(clauses, (clause) => clause)].map(([clause, { length }]) =>
     length === 1 ? clause : `${clause} (${length} times)`,
   )
-  const omittedCount = counted.length - MAX_LISTED_EVENTS
-  const listed = [
-    ...counted.slice(-MAX_LISTED_EVENTS),
-    ...(omittedCount > 0 ? [`and ${omittedCount} more before that`] : []),
-  ]
-  return listed.join('; ') || 'no failures were recorded'
 }

@@ -132,3 +132,15 @@ test.each([
   },
   120_000,
 )
+
+test('the report names a guest that is still down after its node was power-cycled, and each problem once', async () => {
+  const { site, wait } = await begin({ watchdog: 'guest', router: 'guest', on: { watchdog: 'pve2', router: 'pve1' } })
+  site.act({ kind: 'hang', host: 'pve3' })
+  await wait(15)
+  let attention: readonly string[] = []
+  void site.watchdog.daemon?.weeklyReport?.().then((report) => (attention = report.attention))
+  await wait(1, () => attention.length > 0)
+  expect(attention).toContainEqual(expect.stringMatching(/^minecraft \(103\) has been down since pve3 restarted/))
+  for (const host of ['pve1', 'pve2'])
+    expect(attention.filter((line) => line.startsWith(`If ${host} failed`))).toHaveLength(1)
+})

@@ -10,6 +10,8 @@ function build(facts: Partial<Record<keyof WeeklyReportInput, unknown>> = {}) {
     now: NOON,
     week: 52,
     events: [],
+    problems: [],
+    forgottenGuests: [],
     ...nothing,
     ...facts,
   } as WeeklyReportInput)
@@ -62,6 +64,46 @@ test('the most severe concerns come first, and one that several hosts share is l
     'local-zfs is 86 % full.',
     'If pve1 or pve2 failed: The host would not be power-cycled.',
   ])
+})
+
+test('what follows from one cause is listed once', () => {
+  const line = (topic: string, severity: string, sentence: string) => ({ topic, severity, sentence })
+  const predictions = [
+    {
+      ...{ host: 'pve1', unseen: [], quorum: 'lost', recovery: { outcome: 'power-cycle' } },
+      lines: [
+        line('quorum', 'critical', 'Quorum would be lost.'),
+        line('guests', 'critical', 'HA cannot restart wiki.'),
+        line('watchdog', 'warning', 'router is the gateway.'),
+        line('watchdog', 'critical', 'No alerts would be sent.'),
+      ],
+    },
+    {
+      ...{ host: 'pve3', unseen: [], quorum: 'holds', recovery: { outcome: 'blocked' } },
+      lines: [
+        line('power', 'warning', 'It would not be power-cycled.'),
+        line('guests', 'warning', 'HA cannot restart web.'),
+        line('watchdog', 'warning', 'This watchdog would stop.'),
+      ],
+    },
+  ]
+  const firing = [alert('db1 is down', { id: 1 }), alert('HA has given up on db1', { id: 2 })]
+  const problems = [{ title: 'HA has given up on db1', alerts: [2, 1] }]
+  expect(build({ predictions, firing, problems }).attention).toEqual([
+    'If pve1 failed: Quorum would be lost.',
+    'If pve1 failed: No alerts would be sent.',
+    'HA has given up on db1.',
+    'If pve3 failed: It would not be power-cycled.',
+    'If pve3 failed: HA cannot restart web.',
+  ])
+})
+
+test('a power failure is named even if more hosts went down after it', () => {
+  const event = (code: string, host?: string) => ({ code, host, severity: 'warning', at: NOON, day: 'Sunday' })
+  const events = [event('ups-on-battery'), ...['pve1', 'pve2', 'pve3'].map((host) => event('host-down', host))]
+  expect(build({ events }).summary.at(-1)).toBe(
+    'This week: the power failed on Sunday; pve2 went down on Sunday; pve3 went down on Sunday; and 1 more.',
+  )
 })
 
 test('the message about a site with many problems stays short, and says how many it leaves out', () => {
