@@ -126,6 +126,8 @@ const MASKS: Partial<Record<GuardCode, Mask>> = {
   },
   'quorum-cost': maskOf('peers-see-it'),
   'seen-elsewhere': maskOf('peers-see-it'),
+  // The other instance's confirmation arrives through etcd.
+  'not-leader': maskOf('alone'),
 }
 
 const UNNOTICEABLE = {
