@@ -1,4 +1,5 @@
 import { formatDurationText, formatShortList } from '../format.ts'
+import { isAlive } from '../guards/storm.ts'
 import { UTC } from '../history/calendar.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
@@ -38,7 +39,7 @@ export function recordAbsences(draft: Draft, before: State): void {
     // If mains returned before a plan began, nobody but the owner can start the host.
     if (stop?.by === 'plan' && !hasPlanRunSince(draft.state, stop) && !isDuringPowerFailure(draft.state, host, stop))
       draft.updateHostRecord(name, { stop: { ...stop, by: 'owner' } })
-    if (liveHost?.verdict === 'up' && liveHost.failures === 0) {
+    if (isAlive(liveHost)) {
       if (record?.standbySince ?? record?.startingSince)
         draft.updateHostRecord(name, { standbySince: undefined, startingSince: undefined })
     } else if (findTargetOperation(draft.state, name) === undefined) {
@@ -114,7 +115,8 @@ function detectRestartsByHand(draft: Draft, before: State): void {
   const returned = new Map(policy.hosts.filter(hasReturned).map(({ cluster, name }) => [cluster, name]))
   if (returned.size === 0) return
   for (const host of policy.hosts) {
-    const [other, { holdReported, failures = 0 } = {}] = [returned.get(host.cluster), liveHosts[host.name]]
+    const other = returned.get(host.cluster)
+    const { holdReported, failures = 0 } = liveHosts[host.name] ?? {}
     const { shows, isPowered } = readMeter(draft.state, host)
     const isUnseen = failures > 0 && (shows === 'unknown' || !isPowered)
     if (other !== undefined && holdReported && isUnseen && findTargetOperation(draft.state, host.name) === undefined)

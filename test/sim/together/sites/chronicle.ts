@@ -17,6 +17,8 @@ export type Absence = {
   readonly isOnBattery: boolean
   /** Whether a node was shut down in order to stay off. */
   readonly isShutdown?: boolean
+  /** Whether a node had failed before its owner turned it off. */
+  readonly hadFailed?: boolean
   /** Whether a guest went down with its node. */
   readonly isWithNode?: boolean
 }
@@ -151,10 +153,10 @@ export class Chronicle {
     const { world } = this.#site
     const { state, bootAfterShutdown } = node.host
     const atMs = world.nowMs
-    const note = (by: Cause, isShutdown = false) =>
-      void this.#absences.set(node, { by, atMs, isShutdown, isOnBattery: !world.mainsOn })
+    const note = (by: Cause, isShutdown = false, hadFailed = false) =>
+      void this.#absences.set(node, { by, atMs, isShutdown, hadFailed, isOnBattery: !world.mainsOn })
     const absence = this.absenceOf(node)
-    if (state === 'off' && this.#actor === 'owner') return note('owner', true)
+    if (state === 'off' && this.#actor === 'owner') return note('owner', true, absence?.by === 'fault')
     if (state === 'hung' || state === 'wedged') return absence?.by === 'fault' ? undefined : note('fault')
     if (state === 'shutting-down') {
       // The manual gives a shutdown during a power failure to the plan, unless the node is in maintenance.

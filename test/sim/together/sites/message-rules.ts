@@ -235,8 +235,9 @@ export class MessageRules {
     for (const subject of [...cluster.nodes, ...cluster.guests]) {
       const { name } = subject
       const node = 'vmid' in subject ? cluster.nodes.find((each) => each.name === subject.node) : subject
-      const { by, isShutdown, atMs = 0 } = this.#chronicle.absenceOf(node) ?? {}
-      const isOrdered = by === 'owner' && (isShutdown || this.#chronicle.isInMaintenance(node?.name ?? ''))
+      const { by, isShutdown, hadFailed, atMs = 0 } = this.#chronicle.absenceOf(node) ?? {}
+      const isOrdered =
+        by === 'owner' && !hadFailed && (isShutdown || this.#chronicle.isInMaintenance(node?.name ?? ''))
       const isAbout = node === subject ? NODE_ALERTS.test(labels.alertname ?? '') : !isManaged(cluster, name)
       const isOwners = isOrdered && this.#chronicle.absenceOf(subject)?.by === 'owner'
       if (isOwners && isAbout && word(name).test(summary) && startsMs >= atMs && time.nowMs > atMs)
