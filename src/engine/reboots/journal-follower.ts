@@ -25,6 +25,8 @@ export type JournalFollowerDeps = {
   readonly onLiveLines: (lines: readonly string[]) => void
   /** Called after every poll with the new lines of the current boot, even if they are old. */
   readonly onBootLines: (lines: readonly string[]) => void
+  /** Called if the node has rebooted before this process first read its journal, with the lines of all those boots. */
+  readonly onMissedBoots: (lines: readonly string[]) => void
   /**
    * Called with all journal lines after the cursor, regardless of their age. It is not called for the first read, which
    * has no cursor and returns past lines.
@@ -130,6 +132,7 @@ export class JournalFollower {
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= MAX_LIVE_LINE_AGE_MS
     // Check the new lines for fencing and shutdowns. After a reboot, only the lines of the new boot are checked.
     if (isLive) onLiveLines(newestBootLines)
+    if (this.#readAt === undefined && boots.length > 1) this.#deps.onMissedBoots(boots.flat())
     this.#deps.onBootLines(newestBootLines)
     this.#readAt = now
     const cursor = excerpt.endCursor ?? excerpt.startCursor

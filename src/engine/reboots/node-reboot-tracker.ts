@@ -24,8 +24,14 @@ const QUIET_AFTER_MS = 300_000
 /** A newly detected reboot whose cause has not been recorded yet. */
 type UnexplainedBoot = { readonly observation: NodeObservation; readonly peers: readonly string[] }
 
-/** Receives the corosync node IDs of the members that left and joined. */
-export type MembershipListener = (left: readonly number[], joined: readonly number[]) => void
+/** The corosync node IDs of the members that left and joined, according to one node's journal. */
+export type MembershipReport = {
+  readonly left: readonly number[]
+  readonly joined: readonly number[]
+  /** The reporting node has been down since, so it may have missed that they came back. */
+  readonly isFromEarlierBoot?: true
+}
+export type MembershipListener = (report: MembershipReport) => void
 
 /**
  * No peer sees the last running node leave, so only its own journal tells a shutdown from a crash. Proxmox stops the
@@ -81,6 +87,8 @@ export class NodeRebootTracker {
         if (findLogMatches(lines).length + parseNodeReports(key.node, lines).length > 0) this.#eventAt = clock.now()
         this.#trackMembership(lines)
       },
+      onMissedBoots: (lines) =>
+        onMembershipChange({ left: parseMembershipChanges(lines, []).pending, joined: [], isFromEarlierBoot: true }),
       onNewLines: (lines) => deps.onNewLines?.(key, lines),
       onInitialLines: (lines) => deps.onInitialLines?.(key, lines),
       log: deps.log,
@@ -198,7 +206,7 @@ export class NodeRebootTracker {
     const { departedNodeIds, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
     this.#leavingNodeIds = pending
     if (pending.length + joined.length > 0) this.#eventAt = this.#deps.clock.now()
-    if (departedNodeIds.length + joined.length > 0) this.#onMembershipChange(departedNodeIds, joined)
+    if (departedNodeIds.length + joined.length > 0) this.#onMembershipChange({ left: departedNodeIds, joined })
   }
 
   #updateSameBoot(observation: NodeObservation, before: NodeObservation | undefined): void {

@@ -2,7 +2,7 @@ import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { RebootListResult } from '../../ports/reboots.ts'
 import type { RebootWatchDeps, RebootWatchTarget } from './deps.ts'
-import { NodeRebootTracker } from './node-reboot-tracker.ts'
+import { type MembershipReport, NodeRebootTracker } from './node-reboot-tracker.ts'
 
 const FLUSH_INTERVAL_MS = 10_000
 /** While nothing happens, the nodes' journal lines and last replies are written only this often, to spare SD cards. */
@@ -114,9 +114,7 @@ export class RebootWatch {
       const existing = this.#trackers.get(id)
       const tracker =
         existing ??
-        new NodeRebootTracker(key, cluster, this.#deps, (left, joined) =>
-          this.#onMembershipChange(cluster, left, joined),
-        )
+        new NodeRebootTracker(key, cluster, this.#deps, (report) => this.#onMembershipChange(cluster, report))
       this.#trackers.set(id, tracker)
       tracker.inspect(views)
       if (existing === undefined) tracker.start()
@@ -138,8 +136,7 @@ export class RebootWatch {
   /** Maps corosync node IDs to node names, and notifies the trackers of the nodes that left or joined. */
   #onMembershipChange(
     { watch, findHostName }: RebootWatchTarget,
-    left: readonly number[],
-    joined: readonly number[],
+    { left, joined, isFromEarlierBoot }: MembershipReport,
   ): void {
     const { cluster, views } = watch.views()
     const { rebootCallbacks, clock } = this.#deps
@@ -147,7 +144,7 @@ export class RebootWatch {
     for (const [node, nodeId = 0] of new Map(members.map(({ name, nodeId }) => [name, nodeId]))) {
       const id = JSON.stringify([cluster, node])
       const tracker = this.#trackers.get(id)
-      if (left.includes(nodeId)) tracker?.recordCleanClusterExit()
+      if (left.includes(nodeId) && !isFromEarlierBoot) tracker?.recordCleanClusterExit()
       if (joined.includes(nodeId)) tracker?.recordRejoin()
       // A node that has been off since this process started has no tracker.
       if (left.includes(nodeId) && tracker === undefined && !this.#untrackedExits.has(id)) {

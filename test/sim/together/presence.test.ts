@@ -64,6 +64,17 @@ describe('a node that its owner shuts down', () => {
     expect(await wait(18, wasCut)).toBe(false)
     expect(presence()).toMatchObject({ state: 'off', by: 'owner', isGuess: true })
   })
+
+  test('is left off if the peers that saw it leave have rebooted too before the watchdog runs again', async () => {
+    const { site, wait, presence, wasCut } = await watch({ outlets: 'unmetered' })
+    site.kill(8 * MINUTE)
+    site.act({ kind: 'shutdown', host: 'pve3' })
+    await wait(2)
+    site.act({ kind: 'reboot', host: 'pve1' })
+    site.act({ kind: 'reboot', host: 'pve2' })
+    expect(await wait(22, wasCut)).toBe(false)
+    expect(presence()).toMatchObject({ state: 'off', by: 'owner', isGuess: true })
+  })
 })
 
 describe('a reboot that hangs', () => {
