@@ -4,6 +4,7 @@ import type { GuardCode } from '../codes.ts'
 import { describeEvidence, initialLiveHostState } from '../evidence/observe.ts'
 import { stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost, formatReasons, isLastingGuard } from '../guards/remedies.ts'
+import { offPeriodEnd } from '../operations/off-period.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
 import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
@@ -173,12 +174,13 @@ const OPERATION_PROGRESS_LABELS = { cycle: 'Power-cycling it', on: 'Switching it
 
 /** Returns the time by which a target should be up again, based on its remaining off time and its boot time. */
 function estimateReturnTime(
-  { now }: ProblemContext,
-  { kind, allOffAt, holdMs }: PowerOperation,
+  { state, now }: ProblemContext,
+  operation: PowerOperation,
   bootMs: number,
 ): ExpectedEvent | undefined {
+  const { kind } = operation
   if (kind === 'off') return undefined
-  const offMs = kind === 'on' ? 0 : Math.max(0, holdMs - (allOffAt === undefined ? 0 : elapsedMs(allOffAt, now)))
+  const offMs = kind === 'on' ? 0 : Math.max(0, elapsedMs(now, offPeriodEnd({ state, now }, operation)))
   return { what: 'back', atMs: now.wallMs + offMs + bootMs }
 }
 

@@ -4,7 +4,9 @@ import { evaluateAllGuards, listPowerCutHolds } from '../guards/evaluate.ts'
 import type { UnresponsiveHostLookup } from '../guards/guard.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { createUnresponsiveHostLookup } from '../guards/storm.ts'
+import { offPeriodEnd } from '../operations/off-period.ts'
 import { findHostPolicy, findTargetOperation, formatOutletSubject } from '../power/arbiter.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import type { Evidence, Verdict } from '../state/features/evidence.ts'
 import { formatOutletList, type PowerOperation } from '../state/features/power.ts'
 import { getHostRecord, getRoundState } from '../state/initial.ts'
@@ -85,7 +87,7 @@ function describeVerdict(state: State, host: HostPolicy, now: Instant): string {
 
 function describeNextAction(state: State, host: HostPolicy, now: Instant): Explanation['next'] {
   const operation = findTargetOperation(state, host.name)
-  if (operation !== undefined) return describeNextOperationStep(operation, now)
+  if (operation !== undefined) return describeNextOperationStep(state, operation, now)
   const liveState = state.liveHosts[host.name]
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = addMs(getRoundState(state).at, intervalMs)
@@ -106,14 +108,18 @@ function describeNextAction(state: State, host: HostPolicy, now: Instant): Expla
   }
   const refusals = listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state))
   if (refusals.length === 0) return { sentence: 'The host is about to be power-cycled.', at: now }
-  const reasons = formatList([...new Set(refusals.map(({ code }) => GUARD_REASON_CLAUSES[code]))])
+  const isOursToStart = getPresence(state, host, now).by === 'plan'
+  const clauses = refusals.map(({ code }) =>
+    code === 'shut-down' && isOursToStart ? 'it was shut down in the power failure' : GUARD_REASON_CLAUSES[code],
+  )
+  const reasons = formatList([...new Set(clauses)])
   return {
     sentence: `${host.name} will not be power-cycled because ${reasons}. This is re-evaluated at every check.`,
     at: nextRound,
   }
 }
 
-function describeNextOperationStep(operation: PowerOperation, now: Instant): Explanation['next'] {
+function describeNextOperationStep(state: State, operation: PowerOperation, now: Instant): Explanation['next'] {
   const outlets = formatOutletList(operation.outlets)
   switch (operation.phase) {
     case 'checking':
@@ -123,7 +129,7 @@ function describeNextOperationStep(operation: PowerOperation, now: Instant): Exp
     case 'all-off':
       return { sentence: `${formatOutletSubject(operation)} being turned off.` }
     case 'holding': {
-      const at = operation.allOffAt === undefined ? now : addMs(operation.allOffAt, operation.holdMs)
+      const at = offPeriodEnd({ state, now }, operation)
       return {
         sentence: `${formatOutletSubject(operation)} off and will be turned back on.`,
         at,

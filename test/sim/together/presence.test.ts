@@ -1,5 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { getPresence } from '../../../src/core/power/presence/presence.ts'
+import { explainHost } from '../../../src/core/recovery/explain.ts'
+import { getRoundState } from '../../../src/core/state/initial.ts'
 import { Audience } from '../problems/audience.ts'
 import { MINUTE, SECOND } from '../setup.ts'
 import { Site } from './site.ts'
@@ -75,6 +77,16 @@ describe('a node that its owner shuts down', () => {
     expect(await wait(22, wasCut)).toBe(false)
     expect(presence()).toMatchObject({ state: 'off', by: 'owner', isGuess: true })
   })
+})
+
+test('a node that the plan has shut down is not said to have been shut down on purpose', async () => {
+  const { site, wait, machine } = await watch({ upses: 'one' })
+  site.act({ kind: 'mains-off' })
+  await wait(9)
+  expect(machine()).toBe('standby')
+  const state = site.watchdog.daemon!.state()
+  const next = explainHost(state, 'pve3', getRoundState(state).lastTickAt)?.next
+  expect(next?.sentence).toContain('it was shut down in the power failure')
 })
 
 describe('a reboot that hangs', () => {
