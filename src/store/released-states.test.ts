@@ -162,7 +162,19 @@ test('a state of 3772619 can be read offline before a start has migrated it', ()
   expect(opening.state.load()).toMatchObject({ snapshot: { operations: { 'plan-3': { target: 'pve3' } } } })
 })
 
+const MOMENTS_OF_80BE8B0 = ['updating', 'drained', 'timer-test', 'proving', 'cycling', 'problems', 'power-failure']
+
+test.each(MOMENTS_OF_80BE8B0)('the state "%s" of 80be8b0 opens with every row', (name) => {
+  const { directory, file } = copyOf(name, 'schema-4-80be8b0')
+  const rowCount = query(file, 'select key from entity').length
+  const { store, found } = open(directory)
+  expect(found).toEqual({ created: false, unreadable: [] })
+  const snapshot = store.load()
+  expect(DURABLE_COLLECTION_NAMES.flatMap((collection) => Object.keys(snapshot[collection]))).toHaveLength(rowCount)
+})
+
 test.each([
+  ...MOMENTS_OF_80BE8B0.map((name) => ['schema-4-80be8b0', name]),
   ['schema-3', 'cycling'],
   ['schema-3', 'power-failure'],
   ['schema-3-3772619', 'cycling'],
