@@ -25,6 +25,8 @@ export type HostContext = HostObservation & {
   readonly alerts: UpdateObservation['alerts']
   readonly isPatching: boolean
   readonly runsWatchdog: boolean
+  /** Also true if the host is not known to run the watchdog, but cannot be ruled out. */
+  readonly mayRunWatchdog: boolean
 }
 
 /** A `HostContext` for a host that was successfully inspected over SSH. Work on a host cannot begin without `facts`. */
@@ -58,6 +60,7 @@ export function buildHostContext(
       alerts: observation.alerts,
       isPatching: observation.isPatching,
       runsWatchdog: isWatchdogHost(state, host),
+      mayRunWatchdog: runsWatchdog(state, host) !== 'no',
     },
   }
 }

@@ -208,7 +208,7 @@ function placeUnmovableGuest(
   }
   // The watchdog may be running in any guest on its own host. If it shut down its own guest, it could not start that
   // guest again. So if a guest starts at boot, let the host's reboot stop and restart it.
-  if ((guest.runsWatchdog || context.runsWatchdog) && startsOnBoot) {
+  if ((guest.runsWatchdog || context.mayRunWatchdog) && startsOnBoot) {
     return createPlacement(guest, 'with-host', `stops and starts with the reboot: ${reason}`)
   }
   return createPlacement(guest, 'shut-down', `is shut down, and started again afterwards: ${reason}`)

@@ -10,7 +10,13 @@ const MAINTENANCE = { order: 'maintenance', by: 'anna', host: 'pve1', forMs: 80_
 
 const requests = ({ state }: Instance) => Object.keys(state.requests).length
 const doubt = (instance?: Instance) => instance?.state.meta.meta?.forcedDryRun ?? ''
-const MANY = Object.fromEntries(Array.from({ length: 350 }, (_, at) => [`h${at}`, { host: `h${at}`, cycleTimes: [] }]))
+/** These hosts are not configured, so their rows are kept only for the doubt about their mapping. */
+const MANY = Object.fromEntries(
+  Array.from({ length: 350 }, (_, at) => [
+    `h${at}`,
+    { host: `h${at}`, cycleTimes: [], mappingDoubt: 'It did not come back.' },
+  ]),
+)
 
 /** Stories about replicated rows, leadership, and etcd itself. */
 export const STATE_STORIES = {

@@ -25,12 +25,14 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     name: 'upsd fell silent on battery, so the watchdog’s node could not stay up',
     manual: ['power-management-setup.md', 'Nothing else shows that mains has returned, so the site then stays off'],
-    applies: (finding) =>
-      is(finding, 'not restored', 'own node off', 'own node shut down on battery', 'upsd silent on battery'),
+    applies: (finding) => is(finding, 'not restored', 'own node off', 'upsd silent on battery'),
   },
   {
     name: 'the plan shut the watchdog’s node down, as the owner had been warned',
-    warning: ({ ownNode }) => new RegExp(`after ${ownNode} has shut down with the watchdog.*everything stays off`),
+    warning: ({ ownNode }) =>
+      new RegExp(
+        `after ${ownNode} has shut down with the watchdog.*everything stays off|may stop with one of the hosts`,
+      ),
     applies: (finding) => is(finding, 'not restored', 'own node off', 'own node shut down on battery'),
   },
   {
@@ -100,7 +102,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
 ]
 
-const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'not recovered']
+const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'fenced itself', 'not recovered']
 
 export function findException(finding: Finding, warnings: readonly string[]): Exception | undefined {
   const isStated = (exception: Exception) =>

@@ -420,4 +420,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', outlets: 'none' },
     episodes: [[0, 'blackout', '', 17]],
   },
+  'an update does not shut down a guest that may be the watchdog’s own': {
+    site: { nodes: '1', watchdog: 'pod' },
+    episodes: [[0, 'update']],
+  },
+  'a watchdog that does not know its node warns that the site may stay off after a power failure': {
+    site: { nodes: '1', watchdog: 'pod', upses: 'one', primary: 'upsmon' },
+    episodes: [[0, 'blackout', '', 17]],
+  },
 }

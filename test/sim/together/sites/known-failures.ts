@@ -22,6 +22,79 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
     matches: (finding) =>
       is(finding, 'not restored', 'database damaged in a power failure') ||
+      is(finding, 'not recovered', 'database damaged in a power failure', 'no quorum') ||
       is(finding, 'not reported', 'database damaged in a power failure'),
+  },
+  {
+    title: 'a node without peers is not recovered while the router’s node stays down',
+    story: {
+      site: { nodes: '2', qdevice: 'outside', router: 'guest', outlets: 'unmetered', on: { router: 'pve2' } },
+      episodes: [
+        [0, 'shutdown', 'pve2'],
+        [0.7, 'hang', 'pve1'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not recovered', 'router down', 'router on another node', 'no quorum'),
+  },
+  {
+    title: 'a node that HA has reset because its network card is dead is cut before it has booted',
+    story: { site: { nodes: '5', ha: 'yes', bootSeconds: '590' }, episodes: [[0.128, 'card dies', 'pve1']] },
+    matches: (finding) => is(finding, 'cut while booting', 'card dead'),
+  },
+  {
+    title: 'while one node is down, nothing warns that a second failure would not be recovered',
+    story: {
+      site: { watchdog: 'pair' },
+      episodes: [
+        [0.2, 'hang', 'pve1'],
+        [8.35, 'hang', 'pve2'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'blocked in silence', 'other node failed') || is(finding, 'cycle promised', 'other node failed'),
+  },
+  {
+    title: 'a node that was shut down is reported as critical if its meter is on the outlet of a running node',
+    story: { site: { mapping: 'swapped, named' }, episodes: [[0.2, 'shutdown', 'pve2']] },
+    matches: (finding) => is(finding, 'called critical', 'meter on another outlet'),
+  },
+  {
+    title: 'a guest without "start at boot" is not reported if blackouts stop the watchdog again and again',
+    story: {
+      site: { version: '8.4', watts: '25 and 140', rescue: 'installed', hub: 'guest' },
+      episodes: [
+        [0.375, 'packet loss', '', 15],
+        [2.762, 'hang', 'pve2'],
+        [3.189, 'restart'],
+        [9.191, 'flapping', '', 25],
+      ],
+    },
+    matches: (finding) => is(finding, 'not reported', 'several blackouts') && !finding.subject.startsWith('pve'),
+  },
+  {
+    title: 'a running node behind a router that has stopped is called down when the router returns',
+    story: {
+      site: {
+        nodes: '2',
+        version: '7.4',
+        ha: 'yes',
+        qdevice: 'guest',
+        watchdog: 'pair',
+        router: 'guest',
+        subnets: 'one node apart',
+        upses: 'one',
+        outlets: 'unmetered',
+        bootSeconds: '240',
+        primary: 'upsmon',
+        on: { watchdog: 'pve2' },
+      },
+      episodes: [
+        [0.273, 'address lost', 'pve2', 12],
+        [2.424, 'shutdown', 'pve1'],
+        [8.443, 'blackout', '', 25],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'untrue', 'router on another node', 'several subnets') && finding.sentence.includes('was not down'),
   },
 ]

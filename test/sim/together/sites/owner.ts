@@ -179,6 +179,8 @@ export class Owner {
   async #switchOff({ name, host }: ClusterNode): Promise<boolean> {
     if (this.#act('owner', { kind: 'shutdown', host: name })) await this.#site.sleep(host.shutdownDurationMs + 10_000)
     for (const { strip, index } of host.supplies) {
+      // An outlet that a power cycle has already turned off shows no trace of the owner's wish.
+      if (strip.outlets[index]?.on !== true) continue
       const isOff = this.#act('owner', { kind: 'person-switches', strip: strip.name, outlet: index, on: false })
       if (isOff) this.#chronicle.switchedOff.add(name)
     }
