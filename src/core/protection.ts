@@ -6,7 +6,7 @@ import { arePrimaryOutletsProven, hasPassedLoadTest } from './queries/proofs.ts'
 import { getClusterFeeds } from './state/initial.ts'
 import type { HostPolicy } from './state/policy.ts'
 import type { State } from './state/types.ts'
-import { findEarlyStop } from './ups/return-outlook.ts'
+import { describeUnknownOwnHost, findEarlyStop } from './ups/return-outlook.ts'
 import { listDependencyRisks } from './what-if/dependency-risks.ts'
 import { recommendOutletTest } from './what-if/manual-cut.ts'
 import type { UnprotectedHosts } from './what-if/unprotected-hosts.ts'
@@ -119,6 +119,8 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
   const earlyStop = state.policy.ups?.stayUp === false ? undefined : findEarlyStop(state)
   if (earlyStop?.isCuredByStayingUp) add('stays-off', earlyStop.sentence, setup('ups'))
   else if (earlyStop !== undefined) addLimit('stays-off', earlyStop.sentence, 'proxmox-watchdog ups plan')
+  const unknownOwnHost = describeUnknownOwnHost(state)
+  if (unknownOwnHost !== undefined) addLimit('stays-off', unknownOwnHost, 'proxmox-watchdog ups plan')
   if (mode === 'dry-run')
     add('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.', setup('act'))
   return gaps

@@ -29,9 +29,7 @@ export function assessReturn(state: State): ReturnOutlook | undefined {
   )
   const obstacles = [
     findEarlyStop(state)?.sentence,
-    findStagedOwnHost(state) === undefined &&
-      stagedHosts.some((host) => runsWatchdog(state, host) === 'unknown') &&
-      'The watchdog may stop with one of the hosts, and everything would then stay off unless the UPS cuts its output. Set `runsIn`.',
+    describeUnknownOwnHost(state),
     unstartableHosts.length > 0 &&
       `If mains power returns before the UPS cuts its output, nothing starts ${formatList(unstartableHosts)}.`,
     listEssentialRisks(state, ups).some(({ grave }) => grave) && 'A guest that the watchdog needs may not start again.',
@@ -44,6 +42,13 @@ export function assessReturn(state: State): ReturnOutlook | undefined {
       ? 'For that, the watchdog’s own machine must keep running or boot when power returns.'
       : `${formatList([...remaining.hosts])} will stay up until the battery is low. After that, NUT’s primary must turn ${ups.units.length === 1 ? 'the' : 'every'} UPS off, and the firmware must boot when power returns.`
   return { byItself: true, sentences: ['The site comes back by itself after a power failure.', how] }
+}
+
+/** Returns a warning if the plan may shut down the watchdog's host without knowing it. */
+export function describeUnknownOwnHost(state: State): string | undefined {
+  const mayBeStaged = listStagedHosts(state).some((host) => runsWatchdog(state, host) === 'unknown')
+  if (!mayBeStaged || findStagedOwnHost(state) !== undefined) return undefined
+  return 'In a power failure, the watchdog may stop with one of the hosts, and everything would then stay off unless the UPS cuts its output. Set `runsIn`.'
 }
 
 /**
