@@ -58,7 +58,11 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
 function storeReading(draft: Draft, command: Command, reading: TimedOutletReading): void {
   const { device, outlet } = command.ref
   const before = getLiveDeviceState(draft, device)
-  draft.put('liveDevices', device, { ...before, readings: { ...before.readings, [outlet]: reading } })
+  const earlier = before.readings[outlet]
+  // Only a poll has to read the meter, and the guards are evaluated again after this reading.
+  const hasStayedOn = earlier?.state === 'on' && reading.state === 'on'
+  const watts = reading.watts ?? (hasStayedOn ? earlier.watts : undefined)
+  draft.put('liveDevices', device, { ...before, readings: { ...before.readings, [outlet]: { ...reading, watts } } })
   if (reading.timer === 'survived-off' || reading.timer === 'cancelled-by-off')
     recordTimerSurvival(draft, command, reading.timer === 'survived-off')
 }

@@ -202,13 +202,20 @@ export class Wires {
           return read(outlet)
         }),
       )
-    const identify = () => ({ deviceId: `${strip.deviceId}${device.outlet ?? ''}`, model: 'strip', outlets: all() })
+    // Kasa needs a request of its own for each meter, which only `readAll` sends.
+    const withoutMeter = (reading: OutletReading) =>
+      device.driver === 'kasa' ? { ...reading, watts: undefined } : reading
+    const identify = () => ({
+      deviceId: `${strip.deviceId}${device.outlet ?? ''}`,
+      model: 'strip',
+      outlets: all().map(withoutMeter),
+    })
     return {
       name: device.name,
       driver: device.driver,
       identify: () => this.#readSlowly(() => reach(identify)),
       readAll: () => this.#readSlowly(() => reach(all)),
-      read: (outlet) => this.#readSlowly(() => reachOutlet(outlet, () => read(outlet))),
+      read: (outlet) => this.#readSlowly(() => reachOutlet(outlet, () => withoutMeter(read(outlet)))),
       turnOff: (outlet, _signal, _withinMs, onAfterSeconds) => turn(outlet, false, onAfterSeconds),
       arm: device.hasTimer ? () => this.#read(() => reach(() => undefined)) : undefined,
       turnOn: (outlet) => turn(outlet, true),
