@@ -1,5 +1,6 @@
 import type { Locator } from 'playwright-core'
 import { afterAll, expect, test } from 'vitest'
+import { getClusterFeeds } from '../../src/core/state/initial.ts'
 import { type OpenIdProvider, startOpenIdProvider } from '../peers/openid-provider.ts'
 import { SCREENS } from './browser.ts'
 import { ReverseProxy } from './reverse-proxy.ts'
@@ -228,6 +229,9 @@ test('cutting power shows the guards and requires the host name, and the outlet 
 })
 
 test('two people who cycle one host at once cut its power once, and one of them is told why', async () => {
+  // The previous test has left pve4 booting, and the guards may abort a cycle while a node rejoins.
+  await site().seesAllUp()
+  await expect.poll(() => Object.values(getClusterFeeds(site().daemon.state()).peers)[0]?.members).toContain('pve4')
   const pages = [await visit('#/hosts/pve3', { as: 'admin' }), await visit('#/hosts/pve3', { as: 'deputy' })]
   // Hold both orders in flight, so that neither page can have seen the other's.
   const bothSent = Promise.withResolvers<void>()
