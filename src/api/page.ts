@@ -196,7 +196,7 @@ export type TimelineRow = StatusMessage & {
   readonly at: string
   /** The earlier rows that this one replaces, oldest first. The page shows them on request. */
   readonly folded?: readonly TimelineRow[]
-  /** What a cut, shutdown or start rested on. */
+  /** The evidence on which a cut, shutdown or start rested. */
   readonly basis?: readonly string[]
 }
 

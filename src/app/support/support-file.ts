@@ -15,7 +15,7 @@ import type { RecordedMessage } from './recorder.ts'
 
 export type Journal = { readonly node: string; readonly lines: readonly string[] }
 
-/** What a support file is made from. The optional parts are unavailable while the watchdog is stopped. */
+/** The sources of a support file. The optional parts are unavailable while the watchdog is stopped. */
 export type SupportSources = {
   readonly recordings: Pick<RecordingFolder, 'list' | 'read'>
   /** The events of the requested period, oldest first. */

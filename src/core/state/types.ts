@@ -493,7 +493,7 @@ export type EventFacts = {
   readonly spared?: readonly string[]
   /** The name of the UPS that was replaced. */
   readonly ups?: string
-  /** What a cut, shutdown or start rested on, in a few lines for people. */
+  /** The evidence on which a cut, shutdown or start rested, in a few lines for people. */
   readonly basis?: readonly string[]
 }
 

@@ -29,7 +29,7 @@ const ROW_QUERIES = [
   ...['journal_piece', 'seen_node', 'judged_reboot'].map((table) => `select distinct cluster, node from ${table}`),
 ]
 
-/** What the owner changes in the configuration file. */
+/** The parts of the configuration file that the owner changes. */
 type Settings = { nodes: readonly string[]; token: string; cluster: string; strip: string }
 
 /** A site, the watchdog that runs there all year, and what its owner can do. */

@@ -17,7 +17,7 @@ type Grants = {
 
 type TokenPrivileges = {
   readonly current: Grants
-  /** What the token had before its recent losses. `lostAtMs` is the time of the last one. */
+  /** The access that the token had before its recent losses. `lostAtMs` is the time of the last one. */
   readonly earlier?: Grants & { readonly lostAtMs: number }
 }
 

@@ -38,7 +38,7 @@ export type StoredUpsState = {
    * missing from the UPS.
    */
   readonly tells?: readonly ('charge' | 'volts')[]
-  /** What the UPS last reported on mains power. A change shows that it was replaced. */
+  /** The identity that the UPS last reported on mains power. A change shows that it was replaced. */
   readonly model?: string
   readonly serial?: string
 }
