@@ -2,39 +2,30 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { listTestFiles, matchesAnyGlob, SUITE_VARIABLE } from './scripts/test/suites.ts'
+import { isComputing, listTestFiles, SUITE_VARIABLE } from './scripts/test/suites.ts'
 import { CAPPED } from './test/limits/capped-files.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
-
-/** These tests are CPU-bound and have no real-time deadlines. */
-const COMPUTING = [
-  'src/{core,config}/**',
-  'src/app/configuration/read-in-child.test.ts',
-  'test/{sim,released}/**',
-  'test/golden/{audit,plans,reboots}/**',
-  'test/*',
-]
 
 /**
  * Reports whether a test file needs its own process, because it runs a whole system or changes global state. All other
  * files share a process, so that each module is loaded once.
  */
 function needsOwnProcess(file: string): boolean {
-  if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !matchesAnyGlob(file, COMPUTING))) return true
+  if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !isComputing(file))) return true
   return /\bvi\.(?!fn|waitFor)|process\.env\.\w+ =|process\.(?:on|once|emit)\(/.test(
     readFileSync(new URL(file, import.meta.url), 'utf8'),
   )
 }
 
 function projectName(file: string): string {
-  const kind = CAPPED.includes(file) ? 'capped' : matchesAnyGlob(file, COMPUTING) ? 'computing' : 'waiting'
+  const kind = CAPPED.includes(file) ? 'capped' : isComputing(file) ? 'computing' : 'waiting'
   return needsOwnProcess(file) ? `${kind} alone` : kind
 }
 
 /**
- * Creates a vitest project. CPU-bound files finish before the others begin, so that a simulation never starves a probe
- * with a timeout of 300 ms. The other files mostly wait, especially in the system suite, so they get more workers than
- * a small machine has cores.
+ * Creates a vitest project. Within one vitest process, CPU-bound files finish before the others begin, so that a
+ * simulation never starves a probe with a timeout of 300 ms. The other files mostly wait, especially in the system
+ * suite, so they get more workers than a small machine has cores.
  */
 function project([name, include]: [string, string[]]) {
   const schedule = name.startsWith('computing')

@@ -1,13 +1,19 @@
 import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { constants, tmpdir } from 'node:os'
+import { constants, setPriority, tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseCLI } from 'vitest/node'
 import { installThirdPartyPrograms } from './peers.ts'
 import { buildProgram } from './test/built-program.ts'
 import { DEEP_TEST_FILES, listTestFiles, needsThirdPartyPrograms, SUITE_VARIABLE, SUITES } from './test/suites.ts'
-import { formatSummary, SUMMARY_FILE_VARIABLE, type TestRunSummary, type TestWithReason } from './test/summary.ts'
+import {
+  formatSummary,
+  mergeSummaries,
+  SUMMARY_FILE_VARIABLE,
+  type TestRunSummary,
+  type TestWithReason,
+} from './test/summary.ts'
 
 /**
  * This script runs one test suite and prints a summary. The first argument names the suite, and the rest are passed to
@@ -30,8 +36,10 @@ const STATIC_CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = 
 
 type ToolResult = { readonly exitCode: number; readonly reason: string }
 
+type ToolOptions = { readonly env?: Record<string, string>; readonly isBackground?: boolean }
+
 /** Runs a development tool on this Node version, forwards signals to it, and waits until it exits. */
-function runTool(name: string, args: readonly string[], env: Record<string, string> = {}): Promise<ToolResult> {
+function runTool(name: string, args: readonly string[], { env, isBackground }: ToolOptions = {}): Promise<ToolResult> {
   if (receivedSignal) return Promise.resolve({ exitCode: 1, reason: receivedSignal })
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH ?? ''}`
   const child = spawn(join(root, 'node_modules/.bin', name), args, {
@@ -39,6 +47,7 @@ function runTool(name: string, args: readonly string[], env: Record<string, stri
     stdio: 'inherit',
     env: { ...process.env, PATH: path, ...env },
   })
+  if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
   const forward = (signal: NodeJS.Signals) => {
     // A terminal already sends SIGINT to the whole process group, and a second one would make vitest skip its cleanup.
     if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal)
@@ -54,18 +63,30 @@ function runTool(name: string, args: readonly string[], env: Record<string, stri
   })
 }
 
-async function runVitest(args: readonly string[], env: Record<string, string>): Promise<TestRunSummary> {
+async function runVitest(args: readonly string[], options: ToolOptions): Promise<TestRunSummary> {
   const dir = mkdtempSync(join(tmpdir(), 'test-summary-'))
   const file = join(dir, 'summary.json')
   try {
     const reporters = ['--reporter=minimal', `--reporter=${join(root, 'scripts/test/reporter.ts')}`]
-    const result = await runTool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE_VARIABLE]: file })
+    const env = { ...options.env, [SUMMARY_FILE_VARIABLE]: file }
+    const result = await runTool('vitest', ['run', ...reporters, ...args], { ...options, env })
     const summary = readSummary(file) ?? { passed: 0, failed: [], skipped: [] }
     if (result.exitCode === 0 || summary.failed.length > 0) return summary
     return { ...summary, failed: [{ name: 'vitest', reason: `ended with ${result.reason}` }] }
   } finally {
     rmSync(dir, { recursive: true, force: true })
   }
+}
+
+/**
+ * Runs the CPU-bound files beside the others, at the lowest priority. They use the time in which the others wait, and
+ * never starve a probe that has a timeout.
+ */
+function runWholeSuite(args: readonly string[], env: Record<string, string>): Promise<TestRunSummary[]> {
+  return Promise.all([
+    runVitest(['--project=computing*', ...args], { env, isBackground: true }),
+    runVitest(['--project=!computing*', ...args], { env }),
+  ])
 }
 
 function readSummary(file: string): TestRunSummary | undefined {
@@ -104,16 +125,12 @@ const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(
 // a static check failed, because the code may not compile.
 const BUILT_PROGRAM = isFullSuiteRun && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
 const deepSuiteEnv = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP_TEST_FILES), process.env) : {}
-const testResults = await runVitest(args, {
-  ...deepSuiteEnv,
-  BUILT_PROGRAM,
-  [SUITE_VARIABLE]: isFullSuiteRun ? suite : '',
-})
-const summary: TestRunSummary = {
-  passed: testResults.passed + checks.length - failedChecks.length,
-  failed: [...failedChecks, ...testResults.failed],
-  skipped: testResults.skipped,
-}
+const env = { ...deepSuiteEnv, BUILT_PROGRAM, [SUITE_VARIABLE]: isFullSuiteRun ? suite : '' }
+const testResults = isFullSuiteRun ? await runWholeSuite(args, env) : [await runVitest(args, { env })]
+const summary = mergeSummaries([
+  { passed: checks.length - failedChecks.length, failed: failedChecks, skipped: [] },
+  ...testResults,
+])
 process.stdout.write(`${formatSummary(summary).join('\n')}\n`)
 if (receivedSignal) process.exitCode = 128 + constants.signals[receivedSignal]
 else if (summary.failed.length > 0) process.exitCode = 1

@@ -77,8 +77,19 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },
 }
 
-export const matchesAnyGlob = (file: string, patterns: readonly string[]) =>
+/** These tests are CPU-bound and have no real-time deadlines. */
+const COMPUTING_TEST_PATTERNS = [
+  'src/{core,config}/**',
+  'src/app/configuration/read-in-child.test.ts',
+  'test/{sim,released}/**',
+  'test/golden/{audit,plans,reboots}/**',
+  'test/*',
+]
+
+const matchesAnyGlob = (file: string, patterns: readonly string[]) =>
   patterns.some((pattern) => matchesGlob(file, pattern))
+
+export const isComputing = (file: string) => matchesAnyGlob(file, COMPUTING_TEST_PATTERNS)
 
 /**
  * Returns the test files of a suite, or all of them, relative to the repository root. The `system` suite contains every

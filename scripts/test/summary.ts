@@ -13,6 +13,14 @@ export type TestRunSummary = {
  */
 export const SUMMARY_FILE_VARIABLE = 'TEST_SUMMARY_FILE'
 
+export function mergeSummaries(summaries: readonly TestRunSummary[]): TestRunSummary {
+  return {
+    passed: summaries.reduce((sum, { passed }) => sum + passed, 0),
+    failed: summaries.flatMap(({ failed }) => failed),
+    skipped: summaries.flatMap(({ skipped }) => skipped),
+  }
+}
+
 /** Returns the summary of `npm test`, which lists the skipped and failed tests and ends with a line of counts. */
 export function formatSummary(summary: TestRunSummary): string[] {
   const lines: string[] = ['']
