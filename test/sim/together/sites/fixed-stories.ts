@@ -428,4 +428,11 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { nodes: '1', watchdog: 'pod', upses: 'one', primary: 'upsmon' },
     episodes: [[0, 'blackout', '', 17]],
   },
+  'nobody is left to post if the watchdog’s own node hangs in its boot after a power failure': {
+    site: { nodes: '1', watchdog: 'guest', upses: 'one', battery: 'too small', bootSeconds: '590' },
+    episodes: [
+      [0, 'boot hangs', 'pve1'],
+      [1, 'blackout', '', 7],
+    ],
+  },
 }

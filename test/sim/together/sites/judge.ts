@@ -1,3 +1,4 @@
+import type { Host } from '../../../../src/lab/world/index.ts'
 import type { Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Observer, type Site } from '../site.ts'
 import { serviceAddress } from './build.ts'
@@ -156,8 +157,13 @@ export class WorldJudge implements Observer {
       'own node shut down by its owner': ownAbsence?.by === 'owner',
       'own node shut down on battery': ownAbsence?.by === 'watchdog' && ownAbsence.isOnBattery,
       'low battery without a primary': chronicle.wasBatteryLow && this.#spec.primary === undefined,
-      'own node failed': ownAbsence?.by === 'fault' || ownNode?.host.isNetworkDown === true,
+      'own node failed': ownAbsence?.by === 'fault' || (ownNode !== undefined && isOutOfAction(ownNode.host)),
     }
     return (Object.keys(all) as Circumstance[]).filter((circumstance) => all[circumstance])
   }
+}
+
+/** Reports whether a host cannot be reached, hangs, or is in a boot that will hang, whoever had stopped it before. */
+function isOutOfAction({ state, isNetworkDown, remainingBootFailures }: Host): boolean {
+  return isNetworkDown || state === 'hung' || (state === 'booting' && remainingBootFailures > 0)
 }
