@@ -31,3 +31,5 @@ jobs:
           path: .cache/python-kasa
           persist-credentials: false
       - run: npm run test:deep
+        env:
+          SITE_SEEDS: random

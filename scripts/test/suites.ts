@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto'
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, matchesGlob } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -52,12 +51,6 @@ const SLOW_TEST_PATTERNS = [
  */
 export const CONTRACT_TEST_FILE = 'test/power-devices/contract.test.ts'
 
-/** Each deep run plays new random sites. The test prints the range, and each test's title has its seed. */
-function drawSiteSeeds(count: number): string {
-  const first = randomInt(1_000, 1_000_000_000)
-  return `${first}-${first + count - 1}`
-}
-
 /** The test files that `npm run test:deep` runs, each with the environment variables that enable its longest tests. */
 export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'test/e2e/pair/chaos.test.ts': { PAIR_FAULTS: '1000' },
@@ -72,7 +65,7 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/together/healthy-month.test.ts': { HEALTHY_DAYS: '30' },
   'test/sim/problems/properties.test.ts': { PROBLEM_NIGHTS: '30' },
   'test/sim/together/nights.test.ts': { TOGETHER_NIGHTS: '67' },
-  'test/sim/together/sites.test.ts': { SITE_SEEDS: drawSiteSeeds(300) },
+  'test/sim/together/sites.test.ts': { SITE_SEEDS: '40001-40300' },
   'test/sim/what-if/power.test.ts': { WHAT_IF_NIGHTS: '30' },
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },
 }

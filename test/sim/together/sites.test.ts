@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import { beforeAll, expect, test } from 'vitest'
 import { describeNewFinding } from './sites/check.ts'
 import type { Night } from './sites/night.ts'
@@ -7,8 +8,14 @@ import { drawStory } from './sites/story.ts'
 import { summarize } from './sites/summary.ts'
 import { countVariants } from './sites/traits.ts'
 
-/** `SITE_SEEDS=100-120` or `SITE_SEEDS=7,31-33` selects other seeds. */
-const SEEDS = parseSeeds('SITE_SEEDS', process.env.SITE_SEEDS ?? '10-24')
+function drawSeedRange(count: number): string {
+  const first = randomInt(1_000, 1_000_000_000)
+  return `${first}-${first + count - 1}`
+}
+
+/** `SITE_SEEDS=100-120` or `SITE_SEEDS=7,31-33` selects other seeds, and `SITE_SEEDS=random` draws 300 new ones. */
+const CHOSEN = process.env.SITE_SEEDS === 'random' ? drawSeedRange(300) : process.env.SITE_SEEDS
+const SEEDS = parseSeeds('SITE_SEEDS', CHOSEN ?? '10-24')
 /** This allows for shrinking every story. */
 const TIMEOUT_PER_NIGHT_MS = 600_000
 
@@ -16,7 +23,7 @@ const failures = new Map<number, string>()
 
 beforeAll(
   async () => {
-    if (process.env.SITE_SEEDS !== undefined) process.stdout.write(`Playing SITE_SEEDS=${process.env.SITE_SEEDS}\n`)
+    if (CHOSEN !== undefined) process.stdout.write(`Playing SITE_SEEDS=${CHOSEN}\n`)
     const nights: Night[] = []
     await onEveryCore(SEEDS, async (seed, play) => {
       const story = drawStory(seed)
@@ -24,10 +31,10 @@ beforeAll(
       nights.push(night)
       failures.set(seed, await describeNewFinding(story, night, play))
     })
-    if (process.env.SITE_SEEDS === undefined) return
+    if (CHOSEN === undefined) return
     const counts = Object.entries(countVariants(SEEDS.map((seed) => drawStory(seed).site)))
     const lines = counts.map(([trait, variants]) => `${trait}: ${JSON.stringify(variants).replaceAll(/["{}]/g, ' ')}`)
-    const heading = `Variants drawn with SITE_SEEDS=${process.env.SITE_SEEDS}:`
+    const heading = `Variants drawn with SITE_SEEDS=${CHOSEN}:`
     process.stdout.write(`${[heading, ...lines, '', summarize(nights)].join('\n')}\n`)
   },
   Math.min(SEEDS.length * TIMEOUT_PER_NIGHT_MS, 2 ** 31 - 1),
