@@ -26,7 +26,7 @@ function recorded(release: string, kind: 'subject' | 'situation') {
     })
 }
 
-describe.each(['18b7c80', '3772619', '36d511f4'])('the labels of release %s', (release) => {
+describe.each(['18b7c80', '3772619', '36d511f4', '80be8b0'])('the labels of release %s', (release) => {
   it.each(recorded(release, 'subject'))('$name about $of keeps its released labels', ({ name, of, labels }) => {
     expect(buildAlertLabels(observation, name, of)).toMatchObject(labels)
   })
