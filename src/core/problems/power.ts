@@ -48,6 +48,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
     effects: describeOutageEffects(site, outage, leasedHosts),
     milestones: [
       ...(affectedHosts.length > 0 ? ['shutdown'] : []),
+      ...(describeDryRunStages(site, outage) === undefined ? [] : ['would-shut-down']),
       ...(outage.urgent === undefined ? [] : ['urgent']),
       ...(outage.relapses > 0 ? [`relapse-${outage.relapses}`] : []),
     ],

@@ -54,20 +54,21 @@ async function runSetupAct(site: Site): Promise<string> {
 test('in a power failure, dry-run says what it would have shut down and when, and shuts nothing down', async () => {
   const audience = new Audience()
   const { site, wait, stateOf } = await openSite({ upses: 'one', watchdog: 'guest' }, configureDryRun, audience)
-  const shown = () => audience.screen('discord')[0]?.text
+  const shown = () => audience.screen('discord').at(-1)?.text
   site.act({ kind: 'mains-off' })
   await wait(2)
   expect(shown()).toContain('In act mode, the watchdog would not have shut anything down yet.')
   await wait(4)
   expect(shown()).toContain('In act mode, the watchdog would have shut down pve2 and pve3, beginning at 08:08.')
   expect(shown()).toContain('Shut the hosts down before the battery runs out. The watchdog will not')
+  expect(audience.screen('slack').at(-1)?.text).toContain('would have shut down pve2 and pve3, beginning at 08:08.')
   await wait(11)
   expect(['pve1', 'pve2', 'pve3'].map(stateOf)).toEqual(['up', 'up', 'up'])
   site.act({ kind: 'mains-on' })
   await wait(7)
   const decision = 'would have shut down pve2, pve3 and the guests on pve1, beginning at 08:08.'
   for (const channel of ['discord', 'slack'] as const) {
-    const ending = audience.screen(channel).find(({ text }) => text.includes('The power failure is over'))
+    const ending = audience.screen(channel).findLast(({ text }) => text.includes('The power failure is over'))
     expect(ending?.text).toContain(`${decision} Mains power was back at 08:20.`)
   }
   expect(await runSetupAct(site)).toContain(decision)
