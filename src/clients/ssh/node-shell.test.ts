@@ -9,6 +9,7 @@ import { buildSshArguments, isSafeSshAddress } from './arguments.ts'
 import { NODE_COMMAND_SCRIPTS } from './command-scripts.ts'
 import { INSPECT_NODE_SCRIPT } from './inspect-script.ts'
 import { createNodeShell } from './node-shell.ts'
+import { createHostUpdater } from './updates/host-updater.ts'
 
 let node: FakeNode
 beforeEach(() => {
@@ -181,9 +182,45 @@ describe('SSH failures', () => {
     expect(await shell(300).runCommand('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveRun: false })
     expect(await shell(300).runCommand('pve1', 'shut-down')).toMatchObject({ code: 'timeout', mayHaveRun: true })
     for (const words of ['Welcome!', 'proxmox-watchdog inside 1\nuid 0\nmarker no']) {
-      node.installSsh(`cat >/dev/null; printf '%s\\n' '${words}'`)
-      expect(await shell().inspect('pve1')).toMatchObject({ code: 'malformed-answer' })
+      node.installSsh(`head -n 1 | sh; printf '%s\\n' '${words}'`)
+      expect(await shell().inspect('pve1')).toMatchObject({
+        code: 'malformed-answer',
+        sentence: expect.stringContaining('Unexpected'),
+      })
     }
+  })
+})
+
+describe('a `ForceCommand` that is not declared', () => {
+  const forcePoweroff = () => node.installSsh(`cat >/dev/null; echo Goodbye; echo poweroff >>${node.root}/commands`)
+
+  test('a forced command is run only once, by whichever client uses the same settings', async () => {
+    forcePoweroff()
+    const shared = settings()
+    const newShell = () => createNodeShell('home', shared, { program: node.ssh })
+    expect(await newShell().inspect('pve1')).toMatchObject({ sentence: expect.stringContaining('ForceCommand') })
+    expect(await newShell().inspect('pve1')).toMatchObject({ ok: false, code: 'malformed-answer' })
+    expect(await newShell().runCommand('pve1', 'stop-mux')).toMatchObject({ ok: false, mayHaveRun: false })
+    const updater = createHostUpdater('home', shared, { program: node.ssh })
+    expect(await updater.inspect('pve1', undefined)).toMatchObject({ ok: false })
+    expect(node.commands).toEqual(['poweroff'])
+  })
+
+  test('a node whose forced command was noticed can still be shut down, and is tried again after a reload', async () => {
+    forcePoweroff()
+    const first = shell()
+    await first.inspect('pve1')
+    await first.runCommand('pve1', 'shut-down')
+    await shell().inspect('pve1')
+    expect(node.commands).toEqual(['poweroff', 'poweroff', 'poweroff'])
+  })
+
+  test('a broken connection is not taken for a forced command, because a node that reboots must stay reachable', async () => {
+    const same = shell()
+    fails('Connection to 10.0.0.1 closed by remote host.')
+    expect(await same.inspect('pve1')).toMatchObject({ code: 'unreachable' })
+    node.installSsh('exec sh -s')
+    expect(await same.inspect('pve1')).toMatchObject({ ok: true })
   })
 })
 
@@ -197,7 +234,7 @@ describe('the command line of ssh', () => {
     )
     expect(args).toContain(`UserKnownHostsFile="${settings().knownHostsFile}"`)
     expect(args.slice(-3)).toEqual(['--', '10.0.0.1', 'sh -s'])
-    expect(node.text('script')).toBe(INSPECT_NODE_SCRIPT)
+    expect(node.text('script')).toBe(`echo proxmox-watchdog-script\n${INSPECT_NODE_SCRIPT}`)
   })
 
   test('the real ssh reads a path with a space, a quote or a % unchanged', () => {

@@ -2,6 +2,7 @@ import { accessSync, closeSync, constants, existsSync, fchownSync, mkdirSync, op
 import { dirname } from 'node:path'
 import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
+import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { chooseProgramAddress } from '../../io/dns/address-book.ts'
 import { type ChildOutcome, type ChildRequest, runChild } from '../../io/process/run-child.ts'
 import type { ShellFailure, ShellFailureCode } from '../../ports/node-shell.ts'
@@ -26,6 +27,11 @@ const MAX_OUTPUT_BYTES = 256 * 1024
 const MAX_LOGIN_MS = 25_000
 const EXIT_REFUSED = 3
 const EXIT_CONNECTION_FAILED = 255
+/** `runScript` prints this line first, to show that the server has run the script and not a command of its own. */
+const SCRIPT_MARKER = 'proxmox-watchdog-script'
+
+/** The nodes whose server has ignored a script. A reload creates new settings, and so forgets them. */
+const nodesIgnoringScripts = memoizeByIdentity((_settings: SshSettings) => new Set<string>())
 
 /**
  * Runs a POSIX shell script on a node over a new SSH connection. The script is sent on standard input, so commands in
@@ -33,7 +39,8 @@ const EXIT_CONNECTION_FAILED = 255
  * exiting with status 3.
  *
  * A key may be restricted to `poweroff`, and any session would then shut the node down. This function therefore logs in
- * without a session first, and fails with `forced-command` unless no command is forced.
+ * without a session first, and fails with `forced-command` unless no command is forced. That login cannot see
+ * `ForceCommand` in sshd_config, so a node that ends a session successfully without running the script gets no other.
  */
 export async function runScript(
   settings: SshSettings,
@@ -41,15 +48,36 @@ export async function runScript(
   script: string,
   options: ScriptOptions,
 ): Promise<Result<{ stdout: string }, ShellFailure>> {
+  if (nodesIgnoringScripts(settings).has(node)) return ignoredScriptFailure(node, false)
   const login = await logIn(settings, node, options)
   if (!login.ok) return login
   if (login.forcedCommand === 'no')
-    return openSession(settings, node, script, { ...options, timeoutMs: options.timeoutMs - login.durationMs })
+    return runMarkedScript(settings, node, script, { ...options, timeoutMs: options.timeoutMs - login.durationMs })
   const sentence =
     login.forcedCommand === 'yes'
       ? `The SSH login on ${node} is restricted to a forced command, which may shut it down, so the watchdog ran nothing there. This task needs a key without that restriction.`
       : `The SSH server of ${node} does not report whether the key is restricted to a forced command, which may shut it down, so the watchdog ran nothing there. If it is not restricted, set \`forcedCommand: false\` in the host’s \`ssh\` under \`ups.hosts\`.`
   return { ok: false, code: 'forced-command', sentence, mayHaveRun: false }
+}
+
+/** A broken connection is not taken for a forced command, because a node that reboots has to be reached again. */
+async function runMarkedScript(
+  settings: SshSettings,
+  node: string,
+  script: string,
+  options: ScriptOptions,
+): Promise<Result<{ stdout: string }, ShellFailure>> {
+  const session = await openSession(settings, node, `echo ${SCRIPT_MARKER}\n${script}`, options)
+  if (!session.ok) return session
+  if (session.stdout.includes(SCRIPT_MARKER))
+    return { ok: true, stdout: session.stdout.replace(`${SCRIPT_MARKER}\n`, '') }
+  nodesIgnoringScripts(settings).add(node)
+  return ignoredScriptFailure(node, true)
+}
+
+function ignoredScriptFailure(node: string, mayHaveRun: boolean): ShellFailure {
+  const sentence = `${node} accepted the SSH login but did not run the watchdog’s script. Its server may have run a forced command instead, such as \`ForceCommand\` in sshd_config, so no script is sent there until a reload. Give the login a shell, or set \`forcedCommand: true\` in the host’s \`ssh\` under \`ups.hosts\`.`
+  return { ok: false, code: 'malformed-answer', sentence, mayHaveRun }
 }
 
 /** Logs in without a session, which runs nothing on the node, and determines whether a session would be safe. */

@@ -1,8 +1,5 @@
-import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
-import { createNodeShell } from '../../../../src/clients/ssh/node-shell.ts'
+import { describe, expect, test } from 'vitest'
 import type { DeviceRef } from '../../../../src/core/state/features/power.ts'
-import { FakeNode } from '../../../support/clients/ssh/fake-node.ts'
 import { realCore } from '../../core.ts'
 import { guardsOf, site as watchedSite, withPolicy } from '../../scenarios/scenario.ts'
 import { fullSite, host, MINUTE, ref } from '../../setup.ts'
@@ -99,23 +96,6 @@ describe('a hung node whose peer is off', () => {
     sim.applyAction({ kind: 'hang', host: 'pve1' })
     const isCut = () => !sim.isOn('strip', 0)
     expect(sim.runUntilTrue(isCut, 10 * MINUTE)).toBe(true)
-  })
-})
-
-describe('the SSH login of a cluster', () => {
-  test('known failure: a `ForceCommand` that is not declared is run only once, as on a host’s own login', async () => {
-    const node = new FakeNode()
-    onTestFinished(() => node.remove())
-    // The login shows an unrestricted key, but every session runs the server's command instead of the script.
-    node.installSsh(`cat >/dev/null; echo poweroff >>${node.root}/commands`)
-    const files = { keyFile: join(node.root, 'key'), knownHostsFile: join(node.root, 'known_hosts') }
-    const settings = { user: 'root', port: 22, ...files, addresses: { pve1: '192.0.2.101' } }
-    const shell = createNodeShell('home', settings, { program: node.ssh })
-    expect(await shell.inspect('pve1')).toMatchObject({ ok: false, code: 'malformed-answer' })
-    expect(node.commands).toEqual(['poweroff'])
-    // `NetworkRescueReader` repeats this inspection for as long as the watchdog runs.
-    await shell.inspect('pve1')
-    expect(node.commands, FIXED).toEqual(['poweroff', 'poweroff'])
   })
 })
 
