@@ -214,6 +214,12 @@ describe('resolution', () => {
       'The HA watchdog on pve3 is no longer counting down to a reset. The node is online, and has been up for 5 d 18 h.',
       {},
     ],
+    [
+      'PveFenceCountdown',
+      'home/pve3',
+      'The countdown of the HA watchdog on pve3 is over. The node may have been reset: the cluster is not reporting its state.',
+      { nodes: [] },
+    ],
     ['PveGuestDown', 'home/qemu/100', 'g100 (100) is running again.', running],
     ['PveGuestDown', 'home/qemu/100', 'Guest qemu/100 was removed.', {}],
     [

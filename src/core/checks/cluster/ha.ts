@@ -153,13 +153,17 @@ const fenceCountdownAlert: CheckAlert = {
       .map(([subject, { sentence }]) => ({ subject, sentence })),
   // Keep the alert open while fencing warnings are unavailable, because the node may still be about to reset.
   isKnown: ({ evidence }) => evidence.imminentFences !== undefined,
-  describeResolution: nodeResolutionMessage(({ name, online, own }) => {
-    const prefix = `The HA watchdog on ${name} is no longer counting down to a reset`
-    if (online === false) return `${prefix}, and the node is offline.`
-    // The uptime shows whether the node was reset. Omit it if the node's status is stale.
-    if (online !== true || own?.fresh !== true) return `${prefix}.`
-    return `${prefix}. The node is online, and has been up for ${formatDurationText(own.value.uptimeS * 1000)}.`
-  }),
+  describeResolution: nodeResolutionMessage(
+    ({ name, online, own }) => {
+      const prefix = `The HA watchdog on ${name} is no longer counting down to a reset`
+      if (online === false) return `${prefix}, and the node is offline.`
+      // The uptime shows whether the node was reset. Omit it if the node's status is stale.
+      if (online !== true || own?.fresh !== true) return `${prefix}.`
+      return `${prefix}. The node is online, and has been up for ${formatDurationText(own.value.uptimeS * 1000)}.`
+    },
+    (name) =>
+      `The countdown of the HA watchdog on ${name} is over. The node may have been reset: the cluster is not reporting its state.`,
+  ),
 }
 
 export const highAvailability: Check = {

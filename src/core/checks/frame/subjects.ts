@@ -35,16 +35,17 @@ export function guestResolutionMessage(
 
 /**
  * Returns a `describeResolution` function for a node alert. `describe` is called only if the node is still in the
- * cluster.
+ * cluster, and `describeUnknown` if that is not known.
  */
 export function nodeResolutionMessage(
   describe: (node: NodeModel, context: ClusterContext) => string,
+  describeUnknown = (name: string) => `This no longer applies to ${name}.`,
 ): CheckAlert['describeResolution'] {
   return (name, context) => {
     const node = context.model.nodes.find((candidate) => candidate.name === name)
     if (node?.nodeId !== undefined) return describe(node, context)
     // Only a node with quorum can tell that another one was removed.
-    return context.model.trusted ? `${name} was removed from the cluster.` : `This no longer applies to ${name}.`
+    return context.model.trusted ? `${name} was removed from the cluster.` : describeUnknown(name)
   }
 }
 
