@@ -53,6 +53,7 @@ const MODEL_CACHE_MS = 1_000
 const CHECK_INTERVAL_MS = 5_000
 const GUEST_RUNS_KEY = 'guest-runs'
 const IDENTITIES_KEY = 'identities'
+const JOURNALS_KEY = 'journal-values'
 /**
  * How often guests, disks and nodes are compared with the stored ones. The first comparison waits as long, because an
  * endpoint of another cluster is recognized only once the others have responded.
@@ -78,7 +79,9 @@ export class WatchedCluster {
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
   readonly #watchedSince: Instant
-  readonly #journals = new Map<string, unknown>()
+  readonly #journals: Map<string, unknown>
+  /** The entries of `#journals` that are kept across restarts. */
+  #storedJournals: Readonly<Record<string, unknown>>
 
   constructor(cluster: MonitoredCluster, deps: ClusterMonitorDeps, onChange: () => void) {
     this.#cluster = cluster
@@ -88,6 +91,8 @@ export class WatchedCluster {
     this.#unsubscribe = cluster.watch.subscribe(onChange)
     this.#store = deps.createReadingStore?.(cluster.watch.cluster)
     this.#guestRuns = (asRow(this.#store?.load(GUEST_RUNS_KEY)) ?? {}) as GuestRuns
+    this.#storedJournals = asRow(this.#store?.load(JOURNALS_KEY)) ?? {}
+    this.#journals = new Map(Object.entries(this.#storedJournals))
     const ignored = deps.listIgnoredSubjects?.().filter((labels) => labels.cluster === this.name) ?? []
     this.#identities = { ...createIdentities(ignored), ...asRow(this.#store?.load(IDENTITIES_KEY)) }
     this.#identitiesDueAt = addMs(this.#watchedSince, IDENTITY_INTERVAL_MS)
@@ -109,6 +114,7 @@ export class WatchedCluster {
 
   processJournalLines(node: string, lines: readonly string[]): void {
     applyJournalLines(this.#journals, JOURNAL_READINGS, lines, { node, now: this.#deps.clock.now() })
+    this.#saveJournalValues(node)
   }
 
   get name(): string {
@@ -235,9 +241,20 @@ export class WatchedCluster {
       if (node === undefined || disk !== undefined) continue
       this.#poller?.forgetNode(node)
       for (const reading of JOURNAL_READINGS) this.#journals.delete(readingKey(reading, node))
+      this.#saveJournalValues(node)
     }
     this.#identities = identities
     this.#store?.save(IDENTITIES_KEY, identities)
+  }
+
+  #saveJournalValues(node: string): void {
+    for (const reading of JOURNAL_READINGS) {
+      const key = readingKey(reading, node)
+      const value = this.#journals.get(key)
+      if (reading.isStored !== true || value === this.#storedJournals[key]) continue
+      this.#storedJournals = { ...this.#storedJournals, [key]: value }
+      this.#store?.save(JOURNALS_KEY, this.#storedJournals)
+    }
   }
 
   /** Returns the targets to poll: the cluster itself and its online nodes, except nodes that are shutting down. */

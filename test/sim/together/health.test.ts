@@ -1,11 +1,12 @@
 import { afterEach, expect, test } from 'vitest'
+import { appendJournal } from '../../../src/lab/world/cluster/journal.ts'
 import type { Action } from '../../../src/lab/world/index.ts'
 import { powerFailure, update } from './episodes.ts'
 import { THREE_NODES } from './night.ts'
 import { MINUTE_MS, Site } from './site.ts'
 
 const HEALTH_ALERTS =
-  /^Pve(?:Guest(?:Frozen|OomKilled|DiskFull)|Zfs|ThinPool|Pool|Disk|Ceph|Service|Node(?:Memory|RootDisk)|Corosync|Unwatched)/
+  /^Pve(?:Guest(?:Frozen|OomKilled|DiskFull)|Zfs|ThinPool|Pool|Disk|Ceph|Service|Node(?:Memory|RootDisk)|Corosync|Bond|Unwatched)/
 
 /** Each row has a fault, the action that ends it, and its alerts. They all happen at the same time. */
 const FAULTS: readonly (readonly [cause: Action, end: Action, ...alerts: string[]])[] = [
@@ -116,4 +117,20 @@ test('a hung network card is named as the cause after a person has reset the nod
   site.act({ kind: 'press-power-button', host: 'pve2' })
   const isNamed = () => site.diary.some((line) => /hangs on eno1 \(e1000e\)/.test(line))
   expect(await site.pass(20 * MINUTE_MS, isNamed), site.diary.join('\n')).toBe(true)
+})
+
+test('a bond that loses or regains a link just before the watchdog restarts is reported as it is', async () => {
+  site = new Site(THREE_NODES, 0)
+  const changeLinkAndRestart = async (status: string) => {
+    const message = `bond0: (slave eno2): link status definitely ${status}`
+    appendJournal(site.world, site.cluster, site.cluster.nodes[1]!, 'kernel', message)
+    await site.pass(40_000)
+    void site.watchdog.terminate()
+    await site.pass(8 * MINUTE_MS)
+  }
+  await site.pass(2 * MINUTE_MS)
+  await changeLinkAndRestart('down')
+  expect(firingAlerts()).toEqual(['PveBondDegraded main/pve2/bond0/eno2'])
+  await changeLinkAndRestart('up')
+  expect(firingAlerts()).toEqual([])
 })

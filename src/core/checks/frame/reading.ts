@@ -179,6 +179,8 @@ export type JournalReading<T = unknown> = {
   readonly name: string
   /** Only lines that match this pattern are parsed. The pattern must not have the `g` flag. */
   readonly linePattern: RegExp
+  /** Keeps the value across restarts, for states that are logged only once. It must be JSON, and should rarely change. */
+  readonly isStored?: boolean
   /**
    * Applies one journal line to the previous value and returns the new value, which must not grow without bound. `now`
    * is when the line was received.

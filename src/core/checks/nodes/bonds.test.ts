@@ -31,6 +31,6 @@ test.each([
   expect(evaluate([DOWN, message], true)).toMatchObject({ failing: [], resolved: ALERT })
 })
 
-test('the alert about a bond stays open if a restarted watchdog has seen nothing about the member', () => {
+test('the alert about a bond stays open if the watchdog has seen nothing about the member', () => {
   expect(evaluate([], true).resolved).toEqual([])
 })

@@ -27,6 +27,7 @@ const STATE_PATTERNS: readonly (readonly [MemberState, RegExp])[] = [
 const bondMembersReading: JournalReading<BondMembers> = {
   name: 'bonds',
   linePattern: /: \(slave |Linux version /,
+  isStored: true,
   update(before = { states: {} }, { identifier, pid, message }) {
     if (identifier !== 'kernel' || pid !== undefined) return before
     if (message.startsWith('Linux version ')) return { states: {}, isComplete: true }
