@@ -67,12 +67,11 @@ export function toResolvedAlert(update: AlertUpdate, endsMs: number): AlertUpdat
 }
 
 /**
- * Reports whether two alerts have the same severity and description. Numbers in the description are ignored, so that a
- * growing duration is not treated as a change.
+ * Identifies the reasons that a sender has reported. Any program may send them, so they have no codes. Numbers are left
+ * out, so that a growing duration is not treated as a change.
  */
-export function hasSameReasons(a: AlertUpdate, b: AlertUpdate): boolean {
-  const normalize = ({ annotations }: AlertUpdate) => annotations.description?.replace(/\d+/g, '0')
-  return a.severity === b.severity && normalize(a) === normalize(b)
+export function fingerprintReasons(reasons: readonly string[]): string {
+  return computeFingerprint({ reasons: reasons.join('\n').replace(/\d+/g, '0') })
 }
 
 function buildHeartbeatAlert(

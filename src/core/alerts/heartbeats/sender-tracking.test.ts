@@ -143,6 +143,12 @@ describe('an unhealthy sender', () => {
     expect(recordHeartbeat(SITE, first, ill('Nobody was reached for 12 min.'), past(MINUTE)).owed).toHaveLength(1)
   })
 
+  test('an unhealthy sender is not reported again because the stored alert has another wording', () => {
+    const first = recordHeartbeat(SITE, newSenderRecord('site', START), ill('A drill failed.'), past(0))
+    const reworded = { ...first, ill: first.ill && { ...first.ill, annotations: { description: 'Other words.' } } }
+    expect(recordHeartbeat(SITE, reworded, ill('A drill failed.'), past(MINUTE)).owed).toHaveLength(1)
+  })
+
   test('an unhealthy sender can also go missing, and is still unhealthy when it returns', () => {
     let watched = recordHeartbeat(SITE, newSenderRecord('site', START), ill('x'), past(0))
     watched = markMissingIfOverdue(SITE, watched, START, past(UNKNOWN_PERIOD_TIMEOUT_MS))

@@ -1,6 +1,6 @@
 import type { AlertUpdate } from '../../alert-catalog/types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
-import { buildMissingHeartbeatAlert, buildUnhealthySenderAlert, hasSameReasons, toResolvedAlert } from './alerts.ts'
+import { buildMissingHeartbeatAlert, buildUnhealthySenderAlert, fingerprintReasons, toResolvedAlert } from './alerts.ts'
 import { appendInterval, BURST_WINDOW_MS, estimatePeriodMs, recordIntervalAfterOutage } from './period.ts'
 import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
 
@@ -89,8 +89,9 @@ export function recordHeartbeat(
   if (next.missing !== undefined) next = resolveSenderAlert(next, 'missing', at.wallMs)
   if (heartbeat.isHealthy) return next.ill === undefined ? next : resolveSenderAlert(next, 'ill', at.wallMs)
   const ill = buildUnhealthySenderAlert(expectation, next, heartbeat.reasons, next.ill?.startsMs ?? at.wallMs)
-  if (next.ill !== undefined && hasSameReasons(next.ill, ill)) return next
-  return withPendingUpdate({ ...next, ill }, ill)
+  const reasonsFingerprint = fingerprintReasons(heartbeat.reasons)
+  if (next.ill?.severity === ill.severity && next.reasonsFingerprint === reasonsFingerprint) return next
+  return withPendingUpdate({ ...next, ill, reasonsFingerprint }, ill)
 }
 
 function updateIntervals(record: SenderRecord, at: Instant): Pick<SenderRecord, 'burst' | 'intervalsMs'> {

@@ -42,6 +42,8 @@ export type SenderRecord = {
   readonly missing?: AlertUpdate
   /** The alert that is firing because the sender reports itself as unhealthy. */
   readonly ill?: AlertUpdate
+  /** Identifies the reasons that `ill` was built from. */
+  readonly reasonsFingerprint?: string
   /** The alert updates that have not been submitted yet, oldest first. */
   readonly owed: readonly AlertUpdate[]
 }
