@@ -8,6 +8,7 @@ import {
   type TestClusterSpec,
 } from '../../../test/support/core/cluster/lab.ts'
 import { buildClusterModel } from '../cluster/model.ts'
+import { addMs } from '../time.ts'
 import { assignAlertToCause } from './causes.ts'
 import type { ProblemRecord } from './record.ts'
 import { buildResolutionSummary, isAwaitingGuests } from './resolution.ts'
@@ -53,4 +54,13 @@ test('a dead host does not explain the crash of a guest long after HA has moved 
     return assignAlertToCause(site, alert as unknown as ProblemAlert, [CAUSE])?.cause.id
   }
   expect([causeAfter(3), causeAfter(25)]).toEqual(['host/pve1', undefined])
+})
+
+test('the ending in dry-run takes the return of a host from its outage, as the record does, even if it is noticed later', () => {
+  const site = siteWith({})
+  const recoveredAt = addMs(NOON, -5_000)
+  const outage = { id: 'o', startedAt: NOON, verdict: 'down', cycles: 0, wouldCycles: 1, recoveredAt } as const
+  const state = { ...site.state, hosts: { pve1: { host: 'pve1', cycleTimes: [], outage } } }
+  const cause = { ...CAUSE, wouldCycleMs: recoveredAt.wallMs - 10 * MINUTE }
+  expect(buildResolutionSummary({ ...site, state }, { ...goneFor(0), cause }, []).lines[0]).toContain('needless')
 })

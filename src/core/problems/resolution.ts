@@ -185,7 +185,7 @@ function describePowerCycles(
   site: ProblemContext,
   { wouldCycleMs, cluster = '' }: Cause,
   host: string,
-  backMs: number,
+  goneMs: number,
   members: readonly ProblemMember[],
 ): readonly string[] {
   const cycles = members.filter(({ alert }) => alert.name === 'ProxmoxPowerCycle').length
@@ -200,6 +200,8 @@ function describePowerCycles(
     (reboot?.verdict.confidence === 'certain' &&
       reboot.at.wallMs >= wouldCycleMs &&
       OUTSIDE_RESTARTS.includes(reboot.verdict.cause))
+  // This is the time of the event `host-recovered`, from which the record of dry-run judges the same decision.
+  const backMs = site.state.hosts[host]?.outage?.recoveredAt?.wallMs ?? goneMs
   return [describeHeldCycle({ host, atMs: wouldCycleMs, backMs, wasRestarted }, formatTime)]
 }
 
