@@ -129,6 +129,7 @@ export class RunningDaemon implements Daemon {
   #nextReload: Promise<ReloadResult> | undefined
   readonly #servicesLoaded = Promise.withResolvers<void>()
   #backgroundLoops: Promise<unknown> = Promise.resolve()
+  #supportFileQueue: Promise<unknown> = Promise.resolve()
 
   constructor(deps: DaemonDeps) {
     const { clock, store, breadcrumbs, components } = deps
@@ -550,7 +551,15 @@ export class RunningDaemon implements Daemon {
     return toExportedSnapshot(this.#engine.state, this.now())
   }
 
-  async supportFile(request: SupportRequest): Promise<Uint8Array> {
+  /** Builds one file at a time, because each takes several times its size in memory. */
+  supportFile(request: SupportRequest): Promise<Uint8Array> {
+    const file = this.#supportFileQueue.then(() => this.#buildSupportFile(request))
+    // The queue must not keep the finished file alive.
+    this.#supportFileQueue = Promise.allSettled([file]).then(() => undefined)
+    return file
+  }
+
+  async #buildSupportFile(request: SupportRequest): Promise<Uint8Array> {
     await this.loaded
     await this.#deps.recorder?.flush()
     const { gatherSupportFile } = await import('./support/gather.ts')

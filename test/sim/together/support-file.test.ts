@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { assert, expect, test, vi } from 'vitest'
 import { parseSupportFile } from '../../../src/api/support-file.ts'
 import { Recorder } from '../../../src/app/support/recorder.ts'
@@ -109,4 +110,20 @@ test('a healthy site records nothing, not even the drills of its channels', asyn
   await wait(30)
   expect(audience.arrivals.map(({ message }) => message.kind)).toContain('drill')
   expect(add).not.toHaveBeenCalled()
+})
+
+test('support files that are requested together are built one after another, also after a failure', async () => {
+  const { daemon } = (await openRecordedSite({ nodes: '1' })).site.watchdog
+  assert(daemon !== undefined)
+  const steps: string[] = []
+  using list = vi.spyOn(RecordingFolder.prototype, 'list').mockImplementation(async () => {
+    steps.push('begin')
+    await setImmediate()
+    steps.push('end')
+    return []
+  })
+  list.mockRejectedValueOnce(new Error('The disk has failed.'))
+  const results = await Promise.allSettled([1, 2, 3].map((untilMs) => daemon.supportFile({ sinceMs: 0, untilMs })))
+  expect(results.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled'])
+  expect(steps).toEqual(['begin', 'end', 'begin', 'end'])
 })
