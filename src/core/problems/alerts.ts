@@ -35,12 +35,21 @@ function shortenAlertText(text: string, site: ProblemContext | undefined): strin
   )
 }
 
-/** Returns a more careful summary for a host that its alert calls down or dead, if it may only be out of reach. */
+/**
+ * Returns a more careful summary for a host that its alert calls down or dead. The host may only be out of reach, or it
+ * may be back before its alert has resolved.
+ */
 function summarizeUnreachableHost(
   site: ProblemContext | undefined,
   { alertname, host = '' }: Labels,
+  status: Incident['status'],
 ): string | undefined {
-  if (site === undefined || !mayBeOutOfReach(site.state, host)) return undefined
+  if (site === undefined) return undefined
+  if (site.state.liveHosts[host]?.verdict === 'up') {
+    if (alertname === 'ProxmoxRecoveryHeld') return `The recovery of ${host} was blocked`
+    return alertname === 'ProxmoxHostDown' && status === 'firing' ? `${host} had stopped responding` : undefined
+  }
+  if (!mayBeOutOfReach(site.state, host)) return undefined
   if (alertname === 'ProxmoxRecoveryHeld') return `${host} is not responding, and its recovery is blocked`
   return alertname === 'ProxmoxHostDown' ? `${host} is not responding` : undefined
 }
@@ -51,7 +60,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
   return {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
-    summary: summarizeUnreachableHost(site, labels) ?? reword(getAlertSummary(incident)),
+    summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
     description: describeCurrentHold(incident, site) ?? reword(getAlertDescription(incident)),
     acknowledgedBy: incident.acknowledged?.by,
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
@@ -159,7 +168,7 @@ function recordToProblemAlert(
     status: 'firing',
     isPending: state === 'pending',
     summary:
-      summarizeUnreachableHost(site, labels) ??
+      summarizeUnreachableHost(site, labels, 'firing') ??
       shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),
     description: raised === undefined ? '' : shortenAlertText(condition.describe(context, subject, record), site),
     startsMs: Math.round(since.wallMs),

@@ -10,6 +10,7 @@ import type { HostRecord, LiveHostState, State } from '../../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../time.ts'
 import { findTargetOperation } from '../arbiter.ts'
 import { readMeter } from '../meter.ts'
+import { findOutletConflict } from '../outlet-conflicts.ts'
 import { isKeptOffOnRequest } from '../outlets.ts'
 import { findPowerRestoration } from './power-restorations.ts'
 import { isSeenOff } from './seen-off.ts'
@@ -224,7 +225,12 @@ function findOverdueStop(observation: Observation): Sign | false {
   if (stop === undefined || live.verdict !== 'down' || (host.mayBeOff && !stop.isGuess)) return false
   const isSettled = stop.isGuess || !live.lastLifeAt || elapsedMs(live.lastLifeAt, now) >= METER_SETTLE_MS
   const isOverdue = isSettled && elapsedSinceMs(state, stop.at, now) >= host.bootGraceMs
-  return isOverdue && drawsRunningPower(observation) && { since: addMs(stop.at, host.bootGraceMs) }
+  if (!isOverdue || mayMeterAnotherHost(observation)) return false
+  return drawsRunningPower(observation) && { since: addMs(stop.at, host.bootGraceMs) }
+}
+
+function mayMeterAnotherHost({ state, host }: Observation): boolean {
+  return (host.levels[0] ?? []).some((ref) => findOutletConflict(state, host, ref)?.code === 'outlet-name-mismatch')
 }
 
 function drawsRunningPower({ state, host }: Observation): boolean {

@@ -39,7 +39,6 @@ export type Circumstance =
   | 'own guest without quorum'
   | 'reset by hand'
   | 'card dead'
-  | 'meter on another outlet'
   | 'several blackouts'
   | 'upsd lost on battery'
   | 'upsd silent on battery'

@@ -420,6 +420,31 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', outlets: 'none' },
     episodes: [[0, 'blackout', '', 17]],
   },
+  'a node that was shut down is not reported as critical because of a meter that is named after another node': {
+    site: { mapping: 'swapped, named' },
+    episodes: [[0.2, 'shutdown', 'pve2']],
+  },
+  'a running node behind a router that has stopped is not called down when the router returns': {
+    site: {
+      nodes: '2',
+      version: '7.4',
+      ha: 'yes',
+      qdevice: 'guest',
+      watchdog: 'pair',
+      router: 'guest',
+      subnets: 'one node apart',
+      upses: 'one',
+      outlets: 'unmetered',
+      bootSeconds: '240',
+      primary: 'upsmon',
+      on: { watchdog: 'pve2' },
+    },
+    episodes: [
+      [0.273, 'address lost', 'pve2', 12],
+      [2.424, 'shutdown', 'pve1'],
+      [8.443, 'blackout', '', 25],
+    ],
+  },
   'an update does not shut down a guest that may be the watchdog’s own': {
     site: { nodes: '1', watchdog: 'pod' },
     episodes: [[0, 'update']],

@@ -143,7 +143,6 @@ export class WorldJudge implements Observer {
       'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
       'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !this.#site.watchdog.isRunning,
       'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
-      'meter on another outlet': this.#spec.mapping?.startsWith('swapped') === true,
       'several blackouts': world.cuts.filter(({ by }) => by !== 'command').length >= 3 * world.hosts.length,
       'reset by hand': chronicle.resetInMorning.has(subject),
       'upsd lost on battery': chronicle.absenceAt(serviceAddress(this.#spec, 'upsd'))?.isOnBattery === true,

@@ -54,9 +54,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'blocked in silence', 'other node failed') || is(finding, 'cycle promised', 'other node failed'),
   },
   {
-    title: 'a node that was shut down is reported as critical if its meter is on the outlet of a running node',
-    story: { site: { mapping: 'swapped, named' }, episodes: [[0.2, 'shutdown', 'pve2']] },
-    matches: (finding) => is(finding, 'called critical', 'meter on another outlet'),
+    title: 'a node that was shut down is reported as critical if its meter is on the unnamed outlet of a running node',
+    story: { site: { mapping: 'swapped' }, episodes: [[0.2, 'shutdown', 'pve2']] },
+    matches: (finding) => is(finding, 'called critical', 'cables swapped'),
   },
   {
     title: 'a guest without "start at boot" is not reported if blackouts stop the watchdog again and again',
@@ -70,31 +70,5 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       ],
     },
     matches: (finding) => is(finding, 'not reported', 'several blackouts') && !finding.subject.startsWith('pve'),
-  },
-  {
-    title: 'a running node behind a router that has stopped is called down when the router returns',
-    story: {
-      site: {
-        nodes: '2',
-        version: '7.4',
-        ha: 'yes',
-        qdevice: 'guest',
-        watchdog: 'pair',
-        router: 'guest',
-        subnets: 'one node apart',
-        upses: 'one',
-        outlets: 'unmetered',
-        bootSeconds: '240',
-        primary: 'upsmon',
-        on: { watchdog: 'pve2' },
-      },
-      episodes: [
-        [0.273, 'address lost', 'pve2', 12],
-        [2.424, 'shutdown', 'pve1'],
-        [8.443, 'blackout', '', 25],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'untrue', 'router on another node', 'several subnets') && finding.sentence.includes('was not down'),
   },
 ]
