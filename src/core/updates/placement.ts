@@ -211,5 +211,9 @@ function placeUnmovableGuest(
   if ((guest.runsWatchdog || context.mayRunWatchdog) && startsOnBoot) {
     return createPlacement(guest, 'with-host', `stops and starts with the reboot: ${reason}`)
   }
+  if (context.mayRunWatchdog && !context.runsWatchdog) {
+    const advice = 'Set runsIn to the ID of the watchdog’s guest, or to none if that guest is on none of the hosts'
+    return createPlacement(guest, 'blocked', `may run the watchdog and cannot move: ${reason}. ${advice}`)
+  }
   return createPlacement(guest, 'shut-down', `is shut down, and started again afterwards: ${reason}`)
 }

@@ -86,6 +86,17 @@ export const guestStories: Stories = {
     expect(night.actions.join().match(/(?<=qemu\/)\d+/g)).toEqual(['101', '100', '100', '101'])
   },
 
+  'a guest that may carry the watchdog is not shut down unless it starts at boot'(open) {
+    const guests = [DB, { ...DB, vmid: 101, name: 'app', onboot: true }]
+    const night = open({ nodes: 1, cluster: { standalone: true }, guests, updates: { unmovableGuests: 'shut-down' } })
+    const watchdog = { kind: 'watchdog', name: '', addresses: [], providers: [], unknownHosts: ['pve1'] } as const
+    const value = { key: 'site', services: [watchdog], subnets: [], hostAddresses: {} } as const
+    night.sim.rewrite({ collection: 'dependencies', key: 'site', value })
+    expect(
+      night.order('run').stops('guest-unmovable', /^(?!.*app).*db \(100\) may run the watchdog.*runsIn/).actions,
+    ).toEqual([])
+  },
+
   'a migration that fails stops the run before the upgrade, and resume goes on'(open) {
     const night = open()
     night.sim.applyAction({ kind: 'migration-fail', guest: 'qemu/101' })
