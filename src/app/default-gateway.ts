@@ -1,10 +1,22 @@
 import { readFileSync } from 'node:fs'
+import { SocketAddress } from 'node:net'
 
 /** Returns the IPv4 address of the default gateway from the Linux routing table, or undefined if there is none. */
-export function defaultGateway(table = readRoutingTable()): string | undefined {
+export function defaultGateway(table = readRoutingTable('/proc/net/route')): string | undefined {
   for (const line of table.split('\n').slice(1)) {
     const [, destination, gateway] = line.split('\t')
     if (destination === '00000000' && gateway !== undefined && gateway !== '00000000') return hexToAddress(gateway)
+  }
+  return undefined
+}
+
+/** Returns the address of the IPv6 default gateway, which is often link-local, or undefined if there is none. */
+export function defaultIpv6Gateway(table = readRoutingTable('/proc/net/ipv6_route')): string | undefined {
+  for (const line of table.split('\n')) {
+    const [, prefixLength, , , nextHop = ''] = line.split(' ')
+    if (prefixLength !== '00' || !/^(?!0+$)[\da-f]{32}$/.test(nextHop)) continue
+    // The short form is the one that the addresses of guests are compared with.
+    return new SocketAddress({ family: 'ipv6', address: nextHop.match(/.{4}/g)?.join(':') }).address
   }
   return undefined
 }
@@ -18,9 +30,9 @@ function hexToAddress(hex: string): string {
     .join('.')
 }
 
-function readRoutingTable(): string {
+function readRoutingTable(path: string): string {
   try {
-    return readFileSync('/proc/net/route', 'utf8')
+    return readFileSync(path, 'utf8')
   } catch {
     return ''
   }

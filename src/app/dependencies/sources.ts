@@ -10,7 +10,7 @@ import { concealName } from '../../io/dns/concealed-names.ts'
 import { replaceLocalStub } from '../../io/dns/resolver-files.ts'
 import { extractHosts, listChannelHosts, listDeviceHosts, listHeartbeatHosts } from '../configuration/host-names.ts'
 import { detectGuestType, isApplicationContainer, readOuterIdentity } from '../configuration/machine-facts.ts'
-import { defaultGateway } from '../default-gateway.ts'
+import { defaultGateway, defaultIpv6Gateway } from '../default-gateway.ts'
 import { readArpTable } from '../setup/arp-table.ts'
 
 /** Calico gives this MAC address to its interfaces on every Kubernetes node, so it identifies no machine. */
@@ -25,7 +25,9 @@ export function readDependencySources(configuration: Configuration): DependencyS
   const interfaces = Object.values(networkInterfaces()).flatMap((entries) => entries ?? [])
   const external = interfaces.filter(({ internal }) => !internal)
   const macByAddress = readArpTable()
-  const gateway = defaultGateway()
+  const ipv4Gateway = defaultGateway()
+  // A site with IPv4 hosts keeps its remembered gateway while a lost DHCP lease leaves only the IPv6 route.
+  const gateway = ipv4Gateway ?? (hosts.some(({ address }) => isIP(address) === 6) ? defaultIpv6Gateway() : undefined)
   const service = (kind: ServiceKind, name: string, at: string | readonly string[]): ServiceIdentity => {
     const servers = typeof at === 'string' ? extractHosts([at]) : at
     const hostNames = servers.filter((server) => isIP(server) === 0).map((server) => concealName(kind, server))
@@ -55,7 +57,9 @@ export function readDependencySources(configuration: Configuration): DependencyS
       ...listNameServers().map((address) => service('name-server', address, address)),
       ...(gateway === undefined ? [] : [service('gateway', gateway, gateway)]),
       ...references.map(({ name, address }) => service('reference', name, address)),
-      ...(gateway === undefined || references.length > 0 ? [] : [service('reference', 'default gateway', gateway)]),
+      ...(ipv4Gateway === undefined || references.length > 0
+        ? []
+        : [service('reference', 'default gateway', ipv4Gateway)]),
       ...(ups?.units ?? []).map(({ name, server }) => service('upsd', name, server)),
       ...channels.map((channel) => service('channel', channel.name, listChannelHosts(channel))),
       ...heartbeats.map((heartbeat) => service('heartbeat', heartbeat.name, listHeartbeatHosts(heartbeat))),
