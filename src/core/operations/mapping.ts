@@ -5,13 +5,13 @@ import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
 import { formatOutletList, isRecoveryTestPowerCut, type PowerOperation } from '../state/features/power.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { listOperations } from '../state/rows.ts'
-import { addMs, isReached } from '../time.ts'
-import { updateOperation } from './command.ts'
+import { addMs, type Instant, isReached } from '../time.ts'
+import { issueCommand, updateOperation } from './command.ts'
 import { applyProbeResults } from './final-probe.ts'
 
 /** A host should have stopped replying to probes this long after its outlet was confirmed off. */
 const MAX_REPLY_AFTER_POWER_OFF_MS = 10_000
-/** A host that replies within this time after its outlet was read as off is assumed not to have booted from it. */
+/** If an outlet cannot be read again, a host that replies within this time after it was read as off has not booted from it. */
 const FASTEST_BOOT_MS = 25_000
 /**
  * The time window for detecting that the wrong host lost power. If another host stops responding within this time after
@@ -52,10 +52,24 @@ export function checkReplyWhileOff(draft: Draft, operation: PowerOperation): 'ab
     const reading = draft.state.liveDevices[ref.device]?.readings[ref.outlet]
     return reading?.state === 'off' && isReached(addMs(lastLifeAt, -FASTEST_BOOT_MS), reading.at)
   })
-  if (!wasOff) return 'unexplained'
+  if (!wasOff || !ensureReadAfterReply(draft, operation, lastLifeAt)) return 'unexplained'
   const sentence = `${target} is still responding although its ${formatOutletList(outlets)} ${outlets.length === 1 ? 'is' : 'are'} off.`
   abortForWrongMapping(draft, operation, sentence)
   return 'aborted'
+}
+
+/**
+ * Reads each outlet once more if the host had fallen silent, because it may have booted since the last reading. Returns
+ * true once no read is pending, even if one has failed.
+ */
+function ensureReadAfterReply(draft: Draft, operation: PowerOperation, repliedAt: Instant): boolean {
+  if (operation.stoppedResponding !== true) return true
+  for (const [index, { ref, attempts }] of operation.outlets.entries()) {
+    const readAt = draft.state.liveDevices[ref.device]?.readings[ref.outlet]?.at
+    const isCurrent = readAt !== undefined && isReached(repliedAt, readAt)
+    if (!isCurrent && attempts === 0) issueCommand(draft, operation, index, 'read')
+  }
+  return (draft.state.operations[operation.id] as PowerOperation).outlets.every(({ command }) => command === undefined)
 }
 
 function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: EvidenceByHost): void {

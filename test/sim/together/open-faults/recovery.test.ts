@@ -18,7 +18,7 @@ import { FIXED, openSite } from './known-failure.ts'
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
 
 describe('recovery', () => {
-  test('known failure: a host that a person turns on in its off period keeps its mapping, however fast it replies', () => {
+  test('a host that a person turns on in its off period keeps its mapping, however fast it replies', () => {
     const sim = watchedSite({ core: realCore }, withPolicy({ deviceCheckMs: 45 * SECOND }))
     sim.applyAction({ kind: 'set-boot-time', host: 'pve1', bootMs: 10 * SECOND })
     untilCut(sim)
@@ -29,7 +29,7 @@ describe('recovery', () => {
     sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
     sim.runFor(2 * MINUTE)
     expect(sim.hostState('pve1')).toBe('up')
-    expect(sim.has('mapping-suspect', 'pve1'), FIXED).toBe(true)
+    expect(sim.has('mapping-suspect', 'pve1')).toBe(false)
   })
 
   test('a host without a meter that hangs in a short power failure is cut soon after mains returns', async () => {
