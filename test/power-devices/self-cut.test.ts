@@ -5,7 +5,6 @@ import { ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
 import { advanceTo } from '../../src/lab/world/index.ts'
 import { deviceFailure } from '../../src/ports/power-device.ts'
-import { FIXED } from '../sim/together/open-faults/known-failure.ts'
 import { HOLD_MS, Rig, rigWith } from './rig.ts'
 import { kasa, SUBJECTS } from './subjects.ts'
 
@@ -110,14 +109,21 @@ describe.concurrent('a host that may carry the watchdog', () => {
     expect(rig.events.find(({ code }) => code === 'cycle-cut-short')?.sentence).toContain('is not armed')
   })
 
-  test('known failure: attempts that could not arm the timer are not blamed on power cycles', async (context) => {
+  test('attempts that could not arm the timer are reported as a hold, and do not count as power cycles', async (context) => {
     const rig = losePlace((await rigWith(context, TasmotaServer)).rig)
+    const arm = rig.device.arm?.bind(rig.device)
     rig.device.arm = async () => deviceFailure({ code: 'timeout', sentence: 'No reply.', mayHaveTakenEffect: true })
     await rig.act(HANG)
-    for (let count = 0; count < 9; count += 1) await rig.pass(LONG_MS)
-    const abort = rig.events.find(({ code }) => code === 'cycle-cut-short')
-    expect([rig.relayChanges, abort?.sentence]).toEqual([[], expect.stringContaining('is not armed')])
-    expect(rig.state.hosts.pve1?.lockout?.sentence, FIXED).toContain('did not come back after 5 power cycles')
+    const listEvents = (wanted: string) => rig.events.filter(({ code }) => code === wanted)
+    await rig.until(() => listEvents('cycle-cut-short').length > rig.state.policy.maxCyclesPerOutage)
+    await rig.until('recovery-held')
+    expect([rig.relayChanges, rig.state.hosts.pve1?.lockout]).toEqual([[], undefined])
+    expect(listEvents('recovery-held').map(({ sentence }) => sentence)).toEqual([
+      expect.stringContaining('is not armed'),
+    ])
+    rig.device.arm = arm
+    await rig.until('outlets-off')
+    expect(rig.state.hosts.pve1).toMatchObject({ outage: { cycles: 1 }, cycleTimes: [expect.anything()] })
   })
 
   test('an OFF that is so late that the timer may fire before it is refused', async (context) => {

@@ -1,6 +1,6 @@
 import { RUNS_IN_REMEDY, runsWatchdog } from '../dependencies/queries.ts'
-import { firstUsableDeviceLevel } from '../power/level.ts'
-import { type DeviceRef, OFF_COMMAND_SEND_DEADLINE_MS, type OutletProgress } from '../state/features/power.ts'
+import { firstUsableDeviceLevel, isSelfCutAccepted, turnsOnByItself } from '../power/level.ts'
+import { OFF_COMMAND_SEND_DEADLINE_MS, type OutletProgress } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { addMs, type Instant, isReached } from '../time.ts'
@@ -32,14 +32,15 @@ const NOT_SEEN_UP: SelfCutObstacle = {
 }
 
 /** The guard `may-run-here`. Just before an OFF, it also requires that the outlet's timer is running. */
-export function checkHostMayRunWatchdog({ state, host, ownOperation, now }: GuardContext): string | undefined {
+export function checkHostMayRunWatchdog({ state, host, purpose, ownOperation, now }: GuardContext): string | undefined {
   if (runsWatchdog(state, host.name) !== 'unknown') return undefined
   if (state.policy.acceptSelfCut !== true)
     return `The watchdog runs in a guest, and has never been able to rule out that it is on ${host.name}. ${RUNS_IN_REMEDY}`
   const isUnarmed = ownOperation?.outlets.some(
     (outlet) => outlet.step === 'turning-off' && !isTimerRunning(outlet, now),
   )
-  const obstacle = findSelfCutObstacle(state, host, ownOperation?.level) ?? (isUnarmed ? TIMER_NOT_ARMED : undefined)
+  const level = ownOperation?.level ?? firstUsableDeviceLevel(state, host, 0, purpose)
+  const obstacle = findSelfCutObstacle(state, host, level) ?? (isUnarmed ? TIMER_NOT_ARMED : undefined)
   return obstacle && describeSelfCutObstacle(host.name, obstacle)
 }
 
@@ -52,19 +53,13 @@ export function describeSelfCutObstacle(host: string, { reason, remedy }: SelfCu
  * risk. `level` selects the outlets, and defaults to those that a recovery would switch.
  */
 export function findSelfCutObstacle(state: State, host: HostPolicy, level?: number): SelfCutObstacle | undefined {
-  if (state.policy.acceptSelfCut !== true || runsWatchdog(state, host.name) !== 'unknown') return undefined
+  if (!isSelfCutAccepted(state, host)) return undefined
   const outlets = host.levels[level ?? firstUsableDeviceLevel(state, host, 0, 'recovery') ?? 0]
   const ref = outlets?.find((each) => !turnsOnByItself(state, each))
   if (ref !== undefined)
     return state.pins[ref.device]?.timerSurvivedOff?.[ref.outlet] === false ? TIMER_FAILED : TIMER_UNKNOWN
   // A host that only looks dead and carries the watchdog would otherwise be cut again after every start.
   return state.liveHosts[host.name]?.wasSeenUp === true ? undefined : NOT_SEEN_UP
-}
-
-function turnsOnByItself({ liveDevices, pins }: State, { device, outlet }: DeviceRef): boolean {
-  return (
-    liveDevices[device]?.readings[outlet]?.timer === 'part-of-off' || pins[device]?.timerSurvivedOff?.[outlet] === true
-  )
 }
 
 function isTimerRunning({ deviceTimerAt }: OutletProgress, now: Instant): boolean {

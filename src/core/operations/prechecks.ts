@@ -121,15 +121,6 @@ function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const slowestCommandMs = Math.max(...operation.outlets.map((outlet) => getSlowestCommandMs(draft, outlet)))
   const cycleSuffix = countCycle(draft, operation)
   recordTestPowerCutProgress(draft, operation, { hasBegun: true })
-  const liveState = draft.state.liveHosts[operation.target]
-  if (liveState !== undefined) {
-    draft.put('liveHosts', operation.target, {
-      ...liveState,
-      refusedSince: undefined,
-      holdReported: undefined,
-      abandoned: undefined,
-    })
-  }
   updateOperation(draft, operation.id, {
     phase: 'all-off',
     othersAlive: respondingNeighbourHosts(draft, operation),
@@ -168,6 +159,40 @@ function countCycle(draft: Draft, operation: PowerOperation): string {
   return ` (cycle ${outage.cycles} of ${draft.state.policy.maxCyclesPerOutage})`
 }
 
+/**
+ * Takes back the count of a recovery that sent no OFF because the outlet's timer could not be armed. It is retried like a
+ * cancelled one.
+ */
+export function uncountUnarmedCycle(draft: Draft, { target, purpose, aborted }: PowerOperation): void {
+  const { outage, cycleTimes } = getHostRecord(draft.state, target)
+  if (purpose !== 'recovery' || aborted?.code !== 'may-run-here' || outage === undefined || outage.cycles === 0) return
+  draft.updateHostRecord(target, {
+    outage: { ...outage, cycles: outage.cycles - 1 },
+    cycleTimes: cycleTimes.slice(0, -1),
+  })
+  recordAbandonedRecovery(draft, target, aborted.sentence)
+}
+
+function recordAbandonedRecovery(draft: Draft, host: string, sentence: string): void {
+  const liveState = draft.state.liveHosts[host]
+  if (liveState === undefined) return
+  const times = (liveState.abandoned?.times ?? 0) + 1
+  draft.put('liveHosts', host, { ...liveState, abandoned: { at: draft.now, times, sentence } })
+}
+
+/** A host's recovery counts as blocked until an OFF is sent, because a cycle that has begun can still be refused. */
+export function endRecoveryHold(draft: Draft, host: string): void {
+  const liveState = draft.state.liveHosts[host]
+  if (liveState !== undefined) {
+    draft.put('liveHosts', host, {
+      ...liveState,
+      refusedSince: undefined,
+      holdReported: undefined,
+      abandoned: undefined,
+    })
+  }
+}
+
 /** Returns up to 64 responsive hosts that share a power device or a cluster with the operation's target. */
 function respondingNeighbourHosts(draft: Draft, operation: PowerOperation): string[] {
   const targetHost = findHostPolicy(draft.state, operation.target)
@@ -198,11 +223,7 @@ export function cancelOperation(
   draft.put('operations', operation.id, undefined)
   endRequest(draft, operation.request.id)
   recordTestPowerCutProgress(draft, operation, { failure: { code, sentence } })
-  const liveState = draft.state.liveHosts[operation.target]
-  if (liveState !== undefined && operation.purpose === 'recovery') {
-    const times = (liveState.abandoned?.times ?? 0) + 1
-    draft.put('liveHosts', operation.target, { ...liveState, abandoned: { at: draft.now, times, sentence } })
-  }
+  if (operation.purpose === 'recovery') recordAbandonedRecovery(draft, operation.target, sentence)
   draft.report(
     'cycle-abandoned',
     `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before any outlet was switched: ${sentence}`,

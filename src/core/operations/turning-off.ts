@@ -17,7 +17,7 @@ import {
   updateOutletProgress,
 } from './command.ts'
 import { ensureFreshFinalProbe, issueOffCommand, keepProbingDuringPowerOff } from './final-probe.ts'
-import { blockingGuards } from './prechecks.ts'
+import { blockingGuards, endRecoveryHold } from './prechecks.ts'
 
 const MAX_POWER_OFF_ATTEMPTS = 3
 /** The interval between reads of an outlet while an earlier OFF command may still take effect. */
@@ -82,6 +82,7 @@ function advanceOutletPowerOff(draft: Draft, operation: PowerOperation, index: n
     offCommittedAt: outlet.offCommittedAt ?? draft.now,
     offTries: (outlet.offTries ?? 0) + 1,
   })
+  endRecoveryHold(draft, operation.target)
   issueOffCommand(draft, operation, index)
 }
 

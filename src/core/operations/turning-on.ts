@@ -17,7 +17,7 @@ import { getHostRecord } from '../state/initial.ts'
 import type { HostRecord } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { AUTO_ON_TIMER_MARGIN_MS, backoffMs, issueCommand, updateOperation, updateOutletProgress } from './command.ts'
-import { tryFallbackDevice } from './prechecks.ts'
+import { tryFallbackDevice, uncountUnarmedCycle } from './prechecks.ts'
 import { recordTestPowerCutProgress } from './recovery-test.ts'
 import { startWakeOnLan } from './wake-on-lan.ts'
 
@@ -157,6 +157,7 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
     draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   }
   reportOperationResult(draft, operation, eventContext)
+  if (!wasPowerCut) uncountUnarmedCycle(draft, operation)
   const { aborted: failure, allOffAt: offAt } = operation
   recordTestPowerCutProgress(
     draft,

@@ -1,4 +1,5 @@
-import type { RequestPurpose } from '../state/features/power.ts'
+import { runsWatchdog } from '../dependencies/queries.ts'
+import type { DeviceRef, RequestPurpose } from '../state/features/power.ts'
 import { AUTOMATIC_PURPOSES } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
@@ -19,7 +20,8 @@ export function listReachableOutletLevels(state: State, host: HostPolicy, from: 
 
 /**
  * Selects the set of outlets to switch and returns its index in `host.levels`. It picks the first set, starting at
- * `from`, that is reachable and has no outlet conflict. Returns undefined if no set qualifies.
+ * `from`, that is reachable and has no outlet conflict. Returns undefined if no set qualifies. The recovery of a host
+ * that may carry the watchdog prefers a set that turns on again by itself, because `may-run-here` refuses any other.
  */
 export function firstUsableDeviceLevel(
   state: State,
@@ -27,8 +29,22 @@ export function firstUsableDeviceLevel(
   from: number,
   purpose: RequestPurpose,
 ): number | undefined {
-  return listReachableOutletLevels(state, host, from).find(
+  const levels = listReachableOutletLevels(state, host, from).filter(
     (level) => findOutletConflictAtLevel(state, host, level, purpose) === undefined,
+  )
+  if (purpose !== 'recovery' || !isSelfCutAccepted(state, host)) return levels[0]
+  return levels.find((level) => host.levels[level]?.every((ref) => turnsOnByItself(state, ref))) ?? levels[0]
+}
+
+/** Reports whether the host may carry the watchdog, and the owner has accepted a cut of its power all the same. */
+export function isSelfCutAccepted(state: State, host: HostPolicy): boolean {
+  return state.policy.acceptSelfCut === true && runsWatchdog(state, host.name) === 'unknown'
+}
+
+/** Reports whether an outlet's timer is known to keep running after an OFF. */
+export function turnsOnByItself({ liveDevices, pins }: State, { device, outlet }: DeviceRef): boolean {
+  return (
+    liveDevices[device]?.readings[outlet]?.timer === 'part-of-off' || pins[device]?.timerSurvivedOff?.[outlet] === true
   )
 }
 

@@ -40,6 +40,11 @@ export const HOST_NOTICES = {
     about: 'target',
     means: 'A power operation was aborted, and any outlets that it turned off are being turned back on.',
     events: ['cycle-cut-short'],
+    refine({ state }, { host = '', guards }) {
+      // A timer that cannot be armed is tried again and again, which ProxmoxRecoveryHeld reports.
+      const isRetry = guards?.includes('may-run-here') === true && state.liveHosts[host]?.abandoned !== undefined
+      return isRetry ? undefined : {}
+    },
     summary: (target) => `The power operation on ${targetDisplayName(target)} was aborted`,
   }),
   ProxmoxPowerCycleFallback: notice({

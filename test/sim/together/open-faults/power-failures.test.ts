@@ -88,6 +88,17 @@ describe('a hung node whose peer is off', () => {
     expect([cuts(), stateOf('pve1'), refusals('pve1')], FIXED).toEqual([[], 'hung', ['peers-unknown']])
   })
 
+  test('known failure: a reboot that hangs is recovered without a meter, even if its last journal lines were missed', async () => {
+    const { site, wait, cuts, stateOf, refusals } = await openSite({ outlets: 'unmetered' })
+    site.act({ kind: 'break-boot', host: 'pve2', bootCount: 1 })
+    // At this moment of the journal poll, the node stops responding before the watchdog reads that it reboots.
+    site.act({ kind: 'reboot', host: 'pve2' })
+    await wait(20, () => cuts().length > 0)
+    expect(stateOf('pve2')).not.toMatch(/^(?:up|standby)$/)
+    expect([cuts(), refusals('pve2')], FIXED).toEqual([[], ['shut-down']])
+    expect(site.watchdog.daemon?.state().hosts.pve2?.stop).toMatchObject({ by: 'owner', isGuess: true })
+  })
+
   test('a node that is in standby for no known reason does not count towards a mass failure', () => {
     const sim = watchedSite({ core: realCore }, withPolicy({ standbyWatts: 8 }))
     sim.applyAction({ kind: 'hold-power-button', host: 'pve2' })
@@ -113,9 +124,10 @@ describe('a host that may carry the watchdog', () => {
     return { isCut: sim.runUntilTrue(() => !sim.isOn('rack', 1), 20 * MINUTE), guards: guardsOf(sim, 'fall') }
   }
 
-  test('known failure: it is cut by a fallback device that has a timer, if its primary device has none', () => {
+  test('it is cut by a fallback device that has a timer, if its primary device has none', () => {
     const [outlet, bmc] = [[ref('rack', 1)], [ref('bmc', '')]]
     expect(hangWithLevels(outlet, bmc).isCut).toBe(true)
-    expect(hangWithLevels(bmc, outlet), FIXED).toEqual({ isCut: false, guards: ['may-run-here'] })
+    expect(hangWithLevels(bmc, outlet).isCut).toBe(true)
+    expect(hangWithLevels(bmc)).toEqual({ isCut: false, guards: ['may-run-here'] })
   })
 })
