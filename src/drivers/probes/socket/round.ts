@@ -95,7 +95,7 @@ async function probeOne<Settings extends { readonly timeout: number }>(
   probeTarget: ProbeFunction<Settings>,
 ): Promise<SocketResult> {
   const startedMs = performance.now()
-  const probeDeadlineMs = Math.min(startedMs + target.settings.timeout, roundEndMs)
+  let timeoutMs = Math.min(target.settings.timeout, roundEndMs - startedMs)
   const brokenResult = (detail: string): SocketResult => ({
     outcome: 'probe-broken',
     proves: 'none',
@@ -105,12 +105,12 @@ async function probeOne<Settings extends { readonly timeout: number }>(
   if (signal.aborted) return brokenResult('the check was cancelled')
   let address = target.address
   if (isIP(address) === 0) {
-    const resolved = await resolve(address, Math.max(0, probeDeadlineMs - startedMs))
+    const resolved = await resolve(address, Math.max(0, timeoutMs))
     if (!resolved.ok)
       return { ...brokenResult(resolved.sentence), ...(resolved.noSuchName === true ? { noSuchName: true } : {}) }
     address = resolved.address
+    timeoutMs -= performance.now() - startedMs
   }
-  const timeoutMs = probeDeadlineMs - performance.now()
   if (timeoutMs <= 0) return brokenResult('the probe interval ended before this probe could run')
   const result = await probeTarget(target, address, timeoutMs, signal)
   // A missing reply proves nothing if the host was given less than half of its timeout.
