@@ -19,7 +19,6 @@ import { createTestRunner } from '../support/engine/runner.ts'
 import { EPHEMERAL_PORTS, reserveSubnet } from '../support/lab/network.ts'
 
 const NETWORK = await reserveSubnet()
-const PATIENT = { timeout: 100_000 }
 
 /**
  * Connects the engine and the real client to the lab's API. Time passes only in short sleeps, so the load of the
@@ -97,11 +96,11 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     await lab.stop()
   })
   engine.start([])
-  await expect.poll(() => Object.values(watch.views().views).filter(({ updates }) => updates).length, PATIENT).toBe(2)
+  await expect.poll(() => Object.values(watch.views().views).filter(({ updates }) => updates).length).toBe(2)
   return { lab, cluster, loop, runs, nowMs: () => nowMs }
 }
 
-test('a window starts one run, which migrates VMs and containers away and back through the API', PATIENT, async () => {
+test('a window starts one run, which migrates VMs and containers away and back through the API', async () => {
   const updates = { hosts: ['pve1'], windows: ['monday 00:10-02:00'], automatic: true, securityOnly: true }
   const { lab, cluster, loop, runs, nowMs } = await open({
     guests: GUESTS.slice(0, 3).map((guest) => ({ ...guest, node: 'pve1', storage: guest.ha ? 'nas' : 'local' })),
@@ -109,15 +108,15 @@ test('a window starts one run, which migrates VMs and containers away and back t
   })
   await lab.applyAction({ kind: 'migration-fail', guest: 'qemu/101' })
   loop.start()
-  await expect.poll(() => runs()[0]?.paused?.sentence, PATIENT).toMatch(/migrate \S+ \(101\) .* migration problems/)
+  await expect.poll(() => runs()[0]?.paused?.sentence).toMatch(/migrate \S+ \(101\) .* migration problems/)
   await lab.applyAction({ kind: 'migration-ok', guest: 'qemu/101' })
   expect(await loop.order({ order: 'resume', by: 'test' })).toMatchObject({ ok: true })
-  await expect.poll(() => runs()[0]?.ended?.sentence ?? runs()[0]?.paused?.sentence, PATIENT).toMatch(/pve1 updated\.$/)
+  await expect.poll(() => runs()[0]?.ended?.sentence ?? runs()[0]?.paused?.sentence).toMatch(/pve1 updated\.$/)
   expect(runs()[0]?.startedAt.monoMs).toBeGreaterThanOrEqual(600_000)
   const moves = cluster.tasks.filter(({ type, status }) => type.endsWith('migrate') && status === 'OK')
   expect(moves.map(({ id }) => id)).toEqual(['101', '102', '102', '101'])
   expect(cluster.guests).toMatchObject(Array(3).fill({ node: 'pve1', running: true }))
-  await expect.poll(nowMs, PATIENT).toBeGreaterThan(2 * 3_600_000)
+  await expect.poll(nowMs).toBeGreaterThan(2 * 3_600_000)
   expect(runs().map(({ by }) => by)).toEqual(['schedule'])
 })
 

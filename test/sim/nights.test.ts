@@ -7,9 +7,7 @@ import { liveThrough } from './night.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 1_200)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`in ${RUNS} random nights every step is safe, and every host is healthy in the end`, {
-  timeout: 3_600_000,
-}, () => {
+test(`in ${RUNS} random nights every step is safe, and every host is healthy in the end`, () => {
   fc.assert(
     fc.property(arbitraryNight, (night) => {
       liveThrough(night)

@@ -10,9 +10,7 @@ import { liveMonth } from './live-month.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 16)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`in ${RUNS} random months every alert is delivered once and in order, or becomes a dead letter`, {
-  timeout: 3_600_000,
-}, async () => {
+test(`in ${RUNS} random months every alert is delivered once and in order, or becomes a dead letter`, async () => {
   await fc.assert(
     fc.asyncProperty(arbitraryMonth, async (month) => {
       const { database } = openInMemoryAlertStore()

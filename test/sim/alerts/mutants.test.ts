@@ -47,7 +47,7 @@ const MUTANTS: Record<string, Flaw> = {
   })),
 }
 
-test.each(Object.entries(MUTANTS))('the simulation detects the mutant: %s', { timeout: 600_000 }, async (_, flaw) => {
+test.each(Object.entries(MUTANTS))('the simulation detects the mutant: %s', async (_, flaw) => {
   let noticed = 0
   for (const month of fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
     const store = flaw(new MemoryAlertStore())

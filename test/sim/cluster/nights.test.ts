@@ -7,9 +7,7 @@ import { liveThrough } from '../night.ts'
 const RUNS = Math.ceil(Number(process.env.SIM_RUNS ?? 1_200) / 4)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`in ${RUNS} random nights of a cluster every step is safe, and every host is healthy in the end`, {
-  timeout: 3_600_000,
-}, () => {
+test(`in ${RUNS} random nights of a cluster every step is safe, and every host is healthy in the end`, () => {
   let recovered = 0
   fc.assert(
     fc.property(arbitraryClusterNight, (night) => {

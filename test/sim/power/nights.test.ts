@@ -7,18 +7,13 @@ import { trouble } from './morning.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 80)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(
-  'whatever happens in a night of power failures, everything is back in the morning',
-  () => {
-    fc.assert(
-      fc.property(arbitrarySite, (site) => {
-        const night = begin(site)
-        suffer(night, site.mishaps)
-        expect(trouble(night)).toEqual([])
-      }),
-      { numRuns: RUNS, seed: SEED },
-    )
-    // The timeout allows for longer runs.
-  },
-  60_000 + RUNS * 500,
-)
+test('whatever happens in a night of power failures, everything is back in the morning', () => {
+  fc.assert(
+    fc.property(arbitrarySite, (site) => {
+      const night = begin(site)
+      suffer(night, site.mishaps)
+      expect(trouble(night)).toEqual([])
+    }),
+    { numRuns: RUNS, seed: SEED },
+  )
+})

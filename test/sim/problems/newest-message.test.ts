@@ -61,7 +61,7 @@ test('what has ended while the router was down is told in one account, and the e
     expect.stringMatching(/^✅ RESOLVED.*uplink is working again.*Names are being resolved again/s),
   ])
   expect(audience.on('discord', 'post').length - before).toBe(2)
-}, 120_000)
+})
 
 test('a backup that fails on a running node is not hidden under the death of the guest’s former node', async () => {
   const { site, wait, posts } = await begin({ ha: 'yes', storage: 'nas', outlets: 'none' })
@@ -116,22 +116,18 @@ test('a flapping consequence does not hold up the end of its problem, and is pos
       .map(({ text }) => text)
       .join(),
   ).toMatch(/will lose quorum/)
-}, 120_000)
+})
 
 test.each([
   ['a node is shut down on purpose', [{ kind: 'shutdown', host: 'pve2' }]],
   ['quorum is lost', ['pve2', 'pve3'].map((host) => ({ kind: 'hold-power-button', host }) as const)],
-] as const)(
-  'a flapping alert gives no all-clear if %s during its cooldown',
-  async (_, actions) => {
-    const { site, wait, margin } = await beginFlapping()
-    await wait(5)
-    for (const action of actions) site.act(action)
-    await wait(7)
-    expect(margin()?.state).toBe('firing')
-  },
-  120_000,
-)
+] as const)('a flapping alert gives no all-clear if %s during its cooldown', async (_, actions) => {
+  const { site, wait, margin } = await beginFlapping()
+  await wait(5)
+  for (const action of actions) site.act(action)
+  await wait(7)
+  expect(margin()?.state).toBe('firing')
+})
 
 test('the report names a guest that is still down after its node was power-cycled, and each problem once', async () => {
   const { site, wait } = await begin({ watchdog: 'guest', router: 'guest', on: { watchdog: 'pve2', router: 'pve1' } })

@@ -6,7 +6,7 @@ import { checkNothingHiddenOrLate } from './night.ts'
 const NIGHTS = Number(process.env.PROBLEM_NIGHTS ?? 0)
 const SEEDS = NIGHTS > 0 ? Array.from({ length: NIGHTS }, (_, index) => index + 1) : [18]
 
-test.each(SEEDS)('in random night %i, grouping hides no alert and delays none', { timeout: 300_000 }, async (seed) => {
+test.each(SEEDS)('in random night %i, grouping hides no alert and delays none', async (seed) => {
   // The summary that ends a problem waits up to five minutes for its guests.
   const night = { ...randomNight(seed), calmMinutes: 7 }
   const audience = new Audience()

@@ -12,7 +12,6 @@ import { adaptReleasedDecide } from './released-names.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const RELEASE = '3772619'
-const TIMEOUT_MS = 600_000
 /** With this variable, the load test is interrupted at every step too, and the watchdog stays away for longer. */
 const IS_DEEP = process.env.PROOFS_DEEP === '1'
 
@@ -62,7 +61,6 @@ test('the steps at which a test is interrupted include each of its actions and e
 
 test.for(IS_DEEP ? [5 * SECOND, 10 * MINUTE] : [5 * SECOND])(
   'killed at any step and restarted after %d ms, a test cuts at most once and restores everything',
-  { timeout: TIMEOUT_MS },
   (downMs) => {
     const codes: unknown[] = []
     atEveryStep({}, (night) => {
@@ -74,27 +72,23 @@ test.for(IS_DEEP ? [5 * SECOND, 10 * MINUTE] : [5 * SECOND])(
   },
 )
 
-test(
-  'after a power failure at any step, no further OFF is sent, and everything is restored',
-  () => {
-    atEveryStep({ batteryWattHours: 500 }, (night) => {
-      const { sim } = night
-      const cuts = night.cuts.length
-      sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
-      night.readUps()
-      sim.runFor(20 * SECOND)
-      expect([sim.isOn('strip', 0), night.cuts.length]).toEqual([true, cuts])
-      night.until('the shutdown', () => sim.world.hosts.filter(({ state }) => state === 'standby').length === 3)
-      sim.applyAction({ kind: 'ups-mains-on', ups: 'rack' })
-      night.until('the return', () => sim.has('power-outage-over'))
-      // The power failure plan starts the hosts with their outlets, which is not the test's doing.
-      sim.world.cuts.length = 0
-      endsSomehow(night)
-      expect(night.cuts).toHaveLength(cuts)
-    })
-  },
-  TIMEOUT_MS,
-)
+test('after a power failure at any step, no further OFF is sent, and everything is restored', () => {
+  atEveryStep({ batteryWattHours: 500 }, (night) => {
+    const { sim } = night
+    const cuts = night.cuts.length
+    sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
+    night.readUps()
+    sim.runFor(20 * SECOND)
+    expect([sim.isOn('strip', 0), night.cuts.length]).toEqual([true, cuts])
+    night.until('the shutdown', () => sim.world.hosts.filter(({ state }) => state === 'standby').length === 3)
+    sim.applyAction({ kind: 'ups-mains-on', ups: 'rack' })
+    night.until('the return', () => sim.has('power-outage-over'))
+    // The power failure plan starts the hosts with their outlets, which is not the test's doing.
+    sim.world.cuts.length = 0
+    endsSomehow(night)
+    expect(night.cuts).toHaveLength(cuts)
+  })
+})
 
 const hasRelease = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: ROOT }).status === 0
 if (!hasRelease) console.warn(`skipped: a takeover by an older version: commit ${RELEASE} is not in this clone`)
@@ -136,7 +130,6 @@ test.skipIf(!hasRelease)(
       expect([night.cuts.length, night.actions.filter((what) => /upgrade|reboot/.test(what))]).toEqual([cuts, []])
     })
   },
-  TIMEOUT_MS,
 )
 
 test.skipIf(!hasRelease).each(['entering-maintenance', 'draining', 'starting-guests'] as const)(
@@ -163,5 +156,4 @@ test.skipIf(!hasRelease).each(['entering-maintenance', 'draining', 'starting-gue
     night.endMaintenance().finishes()
     expect(night.actions.slice(actionCount).filter((what) => /upgrade|reboot/.test(what))).toEqual([])
   },
-  TIMEOUT_MS,
 )

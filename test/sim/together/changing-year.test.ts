@@ -136,4 +136,4 @@ test('after each change in a year, the watchdog reports what a new installation 
   await year.edit({ cluster: 'home' })
   expect([await listOtherAlerts(), year.ruleCount]).toEqual([[], 0])
   await expectNoRowsAbout(/\bmain\b/)
-}, 900_000)
+})

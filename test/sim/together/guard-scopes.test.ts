@@ -306,4 +306,4 @@ test('two nodes are not said to survive a failure if one of them runs their QDev
   expect(view?.quorum).toMatchObject({ qdevice: 'connected', survivesFailures: 0 })
   expect(view?.nodes.filter(({ losingCostsQuorum }) => losingCostsQuorum)).toHaveLength(1)
   expect(Object.keys(daemon.state().alerts)).not.toContain('PveMarginZero/main')
-}, 120_000)
+})

@@ -74,7 +74,7 @@ test('a lone node that runs the watchdog, its router and its storage proves its 
   expect(posts(hungAtMs).filter((text) => text.includes('unexpectedly'))).toEqual([
     expect.stringMatching(/was away for up to \d+ (s|min).*It was reset by its watchdog timer/s),
   ])
-}, 300_000)
+})
 
 test('a node with HA is drained for its test, and afterwards its outlet is cut only if the timer does not help', async () => {
   const { site, node, start, finish, guests, posts } = await open(CLUSTER)
@@ -98,7 +98,7 @@ test('a node with HA is drained for its test, and afterwards its outlet is cut o
   node.host.resetsAfterMs = undefined
   site.act({ kind: 'hang', host: 'pve1' })
   expect(await site.pass(15 * MINUTE_MS, () => site.world.cuts.length > 0)).toBe(true)
-}, 300_000)
+})
 
 test.each([
   [
@@ -107,17 +107,13 @@ test.each([
     /did not pass\. The timer of pve1 is not proved: the timer did not fire.* It is not enabled\./,
   ],
   ['no-driver', LONE, /did not pass\. The timer of pve1 is not proved: iTCO_wdt could not be loaded/],
-] as const)(
-  'a test that fails with %s strands nothing and proves nothing',
-  async (fault, spec, words) => {
-    const { node, prove, guests, selfReset } = await open(spec)
-    const before = guests()
-    node.timer = { state: 'off', fault }
-    expect(await prove()).toMatch(words)
-    expect([guests(), node.maintenance, selfReset()]).toEqual([before, false, undefined])
-  },
-  300_000,
-)
+] as const)('a test that fails with %s strands nothing and proves nothing', async (fault, spec, words) => {
+  const { node, prove, guests, selfReset } = await open(spec)
+  const before = guests()
+  node.timer = { state: 'off', fault }
+  expect(await prove()).toMatch(words)
+  expect([guests(), node.maintenance, selfReset()]).toEqual([before, false, undefined])
+})
 
 test('an abort during the reboots leaves the node in HA maintenance until its test is over', async () => {
   const { site, node, updates, ask, start, finish, guests } = await open(CLUSTER)
@@ -130,7 +126,7 @@ test('an abort during the reboots leaves the node in HA maintenance until its te
   expect(node.timer?.test?.result).toBe('passed')
   await finish()
   expect(guests()).toEqual(before)
-}, 300_000)
+})
 
 test('a node that goes back to softdog is reported once, and is no longer said to reset itself', async () => {
   const { site, node, prove, selfReset, gaps, posts } = await open(LONE)
@@ -140,7 +136,7 @@ test('a node that goes back to softdog is reported once, and is no longer said t
   await site.pass(70 * MINUTE_MS)
   expect(posts().filter((text) => text.includes('no longer uses its hardware timer'))).toHaveLength(1)
   expect([selfReset(), gaps().length]).toEqual([undefined, 1])
-}, 300_000)
+})
 
 test('only a node without HA is enabled without a test, and nothing is promised before one', async () => {
   const cluster = await open(CLUSTER)
@@ -157,25 +153,21 @@ test('only a node without HA is enabled without a test, and nothing is promised 
     expect.stringMatching(/test pve1$/),
   ])
   expect(await ask(() => updates().timers.change('pve1', 'disable', BY))).toMatchObject({ timer: { state: 'ending' } })
-}, 300_000)
+})
 
 test.each<[string, SiteSpec, (site: Site) => unknown]>([
   ['quorum-cost', { nodes: '2' }, () => {}],
   ['node-offline', CLUSTER, (site) => site.act({ kind: 'shutdown', host: 'pve2' })],
   ['power-failure', { ...LONE, upses: 'one' }, (site) => site.act({ kind: 'mains-off' })],
   ['disarmed', LONE, (site) => Object.assign(site.cluster.nodes[0] ?? {}, { timer: { state: 'disarmed' } })],
-])(
-  'a timer test is refused with %s',
-  async (code, spec, prepare) => {
-    const { site, updates, ask } = await open(spec)
-    prepare(site)
-    await site.pass(MINUTE_MS)
-    const result = await ask(() => updates().planProof(OPTIONS))
-    expect(result.ok && result.plan.objections.map((objection) => objection.code)).toContain(code)
-    expect(await ask(() => updates().startOutletTest(OPTIONS, BY))).toMatchObject({ ok: false })
-  },
-  300_000,
-)
+])('a timer test is refused with %s', async (code, spec, prepare) => {
+  const { site, updates, ask } = await open(spec)
+  prepare(site)
+  await site.pass(MINUTE_MS)
+  const result = await ask(() => updates().planProof(OPTIONS))
+  expect(result.ok && result.plan.objections.map((objection) => objection.code)).toContain(code)
+  expect(await ask(() => updates().startOutletTest(OPTIONS, BY))).toMatchObject({ ok: false })
+})
 
 test('a cluster node is tested although the watchdog is its guest and cannot move', async () => {
   const { site, node, prove, guests, selfReset } = await open({ ...CLUSTER, watchdog: 'guest' })
@@ -183,4 +175,4 @@ test('a cluster node is tested although the watchdog is its guest and cannot mov
   expect(await prove()).toMatch(/^pve1 passed the timer test/)
   expect(site.diary.join('\n')).toContain('the machine of the watchdog stops')
   expect([guests(), node.maintenance, selfReset()]).toEqual([before, false, expect.stringMatching(RESETS_ITSELF)])
-}, 300_000)
+})

@@ -6,4 +6,4 @@ test('an idle hour on five nodes stays within its share of the synced writes of 
   const total = [...counts.values()].reduce((sum, count) => sum + count, 0)
   expect(total, JSON.stringify([...counts])).toBeLessThanOrEqual(MAX_IDLE_WRITES_PER_DAY / 24)
   expect(counts.get('addresses.json.new')).toBeGreaterThan(0)
-}, 240_000)
+})

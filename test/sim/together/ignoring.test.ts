@@ -63,4 +63,4 @@ test('an ignored guest is not reported again, still blocks an update, and is cou
 
   alerting()?.endSilence(id, 'anna')
   expect(await site.pass(5 * MINUTE_MS, () => postsAbout('media') > 1)).toBe(true)
-}, 300_000)
+})

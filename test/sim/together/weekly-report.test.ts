@@ -32,4 +32,4 @@ test('the weekly report of a real daemon names what happened, counts what is sil
   site.kill(5_000)
   await site.pass(11 * MINUTE_MS)
   expect(reports()).toHaveLength(1)
-}, 300_000)
+})

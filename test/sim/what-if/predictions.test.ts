@@ -55,7 +55,7 @@ function mistakesOf(site: LabSite, prediction: WhatIfResult): string[] {
   return mistakes
 }
 
-test('what happens to random clusters in the lab is what was predicted', { timeout: 600_000 }, () => {
+test('what happens to random clusters in the lab is what was predicted', () => {
   const reasons: string[] = []
   const outcomes: string[] = []
   const mistakes: string[] = []

@@ -153,7 +153,9 @@ describe('a message', () => {
     const bench = await new AlertHarness({ policy: { expireAfterMs: 72 * HOUR } }).start()
     bench.channel('chat').respond = () => fakeSendFailure('unreachable')
     await bench.submitAlerts(alertUpdate('HostDown', { startsMs: bench.wallMs }))
-    await bench.advance(73 * HOUR)
+    await bench.advance(HOUR)
+    await bench.clock.simulateStall(70 * HOUR)
+    await bench.advance(2 * HOUR)
     const [dead] = bench.path.deliveries({ states: ['dead'], limit: 9 })
     expect(dead?.lastError).toEqual({
       code: 'expired',
