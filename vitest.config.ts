@@ -6,6 +6,8 @@ import { isComputing, listTestFiles, SUITE_VARIABLE } from './scripts/test/suite
 import { CAPPED } from './test/limits/capped-files.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
 
+const HOUR_MS = 3_600_000
+
 /**
  * Reports whether a test file needs its own process, because it runs a whole system or changes global state. All other
  * files share a process, so that each module is loaded once.
@@ -25,11 +27,12 @@ function projectName(file: string): string {
 /**
  * Creates a vitest project. Within one vitest process, CPU-bound files finish before the others begin, so that a
  * simulation never starves a probe with a timeout of 300 ms. The other files mostly wait, especially in the system
- * suite, so they get more workers than a small machine has cores.
+ * suite, so they get more workers than a small machine has cores. A whole suite runs the CPU-bound files in a second
+ * process with a low priority, where they can take many times as long.
  */
 function project([name, include]: [string, string[]]) {
   const schedule = name.startsWith('computing')
-    ? { sequence: { groupOrder: 1 }, maxWorkers: '100%' }
+    ? { sequence: { groupOrder: 1 }, maxWorkers: '100%', testTimeout: 2 * HOUR_MS }
     : { sequence: { groupOrder: 2 }, maxWorkers: process.env[SUITE_VARIABLE] === 'system' ? 7 : 4 }
   const cap = name.startsWith('capped') && {
     execArgv: capFlags(TEST_HEAP_MIB),

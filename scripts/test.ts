@@ -47,7 +47,7 @@ function runTool(name: string, args: readonly string[], { env, isBackground }: T
     stdio: 'inherit',
     env: { ...process.env, PATH: path, ...env },
   })
-  if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
+  if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL)
   const forward = (signal: NodeJS.Signals) => {
     // A terminal already sends SIGINT to the whole process group, and a second one would make vitest skip its cleanup.
     if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal)
@@ -79,8 +79,8 @@ async function runVitest(args: readonly string[], options: ToolOptions): Promise
 }
 
 /**
- * Runs the CPU-bound files beside the others, at the lowest priority. They use the time in which the others wait, and
- * never starve a probe that has a timeout.
+ * Runs the CPU-bound files beside the others, at a lower priority. They use the time in which the others wait, and do
+ * not starve a probe that has a timeout.
  */
 function runWholeSuite(args: readonly string[], env: Record<string, string>): Promise<TestRunSummary[]> {
   return Promise.all([

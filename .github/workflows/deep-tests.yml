@@ -32,4 +32,5 @@ jobs:
           persist-credentials: false
       - run: npm run test:deep
         env:
+          PAIR_FAULTS: '1000'
           SITE_SEEDS: random

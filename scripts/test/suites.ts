@@ -51,9 +51,17 @@ const SLOW_TEST_PATTERNS = [
  */
 export const CONTRACT_TEST_FILE = 'test/power-devices/contract.test.ts'
 
-/** The test files that `npm run test:deep` runs, each with the environment variables that enable its longest tests. */
+/** These files are slow and rarely fail, so only `npm run test:deep` runs them. */
+const DEEP_ONLY_TEST_PATTERNS = [
+  'test/e2e/{alerts-kill,pair/chaos}.test.ts',
+  'test/packages/npm.test.ts',
+  'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
+  'test/sim/together/{changing-year,healthy-month,nights,scrambled,stay-up}.test.ts',
+]
+
+/** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */
 export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'test/e2e/pair/chaos.test.ts': { PAIR_FAULTS: '1000' },
+  'test/e2e/pair/chaos.test.ts': { PAIR_FAULTS: '500' },
   'test/e2e/rolling-update.test.ts': { HUNG_REBOOT: '1' },
   'test/patching/playbooks.test.ts': { PATCHING_FAULTS: '1' },
   'test/peers/guest-watchdog.test.ts': { GUEST_SYSTEMD: '1' },
@@ -86,17 +94,19 @@ export const isComputing = (file: string) => matchesAnyGlob(file, COMPUTING_TEST
 
 /**
  * Returns the test files of a suite, or all of them, relative to the repository root. The `system` suite contains every
- * file that `quick` does not.
+ * file that is neither quick nor left to the `deep` suite.
  */
 export function listTestFiles(suite?: string): string[] {
-  if (suite === 'deep') return Object.keys(DEEP_TEST_FILES)
   const allFiles = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
   if (!suite) return allFiles
+  const isDeepOnly = (file: string) => matchesAnyGlob(file, DEEP_ONLY_TEST_PATTERNS)
+  if (suite === 'deep') return allFiles.filter((file) => isDeepOnly(file) || file in DEEP_TEST_FILES)
   const isQuick = (file: string) =>
     matchesAnyGlob(file, QUICK_TEST_PATTERNS) &&
     !matchesAnyGlob(file, SLOW_TEST_PATTERNS) &&
     !needsThirdPartyPrograms(file)
-  return allFiles.filter((file) => file === CONTRACT_TEST_FILE || isQuick(file) === (suite === 'quick'))
+  const isInSuite = (file: string) => (suite === 'quick' ? isQuick(file) : !isQuick(file) && !isDeepOnly(file))
+  return allFiles.filter((file) => file === CONTRACT_TEST_FILE || isInSuite(file))
 }
 
 /**

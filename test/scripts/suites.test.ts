@@ -12,10 +12,10 @@ import {
 
 const root = join(import.meta.dirname, '../..')
 
-test('every test file is in the quick or the system suite, and only the driver contracts are in both', () => {
-  expect([...listTestFiles('quick'), ...listTestFiles('system')].sort()).toEqual(
-    [...listTestFiles(), CONTRACT_TEST_FILE].sort(),
-  )
+test('every test file is in a suite, and CI runs only the driver contracts twice', () => {
+  const inCi = [...listTestFiles('quick'), ...listTestFiles('system')]
+  const deepOnly = listTestFiles('deep').filter((file) => !inCi.includes(file))
+  expect([...inCi, ...deepOnly].sort()).toEqual([...listTestFiles(), CONTRACT_TEST_FILE].sort())
 })
 
 test('a file needs test peers if it, or test code that it imports, looks for one', () => {
