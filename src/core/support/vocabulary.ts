@@ -557,6 +557,7 @@ cost
 costs
 could
 count
+countdown
 counter
 counters
 counting
@@ -1451,6 +1452,7 @@ ipmi
 ipmilan
 ipmitool
 ipport
+ipv6
 ira
 is
 isactive
@@ -1645,6 +1647,7 @@ listmutedincidents
 listnotificationdeliveries
 listnotificationevents
 listopennotifications
+listqueueddeliveries
 listqueuedincidentdeliveries
 listrecords
 lists
@@ -2104,6 +2107,7 @@ own
 owncycle
 owner
 owners
+ownshutdown
 p
 pa
 package
@@ -3380,6 +3384,7 @@ unhealthy
 unheard
 unhold
 uninstalled
+union
 unique
 unit
 unit.service
@@ -3449,6 +3454,7 @@ updateruns
 updates
 updates.hosts
 updates.localdisks
+updates.mincharge
 updates.ts
 updates.twonodes
 updates.unmovableguests
