@@ -54,7 +54,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'guards block ON',
     edits: [
-      { file: ON, from: 'import { tryFallbackDevice }', to: 'import { tryFallbackDevice, blockingGuards }' },
+      { file: ON, from: 'import { tryFallbackDevice,', to: 'import { blockingGuards, tryFallbackDevice,' },
       {
         file: ON,
         from: '  const since = operation.turningOnSince ?? draft.now\n',
