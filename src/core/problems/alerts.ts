@@ -67,7 +67,10 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
   }
 }
 
-/** The guards that block a recovery can change while its alert fires, and the action changes with them. */
+/**
+ * The guards that block a recovery can change while its alert fires, and the action changes with them. A host that is
+ * back needs none.
+ */
 function describeCurrentHold(
   { source, status, labels }: Incident,
   site: ProblemContext | undefined,
@@ -75,7 +78,9 @@ function describeCurrentHold(
   const { alertname, host = '' } = labels
   if (site === undefined || source !== 'own' || alertname !== 'ProxmoxRecoveryHeld' || status !== 'firing')
     return undefined
-  const codes = site.state.liveHosts[host]?.refusals.map(({ code }) => code) ?? []
+  const liveHost = site.state.liveHosts[host]
+  if (liveHost?.verdict === 'up') return ''
+  const codes = liveHost?.refusals.map(({ code }) => code) ?? []
   return codes.length === 0 ? undefined : describeBlockedHost(site.state, host, codes)
 }
 

@@ -217,10 +217,11 @@ export class MessageRules {
     }
   }
 
-  #checkAdvice({ description, planned }: MessageAlert): void {
+  #checkAdvice({ summary, description, planned }: MessageAlert): void {
     const action = /^Action required: .*/m.exec(description)?.[0]
     if (action !== undefined && !IMPERATIVE.test(action)) this.#report('unclear', 'site', `"${action}" names no action`)
-    if (/it responded recently.*restart it by hand/.test(action ?? ''))
+    const isBack = /^The recovery of \S+ was blocked/.test(summary)
+    if (action !== undefined && (isBack || /it responded recently.*restart it by hand/.test(action)))
       this.#report('unclear', 'site', `"${action}" is about a live host`)
     const alarm = planned && /^No route\.|.*has lost quorum: .*/m.exec(description)?.[0]
     if (alarm) this.#report('unclear', 'site', `planned work is described as "${alarm}"`)
