@@ -51,15 +51,31 @@ export function findUsableBackup(
   }
 }
 
-/** Returns the rollback command, to be run as root on the guest's node. */
-export function rollbackCommand({ type, vmid }: GuestModel, snapshot: string): string {
-  return `${type === 'lxc' ? 'pct' : 'qm'} rollback ${vmid} ${snapshot} --start 1`
+/**
+ * Returns a command line that stops a guest, waits until it has stopped, and then runs `command`. For an HA guest,
+ * `qm stop` and `pct stop` only queue a request and return at once.
+ */
+function withGuestStopped({ type, vmid }: GuestModel, command: string): string {
+  if (type === 'qemu') return `qm stop ${vmid} && qm wait ${vmid} && ${command}`
+  // pct has no `wait`. `pct stop` fails if the container is already stopped, so `command` runs even after a failure.
+  return `pct stop ${vmid} && while pct status ${vmid} | grep -q running; do sleep 1; done; ${command}`
+}
+
+/**
+ * Returns the rollback command, to be run as root on the guest's node. A rollback stops the guest without telling HA,
+ * which then tries to start the locked guest and gives up on it after about a minute. An HA guest is therefore stopped
+ * first. Other guests are not, so that they keep running if Proxmox refuses the rollback.
+ */
+export function rollbackCommand(guest: GuestModel, snapshot: string): string {
+  const rollback = `${guest.type === 'lxc' ? 'pct' : 'qm'} rollback ${guest.vmid} ${snapshot} --start 1`
+  return guest.ha === undefined ? rollback : withGuestStopped(guest, rollback)
 }
 
 /** Returns the restore command, to be run as root on the guest's node. Without `--storage`, pct restores to `local`. */
-export function restoreCommand({ type, vmid, needs }: GuestModel, volume: string): string {
+export function restoreCommand(guest: GuestModel, volume: string): string {
+  const { type, vmid, needs } = guest
   const archive = /^[\w./:-]+$/.test(volume) ? volume : shellQuote(volume)
-  if (type === 'qemu') return `qm stop ${vmid} && qmrestore ${archive} ${vmid} --force 1 && qm start ${vmid}`
+  if (type === 'qemu') return withGuestStopped(guest, `qmrestore ${archive} ${vmid} --force 1 && qm start ${vmid}`)
   const storage = needs?.length === 1 ? needs[0] : 'STORAGE'
-  return `pct stop ${vmid} && pct restore ${vmid} ${archive} --force 1 --storage ${storage} && pct start ${vmid}`
+  return withGuestStopped(guest, `pct restore ${vmid} ${archive} --force 1 --storage ${storage} && pct start ${vmid}`)
 }
