@@ -57,7 +57,9 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
   const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULT_STATE_DESCRIPTIONS.get(frozen)
   if (cause === undefined) return `${prefix}, but no Proxmox task appears to have paused it. ${resumeHint}`
-  if (frozen !== 'io-error') return `${prefix}: ${cause}. Stop the VM and start it again.`
+  // For an HA guest, `qm stop` only queues a request, which would override a start that follows at once.
+  const restartHint = `To restart it, run \`qm stop ${vmid} && qm wait ${vmid} && qm start ${vmid}\`.`
+  if (frozen !== 'io-error') return `${prefix}: ${cause}. ${restartHint}`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
   return `${prefix}: ${cause}. Once ${storage} is working again, run qm resume ${vmid}.`
 }

@@ -70,6 +70,13 @@ describe('frozen guests', () => {
       expect(failing(row)).toEqual([])
   })
 
+  test('the advice for a panicked VM waits for the stop, which HA only queues, before it starts the VM', () => {
+    const cluster = clusterWith({ status: 'guest-panicked' })
+    expect(evaluateCheck(frozenGuests, { cluster }).observations[0]?.sentence).toContain(
+      'run `qm stop 100 && qm wait 100 && qm start 100`.',
+    )
+  })
+
   test('the alert about an I/O error names the storage and the command, and the VM does not count as running', () => {
     const cluster = clusterWith({ status: 'io-error' })
     expect(evaluateCheck(frozenGuests, { cluster }).observations[0]?.sentence).toMatch(
