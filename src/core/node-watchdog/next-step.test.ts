@@ -261,6 +261,7 @@ describe('the next step', () => {
       disarmObservationFixture({ armedState: 'unknown', services: ['vm:100', 'ct:101'] }),
     )
     expect(no?.sentence).toContain('ha-manager set vm:100 --state ignored; ha-manager set ct:101 --state ignored')
+    expect(no?.sentence).toContain('back to started, or to stopped if the guest should stay off.')
   })
 })
 

@@ -113,7 +113,7 @@ function buildUnsupportedHaVersionRefusal(services: readonly string[]): Hold<Dis
   const sentence =
     'Disarming HA through the API requires pve-ha-manager 5.1.3 (Proxmox VE 9.2) or later. Instead, run on any node: ' +
     `${commands.join('; ')}. Each LRM releases its watchdog about 10 min later and logs "watchdog closed (disabled)". ` +
-    `To arm HA again, set ${formatList(services)} back to started.`
+    `To arm HA again, set ${formatList(services)} back to started, or to stopped if the guest should stay off.`
   return buildDisarmRefusal('too-old', sentence)
 }
 
