@@ -2989,6 +2989,7 @@ skipped
 skips
 slack
 slash
+sleep
 sleeping
 slow
 slowly
