@@ -66,7 +66,7 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'the holds are not consulted',
     'updates/proof/plan.ts',
-    "listActiveHolds(state, 'proof-order', { host: host.name }, now)",
+    "listActiveHolds(state, needsDrain(options) ? 'proof-order' : 'load-test', { host: host.name }, now)",
     '[]',
     'a test is refused in dry-run',
   ],
@@ -252,9 +252,7 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   ],
 ]
 
-const chosen = process.env.PROOFS_DEEP === '1' ? MUTANTS : MUTANTS.slice(0, 2)
-
-test.for(chosen)('a story detects the mutant: %s', async ([name, file, from, to, first]) => {
+test.for(MUTANTS)('a story detects the mutant: %s', async ([name, file, from, to, first]) => {
   const core = await mutate({ name, edits: edit(file, from, to) })
   const [, story] = Object.entries(STORIES).find(([title]) => title.startsWith(first)) ?? []
   expect(failureOf(() => story?.((options) => new ProofNight(core, options)))).toMatch(/^AssertionError/)
