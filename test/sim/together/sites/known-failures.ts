@@ -37,6 +37,11 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not recovered', 'router down', 'router on another node', 'no quorum'),
   },
   {
+    title: 'the watchdog’s own node fences itself if the first cut of a swapped outlet costs the quorum',
+    story: { site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' }, episodes: [[0, 'hang', 'pve2']] },
+    matches: (finding) => is(finding, 'fenced itself', 'cables swapped', 'own node failed'),
+  },
+  {
     title: 'a node that HA has reset because its network card is dead is cut before it has booted',
     story: { site: { nodes: '5', ha: 'yes', bootSeconds: '590' }, episodes: [[0.128, 'card dies', 'pve1']] },
     matches: (finding) => is(finding, 'cut while booting', 'card dead'),
