@@ -183,12 +183,15 @@ const OUTSIDE_RESTARTS: readonly unknown[] = ['hard-reset', 'own-cycle'] satisfi
 
 function describePowerCycles(
   site: ProblemContext,
-  { wouldCycleMs, cluster = '' }: Cause,
+  { wouldCycleMs, sinceMs, cluster = '' }: Cause,
   host: string,
   goneMs: number,
   members: readonly ProblemMember[],
 ): readonly string[] {
-  const cycles = members.filter(({ alert }) => alert.name === 'ProxmoxPowerCycle').length
+  const announced = members.filter(({ alert }) => alert.name === 'ProxmoxPowerCycle').length
+  // In a pair, the new leader has the record of the former leader's cycles, but not its alerts.
+  const recorded = site.state.hosts[host]?.cycleTimes.filter(({ wallMs }) => wallMs >= sinceMs && wallMs <= goneMs)
+  const cycles = Math.max(announced, recorded?.length ?? 0)
   const done = cycles === 0 ? [] : [`It was power-cycled ${['once', 'twice'][cycles - 1] ?? `${cycles} times`}.`]
   if (wouldCycleMs === undefined) return cycles === 0 ? ['The watchdog did not power-cycle it.'] : done
   // After a real power cycle, the host's return says nothing about the decision.

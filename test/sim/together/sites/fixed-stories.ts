@@ -445,6 +445,13 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [8.443, 'blackout', '', 25],
     ],
   },
+  'a new leader knows that the former one has power-cycled a node': {
+    site: { nodes: '2', watchdog: 'pair', upses: 'one', battery: 'too small', upsd: 'guest', bootSeconds: '360' },
+    episodes: [
+      [0.374, 'hang', 'pve2'],
+      [4.146, 'flapping', '', 8],
+    ],
+  },
   'an update does not shut down a guest that may be the watchdog’s own': {
     site: { nodes: '1', watchdog: 'pod' },
     episodes: [[0, 'update']],

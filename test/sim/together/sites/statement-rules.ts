@@ -81,6 +81,7 @@ export class StatementRules {
       }
     }
     if (present.includes('Everything that was running before is running again')) this.#checkAllClear(asOfMs)
+    if (present.includes('The watchdog did not power-cycle it')) this.#checkNotCycled(summary, asOfMs)
     if (present.includes('A power cycle is about to begin') && this.#etcdUpAtMs < asOfMs - LAG_MS)
       this.#report('untrue', 'site', '"A power cycle is about to begin", but no instance could lead without etcd')
     if (alert.status === 'resolved' && endsMs !== undefined) this.#checkEndTime(alert, asOfMs)
@@ -91,6 +92,17 @@ export class StatementRules {
     const { cluster, network } = this.#site
     if (!('vmid' in subject)) return subject.host.isNetworkDown || network.lostAddresses.has(subject.address)
     return cluster.nodes.some((node) => node.name === subject.node && this.#chronicle.isCutOff(node))
+  }
+
+  /** A node whose hang was ended by a command to its outlet has been power-cycled, whichever instance sent it. */
+  #checkNotCycled(summary: string, asOfMs: number): void {
+    const name = /^(pve\d) is back/.exec(summary)?.[1] ?? ''
+    const fromMs = this.#outages.get(name)?.fromMs ?? asOfMs
+    const wasCycled = this.#site.world.cuts.some(
+      ({ host, by, previousHostState, atMs }) =>
+        host === name && by === 'command' && previousHostState === 'hung' && atMs >= fromMs && atMs < asOfMs,
+    )
+    if (wasCycled) this.#report('untrue', name, `"The watchdog did not power-cycle it", but it cut ${name}`)
   }
 
   /** The summary of a power failure must not overlook a node that has failed during it. */
