@@ -3,10 +3,9 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { isComputing, listTestFiles, SUITE_VARIABLE } from './scripts/test/suites.ts'
+import { HOUR_MS } from './src/core/time.ts'
 import { CAPPED } from './test/limits/capped-files.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
-
-const HOUR_MS = 3_600_000
 
 /**
  * Reports whether a test file needs its own process, because it runs a whole system or changes global state. All other
