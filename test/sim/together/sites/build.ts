@@ -1,8 +1,7 @@
-import { buildHostEntry } from '../../../../src/cli/setup/cluster-nodes.ts'
-import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { DEFAULT_WATTS, type GuestSpec, type StorageSpec, type WorldSpec } from '../../../../src/lab/world/index.ts'
 import type { HostWatts } from '../../../../src/lab/world/spec.ts'
-import { type Device, type Home, type Layout, macOf } from '../layout.ts'
+import type { Device, Home, Layout } from '../layout.ts'
+import { configurationOf, type Inventory } from './configuration.ts'
 import { listServicesOnCluster, nodesOf, type Service, type SiteSpec, traitsOf } from './traits.ts'
 
 /** The guest that provides each service if it runs on the cluster. A service has the same address outside it. */
@@ -156,42 +155,20 @@ function wiringOf(spec: SiteSpec) {
 
 const distinct = <T extends { name: string }>(all: T[]) => [...new Map(all.map((each) => [each.name, each])).values()]
 
-/** Returns what `setup` writes if its proposals are accepted. It sets no timers. */
-function configurationOf(spec: SiteSpec, home: Home): object {
-  const [nodes, circuits, wiring] = [nodesOf(spec), listCircuits(spec), wiringOf(spec)]
-  const isOwnNodeLast = spec.watchdog === 'guest' && spec.upsSetUp !== 'later'
-  const login = spec.primary === undefined ? undefined : { username: 'watchdog', password: { env: 'TOKEN' } }
-  const ups = {
-    units: circuits.map(({ ups }) => ({ name: ups, upsName: ups, server: serviceAddress(spec, 'upsd'), login })),
-    hosts: circuits.flatMap(({ ups, nodes }) =>
-      nodes.map((host) => ({ host, units: [ups], mac: wiring.length === 0 ? macOf(host) : undefined })),
-    ),
-    primary: [isOwnNodeLast ? nodeOf(spec, 'watchdog') : 'pve1'],
-    ...(spec.stayUp !== 'no' && { stayUp: true }),
-  }
-  const pair = { name: home.vmid === undefined ? 'pi' : 'container', endpoints: ['http://192.0.2.79:2379'] }
+/** Returns what the owner would tell `setup` about the site, or what it would find out. */
+function inventoryOf(spec: SiteSpec): Inventory {
+  const wiring = wiringOf(spec)
   return {
-    references: [{ name: 'gateway', address: PROVIDERS.router.address }],
-    proxmox: [
-      {
-        cluster: 'main',
-        token: { id: LAB_API_TOKEN.id, secret: { env: 'TOKEN' } },
-        ssh: { keyFile: '/dev/null' },
-        endpoints: nodes.map((node) => ({ node, url: `https://${nodeAddress(spec, node)}:8006` })),
-      },
-    ],
-    hosts: nodes.map((name) => ({
-      ...buildHostEntry(name, nodeAddress(spec, name), 'main'),
+    gateway: PROVIDERS.router.address,
+    upsServer: serviceAddress(spec, 'upsd'),
+    ownNode: spec.watchdog === 'guest' ? nodeOf(spec, 'watchdog') : undefined,
+    nodes: nodesOf(spec).map((name) => ({
+      name,
+      address: nodeAddress(spec, name),
       power: wiring.filter(({ node }) => node === name).map(({ power }) => power),
-      ...(spec.spare === 'yes' && name === nodes.at(-1) && { mayBeOff: true }),
     })),
+    circuits: listCircuits(spec),
     powerDevices: distinct(wiring.map(({ entry }) => entry)),
-    channels: ['discord', 'slack'].map((type) => ({ name: type, type, webhook: { env: 'WEBHOOK' } })),
-    updates: {},
-    ...(spec.onWedged === 'cycle' && { recovery: { onWedged: 'cycle' } }),
-    ...(spec.rescue === 'installed' && { nodes: { networkRescue: {} } }),
-    ...(spec.upses !== undefined && { ups }),
-    ...(spec.watchdog === 'pair' && { pair }),
   }
 }
 
@@ -205,7 +182,7 @@ export function buildLayout(spec: SiteSpec): Layout {
     homes: { machine: [machine], laptop: [machine], guest: [guest], pod: [guest], pair: [guest, machine] }[watchdog],
     devices: distinct<Device>(wiringOf(spec).map(({ device }) => device)),
     hasNetworkRescue: spec.rescue === 'installed',
-    configure: (home: Home) => configurationOf(spec, home),
+    configure: (home: Home) => configurationOf(spec, inventoryOf(spec), home),
   }
   return { nodes: nodesOf(spec), version, surroundings }
 }
