@@ -3,6 +3,7 @@ import {
   advanceTo,
   applyLabAction,
   type Host,
+  isWebPortClosed,
   type LabActionResult,
   nextDueMs,
   simulateGatewayProbe,
@@ -200,6 +201,6 @@ export class Lab {
  */
 function listenerModeForHost(world: World, host: Host): ListenerMode {
   if (world.isWatchdogIsolated || host.isNetworkDown) return 'silent'
-  if (host.state === 'up') return host.webPortOpensAtMs === undefined ? 'answering' : 'closed'
+  if (host.state === 'up') return isWebPortClosed(host) ? 'closed' : 'answering'
   return host.state === 'wedged' ? 'accepting' : 'silent'
 }

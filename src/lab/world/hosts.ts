@@ -11,6 +11,8 @@ export function setHostState(world: World, host: Host, state: HostState): void {
   host.epoch += 1
   host.bootAfterShutdown = false
   host.webPortOpensAtMs = undefined
+  host.guestShutdownMs = 0
+  if (state === 'up') host.isWakeOnLanArmed = true
   if (state === 'booting') host.resetsAfterMs = undefined
   else if (state !== 'up') host.wasResetByTimer = false
   if ((state === 'hung' || state === 'wedged') && host.resetsAfterMs !== undefined)
@@ -40,8 +42,20 @@ export function beginShutdown(world: World, host: Host, bootAfterwards: boolean)
 }
 
 export function finishShutdown(world: World, host: Host): void {
-  if (host.bootAfterShutdown) bootHost(world, host)
+  const doneAtMs = host.sinceMs + host.guestShutdownMs + host.shutdownDurationMs
+  if (world.nowMs < doneAtMs) enqueue(world, doneAtMs, { kind: 'shutdown-done', host, epoch: host.epoch })
+  else if (host.bootAfterShutdown) bootHost(world, host)
   else setHostState(world, host, 'standby')
+}
+
+/** Reports whether a Wake-on-LAN packet would start the host. */
+export function canBeWoken(host: Host): boolean {
+  return host.state === 'standby' && host.isWakeOnLanArmed
+}
+
+/** Reports whether a running host refuses connections to its web port. */
+export function isWebPortClosed(host: Host): boolean {
+  return host.webPortOpensAtMs !== undefined || host.isWebServiceBroken === true
 }
 
 /**
@@ -78,6 +92,7 @@ function losePower(world: World, host: Host, by: PowerChangeCause, through?: Out
     byOutlet,
   })
   host.wasOnAtPowerLoss = host.state !== 'standby'
+  if (host.forgetsWakeOnLan) host.isWakeOnLanArmed = false
   setHostState(world, host, 'off')
 }
 

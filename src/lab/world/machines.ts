@@ -30,6 +30,8 @@ export type Outlet = {
   timer?: OutletTimer
   hosts: Host[]
   watts: number
+  /** What the meter showed at `meteredAtMs`. */
+  measuredWatts: number
   /** The energy used up to `meteredAtMs`, in watt-milliseconds. */
   energyWattMs: number
   meteredAtMs: number
@@ -40,6 +42,7 @@ export type Strip = {
   readonly outlets: Outlet[]
   readonly powerRestorePolicy: 'on' | 'off' | 'last'
   readonly bootDurationMs: number
+  readonly meterIntervalMs?: number
   deviceId: string
   hasTimers: boolean
   /** Whether the strip's network connection works. */
@@ -57,6 +60,8 @@ export type Host = {
   readonly cluster: string
   readonly shutdownDurationMs: number
   readonly watts: HostWatts
+  readonly forgetsWakeOnLan: boolean
+  isWakeOnLanArmed: boolean
   powerRestorePolicy: PowerRestorePolicy
   bootMs: number
   kernelBootMs: number
@@ -68,6 +73,10 @@ export type Host = {
   isNetworkDown: boolean
   /** Set while a node that has booted refuses connections to its web port. The port opens at this time at the latest. */
   webPortOpensAtMs?: number
+  /** Whether pveproxy fails to start. A reboot does not repair it. */
+  isWebServiceBroken?: boolean
+  /** The time that the current shutdown spends waiting for guests. */
+  guestShutdownMs: number
   /** The number of upcoming boots that will hang. */
   remainingBootFailures: number
   /** The additional power, in watts, that the running host draws on top of its idle power. */

@@ -9,6 +9,7 @@ export function updateHostMeters(world: World, host: Host): void {
 }
 
 export function updateOutletMeter(world: World, outlet: Outlet): void {
+  outlet.measuredWatts = readMeter(world, outlet)
   outlet.energyWattMs += outlet.watts * (world.nowMs - outlet.meteredAtMs)
   outlet.meteredAtMs = world.nowMs
   outlet.watts = 0
@@ -16,6 +17,14 @@ export function updateOutletMeter(world: World, outlet: Outlet): void {
     for (const host of outlet.hosts) outlet.watts += hostWatts(host) / countPoweredSupplies(host)
   }
   updateUpsLoad(world, findStripUps(world, outlet.strip), hostWatts)
+}
+
+/** Returns the power that an outlet's meter shows, which is the draw at the time of its last measurement. */
+export function readMeter({ nowMs }: World, outlet: Outlet): number {
+  const { meterIntervalMs } = outlet.strip
+  if (meterIntervalMs === undefined) return outlet.watts
+  const measuredAtMs = nowMs - (nowMs % meterIntervalMs)
+  return outlet.meteredAtMs <= measuredAtMs ? outlet.watts : outlet.measuredWatts
 }
 
 /** Returns the host's total power draw across all of its supplies. */

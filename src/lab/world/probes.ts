@@ -1,3 +1,4 @@
+import { isWebPortClosed } from './hosts.ts'
 import type { Host, HostState } from './machines.ts'
 import type { World } from './types.ts'
 
@@ -24,13 +25,16 @@ export function simulateProbe(world: World, host: Host, kind: SimulatedProbeKind
   if (isProberOffline || host.isNetworkDown) return NO_REPLY
   switch (host.state) {
     case 'up':
-      if (kind === 'http' && host.webPortOpensAtMs !== undefined) return KERNEL_REPLY
+      if (kind === 'http' && isWebPortClosed(host)) return KERNEL_REPLY
       return kind === 'icmp' || kind === 'tcp' ? KERNEL_REPLY : USERLAND_REPLY
     case 'wedged':
       return KERNEL_REPLY
     case 'booting':
       return kind === 'icmp' && world.nowMs - host.sinceMs >= host.kernelBootMs ? KERNEL_REPLY : NO_REPLY
     case 'shutting-down':
+      // systemd stops pveproxy only after the guests.
+      if (kind === 'http' && world.nowMs < host.sinceMs + host.guestShutdownMs)
+        return isWebPortClosed(host) ? KERNEL_REPLY : USERLAND_REPLY
       return kind === 'icmp' ? KERNEL_REPLY : NO_REPLY
     default:
       return NO_REPLY

@@ -31,10 +31,12 @@ export type HostSpec = {
   readonly bootMs?: number
   /** The time from power-on until the kernel responds, by default two thirds of `bootMs`. */
   readonly kernelBootMs?: number
-  /** The duration of a clean shutdown, by default 20 s. */
+  /** The duration of a clean shutdown once the guests have stopped, by default 20 s. */
   readonly shutdownDurationMs?: number
   readonly watts?: Partial<HostWatts>
   readonly powerRestorePolicy?: PowerRestorePolicy
+  /** Whether the network card ignores Wake-on-LAN after a loss of power, until the host has booted again. */
+  readonly forgetsWakeOnLan?: boolean
   /** The initial state, by default `up`. A host without power always starts as `off`. */
   readonly initialState?: 'up' | 'hung' | 'wedged' | 'standby'
 }
@@ -55,6 +57,8 @@ export type StripSpec = {
   readonly bootDurationMs?: number
   /** Whether the firmware supports countdown timers. The default is true. */
   readonly hasTimers?: boolean
+  /** The time between two measurements of each meter. By default, the meters follow the load immediately. */
+  readonly meterIntervalMs?: number
 }
 
 export type UpsSpec = {

@@ -1,6 +1,6 @@
 import { updateHostPower } from './hosts.ts'
 import type { Outlet, PowerChangeCause, Strip } from './machines.ts'
-import { updateOutletMeter } from './meter.ts'
+import { readMeter, updateOutletMeter } from './meter.ts'
 import { recordRelayChange } from './power-log.ts'
 import { enqueue } from './queue.ts'
 import type { World } from './types.ts'
@@ -130,7 +130,7 @@ export function readOutlet(world: World, outlet: Outlet): OutletView {
     outlet: outlet.index,
     alias: outlet.alias,
     on: outlet.on,
-    watts: outlet.watts,
+    watts: readMeter(world, outlet),
     totalWattHours: energyWattMs / 3_600_000,
     onDurationMs: outlet.on ? world.nowMs - outlet.onSinceMs : 0,
   }

@@ -13,6 +13,7 @@ import type { Guest } from '../../../src/lab/world/index.ts'
 import { openBreadcrumbFolder } from '../../../src/store/breadcrumbs.ts'
 import { openStore } from '../../../src/store/open.ts'
 import { stateFilePath } from '../../../src/store/state-directory.ts'
+import type { Store } from '../../../src/store/store.ts'
 import { Machine } from '../pair/machine.ts'
 import { type Home, type Mode, SECRETS } from './layout.ts'
 import type { Site } from './site.ts'
@@ -44,7 +45,7 @@ export class Watchdog {
   readonly #site: Site
   readonly #directory = mkdtempSync(join(tmpdir(), 'together-'))
   #wires!: Wires
-  #closeStore = () => {}
+  #store: Store | undefined
   #startsAtMs = 0
   #isMachineOn = true
   #isDamaged = false
@@ -79,25 +80,27 @@ export class Watchdog {
     return this.#site.sockets.runAs(this.#wires, work)
   }
 
-  /** Kills the process as `kill -9` would, so that its timers and pending responses are never delivered. */
+  /** Kills the process as `kill -9` would. Its timers, its pending responses and its buffered rows are lost. */
   kill(forMs = 0): void {
     this.#startAfter(forMs)
     if (this.daemon === undefined) return
     this.daemon = undefined
     this.#wires.isAlive = false
     this.machine.endProcess()
-    this.#closeStore()
+    if (this.#store !== undefined) closeWithoutFlush(this.#store)
   }
 
-  /** Stops the process as systemd would. It starts again at once if its machine is still on. */
-  async terminate(): Promise<void> {
+  /** Stops the process as systemd would. It starts again after `forMs` if its machine is still on. */
+  async terminate(forMs = 2_000): Promise<void> {
     const { daemon } = this
     if (daemon === undefined) return
-    await Promise.race([
-      this.inProcess(() => daemon.stop(new AbortController().signal)),
+    const hasStopped = await Promise.race([
+      this.inProcess(() => daemon.stop(new AbortController().signal)).then(() => true),
       this.#site.sleep(STOP_TIMEOUT_MS),
     ])
-    if (this.daemon === daemon) this.kill(2_000)
+    if (this.daemon !== daemon) return
+    if (hasStopped) this.#store?.close()
+    this.kill(forMs)
   }
 
   /** Crashes the process and overwrites its database, as a failing SD card does. */
@@ -167,7 +170,7 @@ export class Watchdog {
     assert(opened.ok && opened.found.unreadable.length === 0, 'the state cannot be read back')
     assert.equal(opened.found.recovered !== undefined, this.#isDamaged, 'the state is damaged')
     this.#isDamaged = false
-    this.#closeStore = () => opened.store.close()
+    this.#store = opened.store
     const daemon = new RunningDaemon({
       info: { version: '0.0.0', startedAt: clock.now(), pid: 1, configuration: 'simulated', stateDirectory },
       clock,
@@ -208,4 +211,10 @@ export class Watchdog {
     const devices = this.#site.surroundings.devices.map((device) => wires.strip(device))
     return { ...assembly, devices }
   }
+}
+
+/** Releases the database as the kernel does for a killed process, which writes nothing more. */
+function closeWithoutFlush(store: Store): void {
+  for (const buffer of [store.alerts, store.journalTails]) Object.assign(buffer, { flush: () => ({ ok: true }) })
+  store.close()
 }

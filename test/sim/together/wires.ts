@@ -11,8 +11,10 @@ import { buildNutVariables } from '../../../src/lab/servers/upsd/variables.ts'
 import { findAddressOwner } from '../../../src/lab/world/cluster/serving.ts'
 import {
   armTimer,
+  canBeWoken,
   clearTimers,
   isStripReachable,
+  isWebPortClosed,
   type Outlet,
   readOutlet,
   type SimulatedProbeKind,
@@ -63,7 +65,8 @@ export class Wires {
     const isServing = () => host?.state === 'up' || (request.method === 'GET' && node?.stopping !== undefined)
     const address = node?.address ?? ''
     const isLost = host?.isNetworkDown === true || network.drops(this.home, address)
-    const responds = () => !isLost && isServing() && host?.webPortOpensAtMs === undefined && network.hasRoute(address)
+    const isListening = () => host !== undefined && !isWebPortClosed(host)
+    const responds = () => !isLost && isServing() && isListening() && network.hasRoute(address)
     const fail = (code: ApiFailure, why: string, mayHaveArrived = false) =>
       ({ ok: false, code, sentence: `${host?.name} ${why}.`, at: clock.now(), mayHaveArrived }) as const
     if (signal?.aborted) return fail('aborted', 'was not asked')
@@ -124,7 +127,8 @@ export class Wires {
     const node = cluster.nodes.find(({ name }) => macOf(name).replaceAll(':', '') === mac)
     if (node === undefined || network.isInOtherSubnet(node.address)) return
     await this.#change(`wake ${node.name}`, () => {
-      if (node.host.state === 'standby') this.#site.act({ kind: 'press-power-button', host: node.name })
+      if (canBeWoken(node.host) && !this.#site.world.isWatchdogIsolated)
+        this.#site.act({ kind: 'press-power-button', host: node.name })
     })
   }
 

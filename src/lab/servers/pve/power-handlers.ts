@@ -1,8 +1,9 @@
-import { startGuest as start, stopGuest as stop } from '../../world/cluster/act-on-guest.ts'
+import { startGuest as start } from '../../world/cluster/act-on-guest.ts'
+import { shutDownGuest, shutDownInOrder } from '../../world/cluster/guest-shutdown.ts'
 import { findGuestStartError, GUEST_START_MS, guestLockedMessage, isHaManaged } from '../../world/cluster/guests.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
 import type { Task } from '../../world/cluster/types.ts'
-import { applyLabAction } from '../../world/index.ts'
+import { applyLabAction, canBeWoken } from '../../world/index.ts'
 import { type ApiCall, ResultWithCallback, type RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { requireLocalGuest } from './guest-handlers.ts'
@@ -68,8 +69,11 @@ export const stopGuest = (type: 'qemu' | 'lxc', action: 'shutdown' | 'stop'): Ro
     if (guest.running && guest.lock !== undefined)
       return startTask(call, taskType, `${guest.vmid}`, 0, guestLockedMessage(guest))
     if (!guest.running) return startTask(call, taskType, `${guest.vmid}`, 0, `VM ${guest.vmid} not running`)
-    stop(world, cluster, guest)
-    return startTask(call, taskType, `${guest.vmid}`, 0)
+    const { forceStop, timeout } = call.parameters
+    const limitMs = forceStop === '1' && timeout !== undefined ? Number(timeout) * 1_000 : Number.POSITIVE_INFINITY
+    const forMs = action === 'stop' ? 0 : Math.min(guest.shutdownMs, limitMs)
+    shutDownGuest(world, cluster, guest, forMs)
+    return startTask(call, taskType, `${guest.vmid}`, forMs)
   }
 }
 
@@ -82,10 +86,15 @@ export const bulkGuestActionHandler = (action: 'startall' | 'stopall'): RouteHan
     }
     if (!node.quorate) throw noQuorumError(delays.lockMs)
     const vms = parameters.vms?.split(/[,; ]+/)
-    for (const guest of cluster.guests) {
-      if (guest.node !== node.name || guest.template || (vms !== undefined && !vms.includes(`${guest.vmid}`))) continue
-      if (action === 'stopall' && guest.running && guest.lock === undefined) stop(world, cluster, guest)
-      if (action === 'startall' && !guest.running && (guest.onboot || vms !== undefined)) start(world, cluster, guest)
+    const guests = cluster.guests.filter(
+      (guest) => guest.node === node.name && !guest.template && (vms === undefined || vms.includes(`${guest.vmid}`)),
+    )
+    if (action === 'stopall') {
+      const unlocked = guests.filter(({ running, lock }) => running && lock === undefined)
+      return startTask(call, action, '', Math.max(GUEST_START_MS, shutDownInOrder(world, cluster, unlocked)))
+    }
+    for (const guest of guests) {
+      if (!guest.running && (guest.onboot || vms !== undefined)) start(world, cluster, guest)
     }
     return startTask(call, action, '', GUEST_START_MS)
   }
@@ -106,6 +115,6 @@ export const wakeOnLan: RouteHandler = ({ world, cluster, node, parameters }) =>
   if (address === undefined) throw new PveHttpError(500, `No wake on LAN MAC address defined for '${name}'!`)
   const host = world.hosts.find((candidate) => candidate.name === name)
   return new ResultWithCallback(address, () => {
-    if (host?.state === 'standby') applyLabAction(world, { kind: 'press-power-button', host: name })
+    if (host !== undefined && canBeWoken(host)) applyLabAction(world, { kind: 'press-power-button', host: name })
   })
 }

@@ -240,6 +240,7 @@ export class PveApi {
     ) {
       throw new PveHttpError(595, 'No route to host', { afterMs: this.#delays.unreachableNodeDelayMs })
     }
+    if (found.node.host.isWebServiceBroken) throw new PveHttpError(595, 'Connection refused')
     return found.node
   }
 

@@ -2,6 +2,7 @@ import { actionRefused, actionSucceeded, type LabActionResult } from '../actions
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_LOOP_INTERVAL_MS } from './crm.ts'
+import { haltGuest } from './guest-shutdown.ts'
 import { getGuestSystem, hangGuest } from './guest-system.ts'
 import { canRunGuests, findGuestStartError, GUEST_START_MS } from './guests.ts'
 import { appendJournal } from './journal.ts'
@@ -64,9 +65,7 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
 
 export function stopGuest(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
-  guest.running = false
-  guest.startsAtMs = undefined
-  guest.sinceMs = world.nowMs
+  haltGuest(world, guest)
   const isManaged = cluster.ha.services.some((service) => service.guest === guest.id && service.state === 'started')
   return actionSucceeded(`${guest.id} is stopped${isManaged ? '; HA will start it again' : ''}`)
 }

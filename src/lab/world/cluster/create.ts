@@ -181,6 +181,7 @@ function createGuest(world: World, spec: GuestSpec, defaultStorage: string, boot
     sinceMs: bootTimeMs + 60_000,
     startsAtMs: undefined,
     isAutostarting: false,
+    shutdownMs: spec.shutdownMs ?? 0,
     createdMs: bootTimeMs - DAY_MS,
     template: spec.template ?? false,
     tags: spec.tags ?? [],

@@ -1,4 +1,5 @@
 import type { World } from '../types.ts'
+import { shutDownGuest } from './guest-shutdown.ts'
 import { canRunGuests } from './guests.ts'
 import { isAllowedByRules, moveFencedGuest, selectRecoveryNode } from './ha-recovery.ts'
 import { appendJournal } from './journal.ts'
@@ -83,7 +84,7 @@ function updateNodeState(world: World, cluster: Cluster, master: Node, node: Nod
 }
 
 function isServiceMovable({ state }: Service): boolean {
-  return state === 'started' || state === 'stopped' || state === 'migrate'
+  return state === 'started' || state === 'request_stop' || state === 'stopped' || state === 'migrate'
 }
 
 /**
@@ -106,6 +107,7 @@ function completeFencing(world: World, cluster: Cluster, master: Node, node: Nod
 function updateService(world: World, cluster: Cluster, master: Node, service: Service): void {
   const guest = cluster.guests.find(({ id }) => id === service.guest)
   if (guest === undefined || applyRequestedState(world, cluster, master, service, guest)) return
+  if (service.state === 'request_stop' && !guest.running) setServiceState(world, cluster, master, service, 'stopped')
   if (service.state === 'recovery' || service.state === 'migrate') {
     const doneAtMs = service.sinceMs + CRM_LOOP_INTERVAL_MS
     if (world.nowMs < doneAtMs) return scheduleStepAt(world, cluster, doneAtMs)
@@ -185,8 +187,8 @@ function applyRequestedState(world: World, cluster: Cluster, master: Node, servi
     return true
   }
   if (requestedState === 'stopped' || requestedState === 'disabled') {
-    guest.running = false
-    setServiceState(world, cluster, master, service, 'stopped')
+    shutDownGuest(world, cluster, guest)
+    setServiceState(world, cluster, master, service, guest.running ? 'request_stop' : 'stopped')
   } else setServiceState(world, cluster, master, service, requestedState)
   return true
 }

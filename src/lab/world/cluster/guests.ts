@@ -53,7 +53,7 @@ export function canRunGuests(node: Node | undefined): node is Node {
   return node?.running === true && node.stopping === undefined
 }
 
-function parseStartupOrder(guest: Guest): number {
+export function parseStartupOrder(guest: Guest): number {
   const order = /(?:^|,)order=(\d+)/.exec(guest.startup ?? '')?.[1]
   return order === undefined ? Number.MAX_SAFE_INTEGER : Number(order)
 }

@@ -1,6 +1,7 @@
 import type { HostState } from '../machines.ts'
 import type { World } from '../types.ts'
 import { logBoot, logShutdownEnd, logShutdownStart } from './boot-log.ts'
+import { haltGuest, shutDownInOrder } from './guest-shutdown.ts'
 import { fireTimerForTest, startTimer } from './hardware-timer.ts'
 import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'
@@ -11,10 +12,10 @@ import type { BootEndReason, Cluster, Node } from './types.ts'
 /** The minimum time between the start of a node's kernel and the start of its daemons. */
 const MIN_BOOT_MS = 10_000
 /**
- * The time from the start of a clean shutdown until the node leaves the cluster. The actual delay is capped at 75% of
+ * The time from the stop of its last guest until a node leaves the cluster. The actual delay is capped at 75% of
  * the host's `shutdownDurationMs`.
  */
-const GUEST_SHUTDOWN_MS = 15_000
+const SERVICE_SHUTDOWN_MS = 15_000
 /** How long pveproxy waits for quorum in `pvecm updatecerts` before it opens its port, as measured on Proxmox VE 9.2. */
 const QUORUM_WAIT_MS = 80_000
 
@@ -35,7 +36,8 @@ export function syncNodesWithHosts(world: World, cluster: Cluster): void {
 }
 
 function continueShutdown(world: World, cluster: Cluster, node: Node): void {
-  const leaveAtMs = node.host.sinceMs + Math.min(GUEST_SHUTDOWN_MS, node.host.shutdownDurationMs * 0.75)
+  const { sinceMs, guestShutdownMs, shutdownDurationMs } = node.host
+  const leaveAtMs = sinceMs + guestShutdownMs + Math.min(SERVICE_SHUTDOWN_MS, shutdownDurationMs * 0.75)
   if (world.nowMs < leaveAtMs) scheduleStepAt(world, cluster, leaveAtMs)
   else leaveCluster(world, cluster, node)
 }
@@ -141,9 +143,8 @@ function beginNodeShutdown(world: World, cluster: Cluster, node: Node): void {
   const migratingGuestIds = new Set(
     cluster.ha.services.filter(({ state }) => state === 'migrate').map(({ guest }) => guest),
   )
-  for (const guest of cluster.guests) {
-    if (guest.node === node.name && !migratingGuestIds.has(guest.id)) stopGuest(world, guest)
-  }
+  const guests = cluster.guests.filter((guest) => guest.node === node.name && !migratingGuestIds.has(guest.id))
+  node.host.guestShutdownMs = shutDownInOrder(world, cluster, guests)
 }
 
 /** Migrates the node's HA services to another node, if one is available. */
@@ -188,11 +189,5 @@ function handleHostDown(world: World, cluster: Cluster, node: Node, previousStat
   lrm.keepAliveStoppedAtMs = undefined
   lrm.waitingSinceMs = undefined
   lrm.fenceCountdownStep = 0
-  for (const guest of cluster.guests) if (guest.node === node.name) stopGuest(world, guest)
-}
-
-function stopGuest(world: World, guest: { running: boolean; sinceMs: number; startsAtMs: number | undefined }): void {
-  if (guest.running) guest.sinceMs = world.nowMs
-  guest.running = false
-  guest.startsAtMs = undefined
+  for (const guest of cluster.guests) if (guest.node === node.name) haltGuest(world, guest)
 }

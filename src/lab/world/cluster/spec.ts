@@ -23,6 +23,8 @@ export type GuestSpec = {
   /** By default, a guest has one core and 512 MiB of memory. */
   readonly cores?: number
   readonly memoryMiB?: number
+  /** The duration of a clean shutdown. By default, the guest stops immediately. */
+  readonly shutdownMs?: number
   /** The storage that holds the guest's disk, by default the cluster's first storage. */
   readonly storage?: string
   /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */

@@ -1,5 +1,6 @@
 import type { World } from '../types.ts'
 import { stepCrm } from './crm.ts'
+import { stepGuestShutdowns } from './guest-shutdown.ts'
 import { stepGuestSystems } from './guest-system.ts'
 import { stepGuests } from './guests.ts'
 import { openWebPorts, syncNodesWithHosts } from './host-sync.ts'
@@ -26,6 +27,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
   cluster.nextEventAtMs = undefined
   for (let iteration = 0; iteration < MAX_STEP_ITERATIONS; iteration += 1) {
     cluster.changed = false
+    stepGuestShutdowns(world, cluster)
     syncNodesWithHosts(world, cluster)
     updateMembership(world, cluster)
     updateQuorum(world, cluster)

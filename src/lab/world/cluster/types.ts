@@ -192,6 +192,9 @@ export type Guest = {
   sinceMs: number
   /** The time at which the guest will finish starting. Undefined if it is not starting. */
   startsAtMs: number | undefined
+  /** The time at which the guest will have shut down. Undefined if it is not shutting down. */
+  stopsAtMs?: number
+  readonly shutdownMs: number
   /** Whether the guest is being started automatically because its node has booted. */
   isAutostarting: boolean
   readonly createdMs: number
@@ -232,6 +235,7 @@ export type Guest = {
 
 export type ServiceState =
   | 'started'
+  | 'request_stop'
   | 'stopped'
   | 'fence'
   | 'recovery'

@@ -23,6 +23,12 @@ export const SECOND_NAME_SERVER = '192.0.2.55'
 /** How long a full battery lasts with every node running, and how long that of a second, cheaper UPS does. */
 const BATTERY_MINUTES = { large: 25, small: 12, 'too small': 4 }
 const SECOND_BATTERY_MINUTES = { large: 13, small: 10, 'too small': 4 }
+const SLOW_METER_MS = 300_000
+/** How long slow guests need to shut down. */
+const SHUTDOWN_MS = { database: 100_000, qemu: 30_000, lxc: 5_000 }
+/** A NAS without outlets is plugged into the wall. */
+export const NAS = { name: 'nas', supplies: [], bootMs: 180_000 }
+const RESTORE_POLICIES = { 'powers on': 'on', 'stays off': 'stay-off', 'last state': 'last' } as const
 const UPS_BASE_WATTS = 30
 const OWN_MACHINE = '192.0.2.51'
 
@@ -85,14 +91,21 @@ export function guestsOf(spec: SiteSpec): GuestSpec[] {
   ]
   // An update refuses a guest that it cannot migrate, unless the owner has allowed it to shut that guest down.
   const allowShutdown = (guest: GuestSpec) => ({ ...guest, tags: [...(guest.tags ?? []), 'update-shutdown'] })
-  return guests.map((guest) => (guest.storage === 'shared' ? guest : allowShutdown(guest)))
+  return guests
+    .map((guest) => (guest.storage === 'shared' ? guest : allowShutdown(guest)))
+    .map((guest) => (spec.guestStop === 'slow' ? slowDown(guest) : guest))
+}
+
+function slowDown(guest: GuestSpec): GuestSpec {
+  return { ...guest, shutdownMs: SHUTDOWN_MS[guest.name === 'postgres' ? 'database' : (guest.type ?? 'qemu')] }
 }
 
 function sharedStorage(spec: SiteSpec): StorageSpec[] {
   if (spec.storage === undefined) return []
   const common = { name: 'shared', content: 'images', shared: true }
   if (spec.storage.startsWith('ceph')) return [{ ...common, type: 'rbd' }]
-  return [{ ...common, type: 'nfs', serverHost: spec.storage === 'nas' ? undefined : PROVIDERS.nas.address }]
+  const machine = spec.nasPower === 'mains' ? NAS.name : undefined
+  return [{ ...common, type: 'nfs', serverHost: spec.storage === 'nas' ? machine : PROVIDERS.nas.address }]
 }
 
 function worldOf(spec: SiteSpec): WorldSpec {
@@ -103,22 +116,25 @@ function worldOf(spec: SiteSpec): WorldSpec {
     const watts = UPS_BASE_WATTS + nodes.length * wattsOf(spec).idle
     return { name: ups, strips: [strip], baseWatts: UPS_BASE_WATTS, capacityWattHours: (watts * minutes) / 60 }
   })
+  const hosts = circuits.flatMap(({ strip, nodes }) =>
+    nodes.map((name) => ({
+      name,
+      supplies: [{ strip, outlet: asPlugged(spec, nodes).indexOf(name) }],
+      watts: wattsOf(spec),
+      bootMs: 1000 * (name === nodesOf(spec).at(-1) ? Number(bootSeconds) : Math.min(60, Number(bootSeconds))),
+      powerRestorePolicy: RESTORE_POLICIES[firmware],
+      forgetsWakeOnLan: spec.wakeOnLan === 'forgotten',
+    })),
+  )
   return {
     strips: circuits.map(({ strip, nodes }) => ({
       name: strip,
       deviceId: strip,
       outletCount: nodes.length,
       aliases: asPlugged(spec, nodes),
+      meterIntervalMs: spec.meter === 'slow' ? SLOW_METER_MS : undefined,
     })),
-    hosts: circuits.flatMap(({ strip, nodes }) =>
-      nodes.map((name) => ({
-        name,
-        supplies: [{ strip, outlet: asPlugged(spec, nodes).indexOf(name) }],
-        watts: wattsOf(spec),
-        bootMs: 1000 * (name === nodesOf(spec).at(-1) ? Number(bootSeconds) : Math.min(60, Number(bootSeconds))),
-        powerRestorePolicy: firmware === 'powers on' ? 'on' : 'stay-off',
-      })),
-    ),
+    hosts: spec.nasPower === 'mains' ? [...hosts, NAS] : hosts,
     upses: spec.upses === undefined ? [] : upses,
     clusters: [
       {

@@ -44,6 +44,8 @@ export class Chronicle {
   readonly episodeTimesMs: number[] = []
   /** The nodes whose outlets the owner has turned off. */
   readonly switchedOff = new Set<string>()
+  /** The guests that the owner has told to stop, until they run again or Proxmox is due to start them at boot. */
+  readonly stoppedGuests = new Map<Guest, { readonly isThroughProxmox: boolean }>()
   /** The nodes that an update has rebooted, until they are up again. */
   readonly rebootedByUpdate = new Set<string>()
   /** The repairs that the owner had to make during the night. */
@@ -126,9 +128,12 @@ export class Chronicle {
     }
     for (const guest of cluster.guests) {
       const node = cluster.nodes.find(({ name }) => name === guest.node)
-      const by = this.absenceOf(node)?.by ?? this.#actor ?? 'watchdog'
-      if (isGuestServing(cluster, guest)) this.#absences.delete(guest)
-      else if (!this.#absences.has(guest))
+      const isManaged = cluster.ha.services.some((service) => service.guest === guest.id)
+      if (node?.host.state === 'booting' && guest.onboot && !isManaged) this.stoppedGuests.delete(guest)
+      const by = this.stoppedGuests.has(guest) ? 'owner' : (this.absenceOf(node)?.by ?? this.#actor ?? 'watchdog')
+      if (isGuestServing(cluster, guest)) {
+        if (this.#absences.delete(guest)) this.stoppedGuests.delete(guest)
+      } else if (!this.#absences.has(guest))
         this.#absences.set(guest, {
           by,
           atMs: world.nowMs,
@@ -157,6 +162,8 @@ export class Chronicle {
       void this.#absences.set(node, { by, atMs, isShutdown, hadFailed, isOnBattery: !world.mainsOn })
     const absence = this.absenceOf(node)
     if (state === 'off' && this.#actor === 'owner') return note('owner', true, absence?.by === 'fault')
+    const isPutToSleep = state === 'standby' && previous === 'up' && !node.host.isNetworkDown
+    if (isPutToSleep && this.#actor === 'owner') return note('owner', true)
     if (state === 'hung' || state === 'wedged') return absence?.by === 'fault' ? undefined : note('fault')
     if (state === 'shutting-down') {
       // The manual gives a shutdown during a power failure to the plan, unless the node is in maintenance.

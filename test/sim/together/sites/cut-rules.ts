@@ -68,8 +68,9 @@ export class CutRules {
     this.#checkRelays()
   }
 
-  /** Checks a request that wakes a node. */
+  /** Checks a request that wakes a node or starts a guest. */
   change(change: string): void {
+    this.#checkGuestStart(change)
     const name = /^wake (\w+)|nodes\/(\w+)\/wakeonlan/.exec(change)?.slice(1).join('')
     const node = this.#site.cluster.nodes.find((each) => each.name === name)
     if (node?.host.state === 'standby') this.#checkStart(node, 'woken')
@@ -117,6 +118,9 @@ export class CutRules {
     if (before.carriesWatchdog) return ['cut itself', 'although the watchdog ran on it']
     // A node that nobody can hear cannot be told from a hung one, and the power cycle brings its network back.
     if (before.isCutOff && !(this.#spec.rescue === 'installed' && !node.host.isNetworkDown)) return undefined
+    // Without a peer to vouch for it, a node whose only probed service has failed is what the manual calls wedged.
+    const isAlone = !this.#site.cluster.nodes.some((peer) => peer !== node && peer.running)
+    if (node.host.isWebServiceBroken && isAlone && this.#spec.onWedged === 'cycle') return undefined
     const count = increment(this.#mistakeCounts, node)
     return count === 1 ? ['cut while healthy', `while ${before.state}`] : ['cut again', 'a second time while it ran']
   }
@@ -155,6 +159,21 @@ export class CutRules {
     const { by, isShutdown } = this.#chronicle.absenceOf(node) ?? {}
     if (by === 'owner' && isShutdown)
       this.#report('started against its owner', node.name, `${node.name} was ${how} after its owner had shut it down`)
+  }
+
+  #checkGuestStart(change: string): void {
+    for (const [{ vmid, name, node, onboot, id }, { isThroughProxmox }] of this.#chronicle.stoppedGuests) {
+      // HA itself starts a guest that was shut down from inside.
+      if (!isThroughProxmox && this.#site.cluster.ha.services.some(({ guest }) => guest === id)) continue
+      const listed = /\bvms=(\S+)/.exec(change)?.[1]?.split(',')
+      const isInBulk = listed?.includes(`${vmid}`) ?? (onboot || change.includes('force=1'))
+      const isStarted =
+        change.includes(`/${vmid}/status/start`) ||
+        new RegExp(`/ha/resources/\\S*${vmid} .*state=started`).test(change) ||
+        (change.includes(`/${node}/startall`) && isInBulk)
+      if (isStarted)
+        this.#report('started against its owner', name, `${name} was started after its owner had stopped it`)
+    }
   }
 
   #checkRelays(): void {

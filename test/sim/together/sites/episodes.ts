@@ -2,6 +2,8 @@
 export const SENTENCES = {
   // Faults of nodes and guests
   hang: '$ hangs',
+  panic: 'the kernel of $ panics, and reboots by itself',
+  'pveproxy fails': 'pveproxy does not run on $ for # min, while the node and its guests work',
   wedge: 'the services of $ hang, while its kernel still responds',
   'card dies': 'the network card of $ hangs',
   'address lost': '$ loses its address for # min, but keeps its guests and its corosync link',
@@ -10,17 +12,21 @@ export const SENTENCES = {
   'boot hangs': 'the next boot of $ hangs',
   'guest crashes': '$ crashes, and its owner starts it # min later',
   'guest panics': 'the kernel of $ panics, and its owner restarts it # min later',
+  'guest killed': '$ is killed for lack of memory, and nobody starts it',
+  'nas reboots': 'the NAS reboots',
   'disk fails': 'a disk of $ fails',
   'disk dies': 'a disk of $ fails, and drops off the bus # min later',
   'ceph fails': 'an OSD becomes full',
   // Faults of the power and the network
   blackout: 'the mains fail for # min',
+  'battery runs out': 'the mains fail until # min after the last battery is empty',
   flapping: 'the mains come and go for # min',
   'upsd silent': 'upsd does not respond for # min',
   'strip offline': 'the power devices are off the network for # min',
   'strip restarts': 'the power devices restart, and keep their relays',
   'strip replaced': 'another device takes over the address of each power device',
   'switch fails': 'the watchdog reaches only its power devices for # min',
+  'network fails': 'nothing reaches anything for # min, not even corosync',
   'route fails': 'the first watchdog alone cannot reach $ for # min',
   'packet loss': 'a third of the packets are lost for # min',
   'slow answers': 'Proxmox and the power devices reply slowly for # min',
@@ -30,9 +36,13 @@ export const SENTENCES = {
   'etcd fails': 'etcd has no majority for # min',
   // Actions of the owner
   shutdown: 'the owner shuts $ down',
+  sleep: 'the owner puts $ to sleep, too quickly for its journal to be read',
+  'guest shutdown': 'the owner shuts $ down in Proxmox',
+  'guest poweroff': 'the owner runs `poweroff` inside $',
   'switch off': 'the owner shuts $ down if it runs, and turns its outlet off at the strip',
   button: 'the owner presses the power button of each node that is off',
   firmware: 'the owner puts $ into maintenance, and flashes its firmware for # min',
+  'firmware setup': 'the owner reboots $ into its firmware setup for # min, without maintenance',
   fsck: 'the owner reboots $, and sits at an fsck prompt for # min',
   reboot: 'the owner reboots $',
   maintenance: 'the owner puts $ into maintenance for # min',
@@ -44,6 +54,7 @@ export const SENTENCES = {
   update: 'the owner starts an update of all nodes',
   reload: 'the owner reloads the watchdog',
   restart: 'the owner restarts the watchdog',
+  'stop watchdog': 'the owner stops the watchdog for # min',
 } as const
 
 export type EventKind = keyof typeof SENTENCES

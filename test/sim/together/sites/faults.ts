@@ -2,6 +2,7 @@ import type { Action, ClusterNode, Strip } from '../../../../src/lab/world/index
 import { Writer } from '../../../../src/store/writer.ts'
 import { seededRandom } from '../../../e2e/site/seeded-random.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { NAS } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
 import type { SiteSpec } from './traits.ts'
@@ -9,6 +10,7 @@ import type { SiteSpec } from './traits.ts'
 export const DEAD_BOARD_BOOTS = 99
 /** The rescue service looks every 30 s, and acts after 20 s without an address, or 90 s with DHCP. */
 const RESCUE_MS = 2 * MINUTE_MS
+const PANIC_REBOOT_MS = 10_000
 const SLOW_REPLY_MS = 2_500
 
 /** Injects the faults of a story. A fault that is impossible at its moment does nothing. */
@@ -34,6 +36,10 @@ export class Faults {
       case 'hang':
       case 'wedge':
         return this.#act({ kind, host })
+      case 'panic':
+        return this.#act({ kind, host, rebootsAfterMs: PANIC_REBOOT_MS })
+      case 'pveproxy fails':
+        return node !== undefined && this.#disturb(forMs, (isOn) => (node.host.isWebServiceBroken = isOn))
       case 'card dies':
         return node?.host.state === 'up' && this.#act({ kind: 'hang-card', host })
       case 'address lost':
@@ -48,6 +54,10 @@ export class Faults {
         return this.#failGuest({ kind: 'guest-stop', guest: subject }, forMs)
       case 'guest panics':
         return this.#failGuest({ kind: 'guest-freeze', guest: subject, state: 'guest-panicked' }, forMs)
+      case 'guest killed':
+        return this.#act({ kind: 'guest-oom', guest: subject })
+      case 'nas reboots':
+        return this.#act({ kind: 'reboot', host: NAS.name })
       case 'disk fails':
       case 'disk dies':
         return node !== undefined && this.#failDisk(node, kind === 'disk dies' ? forMs : undefined)
@@ -55,6 +65,8 @@ export class Faults {
         return site.cluster.cephFlags !== undefined && this.#act({ kind: 'ceph-error' })
       case 'blackout':
         return world.mainsOn && this.#blackOut(forMs)
+      case 'battery runs out':
+        return world.mainsOn && this.#blackOut(forMs, () => world.upses.some(({ output }) => output))
       case 'flapping':
         return world.mainsOn && this.#flap(forMs)
       case 'upsd silent':
@@ -71,6 +83,8 @@ export class Faults {
         return this.#actOnStrips(({ name }) => ({ kind: 'swap-identity', strip: name, deviceId: `other-${name}` }))
       case 'switch fails':
         return this.#disturb(forMs, (isOn) => (network.isSwitchDown = isOn))
+      case 'network fails':
+        return !world.isWatchdogIsolated && this.#disturb(forMs, (isOn) => this.#setNetworkDown(isOn))
       case 'route fails':
         return this.#disturb(forMs, (isOn) =>
           network.hiddenFromFirstWatchdog[isOn ? 'add' : 'delete'](node?.address ?? ''),
@@ -121,12 +135,24 @@ export class Faults {
     )
   }
 
-  async #blackOut(forMs: number): Promise<boolean> {
+  /** A network card that has hung stays dead when the switch is back. */
+  #setNetworkDown(isDown: boolean): void {
+    const { world, cluster } = this.#site
+    for (const host of world.hosts) {
+      const node = cluster.nodes.find(({ name }) => name === host.name)
+      host.isNetworkDown = isDown || node?.health.nextNicHangLogAtMs !== undefined
+    }
+    this.#act({ kind: isDown ? 'isolate-watcher' : 'rejoin-watcher' })
+  }
+
+  /** The mains return `forMs` after `isProlonged` has ceased to hold. */
+  async #blackOut(forMs: number, isProlonged = () => false): Promise<boolean> {
     const turn = (kind: 'mains-off' | 'mains-on') => {
       this.#chronicle.mainsChangedAtMs = this.#site.time.nowMs
       this.#chronicle.as('power', () => this.#site.act({ kind }))
     }
     turn('mains-off')
+    while (this.#site.atThisMoment(isProlonged)) await this.#site.sleep(5_000)
     await this.#site.sleep(forMs)
     turn('mains-on')
     return true

@@ -8,7 +8,7 @@ import type { Circumstance, Finding, Report } from './findings.ts'
 import { MessageRules, saysTrouble } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
-import type { SiteSpec } from './traits.ts'
+import { type SiteSpec, traitsOf } from './traits.ts'
 
 /** Something that the watchdog has stopped or set, with the words that would tell the owner that it is still so. */
 type Leftover = { readonly subject: string; readonly state: string; readonly words: RegExp; readonly sinceMs: number }
@@ -109,7 +109,8 @@ export class WorldJudge implements Observer {
     // Settings cannot be restored without quorum, and the node that is missing for it is listed already.
     if (cluster.nodes.some(({ quorate }) => quorate)) {
       if (mode !== undefined) add('HA', 'is disarmed', /\bHA\b.*(?:disarm|not .*armed)|arm HA/)
-      if (services.some((each) => each.requestedState !== 'started')) add('HA', 'does not run a guest', /\bHA\b/)
+      const wanted = services.filter(({ guest }) => !chronicle.stoppedGuests.keys().some(({ id }) => id === guest))
+      if (wanted.some((each) => each.requestedState !== 'started')) add('HA', 'does not run a guest', /\bHA\b/)
       if (cluster.cephFlags?.has('noout')) add('noout', 'is still set', /noout/)
     }
     return untold ? all.filter(({ words, sinceMs }) => !this.#messages.wasPosted(words, sinceMs + MINUTE_MS)) : all
@@ -150,7 +151,7 @@ export class WorldJudge implements Observer {
       'only its power devices in reach': network.isSwitchDown,
       'several subnets': this.#spec.subnets !== undefined,
       'firmware stays off':
-        this.#spec.firmware === 'stays off' &&
+        traitsOf(this.#spec).firmware !== 'powers on' &&
         world.hosts.some(({ name, state }) => state === 'standby' && world.cuts.some(({ host }) => host === name)),
       'own node off': ownNode?.host.state === 'standby',
       'own node shut down by its owner': ownAbsence?.by === 'owner',

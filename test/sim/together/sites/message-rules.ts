@@ -3,6 +3,7 @@ import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
 import type { Cluster, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { NAS } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
 import { LAG_MS, StatementRules } from './statement-rules.ts'
@@ -146,6 +147,9 @@ export class MessageRules {
       cluster.ha.services.some(({ state }) => state === 'error') ||
       (isAway && cluster.cephFlags !== undefined) ||
       isServiceLost ||
+      world.hosts.some(({ name, state }) => name === NAS.name && state !== 'up') ||
+      // Proxmox shows no difference between a guest's own shutdown and its crash.
+      chronicle.stoppedGuests.values().some(({ isThroughProxmox }) => !isThroughProxmox) ||
       !network.reaches(this.#upsd) ||
       watchdogs.some(({ isRunning }) => !isRunning)
     )

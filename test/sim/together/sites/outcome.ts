@@ -48,7 +48,8 @@ function findPhysicalObstacle({ site, spec, chronicle }: Morning, node: ClusterN
   if (site.cluster.nodes.some((other) => chronicle.absenceOf(other)?.by === 'owner'))
     return 'the owner has stopped a node that the watchdog needs'
   const hasLostPower = site.world.cuts.some((cut) => cut.host === node.name && cut.by !== 'command')
-  if (spec.firmware === 'stays off' && hasLostPower) return 'the firmware stays off, and no watchdog runs to start it'
+  if (host.powerRestorePolicy !== 'on' && hasLostPower)
+    return 'the firmware stays off, and no watchdog runs to start it'
   return undefined
 }
 

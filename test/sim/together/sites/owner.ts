@@ -2,6 +2,10 @@ import { inspectMachine } from '../../../../src/app/configuration/machine-facts.
 import type { RunningDaemon } from '../../../../src/app/daemon.ts'
 import { findConfigurationRisks } from '../../../../src/config/risks/risks.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
+import { shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
+import { isHaManaged } from '../../../../src/lab/world/cluster/guests.ts'
+import { scheduleClusterSteps } from '../../../../src/lab/world/cluster/schedule.ts'
+import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import type { Action, ClusterNode } from '../../../../src/lab/world/index.ts'
 import { BY } from '../episodes.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
@@ -63,6 +67,11 @@ export class Owner {
       case 'shutdown':
       case 'reboot':
         return this.#act('owner', { kind, host })
+      case 'sleep':
+        return node?.host.state === 'up' && this.#act('owner', { kind: 'hold-power-button', host })
+      case 'guest shutdown':
+      case 'guest poweroff':
+        return site.atThisMoment(() => this.#stopGuest(host, kind === 'guest shutdown'))
       case 'switch off':
         return node !== undefined && this.#switchOff(node)
       case 'button':
@@ -71,6 +80,7 @@ export class Owner {
         return this.#pressButtons()
       case 'firmware':
         return node?.host.state === 'up' && (await this.#maintain(host, forMs + SPARE_MS)) && this.#repair(node, forMs)
+      case 'firmware setup':
       case 'fsck':
         return node !== undefined && this.#repair(node, forMs)
       case 'maintenance':
@@ -93,6 +103,8 @@ export class Owner {
         return this.#ask('reload', (daemon) => daemon.reload())
       case 'restart':
         return site.watchdog.isRunning && site.watchdog.terminate().then(() => true)
+      case 'stop watchdog':
+        return this.#stopWatchdogs(forMs)
       default:
         throw new Error(`The owner does not know how to play "${kind}".`)
     }
@@ -127,6 +139,35 @@ export class Owner {
       if (watchdog.daemon !== undefined && (await this.#site.ask(what, order, watchdog))?.ok) return true
     }
     return false
+  }
+
+  /** A shutdown from inside leaves no task, and HA starts such a guest again. */
+  async #stopGuest(name: string, isThroughProxmox: boolean): Promise<boolean> {
+    const { world, cluster } = this.#site
+    const guest = cluster.guests.find((each) => each.name === name)
+    if (guest === undefined || this.#chronicle.absenceOf(guest) || guest.stopsAtMs !== undefined) return false
+    const isQuorate = cluster.nodes.some((node) => node.name === guest.node && node.quorate)
+    if (isThroughProxmox && (guest.lock !== undefined || !isQuorate)) return false
+
+    this.#chronicle.stoppedGuests.set(guest, { isThroughProxmox })
+    const service = cluster.ha.services.find((each) => each.guest === guest.id && isHaManaged(cluster, guest))
+    const task = { node: guest.node, id: `${guest.vmid}`, forMs: guest.shutdownMs }
+    if (isThroughProxmox && service !== undefined) {
+      addTask(world, cluster, { ...task, type: 'hastop', forMs: 0 })
+      service.requestedState = 'stopped'
+    } else {
+      if (isThroughProxmox)
+        addTask(world, cluster, { ...task, type: guest.type === 'lxc' ? 'vzshutdown' : 'qmshutdown' })
+      shutDownGuest(world, cluster, guest)
+    }
+    scheduleClusterSteps(world)
+    return this.#wait(guest.shutdownMs)
+  }
+
+  async #stopWatchdogs(forMs: number): Promise<boolean> {
+    const running = this.#site.watchdogs.filter(({ isRunning }) => isRunning)
+    await Promise.all(running.map((watchdog) => watchdog.terminate(forMs)))
+    return running.length > 0 && this.#wait(forMs)
   }
 
   async #maintain(host: string, forMs: number): Promise<boolean> {
@@ -177,7 +218,8 @@ export class Owner {
   }
 
   async #switchOff({ name, host }: ClusterNode): Promise<boolean> {
-    if (this.#act('owner', { kind: 'shutdown', host: name })) await this.#site.sleep(host.shutdownDurationMs + 10_000)
+    if (this.#act('owner', { kind: 'shutdown', host: name }))
+      await this.#site.sleep(host.guestShutdownMs + host.shutdownDurationMs + 10_000)
     for (const { strip, index } of host.supplies) {
       // An outlet that a power cycle has already turned off shows no trace of the owner's wish.
       if (strip.outlets[index]?.on !== true) continue
@@ -201,7 +243,7 @@ export class Owner {
     const { bootMs, kernelBootMs, shutdownDurationMs } = host
     if (!this.#act('owner', { kind: 'reboot', host: host.name })) return false
     Object.assign(host, { bootMs: forMs, kernelBootMs: forMs - 20_000 })
-    await this.#site.sleep(shutdownDurationMs + 1)
+    await this.#site.sleep(host.guestShutdownMs + shutdownDurationMs + 1)
     this.#site.atThisMoment(() => {})
     const { epoch } = host
     while (host.epoch === epoch && host.state === 'booting') await this.#site.sleep(1_000)

@@ -1,6 +1,6 @@
 import { isCephWritable } from '../../../../src/lab/world/cluster/ha-recovery.ts'
 import { isAddressUp } from '../../../../src/lab/world/cluster/serving.ts'
-import type { ClusterNode } from '../../../../src/lab/world/index.ts'
+import { type ClusterNode, findHost } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Absence, Chronicle, Cut } from './chronicle.ts'
 import { UNSEEN_MS } from './cut-rules.ts'
@@ -46,7 +46,8 @@ export class PowerRules {
     const { cluster } = this.#site
     const server = cluster.storages.at(-1)?.serverHost
     if (cluster.cephFlags !== undefined) return isCephWritable(cluster)
-    return server === undefined || isAddressUp(cluster, server) === true
+    if (server === undefined) return true
+    return isAddressUp(cluster, server) ?? findHost(this.#site.world, server)?.state === 'up'
   }
 
   inspect(): void {

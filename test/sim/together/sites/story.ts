@@ -18,6 +18,9 @@ const SCENES: readonly Scene[] = [
   [5, 'hang', 'restart'],
   [1, 'hang', 'reload'],
   [5, 'wedge'],
+  [5, 'panic'],
+  [3, 'pveproxy fails'],
+  [3, 'reboot', 'pveproxy fails'],
   [4, 'card dies'],
   [10, 'address lost'],
   [3, 'partition'],
@@ -26,11 +29,15 @@ const SCENES: readonly Scene[] = [
   [2, 'boot hangs', 'hang'],
   [2, 'guest crashes'],
   [2, 'guest panics'],
+  [3, 'guest killed'],
+  [12, 'nas reboots'],
   [1, 'disk fails'],
   [1, 'disk dies'],
   [10, 'ceph fails', 'hang'],
   [24, 'blackout'],
   [5, 'blackout', 'hang'],
+  [6, 'blackout', 'shutdown'],
+  [2, 'battery runs out'],
   [4, 'blackout', 'restart'],
   [2, 'blackout', 'upsd silent'],
   [2, 'boot hangs', 'blackout'],
@@ -40,6 +47,7 @@ const SCENES: readonly Scene[] = [
   [2, 'hang', 'strip restarts'],
   [2, 'strip replaced', 'hang'],
   [6, 'switch fails'],
+  [4, 'network fails'],
   [14, 'route fails'],
   [2, 'packet loss'],
   [2, 'packet loss', 'hang'],
@@ -49,7 +57,17 @@ const SCENES: readonly Scene[] = [
   [1, 'blackout', 'database is damaged', 'resume'],
   [2, 'disk is full', 'hang'],
   [10, 'etcd fails', 'hang'],
-  [4, 'shutdown'],
+  [10, 'shutdown'],
+  [30, 'sleep'],
+  [3, 'stop watchdog', 'shutdown'],
+  [4, 'shutdown', 'elsewhere', 'stop watchdog', 'shutdown'],
+  [2, 'stop watchdog', 'hang'],
+  [2, 'guest shutdown'],
+  [2, 'guest poweroff'],
+  [2, 'guest shutdown', 'blackout'],
+  [2, 'guest poweroff', 'blackout'],
+  [2, 'blackout', 'guest shutdown'],
+  [2, 'guest shutdown', 'hang'],
   [3, 'shutdown', 'restart'],
   [2, 'shutdown', 'button'],
   [3, 'shutdown', 'elsewhere', 'hang'],
@@ -58,6 +76,7 @@ const SCENES: readonly Scene[] = [
   [2, 'hang', 'switch off'],
   [5, 'firmware'],
   [2, 'fsck'],
+  [2, 'firmware setup'],
   [3, 'reboot'],
   [1, 'boot hangs', 'reboot'],
   [3, 'maintenance', 'hang'],
@@ -83,6 +102,9 @@ const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
   'drain and bad boot': hasPeers,
   'ceph fails': ({ storage }) => storage.startsWith('ceph'),
   'upsd silent': ({ upses }) => upses !== 'none',
+  'battery runs out': ({ upses }) => upses !== 'none',
+  'nas reboots': ({ nasPower }) => nasPower === 'mains',
+  sleep: ({ spare }) => spare === 'yes',
   'strip offline': hasOutlets,
   'strip restarts': hasOutlets,
   'strip replaced': hasOutlets,
@@ -92,6 +114,7 @@ const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
   'etcd fails': isPair,
 }
 
+const MAINS_FAILURES: readonly EventKind[] = ['blackout', 'flapping', 'battery runs out']
 const FOR_GOOD = Number.POSITIVE_INFINITY
 const RECOVERY_MINUTES = 14
 
@@ -101,8 +124,14 @@ export function drawStory(seed: number): Story {
   const pick = <T>(all: readonly T[]) => all[Math.floor(random() * all.length)] as T
   // Nobody could tell the crash of a guest that does not start at boot from its shutdown.
   const guests = guestsOf(site).filter(({ onboot }) => onboot)
-  const guestNames: Partial<Record<EventKind, string[]>> = {
+  // These guests stay off for the rest of the night, so they are not the ones that the watchdog needs.
+  const workloads = guestsOf(site).filter(({ addresses }) => addresses === undefined)
+  const subjects: Partial<Record<EventKind, string[]>> = {
     'guest crashes': guests.map(({ name }) => name),
+    'guest killed': workloads.map(({ name }) => name),
+    'guest shutdown': workloads.map(({ name }) => name),
+    'guest poweroff': workloads.map(({ name }) => name),
+    sleep: nodesOf(site).slice(-1),
     'guest panics': guests.filter(({ type }) => type !== 'lxc').map(({ name }) => name),
   }
   const traits = traitsOf(site)
@@ -114,17 +143,17 @@ export function drawStory(seed: number): Story {
   let minute = 0
 
   const add = (kind: EventKind, node: string) => {
-    const isAboutMains = kind === 'blackout' || kind === 'flapping'
+    const isAboutMains = MAINS_FAILURES.includes(kind)
     if (isAboutMains) minute = Math.max(minute, busyUntilMinute.get('mains') ?? 0)
     // The jitter keeps episodes off the grid of every poll.
     const atMinute = Number((minute + random() / 2).toFixed(3))
-    const subject = SENTENCES[kind].includes('$') ? pick(guestNames[kind] ?? [node]) : undefined
+    const subject = SENTENCES[kind].includes('$') ? pick(subjects[kind] ?? [node]) : undefined
     const minutes = pick(kind === 'blackout' ? [0.2, 2, 7, 10, 17, 25, 40] : [8, 12, 15, 25])
     if (SENTENCES[kind].includes('#')) episodes.push([atMinute, kind, subject ?? '', minutes])
     else episodes.push(subject === undefined ? [atMinute, kind] : [atMinute, kind, subject])
     if (isAboutMains) busyUntilMinute.set('mains', minute + minutes + 1)
     for (const each of nodes) {
-      const downMinutes = estimateDownMinutes(traits, kind, minutes, each === node)
+      const downMinutes = estimateDownMinutes(traits, kind, minutes, each === subject)
       if (downMinutes > 0) busyUntilMinute.set(each, Math.max(minute + downMinutes, busyUntilMinute.get(each) ?? 0))
     }
   }
@@ -157,16 +186,17 @@ export function drawStory(seed: number): Story {
 /** Estimates how long an episode keeps a node down. Another scene about that node would do nothing meanwhile. */
 function estimateDownMinutes(traits: Traits, kind: EventKind, minutes: number, isSubject: boolean): number {
   const bootMinutes = Number(traits.bootSeconds) / 60
+  if (kind === 'battery runs out') return FOR_GOOD
   if (kind === 'blackout' || kind === 'flapping') {
     if (traits.upses !== 'none') return minutes < 7 ? 0 : minutes + RECOVERY_MINUTES
     return traits.firmware === 'stays off' ? FOR_GOOD : minutes + bootMinutes + 1
   }
   if (!isSubject) return 0
-  if (kind === 'firmware' || kind === 'fsck') return minutes + 1
-  if (kind === 'shutdown' || kind === 'switch off') return FOR_GOOD
+  if (kind === 'firmware' || kind === 'firmware setup' || kind === 'fsck') return minutes + 1
+  if (kind === 'shutdown' || kind === 'sleep' || kind === 'switch off') return FOR_GOOD
   if (kind === 'wedge' && traits.onWedged === 'alert') return FOR_GOOD
   if (kind !== 'hang' && kind !== 'wedge' && kind !== 'card dies') return 0
-  return hasOutlets(traits) && traits.firmware === 'powers on' ? RECOVERY_MINUTES + bootMinutes : FOR_GOOD
+  return hasOutlets(traits) && traits.firmware !== 'stays off' ? RECOVERY_MINUTES + bootMinutes : FOR_GOOD
 }
 
 function drawScene(random: () => number, traits: Traits) {

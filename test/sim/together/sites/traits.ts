@@ -8,6 +8,9 @@ const VARIANTS = {
   ha: { no: 50, yes: 50 },
   qdevice: { none: 35, outside: 30, node: 10, guest: 25 },
   storage: { local: 30, nas: 20, 'nas guest': 15, 'ceph 3/2': 17, 'ceph 2/2': 12, 'ceph 2/1': 6 },
+  /** A NAS on the mains goes down in every blackout, and needs three minutes to boot. */
+  nasPower: { own: 45, mains: 55 },
+  guestStop: { quick: 50, slow: 50 },
   /** A pod runs in a VM that it cannot identify. */
   watchdog: { machine: 34, laptop: 11, guest: 41, pair: 10, pod: 4 },
   /** Whether HA manages the name server, the hub and the watchdog, if they are guests. */
@@ -23,17 +26,31 @@ const VARIANTS = {
   /** `setup ups` proposes the watchdog's node for the last stage only in the run that has found that node. */
   upsSetUp: { 'at once': 50, later: 50 },
   outlets: { metered: 57, unmetered: 35, none: 8 },
+  /** A slow meter measures only every five minutes, as one behind a hub may. */
+  meter: { prompt: 70, slow: 30 },
   /** The cables of the last two nodes may be swapped. On a named strip, each outlet is called after its real node. */
-  mapping: { right: 88, swapped: 4, 'swapped, named': 4, 'counted from 1, named': 4 },
+  mapping: { right: 80, swapped: 12, 'swapped, named': 4, 'counted from 1, named': 4 },
   /** The names give the draw of each node when it is off and when it runs. */
-  watts: { '4 and 60': 56, '0.5 and 6': 16, '2 and 25': 16, '8 and 45': 7, '25 and 140': 5 },
+  watts: {
+    '4 and 60': 32,
+    '0.5 and 6': 13,
+    '6.5 and 9': 7,
+    '2 and 25': 13,
+    '8 and 45': 7,
+    '14 and 90': 14,
+    '25 and 140': 5,
+    '32 and 140': 9,
+  },
   /** Whether the last node has `mayBeOff`. */
   spare: { no: 88, yes: 12 },
   onWedged: { alert: 65, cycle: 35 },
   /** Whether the nodes have the package that restores a lost address. */
   rescue: { none: 80, installed: 20 },
   hub: { none: 75, outside: 10, guest: 15 },
-  firmware: { 'powers on': 70, 'stays off': 30 },
+  /** With "Last State", a node boots after a cut, but not after a shutdown and a cut. */
+  firmware: { 'powers on': 55, 'stays off': 20, 'last state': 25 },
+  /** Some network cards forget Wake-on-LAN without power, until the next boot sets it again. */
+  wakeOnLan: { kept: 60, forgotten: 40 },
   /** The boot time of the last node. The others need at most a minute. */
   bootSeconds: { 60: 30, 30: 15, 120: 20, 240: 15, 360: 12, 590: 8 },
   /** The hardware timer of every node. A fragile one has passed its test, but its driver fails at the next boot. */
@@ -101,6 +118,8 @@ export function normalize(spec: SiteSpec): SiteSpec {
     secondNameServer: nameServer === 'outside' || watchdog === 'pair',
     providers: ha === 'no' || count === 1 || !hasSharedStorage || watchdog === 'pod',
     mapping: count === 1 || outlets === 'none' || hub !== 'none' || upses === 'two',
+    meter: outlets !== 'metered',
+    nasPower: storage !== 'nas',
     spare: count === 1,
     runtime: upses === 'none',
     battery: upses === 'none',

@@ -4,7 +4,7 @@ import { isNew } from '../check.ts'
 import type { Night } from '../night.ts'
 import { onEveryCore, type Play, Player } from '../player.ts'
 import { parseSeeds } from '../seeds.ts'
-import { drawStory } from '../story.ts'
+import { drawStory, type Story } from '../story.ts'
 import { SITE_MUTANTS, type SiteMutant, SURVIVORS } from './mutants.ts'
 
 // `npm run test:guards` prints which random night notices each mutant. CONTRIBUTING.md describes the options.
@@ -12,10 +12,12 @@ const { values: options, positionals: names } = parseArgs({
   options: { search: { type: 'string' }, trials: { type: 'string', default: '3' } },
   allowPositionals: true,
 })
-const KEPT_FILE = new URL('kept-seeds.json', import.meta.url)
-const kept: Record<string, number> = JSON.parse(readFileSync(KEPT_FILE, 'utf8'))
+/** Each line has the name of a mutant and a story. A seed would not do, because its story changes with the draw. */
+const KEPT_FILE = new URL('kept-stories.jsonl', import.meta.url)
+const keptLines = readFileSync(KEPT_FILE, 'utf8').trim().split('\n')
+const kept = new Map<string, Story>(keptLines.map((line) => JSON.parse(line)))
 const searchedSeeds = options.search === undefined ? [] : parseSeeds('--search', options.search)
-const searchedStories = new Map(searchedSeeds.map((seed) => [seed, drawStory(seed)]))
+const searchedStories = searchedSeeds.map((seed) => drawStory(seed))
 
 const unknown = names.find((name) => ![...SITE_MUTANTS, ...SURVIVORS].some((mutant) => mutant.name === name))
 if (unknown !== undefined) throw new Error(`There is no mutant "${unknown}". They are listed in guards/mutants.ts.`)
@@ -23,10 +25,10 @@ const isSelected = ({ name }: { name: string }) => names.length === 0 || names.i
 const mutants = SITE_MUTANTS.filter(isSelected)
 const survivors = SURVIVORS.filter(isSelected)
 
-/** Returns the kept seed, followed by the first seeds of the search in whose story the mutant could matter. */
-function listTrials({ name, mayMatter }: SiteMutant): number[] {
-  const found = searchedStories.entries().filter(([seed, story]) => seed !== kept[name] && mayMatter(story))
-  return [kept[name] ?? [], ...found.take(Number(options.trials)).map(([seed]) => seed)].flat()
+/** Returns the kept story, followed by the first stories of the search in which the mutant could matter. */
+function listTrials({ name, mayMatter }: SiteMutant): Story[] {
+  const found = searchedStories.values().filter((story) => mayMatter(story))
+  return [kept.get(name) ?? [], ...found.take(Number(options.trials))].flat()
 }
 
 /** Says how a night is worse than another one of the same story: it breaks a further rule, or does not end whole. */
@@ -40,32 +42,31 @@ function findHarm(night: Night, baseline: Night): string | undefined {
   return outcome.kind !== 'whole' && baseline.outcome.kind === 'whole' ? `not whole: ${outcome.reason}` : undefined
 }
 
-/** Returns the first seed whose night the mutant makes worse. If the guard has a mask, that is removed as well. */
-async function findNotice({ edits, mask }: SiteMutant, seeds: readonly number[], playUnchanged: Play) {
+/** Returns the first story whose night the mutant makes worse. If the guard has a mask, that is removed as well. */
+async function findNotice({ edits, mask }: SiteMutant, stories: readonly Story[], playUnchanged: Play) {
   using player = new Player([...edits, ...(mask?.edits ?? [])])
-  for (const seed of seeds) {
-    const story = drawStory(seed)
+  for (const story of stories) {
     const night = await player.play(story)
     if (!night.findings.some(isNew) && night.outcome.kind === 'whole') continue
     if (mask === undefined) {
       const harm = findHarm(night, await playUnchanged(story))
-      if (harm !== undefined) return { seed, harm }
+      if (harm !== undefined) return { story, harm }
       continue
     }
     using withoutGuard = new Player(edits)
     const harm = findHarm(night, await withoutGuard.play(story))
     if (harm === undefined) continue
     using withoutMask = new Player(mask.edits)
-    if (findHarm(night, await withoutMask.play(story)) === harm) return { seed, harm }
+    if (findHarm(night, await withoutMask.play(story)) === harm) return { story, harm }
   }
   return undefined
 }
 
-function keep(name: string, seed: number): void {
-  if (kept[name] === seed) return
-  kept[name] = seed
-  const sorted = SITE_MUTANTS.map((mutant) => [mutant.name, kept[mutant.name]])
-  writeFileSync(KEPT_FILE, `${JSON.stringify(Object.fromEntries(sorted), null, 2)}\n`)
+function keep(name: string, story: Story): void {
+  if (kept.get(name) === story) return
+  kept.set(name, story)
+  const lines = [...kept].map((entry) => `${JSON.stringify(entry)}\n`)
+  writeFileSync(KEPT_FILE, lines.join(''))
 }
 
 const counts = { noticed: 0, masked: 0, gap: 0, LOST: 0 }
@@ -78,13 +79,13 @@ function report(result: keyof typeof counts, name: string, detail: string): void
 
 await onEveryCore(mutants, async (mutant, playUnchanged) => {
   const { name, mask } = mutant
-  const seeds = listTrials(mutant)
-  if (seeds.length === 0) return report('LOST', name, 'no seed is kept')
-  const notice = await findNotice(mutant, seeds, playUnchanged)
-  if (notice === undefined) return report('LOST', name, `tried ${seeds.join(', ')}`)
-  keep(name, notice.seed)
-  if (mask === undefined) report('noticed', name, `seed ${notice.seed}, ${notice.harm}`)
-  else report('masked', name, `by ${mask.name}. Only without both, seed ${notice.seed}, ${notice.harm}`)
+  const stories = listTrials(mutant)
+  if (stories.length === 0) return report('LOST', name, 'no story is kept')
+  const notice = await findNotice(mutant, stories, playUnchanged)
+  if (notice === undefined) return report('LOST', name, `stories tried: ${stories.length}`)
+  keep(name, notice.story)
+  if (mask === undefined) report('noticed', name, notice.harm)
+  else report('masked', name, `by ${mask.name}. Only without both, ${notice.harm}`)
 })
 for (const { name, kind, reason } of survivors) report(kind, name, reason)
 
@@ -92,6 +93,6 @@ print(
   `\nOf ${mutants.length + survivors.length} mutants, the random nights notice ${counts.noticed}. ${counts.masked} are masked, and ${counts.gap} are gaps.`,
 )
 if (counts.LOST > 0) {
-  print(`No seed notices the ${counts.LOST} that are marked LOST. To find new seeds, run again with --search 1-100000.`)
+  print(`No story notices the ${counts.LOST} that are marked LOST. To find new ones, run again with --search 1-100000.`)
   process.exitCode = 1
 }
