@@ -5,6 +5,7 @@ import { createChannels } from '../../app/alerting/create-channels.ts'
 import { findUrlDriver, validateChannelUrl } from '../../app/alerting/url-notifier.ts'
 import { lookUpDriver, REGISTRIES } from '../../app/registry.ts'
 import { findUnusedName } from '../../app/setup/draft.ts'
+import { proposeSettings } from '../../app/setup/proposals.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { composeTestMessage } from '../../core/alerts/delivery/compose.ts'
 import { formatList, stripFinalPeriod } from '../../core/format.ts'
@@ -31,10 +32,10 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
   await session.attempt(() => addChannel(session, isOptional))
   const hasFirstChannel = channels.length === 0 && session.configuration().alerting.channels.length > 0
-  if (hasFirstChannel && session.draft.get(['report']) === undefined) {
-    session.draft.set(['report'], { weekly: true })
+  const hadReport = session.draft.get(['report']) !== undefined
+  if (hasFirstChannel) proposeSettings(session.draft, 'first-channel', { host: session.localHostName })
+  if (!hadReport && session.draft.get(['report', 'weekly']) === true)
     dialogue.print('plain', 'A report will be sent there every Sunday. To stop it, set report.weekly to false.')
-  }
   if (dialogue.canPrompt && !dialogue.has('heartbeatFile')) {
     const loneNode = findLoneNode(session)
     const danger =

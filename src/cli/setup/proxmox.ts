@@ -8,6 +8,7 @@ import {
   findLocalGuest,
 } from '../../app/setup/cluster-discovery.ts'
 import { findUnusedName } from '../../app/setup/draft.ts'
+import { proposeSettings } from '../../app/setup/proposals.ts'
 import type { Path } from '../../config/path.ts'
 import { entryName, isNetworkAddress } from '../../config/values.ts'
 import { formatCount, formatList } from '../../core/format.ts'
@@ -137,11 +138,10 @@ async function detectLocalNode(
   const { ownAddresses = [], hostName = '', guest } = session.environment.machine
   const isThisNode = (name: string) => existsSync('/etc/pve/local') && hostName.split('.')[0] === name
   const node = cluster.survey.nodes.find(({ name, ip }) => ownAddresses.includes(ip ?? '') || isThisNode(name))
-  // A guest can migrate, so the configuration records its ID. The watchdog tracks its node at run time.
   const localGuest =
     node === undefined && guest !== undefined ? await findLocalGuest(cluster.call, hostName) : undefined
-  if (localGuest !== undefined) session.draft.set(['runsIn'], localGuest.vmid)
   const host = hostsByNode.get(node?.name ?? localGuest?.node ?? '')
+  proposeSettings(session.draft, 'cluster-connected', { vmid: localGuest?.vmid, host })
   if (host === undefined) return
   if (node !== undefined) markLocalHost(session, host)
   session.localHostName = host

@@ -4,6 +4,7 @@ import { defaultGateway } from '../../app/default-gateway.ts'
 import { readArpTable } from '../../app/setup/arp-table.ts'
 import { findInstallation } from '../../app/setup/installation.ts'
 import { readPendingToken } from '../../app/setup/pending-token.ts'
+import { proposeSettings } from '../../app/setup/proposals.ts'
 import { definedVariableNames } from '../../config/environment/variables.ts'
 import { type Cli, fail } from '../cli.ts'
 import { listLocalNetworks } from '../discover-network.ts'
@@ -197,7 +198,7 @@ async function runWizard(
     if (selectedSteps.includes(step)) await runStep(session, step, onlyStep !== undefined)
     if (step !== 'proxmox') continue
     if (isNew && draft.entries(['hosts']).length === 0) await askForHosts(session)
-    if (isNew) addGateway(session)
+    if (isNew) proposeSettings(draft, 'first-hosts', { gateway: defaultGateway(), host: session.localHostName })
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
     await chooseClusterOptions(session, onlyStep === 'proxmox')
   }
@@ -257,14 +258,4 @@ async function runStep(session: SetupSession, step: SetupStep, isAlone: boolean)
     if (!(error instanceof StepSkippedError)) throw error
     undo()
   }
-}
-
-/**
- * Adds the default gateway as a reference target, which the watchdog probes to test its own network. It is not added if
- * all hosts have loopback addresses, as in the simulated lab.
- */
-function addGateway({ draft }: SetupSession): void {
-  const address = defaultGateway()
-  const isLab = draft.entries(['hosts']).every((host) => String(host.address).startsWith('127.'))
-  if (address !== undefined && !isLab) draft.append(['references'], { name: 'gateway', address })
 }

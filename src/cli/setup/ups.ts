@@ -1,6 +1,14 @@
 import { describeShutdownStage } from '../../api/text/ups-plan.ts'
 import { formatProxmoxUrl, parseAddress } from '../../app/setup/certificates.ts'
 import { type ConfigurationDraft, findUnusedName } from '../../app/setup/draft.ts'
+import {
+  hasCustomStages,
+  listPrimaryHosts,
+  listUpsHosts,
+  setPrimaryHost,
+  suggestPrimaryHost,
+} from '../../app/setup/draft-plan.ts'
+import { proposeSettings } from '../../app/setup/proposals.ts'
 import { type DiscoveredUps, listUpsUnits, testUpsLogin } from '../../app/setup/ups-server.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { entryName, macAddress, parseDuration } from '../../config/values.ts'
@@ -38,7 +46,8 @@ export async function setUpUps(session: SetupSession): Promise<void> {
   }
   const state = await fetchRunningState(session)
   session.localHostName ??= state?.policy.hosts.find((host) => runsWatchdog(state, host.name) === 'yes')?.name
-  await chooseStayingUp(session, isFirstPlan, state)
+  if (isFirstPlan) proposeSettings(session.draft, 'first-ups', { host: findLocalHost(session) })
+  await chooseStayingUp(session, state)
   if (dialogue.hasAnyOption('upsHosts', 'upsLast', 'upsAfter') || !(await proposeShutdownPlan(session, name, state))) {
     await session.attempt(() => chooseHosts(session, name))
     await session.attempt(() => chooseStages(session))
@@ -72,13 +81,12 @@ function mayStopWithHost(session: SetupSession, state: State | undefined): boole
   return state.policy.hosts.some(({ name }) => runsWatchdog(state, name) !== 'no')
 }
 
-/** A new plan keeps the watchdog running until the battery is low. An existing one changes only if the owner agrees. */
-async function chooseStayingUp(session: SetupSession, isFirstPlan: boolean, state: State | undefined): Promise<void> {
+/** A plan that was written without `stayUp` gets it only if the owner agrees. */
+async function chooseStayingUp(session: SetupSession, state: State | undefined): Promise<void> {
   const { dialogue, draft } = session
   const path = ['ups', 'stayUp']
   if (dialogue.consumeOption('upsStayUp') === true) return draft.set(path, true)
   if (draft.get(path) !== undefined) return
-  if (isFirstPlan) return draft.set(path, true)
   if (!dialogue.canPrompt || !mayStopWithHost(session, state)) return
   dialogue.print(
     'plain',
@@ -114,8 +122,7 @@ function showPrimarySettings(session: SetupSession, name: string, state: State |
 async function proposeShutdownPlan(session: SetupSession, unit: string, state: State | undefined): Promise<boolean> {
   const undo = session.checkpoint()
   addHosts(session.draft, unit, suggestHosts(session, unit))
-  const lastHost = hasCustomStages(session.draft) ? undefined : suggestPrimaryHost(session)
-  if (lastHost !== undefined) setPrimaryHost(session.draft, lastHost)
+  proposeSettings(session.draft, 'ups-hosts-added', { host: findLocalHost(session) })
   showStages(session, state)
   const isAccepted = await session.dialogue.confirm('Use this power failure plan?', true, { unattendedDefault: true })
   if (!isAccepted) undo()
@@ -266,15 +273,8 @@ function listClusterHosts(session: SetupSession): string[] {
   return hosts.filter(({ cluster }) => proxmox.some((entry) => entry.cluster === cluster)).map(({ name }) => name)
 }
 
-const listUpsHosts = (draft: ConfigurationDraft) => draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
-
 const listHostUpsUnits = (draft: ConfigurationDraft, name: string) =>
   (draft.entries(['ups', 'hosts']).find(({ host }) => host === name)?.units ?? []) as readonly string[]
-
-const hasCustomStages = (draft: ConfigurationDraft) =>
-  (draft.get(['ups', 'stages']) ?? draft.get(['ups', 'phases'])) !== undefined
-
-const listPrimaryHosts = (draft: ConfigurationDraft) => (draft.get(['ups', 'primary']) ?? []) as readonly string[]
 
 function suggestHosts(session: SetupSession, unit: string): string[] {
   return listClusterHosts(session).filter((name) => {
@@ -312,20 +312,10 @@ function addHosts(draft: ConfigurationDraft, unit: string, hosts: readonly strin
 const findLocalHost = (session: SetupSession) =>
   session.localHostName ?? session.configuration().hosts.find(({ runsHere }) => runsHere)?.name
 
-function suggestPrimaryHost(session: SetupSession): string | undefined {
-  const hosts = listUpsHosts(session.draft)
-  const [configured] = listPrimaryHosts(session.draft)
-  return [configured, findLocalHost(session), ...hosts].find((host) => host !== undefined && hosts.includes(host))
-}
-
-function setPrimaryHost(draft: ConfigurationDraft, host: string): void {
-  if (host !== listPrimaryHosts(draft)[0]) draft.set(['ups', 'primary'], [host])
-}
-
 /** Asks how to split the hosts into two shutdown stages. Stages that the user wrote by hand are left unchanged. */
 async function chooseStages(session: SetupSession): Promise<SetupResult> {
   const { dialogue, draft } = session
-  const [hosts, initialValue] = [listUpsHosts(draft), suggestPrimaryHost(session)]
+  const [hosts, initialValue] = [listUpsHosts(draft), suggestPrimaryHost(draft, findLocalHost(session))]
   if (initialValue === undefined || hasCustomStages(draft)) return { ok: true }
   const ownHost = findLocalHost(session)
   const choices = hosts.map((host) => ({

@@ -1,3 +1,5 @@
+import { ConfigurationDraft } from '../../../../src/app/setup/draft.ts'
+import { OCCASIONS, proposeSettings } from '../../../../src/app/setup/proposals.ts'
 import { buildHostEntry } from '../../../../src/cli/setup/cluster-nodes.ts'
 import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { type Home, macOf } from '../layout.ts'
@@ -14,22 +16,32 @@ export type Inventory = {
   readonly powerDevices: readonly object[]
 }
 
-/** Returns what `setup` writes if its proposals are accepted. It sets no timers. */
+/** Returns what `setup` writes if its proposals are accepted. */
 export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home): object {
-  const { nodes, circuits, powerDevices, ownNode } = inventory
-  const isOwnNodeLast = ownNode !== undefined && spec.upsSetUp !== 'later'
+  const { gateway, ownNode } = inventory
+  const machine = {
+    gateway,
+    vmid: ownNode === undefined ? undefined : home.vmid,
+    host: spec.upsSetUp === 'later' ? undefined : ownNode,
+  }
+  const draft = new ConfigurationDraft(JSON.stringify(answersOf(spec, inventory, home)))
+  for (const occasion of OCCASIONS) proposeSettings(draft, occasion, machine)
+  if (spec.stayUp === 'no') draft.remove(['ups', 'stayUp'])
+  return draft.get([]) as object
+}
+
+/** Returns the part of the configuration that describes the site, and the owner's own choices. */
+function answersOf(spec: SiteSpec, inventory: Inventory, home: Home): object {
+  const { nodes, circuits, powerDevices } = inventory
   const login = spec.primary === undefined ? undefined : { username: 'watchdog', password: { env: 'TOKEN' } }
   const ups = {
     units: circuits.map(({ ups }) => ({ name: ups, upsName: ups, server: inventory.upsServer, login })),
     hosts: circuits.flatMap(({ ups, nodes }) =>
       nodes.map((host) => ({ host, units: [ups], mac: powerDevices.length === 0 ? macOf(host) : undefined })),
     ),
-    primary: [isOwnNodeLast ? ownNode : 'pve1'],
-    ...(spec.stayUp !== 'no' && { stayUp: true }),
   }
   const pair = { name: home.vmid === undefined ? 'pi' : 'container', endpoints: ['http://192.0.2.79:2379'] }
   return {
-    references: [{ name: 'gateway', address: inventory.gateway }],
     proxmox: [
       {
         cluster: 'main',

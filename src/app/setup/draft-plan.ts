@@ -1,0 +1,22 @@
+import type { ConfigurationDraft } from './draft.ts'
+
+/** Returns the hosts in the draft's power failure plan. */
+export const listUpsHosts = (draft: ConfigurationDraft) =>
+  draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
+
+export const hasCustomStages = (draft: ConfigurationDraft) =>
+  (draft.get(['ups', 'stages']) ?? draft.get(['ups', 'phases'])) !== undefined
+
+export const listPrimaryHosts = (draft: ConfigurationDraft) =>
+  (draft.get(['ups', 'primary']) ?? []) as readonly string[]
+
+/** Returns the host that should shut down last: the configured one, or else the watchdog's, or else the first. */
+export function suggestPrimaryHost(draft: ConfigurationDraft, localHost: string | undefined): string | undefined {
+  const hosts = listUpsHosts(draft)
+  const [configured] = listPrimaryHosts(draft)
+  return [configured, localHost, ...hosts].find((host) => host !== undefined && hosts.includes(host))
+}
+
+export function setPrimaryHost(draft: ConfigurationDraft, host: string): void {
+  if (host !== listPrimaryHosts(draft)[0]) draft.set(['ups', 'primary'], [host])
+}
