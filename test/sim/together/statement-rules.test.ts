@@ -58,3 +58,12 @@ test('the judge finds an end time that is earlier than the return of a guest', (
     judge('Meanwhile: • wiki (102) was down', { status: 'resolved', endsMs: site.epochMs + minute * MINUTE_MS })
   expect([endingAt(1.5), endingAt(3.2)]).toEqual([['wiki'], []])
 })
+
+test.each([
+  ['pve1 is wedged', 'pve1 is dead.', ['pve1']],
+  ['pve1 is wedged', 'If it should be running, press its power button.', ['pve1']],
+  ['pve3 is down', 'If it should be running, press its power button.', []],
+  ['pve3 is down', 'It appears to have been shut down on purpose.', ['pve3']],
+])('under the title "%s", the judge compares "%s" with the world', (summary, line, subjects) => {
+  expect(judge(line, { summary })).toEqual(subjects)
+})

@@ -22,6 +22,8 @@ const cycle = (outlet: number) =>
     }
   })
 
+const send = (change: string) => misbehave((site) => site.sent(change))
+
 const lone = { nodes: '1', bootSeconds: '240' } as const
 
 test.each([
@@ -29,6 +31,17 @@ test.each([
   ['cut while booting', { site: lone, episodes: [[0, 'fsck', 'pve1', 4]] }, cycle(0)],
   ['cut while held', { site: lone, episodes: [[0, 'maintenance', 'pve1', 5]] }, cycle(0)],
   ['started against its owner', { site: lone, episodes: [[0.1, 'shutdown', 'pve1']] }, cycle(0)],
+  ['cut while healthy', { site: { mapping: 'swapped' }, episodes: [[0, 'shutdown', 'pve3']] }, cycle(2)],
+  [
+    'started against its owner',
+    { site: lone, episodes: [[0, 'guest shutdown', 'wiki']] },
+    send('POST /nodes/pve1/qemu/102/status/start'),
+  ],
+  [
+    'started against its owner',
+    { site: lone, episodes: [[0, 'guest poweroff', 'wiki']] },
+    send('POST /nodes/pve1/startall force=1 vms=101,102'),
+  ],
   [
     'fenced itself',
     { site: { nodes: '2', ha: 'yes' }, episodes: [] },
@@ -45,6 +58,16 @@ test.each([
 
 test.each([
   ['lost power on battery', { site: { ...lone, upses: 'one', battery: 'small' }, episodes: [[0, 'blackout', '', 13]] }],
+  [
+    'not started',
+    {
+      site: { ...lone, upses: 'one' },
+      episodes: [
+        [0, 'blackout', '', 4],
+        [1, 'shutdown', 'pve1'],
+      ],
+    },
+  ],
   ['not recovered', { site: lone, episodes: [[0, 'hang', 'pve1']] }],
 ] as const)('the judge finds "%s" if the watchdog does not act', async (kind, story) => {
   const { findings } = await playStory(story, ({ watchdog }) => (watchdog.configuredMode = 'dry-run'))

@@ -135,6 +135,10 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
   if (service.state === 'freeze' && cluster.ha.armed === 'armed' && cluster.ha.nodeStates[service.node] === 'online') {
     if (canRunGuests(node)) setServiceState(world, cluster, master, service, 'started')
   }
+  // A node may have started the guest at boot while HA was disarmed.
+  const isHeldStopped = service.state === 'stopped' && service.requestedState === 'stopped'
+  if (isHeldStopped && guest.running && cluster.ha.armed === 'armed' && canRunGuests(node))
+    shutDownGuest(world, cluster, guest)
   if (service.state === 'started' && cluster.ha.armed === 'armed' && canRunGuests(node)) {
     beginMigration(world, cluster, master, service, guest)
   }

@@ -126,21 +126,7 @@ export class Chronicle {
       if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }
-    for (const guest of cluster.guests) {
-      const node = cluster.nodes.find(({ name }) => name === guest.node)
-      const isManaged = cluster.ha.services.some((service) => service.guest === guest.id)
-      if (node?.host.state === 'booting' && guest.onboot && !isManaged) this.stoppedGuests.delete(guest)
-      const by = this.stoppedGuests.has(guest) ? 'owner' : (this.absenceOf(node)?.by ?? this.#actor ?? 'watchdog')
-      if (isGuestServing(cluster, guest)) {
-        if (this.#absences.delete(guest)) this.stoppedGuests.delete(guest)
-      } else if (!this.#absences.has(guest))
-        this.#absences.set(guest, {
-          by,
-          atMs: world.nowMs,
-          isOnBattery: !world.mainsOn,
-          isWithNode: node?.host.state !== 'up',
-        })
-    }
+    for (const guest of cluster.guests) this.#followGuest(guest)
     for (const node of cluster.nodes) {
       const guests = cluster.guests.filter((guest) => guest.node === node.name && !this.#absences.has(guest))
       const { state, sinceMs } = node.host
@@ -148,6 +134,22 @@ export class Chronicle {
       const isCutOff = this.isCutOff(node)
       this.#before.set(node, { state, sinceMs, guests: guests.map(({ name }) => name), carriesWatchdog, isCutOff })
     }
+  }
+
+  #followGuest(guest: Guest): void {
+    const { world, cluster } = this.#site
+    const node = cluster.nodes.find(({ name }) => name === guest.node)
+    const service = cluster.ha.services.find((each) => each.guest === guest.id)
+    const isServing = isGuestServing(cluster, guest)
+    const isBack = isServing && this.#absences.delete(guest)
+    const isDueAtBoot = node?.host.state === 'booting' && guest.onboot
+    // HA remembers the owner's stop across boots.
+    const isHeldByHa = service !== undefined && this.stoppedGuests.get(guest)?.isThroughProxmox === true
+    if ((isBack || isDueAtBoot) && !isHeldByHa) this.stoppedGuests.delete(guest)
+    if (isServing || this.#absences.has(guest)) return
+    const by = this.stoppedGuests.has(guest) ? 'owner' : (this.absenceOf(node)?.by ?? this.#actor ?? 'watchdog')
+    const isWithNode = node?.host.state !== 'up'
+    this.#absences.set(guest, { by, atMs: world.nowMs, isOnBattery: !world.mainsOn, isWithNode })
   }
 
   #notePresence(node: ClusterNode): void {

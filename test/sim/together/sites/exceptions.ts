@@ -15,6 +15,7 @@ export const EXCEPTIONS: readonly Exception[] = [
     manual: ['getting-started.md', "Set each host's firmware to power on after AC loss"],
     applies: (finding) =>
       is(finding, 'not restored', 'firmware stays off', 'no way to tell') &&
+      !is(finding, 'not restored', 'router stopped on a running node') &&
       (finding.subject.startsWith('pve') || is(finding, 'not restored', 'no quorum')),
   },
   {
@@ -59,7 +60,10 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     name: 'the first cut of an outlet that was listed as not verified',
     warning: ({ subject }) => new RegExp(`The outlets? of [^.]*\\b(?:${subject}|more)\\b[^.]* not been verified`),
-    applies: (finding) => finding.circumstances.includes('cables swapped') && MISMAPPED.includes(finding.kind),
+    applies: (finding) =>
+      finding.circumstances.includes('cables swapped') &&
+      MISMAPPED.includes(finding.kind) &&
+      !is(finding, 'cut while healthy', 'mistaken for a node that was shut down'),
   },
   {
     name: 'the battery was reported as too small',

@@ -13,6 +13,7 @@ export const RULES = {
   'lost power on battery': 3,
   'not recovered': 4,
   'not restored': 4,
+  'not started': 4,
   'not reported': 5,
   'resolved too early': 6,
   'consequence not named': 6,
@@ -34,7 +35,9 @@ export type Circumstance =
   | 'other node failed'
   | 'rebooted by an update'
   | 'cables swapped'
+  | 'mistaken for a node that was shut down'
   | 'router down'
+  | 'router stopped on a running node'
   | 'no way to tell'
   | 'own guest without quorum'
   | 'reset by hand'

@@ -1,3 +1,4 @@
+import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
 import type { Host } from '../../../../src/lab/world/index.ts'
 import type { Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Observer, type Site } from '../site.ts'
@@ -42,7 +43,9 @@ export class WorldJudge implements Observer {
 
   /** Whether the watchdog still has time to recover a host or to post a fault. */
   get isWaiting(): boolean {
-    return this.#power.isRecoveryDue || this.#messages.isMessageDue || this.#predictions.isWaiting
+    return (
+      this.#power.isRecoveryDue || this.#power.isStartDue || this.#messages.isMessageDue || this.#predictions.isWaiting
+    )
   }
 
   get isStorageUp(): boolean {
@@ -78,6 +81,7 @@ export class WorldJudge implements Observer {
 
   change(change: string): void {
     this.#cuts.change(change)
+    this.#power.change(change)
     const rebooted = /^ssh (\w+) reboot/.exec(change)?.[1]
     if (rebooted !== undefined) this.#chronicle.rebootedByUpdate.add(rebooted)
     if (!/^outlet|wake/.test(change)) this.activeAtMs = this.#site.time.nowMs
@@ -123,12 +127,18 @@ export class WorldJudge implements Observer {
   }
 
   #listCircumstances(subject: string): Circumstance[] {
-    const { world, cluster, network, watchdogs } = this.#site
+    const { world, cluster, network, watchdogs, surroundings } = this.#site
     const chronicle = this.#chronicle
     // A pair has an instance outside the cluster.
     const ownNode = cluster.nodes.find(({ name }) => watchdogs.every(({ guest }) => guest?.node === name))
     const ownAbsence = chronicle.absenceOf(ownNode)
     const others = cluster.nodes.filter(({ name }) => name !== subject)
+    // The configuration has the nodes on the outlets in their order.
+    const outlet = world.hosts.find(({ name }) => name === subject)?.supplies[0]
+    const intended = this.#spec.mapping === 'swapped' ? outlet && cluster.nodes[outlet.index] : undefined
+    const intendedAbsence = chronicle.absenceOf(intended)
+    const router = chronicle.absenceAt(surroundings.gateway)
+    const routerHost = findAddressOwner(cluster, surroundings.gateway).node?.host
     const all: Record<Circumstance, boolean> = {
       'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
       'no outlets': this.#spec.outlets === 'none',
@@ -139,8 +149,12 @@ export class WorldJudge implements Observer {
       'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
       'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
       'cables swapped': this.#spec.mapping === 'swapped',
+      'mistaken for a node that was shut down':
+        intendedAbsence?.by === 'owner' && intendedAbsence.isShutdown === true && !intendedAbsence.hadFailed,
       'Ceph error': cluster.cephFault !== undefined,
       'router down': !network.isRouting,
+      'router stopped on a running node':
+        router?.by === 'watchdog' && routerHost?.state === 'up' && routerHost.sinceMs < router.atMs,
       'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
       'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !this.#site.watchdog.isRunning,
       'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),

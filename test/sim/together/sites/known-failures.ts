@@ -21,6 +21,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       ],
     },
     matches: (finding) =>
+      is(finding, 'not started', 'database damaged in a power failure') ||
       is(finding, 'not restored', 'database damaged in a power failure') ||
       is(finding, 'not recovered', 'database damaged in a power failure', 'no quorum') ||
       is(finding, 'not reported', 'database damaged in a power failure'),

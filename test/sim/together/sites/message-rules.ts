@@ -175,6 +175,10 @@ export class MessageRules {
         const state = guest.onboot ? 'is down' : 'was running without "start at boot" and is down'
         addAbsence(guest.name, state, /GuestDown|GuestFrozen/, quorate && isWatched)
       }
+      if (host.state === 'up' && host.isWebServiceBroken) {
+        const words = new RegExp(`${name}.*(?:API|pveproxy|web|services)`, 's')
+        add(`pveproxy of ${name}`, 'has failed', words, /HostWedged/, isWatched)
+      }
       if (node.timer?.state === 'fallback')
         add(`timer of ${name}`, 'is not in use', new RegExp(`${name}.*softdog`), /TimerLost/, quorate)
       for (const disk of health.disks) if (disk.condition === 'failed') this.#failedDisks.set(disk, name)

@@ -1,7 +1,7 @@
 import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import type { Site } from '../site.ts'
 import type { Chronicle } from './chronicle.ts'
-import { nodesOf, type SiteSpec } from './traits.ts'
+import { isMappedWrongly, type SiteSpec } from './traits.ts'
 
 /**
  * How a night has ended when the owner gets up. It is `whole` if everything runs that the owner has not stopped, and
@@ -65,10 +65,6 @@ function explainNode({ site, spec, chronicle }: Morning, node: ClusterNode): str
   return guards === undefined
     ? 'a failed node was left to a plan or an update'
     : `a failed node was held by ${guards.join(' and ')}`
-}
-
-function isMappedWrongly(spec: SiteSpec, node: string): boolean {
-  return spec.mapping?.startsWith('swapped') ? nodesOf(spec).slice(-2).includes(node) : spec.mapping !== undefined
 }
 
 function explainGuest({ site, chronicle }: Morning, guest: Guest): string {

@@ -6,15 +6,17 @@ import type { Absence, Chronicle, Cut } from './chronicle.ts'
 import { UNSEEN_MS } from './cut-rules.ts'
 import { DEAD_BOARD_BOOTS } from './faults.ts'
 import type { Report } from './findings.ts'
-import type { SiteSpec } from './traits.ts'
+import { isMappedWrongly, type SiteSpec } from './traits.ts'
 
 /** A guest survives a pause of its storage that is shorter than this. */
 const STALL_MS = 30_000
 /** The plan's own estimate with the default timers is 7.5 minutes. */
 const PLAN_MS = 9 * MINUTE_MS
 const RECOVERY_MS = 20 * MINUTE_MS
+/** This allows for stable mains, for the charge of the battery, and for the nodes that start earlier. */
+const START_MS = 45 * MINUTE_MS
 
-/** Rules 2 and 3, and the recovery of dead hosts in rule 4. */
+/** Rules 2 and 3, and the recovery and the start of hosts in rule 4. */
 export class PowerRules {
   readonly #site: Site
   readonly #spec: SiteSpec
@@ -28,6 +30,9 @@ export class PowerRules {
   /** The time since which a watchdog could have begun to shut each node down. */
   readonly #warnedAtMs = new Map<ClusterNode, number>()
   readonly #recoverableSinceMs = new Map<ClusterNode, number>()
+  /** The nodes that were shut down on battery, and that the plan has not tried to start yet. */
+  readonly #awaitingStart = new Set<ClusterNode>()
+  readonly #startableSinceMs = new Map<ClusterNode, number>()
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report, upsd: string) {
     this.#site = site
@@ -39,6 +44,10 @@ export class PowerRules {
 
   get isRecoveryDue(): boolean {
     return [...this.#recoverableSinceMs.values()].some((sinceMs) => this.#site.time.nowMs - sinceMs <= RECOVERY_MS)
+  }
+
+  get isStartDue(): boolean {
+    return this.#startableSinceMs.values().some((sinceMs) => this.#site.time.nowMs - sinceMs <= START_MS)
   }
 
   /** Whether the storage that the nodes share accepts writes. */
@@ -56,7 +65,14 @@ export class PowerRules {
       this.#checkFence(node)
       this.#followBattery(node)
       this.#checkRecovery(node)
+      this.#checkStart(node)
     }
+  }
+
+  /** Notes an attempt to start a node. Whether it then boots is up to its firmware. */
+  change(change: string): void {
+    for (const node of this.#awaitingStart)
+      if (change === `outlet ${node.name} on` || change === `wake ${node.name}`) this.#awaitingStart.delete(node)
   }
 
   /** Reports whether the watchdog caused the latest of these losses, when it could know of all the others. */
@@ -123,16 +139,12 @@ export class PowerRules {
     this.#report('lost power on battery', node.name, sentence)
   }
 
-  #checkRecovery(node: ClusterNode): void {
-    const { world, watchdogs, network, surroundings, time } = this.#site
+  /** Reports whether a watchdog reaches the outlet of a node, and nothing forbids it to switch. */
+  #canSwitch(node: ClusterNode): boolean {
+    const { world, watchdogs, network, surroundings } = this.#site
     const [outlet] = node.host.supplies
     const device = surroundings.devices.find(({ strip }) => strip === outlet?.strip.name)
-    const { state, isNetworkDown } = node.host
-    const isDead = state === 'hung' || (state === 'wedged' && this.#spec.onWedged === 'cycle')
-    const isRecoverable =
-      (isDead || (state === 'up' && isNetworkDown && watchdogs.some(({ guest }) => guest?.node !== node.name))) &&
-      // Nobody knows that a board is dead until a boot has failed.
-      [0, DEAD_BOARD_BOOTS].includes(node.host.remainingBootFailures) &&
+    return (
       world.mainsOn &&
       !this.#chronicle.isHeld(node.name) &&
       !this.#chronicle.isResumeDue &&
@@ -142,6 +154,41 @@ export class PowerRules {
       device !== undefined &&
       outlet?.strip.deviceId === device.strip &&
       network.reaches(device.address)
+    )
+  }
+
+  /** The plan starts a node that was shut down on battery, whoever did that. A post is no substitute for trying. */
+  #checkStart(node: ClusterNode): void {
+    const { world, watchdogs, network, time } = this.#site
+    const { name, host } = node
+    const { isOnBattery, isShutdown, by, atMs = 0 } = this.#chronicle.absenceOf(node) ?? {}
+    const isThePlans = isOnBattery === true && (by === 'watchdog' || (by === 'owner' && !isShutdown))
+    const isUpsInSight = world.upses.length > 0 && network.reaches(this.#upsd)
+    const isWatched = isUpsInSight && watchdogs.some(({ isRunning }) => isRunning)
+    // A shutdown at the very beginning or end of a power failure may be seen on the other side of it.
+    const isWellInside = Math.min(atMs - this.#chronicle.mainsChangedAtMs, time.nowMs - host.sinceMs) > UNSEEN_MS
+    if (!isThePlans || host.state === 'booting' || this.#chronicle.isInMaintenance(name))
+      this.#awaitingStart.delete(node)
+    else if (!world.mainsOn && host.state === 'standby' && isWatched && isWellInside) this.#awaitingStart.add(node)
+
+    const isStartable =
+      this.#awaitingStart.has(node) && isUpsInSight && this.#canSwitch(node) && !isMappedWrongly(this.#spec, name)
+    if (!isStartable) return void this.#startableSinceMs.delete(node)
+    const sinceMs = this.#startableSinceMs.get(node) ?? time.nowMs
+    this.#startableSinceMs.set(node, sinceMs)
+    if (time.nowMs - sinceMs > START_MS)
+      this.#report('not started', name, `${name} was shut down on battery, and nothing has tried to start it in 45 min`)
+  }
+
+  #checkRecovery(node: ClusterNode): void {
+    const { watchdogs, time } = this.#site
+    const { state, isNetworkDown } = node.host
+    const isDead = state === 'hung' || (state === 'wedged' && this.#spec.onWedged === 'cycle')
+    const isRecoverable =
+      (isDead || (state === 'up' && isNetworkDown && watchdogs.some(({ guest }) => guest?.node !== node.name))) &&
+      // Nobody knows that a board is dead until a boot has failed.
+      [0, DEAD_BOARD_BOOTS].includes(node.host.remainingBootFailures) &&
+      this.#canSwitch(node)
     if (!isRecoverable) return void this.#recoverableSinceMs.delete(node)
     const sinceMs = this.#recoverableSinceMs.get(node) ?? time.nowMs
     this.#recoverableSinceMs.set(node, sinceMs)

@@ -21,6 +21,12 @@ const STATEMENTS = {
 } as const
 type Statement = keyof typeof STATEMENTS
 
+/** What the text of a message implies about the node in its title. The power button would shut a working node down. */
+const IMPLICATIONS = {
+  'stopped on purpose': /shut down (?:on purpose|cleanly)/,
+  down: /press its power button/i,
+} as const
+
 /** Rule 7: what a message says about a guest, a node or the time of an ending was so in the world. */
 export class StatementRules {
   readonly #site: Site
@@ -50,6 +56,7 @@ export class StatementRules {
       const truths = {
         down: isDown || isUnreachable,
         running: !isDown,
+        'stopped on purpose': absence?.by === 'owner' || absence?.by === 'watchdog',
         ...('vmid' in subject && this.#describeGuest(subject, isDown, isUnreachable)),
       }
       for (const [statement, isTrue] of Object.entries(truths))
@@ -71,20 +78,28 @@ export class StatementRules {
     const asOfMs = (endsMs ?? (problem === undefined ? startsMs : time.nowMs + epochMs)) - epochMs
     const title = alert.status === 'resolved' && problem === undefined ? [] : [summary]
     const [present = ''] = [...title, ...(problem?.lines ?? [description])].join('\n').split('Meanwhile:')
+    const titleNode = alert.status === 'firing' ? /^pve\d(?! is back| rebooted| was re)/.exec(summary)?.[0] : undefined
     for (const sentence of present.split(/\n(?:• )?|(?<=\.) /)) {
       for (const [statement, pattern] of Object.entries(STATEMENTS)) {
         const names = pattern.exec(sentence)?.[1] ?? ''
         if (!/^(?:(?:\w+ \(\d+\)|pve\d)(?:, | and |\.?$))+$/.test(names)) continue
         for (const name of names.match(/\d+(?=\))|pve\d/g)?.map(nameOf) ?? [])
-          if ((this.#trueAtMs.get(`${statement} ${name}`) ?? Number.NEGATIVE_INFINITY) < asOfMs - LAG_MS)
-            this.#report('untrue', name, `"${sentence}", but ${name} was not ${statement}`)
+          this.#checkStatement(statement, name, sentence, asOfMs)
       }
+      for (const [statement, pattern] of Object.entries(IMPLICATIONS))
+        if (titleNode !== undefined && pattern.test(sentence))
+          this.#checkStatement(statement, /pve\d/.exec(sentence)?.[0] ?? titleNode, sentence, asOfMs)
     }
     if (present.includes('Everything that was running before is running again')) this.#checkAllClear(asOfMs)
     if (present.includes('The watchdog did not power-cycle it')) this.#checkNotCycled(summary, asOfMs)
     if (present.includes('A power cycle is about to begin') && this.#etcdUpAtMs < asOfMs - LAG_MS)
       this.#report('untrue', 'site', '"A power cycle is about to begin", but no instance could lead without etcd')
     if (alert.status === 'resolved' && endsMs !== undefined) this.#checkEndTime(alert, asOfMs)
+  }
+
+  #checkStatement(statement: string, name: string, sentence: string, asOfMs: number): void {
+    if ((this.#trueAtMs.get(`${statement} ${name}`) ?? Number.NEGATIVE_INFINITY) < asOfMs - LAG_MS)
+      this.#report('untrue', name, `"${sentence}", but ${name} was not ${statement}`)
   }
 
   /** From outside, a node that has lost its network is down. So are its guests, unless another node sees them. */

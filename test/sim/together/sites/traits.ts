@@ -86,6 +86,10 @@ export function listServicesOnCluster(spec: SiteSpec): Service[] {
   return SERVICES.filter((service) => ['guest', 'node', 'pair', 'pod'].includes(traits[service]))
 }
 
+export function isMappedWrongly(spec: SiteSpec, node: string): boolean {
+  return spec.mapping?.startsWith('swapped') ? nodesOf(spec).slice(-2).includes(node) : spec.mapping !== undefined
+}
+
 export function pickWeighted<Key extends string>(random: () => number, weights: Record<Key, number>): Key {
   const entries = Object.entries<number>(weights)
   let lot = Math.floor(random() * entries.reduce((sum, [, weight]) => sum + weight, 0))
