@@ -7,6 +7,7 @@ import { getClusterFeeds } from './state/initial.ts'
 import type { HostPolicy } from './state/policy.ts'
 import type { State } from './state/types.ts'
 import { describeUnknownOwnHost, findEarlyStop } from './ups/return-outlook.ts'
+import { listAlertPathRisks } from './ups/risks.ts'
 import { listDependencyRisks } from './what-if/dependency-risks.ts'
 import { recommendOutletTest } from './what-if/manual-cut.ts'
 import type { UnprotectedHosts } from './what-if/unprotected-hosts.ts'
@@ -121,6 +122,7 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
   else if (earlyStop !== undefined) addLimit('stays-off', earlyStop.sentence, 'proxmox-watchdog ups plan')
   const unknownOwnHost = describeUnknownOwnHost(state)
   if (unknownOwnHost !== undefined) addLimit('stays-off', unknownOwnHost, 'proxmox-watchdog ups plan')
+  for (const { sentence } of listAlertPathRisks(state)) addLimit('no-alert-path', sentence, 'proxmox-watchdog ups plan')
   if (mode === 'dry-run')
     add('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.', setup('act'))
   return gaps

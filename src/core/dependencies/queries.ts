@@ -1,5 +1,5 @@
 import { formatGuestOnNode, formatList } from '../format.ts'
-import type { DependencyMap, Provider, Service, ServiceKind } from '../state/features/dependencies.ts'
+import type { CephStorage, DependencyMap, Provider, Service, ServiceKind } from '../state/features/dependencies.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
@@ -49,6 +49,22 @@ export function listLostServices(map: DependencyMap, isLost: (provider: Provider
       if (!lost.has(service) && listNeeds(map, service).includes(need)) lost.set(service, cause)
   }
   return lost
+}
+
+/** Returns the guest or host whose loss leaves no working channel, if `lost` includes them all. */
+export function findLostAlertPath(map: DependencyMap, lost: LostServices): Provider | undefined {
+  const causes = listServices(map, 'channel').map((channel) => lost.get(channel))
+  return causes.includes(undefined) ? undefined : causes[0]
+}
+
+/** Returns the storages with a disk of a provider's guest. */
+export function listGuestStorages(
+  map: DependencyMap,
+  { cluster, guest }: Provider,
+): readonly (Service | CephStorage)[] {
+  return [...listServices(map, 'storage'), ...(map.cephStorages ?? [])].filter(
+    (storage) => storage.cluster === cluster && guest?.storages.includes(storage.name) === true,
+  )
 }
 
 export const RUNS_IN_REMEDY =

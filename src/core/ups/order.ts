@@ -1,6 +1,7 @@
 import { isKeptForLast, listEssentials } from '../dependencies/order.ts'
 import { describeService, getDependencies, isAt, listServices, runsWatchdog } from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
+import type { Provider } from '../state/features/dependencies.ts'
 import type { State } from '../state/types.ts'
 import type { StagePolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { formatGuestList } from './guests/progress.ts'
@@ -113,12 +114,19 @@ function explainHost(state: State, host: string, stage: string): readonly string
   ].filter((sentence) => sentence !== false)
 }
 
-function explainStayingUp({ guests }: Remaining, host: string): string {
-  const names = [...guests.values()].flatMap((provider) =>
-    provider.host === host && provider.guest !== undefined ? [formatGuestName(provider.guest)] : [],
-  )
+function explainStayingUp({ guests, alertPath }: Remaining, host: string): string {
+  const listNames = (providers: readonly Provider[]) =>
+    providers.flatMap((provider) =>
+      provider.host === host && provider.guest !== undefined ? [formatGuestName(provider.guest)] : [],
+    )
+  const alertNames = listNames([...alertPath.guests.values()].map(({ provider }) => provider))
+  const names = [...listNames([...guests.values()]), ...alertNames]
+  const alertText =
+    alertNames.length === 0
+      ? ''
+      : ` The alerts need ${formatList(alertNames)}, which the plan stops at a low battery, or shortly before if the runtime would not suffice.`
   const guestsText = names.length === 0 ? 'without any guest' : `with only ${formatList(names)}`
-  return `${host} stays up ${guestsText} until the battery is low. Its other guests shut down in that stage, or before quorum is lost.`
+  return `${host} stays up ${guestsText} until the battery is low. Its other guests shut down in that stage, or before quorum is lost.${alertText}`
 }
 
 function describeOtherRole(state: State, host: string): string {

@@ -3,6 +3,7 @@ import {
   describeProvider,
   findHostSubnet,
   getDependencies,
+  listGuestStorages,
   listNeeds,
   listServices,
   runsWatchdog,
@@ -16,13 +17,19 @@ import { memoizeByCollection, memoizeByIdentity } from '../state/memoize.ts'
 import type { Policy } from '../state/policy.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
+import { type AlertPath, assessAlertPath } from './alert-path.ts'
 import { guestKey } from './guests/progress.ts'
 
 // With `ups.stayUp`, the plan leaves the watchdog running until the battery is low, because nothing else would start
 // the hosts if mains power returned before then. This file says what has to remain, and whether that is possible.
 
 /** The hosts that stay up, and the guests that keep running on them, by a key such as `main/lxc/105`. */
-export type Remaining = { readonly hosts: ReadonlySet<string>; readonly guests: ReadonlyMap<string, Provider> }
+export type Remaining = {
+  readonly hosts: ReadonlySet<string>
+  readonly guests: ReadonlyMap<string, Provider>
+  /** What else keeps running on those hosts, for as long as it does not shorten their stay. */
+  readonly alertPath: AlertPath
+}
 
 /** Returns the host that runs the watchdog, if the plan shuts it down. */
 export function findStagedOwnHost(state: State): string | undefined {
@@ -42,10 +49,20 @@ export function findRemaining(state: State): Remaining | undefined {
 
 /**
  * Reports whether the plan leaves a guest for its node to stop. If the watchdog stays up, that applies only to the
- * guests that remain, so the plan itself stops a router or a hub that it can do without.
+ * guests that remain, so the plan itself stops a hub that it can do without. A guest that is kept for the alerts is left
+ * until `shedAlertGuests` takes it on.
  */
 export function isLeftToNode(state: State, place: { readonly cluster: string; readonly guest: string }): boolean {
-  return findRemaining(state)?.guests.has(guestKey(place)) ?? stopsWithNode(state, place)
+  const remaining = findRemaining(state)
+  if (remaining === undefined) return stopsWithNode(state, place)
+  return remaining.guests.has(guestKey(place)) || remaining.alertPath.guests.has(guestKey(place))
+}
+
+/** Returns the keys of the guests that are kept for the alerts, and have to stop before a host that stays up. */
+export function listAlertGuestKeys(state: State, host: string): readonly string[] {
+  const remaining = findRemaining(state)
+  if (remaining?.hosts.has(host) !== true) return []
+  return [...remaining.alertPath.guests].flatMap(([key, { hosts }]) => (hosts.has(host) ? [key] : []))
 }
 
 /**
@@ -87,7 +104,8 @@ function assessSite(state: State): ReturnType<typeof assessStayingUp> {
     const { cluster = '', guest } = provider
     if (guest !== undefined) guests.set(guestKey({ cluster, guest: guest.id }), provider)
   }
-  return { ok: true, hosts, guests }
+  const leaving = stagedHosts.filter((host) => !hosts.has(host))
+  return { ok: true, hosts, guests, alertPath: assessAlertPath(state, { staying: hosts, leaving }, guests) }
 }
 
 /**
@@ -107,7 +125,7 @@ function listNeededServices(state: State): readonly Service[] {
     ...(isAnyHostRouted ? listServices(map, 'gateway') : []),
     ...listServices(map, 'power-device').filter(({ name }) => neededDevices.includes(name)),
   ])
-  // No name server has to remain, because the watchdog remembers addresses.
+  // No host has to remain for a name server, because the watchdog remembers addresses.
   for (const service of services)
     for (const need of listNeeds(map, service)) if (need.kind !== 'name-server') services.add(need)
   return [...services]
@@ -126,8 +144,7 @@ function isKnownToBeWakeable({ policy, powerSites }: State, name: string): boole
 function findStorageObstacle(state: State, provider: Provider): Failure | undefined {
   const map = getDependencies(state)
   const stagedHosts = listStagedHosts(state)
-  for (const { cluster, name, providers } of [...listServices(map, 'storage'), ...(map.cephStorages ?? [])]) {
-    if (cluster !== provider.cluster || provider.guest?.storages.includes(name) !== true) continue
+  for (const { name, providers } of listGuestStorages(map, provider)) {
     const otherHosts = providers.flatMap(({ host = '' }) =>
       host !== provider.host && stagedHosts.includes(host) ? [host] : [],
     )

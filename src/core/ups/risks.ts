@@ -37,6 +37,7 @@ export type PlanRiskCode =
   | 'login-failed'
   | 'no-way-up'
   | 'carries-us'
+  | 'no-alert-path'
   | 'too-short'
 
 /** The cluster data needed to decide whether each node can be started by Wake-on-LAN. */
@@ -67,6 +68,7 @@ export function listPlanRisks(state: State, configured: UpsPolicy): readonly Pla
     ...sites.flatMap((site) => [...haRisks(site, policy), ...accessRisks(site)]),
     ...policy.hosts.flatMap((hostPlan) => hostRisks(state, policy, hostPlan, restartMethods.get(hostPlan.host))),
     ...listEssentialRisks(state, configured),
+    ...listAlertPathRisks(state),
     ...policy.units.flatMap(({ name }) => findInsufficientRuntimeRisk(state, configured, name) ?? []),
   ]
 }
@@ -227,6 +229,14 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
         `${title} runs the watchdog from the storage ${formatList(hostedStorages)}, which stops at the same time and may start later. Move its disk to local storage.`,
       ),
   ].filter((entry) => entry !== false)
+}
+
+/** Returns a risk if the watchdog would stay up, but could not send an alert. */
+export function listAlertPathRisks(state: State): readonly PlanRisk[] {
+  const loss = findRemaining(state)?.alertPath.loss
+  return loss === undefined
+    ? []
+    : [{ code: 'no-alert-path', subject: loss.host, sentence: loss.sentence, grave: false }]
 }
 
 /** Reports whether every node of the host's cluster is known to be another host. */

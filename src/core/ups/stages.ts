@@ -6,6 +6,7 @@ import { isIdle, isShutdownOver } from '../queries/plan-progress.ts'
 import type { HostProgress } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
 import { computeHostBattery, findUrgentShutdownReason, isUnderForcedShutdown, mayShutDown } from './battery/runtime.ts'
+import { shedDueAlertGuests } from './guests/alert-guests.ts'
 import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGuestsInOrder } from './guests/stop.ts'
 import { clearLegacyCephFlags } from './ha/ceph-flags.ts'
@@ -30,6 +31,7 @@ export function runStages(edit: OutageEditor): void {
   })
   if (edit.outage.dryRun) return
   clearLegacyCephFlags(edit)
+  shedDueAlertGuests(edit)
   stopShedGuests(edit)
   recheckHaRelease(edit)
   for (const host of edit.hosts()) advanceHostShutdown(edit, host.host)

@@ -1,10 +1,16 @@
-import { describeProvider, getDependencies, listLostServices, listServices } from '../dependencies/queries.ts'
+import {
+  describeProvider,
+  findLostAlertPath,
+  getDependencies,
+  listLostServices,
+  listServices,
+} from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
 import type { FailoverFacts } from '../placement/failover-context.ts'
 import type { Provider, ServiceKind } from '../state/features/dependencies.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { ALERT_PATH_REMEDY, findLostAlertPath, listCircleRisks, listPlanObstacles } from './dependency-risks.ts'
+import { ALERT_PATH_REMEDY, listCircleRisks, listPlanObstacles } from './dependency-risks.ts'
 import { formatTruncatedNames, type GuestPrediction } from './guests.ts'
 import { describeObstacle, type Obstacle } from './obstacles.ts'
 import type { PredictionLine, SimulatedFailure, WhatIfInput } from './types.ts'

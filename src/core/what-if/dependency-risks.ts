@@ -2,8 +2,8 @@ import {
   describeProvider,
   describeService,
   findCircles,
+  findLostAlertPath,
   getDependencies,
-  type LostServices,
   listLostServices,
   listServices,
 } from '../dependencies/queries.ts'
@@ -68,12 +68,6 @@ function findDecidingQdevice(state: State, { name, cluster }: HostPolicy): Provi
   if (size < 2 || size > 3 || !nodes.includes(name)) return undefined
   const lost = listLostServices(getDependencies(state), (provider) => provider.host === name)
   return [...lost].find(([service]) => service.kind === 'qdevice' && service.cluster === cluster)?.[1]
-}
-
-/** Returns the guest or host whose loss leaves no working channel, if `lost` includes them all. */
-export function findLostAlertPath(map: DependencyMap, lost: LostServices): Provider | undefined {
-  const causes = listServices(map, 'channel').map((channel) => lost.get(channel))
-  return causes.includes(undefined) ? undefined : causes[0]
 }
 
 export const listPlanObstacles = memoizeByIdentity((state: State) =>

@@ -105,7 +105,7 @@ describe('if mains power returns before the battery is low', () => {
 describe('if the battery gets low', () => {
   test.each<[string, SiteSpec, string[]]>([
     ['on another machine', {}, ['dogbox']],
-    ['on the watchdog’s node', { upsd: 'node', router: 'guest' }, ['dogbox']],
+    ['on the watchdog’s node', { upsd: 'node', router: 'guest' }, ['dogbox', 'opnsense']],
     ['on another node', { upsd: 'node', on: { upsd: 'pve2' } }, ['dogbox']],
     ['in a guest', { upsd: 'guest', battery: 'small' }, ['dogbox', 'nutsrv']],
     ['on a node that cannot stay up alone', { upsd: 'node', ha: 'yes', version: '8.4', battery: 'small' }, ['dogbox']],
@@ -163,6 +163,91 @@ describe('if the battery gets low', () => {
     const text = (await playStory(story, lockWebshop)).diary.join('\n')
     expect(text).toContain('pve1 has to stop its other guests before the battery is low')
     expect(text).not.toContain('ups-low-battery')
+  })
+})
+
+describe('the guests that the alerts need', () => {
+  const changeGuest = (site: Site, name: string, change: object) =>
+    Object.assign(site.cluster.guests.find((guest) => guest.name === name) ?? {}, change)
+  const routerOnSharedStorage = (site: Site) => changeGuest(site, 'opnsense', { storage: 'shared' })
+  const NO_ALERTS = 'In a power failure, no alert can leave once guest opnsense (110)'
+
+  test('the owner is told if the other nodes stay off, and `ups plan` foresees that the router keeps running', async () => {
+    let forecast = ''
+    const ask = ({ watchdog: { daemon } }: Site) => {
+      forecast = JSON.stringify(daemon && forecastOutage(daemon.state(), daemon.now()))
+    }
+    const spec: SiteSpec = { router: 'guest', nameServer: 'guest', firmware: 'stays off' }
+    const night = await blackout(spec, 8, atMinute(-0.5, ask), [45, 'button'])
+    for (const text of [night.text, forecast]) {
+      expect(text).toContain('webshop (100) on pve1 has shut down')
+      expect(text).not.toMatch(/(opnsense|pihole) \S+ on pve1 has shut down/)
+    }
+    expect(night.text).toMatch(/^[234]\d:\d\d .*SLACK .*pve2/m)
+    expect(night.warnings.join('\n')).not.toContain(NO_ALERTS)
+  })
+
+  test.each<[string, SiteSpec, string[]]>([
+    ['on a single node', { nodes: '1' }, ['opnsense']],
+    ['if the UPS reports no runtime', { runtime: 'missing' }, ['opnsense']],
+    ['on a NAS guest of the same node', { storage: 'nas guest' }, ['opnsense', 'truenas']],
+    [
+      'on a NAS guest of another node that stays up',
+      { storage: 'nas guest', upsd: 'node', on: { nas: 'pve2', upsd: 'pve2' } },
+      ['opnsense', 'truenas'],
+    ],
+    ...(['8.4', '9.2'] as const).map((version): [string, SiteSpec, string[]] => [
+      `under HA of version ${version}, on a NAS outside`,
+      { version, ha: 'yes', storage: 'nas', providers: 'under HA', nameServer: 'guest' },
+      ['pihole', 'opnsense'],
+    ]),
+  ])('%s, they run until the battery is nearly low, stop in order and come back', async (_title, spec, kept) => {
+    const prepare = spec.storage && routerOnSharedStorage
+    const night = await blackout({ ...spec, router: 'guest', primary: 'upsmon' }, spec.nodes ? 26 : 48, prepare)
+    const stops = [...night.text.matchAll(/power-guest-stopped: (\w+)/g)].map(([, name]) => name)
+    expect(stops.slice(-kept.length)).toEqual(kept)
+    expect(night.minuteOf(`power-guest-stopped: ${kept[0]}`)).toBeGreaterThanOrEqual(
+      night.minuteOf('ups-low-battery') - 3,
+    )
+    expect(night.text).toContain('upsmon writes its power-down flag')
+    expect(night.cutWhileRunning).toEqual([])
+    expect(night.stillDown).toEqual([])
+  })
+
+  test('a slow router stops early, so that its node still waits for the low battery', async () => {
+    const slowRouter = (site: Site) => changeGuest(site, 'opnsense', { startup: 'order=1,down=300' })
+    const night = await blackout({ router: 'guest', battery: 'small', primary: 'upsmon' }, 26, slowRouter)
+    expect(night.minuteOf('power-guest-stopped: opnsense')).toBeGreaterThan(night.minuteOf('power-node-off') + 5)
+    expect(night.guestsAtLowMark).toEqual(['dogbox'])
+    expect(night.stillDown).toEqual([])
+  })
+
+  test('if the UPS stops responding, the router keeps running until shortly before its node goes', async () => {
+    const site: SiteSpec = { ...RECOMMENDED, router: 'guest' }
+    const silenceUps = atMinute(17, (site) => site.act({ kind: 'ups-silent', ups: 'ups' }))
+    const { diary } = await playStory({ site, episodes: [[0, 'blackout', '', 35]] }, silenceUps)
+    expect(diary.join('\n')).toMatch(/^3\d:\d\d [^\n]*power-guest-stopped: opnsense.*pve1 is shutting down/ms)
+  })
+
+  test('a router that was stopped early is started again if mains returns before the battery is low', async () => {
+    const slowRouter = (site: Site) => changeGuest(site, 'opnsense', { startup: 'order=1,down=300' })
+    const night = await blackout({ nodes: '1', router: 'guest' }, 18, slowRouter)
+    expect(night.minuteOf('power-guest-stopped: opnsense')).toBeGreaterThan(night.minuteOf('power-node-staying-up'))
+    expect(night.text).not.toContain('the machine of the watchdog stops')
+    expect(night.stillDown).toEqual([])
+  })
+
+  test.each<[string, SiteSpec, string]>([
+    ['runs on another node', { on: { router: 'pve2' } }, 'pve2 does not stay up'],
+    ['has its disk on Ceph', { storage: 'ceph 3/2' }, 'it needs the storage shared'],
+    ['has its disk on another node', { storage: 'nas guest', on: { nas: 'pve2' } }, 'it needs the storage shared'],
+  ])('if the router %s, the owner is warned, and only the watchdog’s node stays up', async (_title, spec, reason) => {
+    const night = await blackout({ ...spec, router: 'guest' }, 19, spec.storage && routerOnSharedStorage)
+    expect(night.warnings.find((warning) => warning.startsWith(NO_ALERTS))).toContain(reason)
+    expect(night.text).toContain('power-guest-stopped: opnsense')
+    expect(night.text).toContain('pve2 is shutting down')
+    expect(night.text).not.toContain('the machine of the watchdog stops')
+    expect(night.stillDown).toEqual([])
   })
 })
 

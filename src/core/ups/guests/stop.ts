@@ -17,6 +17,7 @@ import {
   nodeDurationKey,
   recordDuration,
 } from '../timing/measured-durations.ts'
+import { listAlertGuests } from './alert-guests.ts'
 import {
   describeGuestLock,
   groupByShutdownOrder,
@@ -115,7 +116,7 @@ export function shedGuests(editor: OutageEditor, tags: readonly string[]): void 
       if (step !== 'running' || !isShed(guest)) continue
       const place = { cluster, guest: guest.guest }
       const isInUse = listStorageUsers(state, place).some((user) => !isShed(user.guest))
-      if (isInUse || stopsWithNode(state, place)) continue
+      if (isInUse || stopsWithNode(state, place) || isLeftToNode(state, place)) continue
       editor.setGuest(key, { ...newGuestProgress(editor, cluster, guest, host.host), shed: true })
     }
   }
@@ -161,7 +162,8 @@ export function stopGuests(editor: OutageEditor, host: HostProgress): boolean {
       editor.setGuest(key, newGuestProgress(editor, cluster, guest, otherHost))
     return editor.outage.guests[key] ?? []
   })
-  const guests = [...editor.listHostGuests(host.host), ...others]
+  const alertGuestsElsewhere = listAlertGuests(editor, host).filter((guest) => guest.host !== host.host)
+  const guests = [...editor.listHostGuests(host.host), ...others, ...alertGuestsElsewhere]
   if (elapsedMs(host.since, editor.now) >= guestDeadlineMs(editor, host)) {
     for (const guest of guests) deferGuestStopToNode(editor, guest)
     return true

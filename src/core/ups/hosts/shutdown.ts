@@ -10,6 +10,7 @@ import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { computeHostBattery, findUrgentShutdownReason, findUsableRuntimeMs, mayShutDown } from '../battery/runtime.ts'
+import { shedAlertGuests } from '../guests/alert-guests.ts'
 import { markGuestsForShutdown, recordClusterGuests, stopGuests } from '../guests/stop.ts'
 import { setNooutFlag } from '../ha/ceph-flags.ts'
 import { wouldLoseQuorumWithout } from '../ha/quorum.ts'
@@ -228,7 +229,11 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
   if (host.ready !== true) editor.setHost(host.host, { ready: true })
   if (mayStayUp(editor, host))
     return isShutdownWarranted(editor, host) ? recordHostStayingUp(editor, host) : cancelShutdown(editor, host)
-  if (isWaitingForHaRelease(editor, host) || !isNextToShutDown(editor, host)) return
+  if (isWaitingForHaRelease(editor, host)) return
+  // Other nodes may already rely on this one being ready. It then stops the guests for the alerts itself.
+  const mustStayReady = host.ready === true && mustShutDownTogether(editor, host)
+  if (!mustStayReady && shedAlertGuests(editor, host)) return advanceHostShutdown(editor, host.host)
+  if (!isNextToShutDown(editor, host)) return
   if (setNooutFlag(editor, host.cluster) === 'wait' || isWaitingForPrimary(editor, host)) return
   const earlyText = explainNotStayingUp(editor, host.host)
   markStageIrreversible(editor, host)

@@ -121,7 +121,7 @@ export function retryOtherGuests(editor: OutageEditor, host: HostProgress): void
 export function recordHostStayingUp(editor: OutageEditor, { host, staysUp }: HostProgress): void {
   editor.setHost(host, { step: 'running', since: editor.now, ready: undefined, staysUp: true })
   editor.set({ loggedOutAt: undefined })
-  for (const guest of editor.listHostGuests(host))
+  for (const guest of editor.listHostGuests(host).filter(({ step, shed }) => step === 'left' && !shed))
     if (isLeftToNode(editor.state, guest)) editor.setGuest(guestKey(guest), { ...guest, step: 'running' })
   // The runtime that a UPS reports can rise again before the host has received its command.
   if (staysUp) return

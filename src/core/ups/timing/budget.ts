@@ -5,10 +5,10 @@ import type { PowerPlanCluster, PowerPlanNode } from '../../state/features/ups-o
 import { memoizeByCollection, memoizeByIdentity } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
-import { groupByShutdownOrder, type RunningGuest, runningGuestsOfHost } from '../guests/progress.ts'
+import { groupByShutdownOrder, guestKey, type RunningGuest, runningGuestsOfHost } from '../guests/progress.ts'
 import { countRemainingVotes } from '../ha/quorum.ts'
 import { withOrderedStages } from '../order.ts'
-import { findRemaining, isLeftToNode } from '../remaining.ts'
+import { findRemaining, isLeftToNode, listAlertGuestKeys } from '../remaining.ts'
 import {
   guestDurationKey,
   longestGuestDurationMs,
@@ -145,12 +145,16 @@ export function estimateStayingHostsMs(state: State): number | undefined {
   const remaining = findRemaining(state)
   if (ups === undefined || remaining === undefined) return undefined
   const hostPlans = ups.hosts.filter(({ host }) => remaining.hosts.has(host))
-  return Math.max(0, ...hostPlans.map((hostPlan) => estimateFinalShutdownMs(state, ups, hostPlan)))
+  const durationsMs = hostPlans.map(
+    (hostPlan) => estimateAlertGuestsMs(state, ups, hostPlan) + estimateFinalShutdownMs(state, ups, hostPlan),
+  )
+  return Math.max(0, ...durationsMs)
 }
 
 /**
  * Estimates how long a host that has stayed up takes to shut down with the guests that remain on it. If it may be
- * running other guests as well, they get the longest time that the plan allows.
+ * running other guests as well, they get the longest time that the plan allows. The guests that are kept for the alerts
+ * do not count, because they are stopped beforehand.
  */
 export function estimateFinalShutdownMs(
   state: State,
@@ -166,14 +170,28 @@ export function estimateFinalShutdownMs(
   // A container that runs only the watchdog stops within seconds, which the node's own time covers.
   const isOwnContainer = ({ cluster, guest: { guest, downMs } }: RunningGuest) =>
     guest.startsWith('lxc/') && downMs === undefined && isWatchdogGuest(getDependencies(state), cluster, guest)
-  const slowGuests = guests.filter(
-    (entry) => isLeftToNode(state, { cluster: entry.cluster, guest: entry.guest.guest }) && !isOwnContainer(entry),
-  )
-  // The plan never stops these guests, so it has not measured them. The slowest of the others stands in for them.
-  const standInMs = Math.max(MIN_UNMEASURED_GUEST_MS, longestGuestDurationMs(state) ?? policy.guestDownMs)
-  const guestDownMs = Math.min(policy.guestDownMs, standInMs)
-  const { guestsMs, nodeMs } = computeEstimate(state, { ...policy, guestDownMs }, hostPlan, slowGuests)
+  const alertKeys = listAlertGuestKeys(state, hostPlan.host)
+  const slowGuests = guests.filter((entry) => {
+    const place = { cluster: entry.cluster, guest: entry.guest.guest }
+    return isLeftToNode(state, place) && !alertKeys.includes(guestKey(place)) && !isOwnContainer(entry)
+  })
+  const { guestsMs, nodeMs } = computeEstimate(state, withStandInDuration(state, policy), hostPlan, slowGuests)
   return (hasOtherGuests ? policy.guestDeadlineMs : guestsMs) + nodeMs
+}
+
+/** Estimates how long it takes to stop the guests that are kept for the alerts, before a host can shut down. */
+export function estimateAlertGuestsMs(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): number {
+  const keys = listAlertGuestKeys(state, hostPlan.host)
+  const alertGuests = Object.values(state.powerSites).flatMap(({ cluster, guests }) =>
+    guests.filter(({ guest }) => keys.includes(guestKey({ cluster, guest }))).map((guest) => ({ cluster, guest })),
+  )
+  return computeEstimate(state, withStandInDuration(state, policy), hostPlan, alertGuests).guestsMs
+}
+
+/** The plan has seldom measured the guests that keep running. The slowest of the others stands in for them. */
+function withStandInDuration(state: State, policy: UpsPolicy): UpsPolicy {
+  const standInMs = Math.max(MIN_UNMEASURED_GUEST_MS, longestGuestDurationMs(state) ?? policy.guestDownMs)
+  return { ...policy, guestDownMs: Math.min(policy.guestDownMs, standInMs) }
 }
 
 function computeEstimate(
