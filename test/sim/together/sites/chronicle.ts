@@ -19,6 +19,8 @@ export type Absence = {
   readonly isShutdown?: boolean
   /** Whether a node had failed before its owner turned it off. */
   readonly hadFailed?: boolean
+  /** Whether no watchdog was running when a node began to go down. */
+  readonly isUnwatched?: boolean
   /** Whether a guest went down with its node. */
   readonly isWithNode?: boolean
 }
@@ -113,6 +115,13 @@ export class Chronicle {
     return node.host.isNetworkDown || (network.lostAddresses.has(node.address) && !isHeard)
   }
 
+  /** Reports whether a node was shut down while no watchdog ran, and no peer that saw it leave is still running. */
+  isShutdownUnseen(node: ClusterNode | undefined): boolean {
+    const { isShutdown, isUnwatched, atMs = 0 } = this.absenceOf(node) ?? {}
+    const hasWitness = this.#site.cluster.nodes.some(({ host }) => host.state === 'up' && host.sinceMs < atMs)
+    return isShutdown === true && isUnwatched === true && !hasWitness
+  }
+
   /** Catches up with the world. `onCut` is called for each loss of power, while the chronicle is still as before it. */
   update(onCut: (cut: Cut) => void): void {
     const { world, cluster, watchdogs } = this.#site
@@ -157,11 +166,12 @@ export class Chronicle {
   }
 
   #noteAbsence(node: ClusterNode, previous: HostState | undefined, cutBy: PowerCut['by'] | undefined): void {
-    const { world } = this.#site
+    const { world, watchdogs } = this.#site
+    const isUnwatched = !watchdogs.some(({ isRunning }) => isRunning)
     const { state, bootAfterShutdown } = node.host
     const atMs = world.nowMs
     const note = (by: Cause, isShutdown = false, hadFailed = false) =>
-      void this.#absences.set(node, { by, atMs, isShutdown, hadFailed, isOnBattery: !world.mainsOn })
+      void this.#absences.set(node, { by, atMs, isShutdown, hadFailed, isUnwatched, isOnBattery: !world.mainsOn })
     const absence = this.absenceOf(node)
     if (state === 'off' && this.#actor === 'owner') return note('owner', true, absence?.by === 'fault')
     const isPutToSleep = state === 'standby' && previous === 'up' && !node.host.isNetworkDown

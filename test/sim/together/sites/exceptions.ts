@@ -104,6 +104,11 @@ export const EXCEPTIONS: readonly Exception[] = [
     applies: (finding) =>
       is(finding, 'cut while healthy', 'single node', 'router is a guest', 'only its power devices in reach'),
   },
+  {
+    name: 'a single node was shut down while nothing read its journal',
+    manual: ['power-cycling.md', 'it is reported as down, and without a meter it is power-cycled'],
+    applies: (finding) => is(finding, 'started against its owner', 'single node', 'shutdown unseen', 'no meter'),
+  },
 ]
 
 const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'fenced itself', 'not recovered']

@@ -30,6 +30,7 @@ export const RULES = {
 export type Circumstance =
   | 'database damaged in a power failure'
   | 'no outlets'
+  | 'no meter'
   | 'router on another node'
   | 'no quorum'
   | 'other node failed'
@@ -43,6 +44,8 @@ export type Circumstance =
   | 'reset by hand'
   | 'card dead'
   | 'several blackouts'
+  | 'its node booted twice unwatched'
+  | 'shutdown unseen'
   | 'upsd lost on battery'
   | 'upsd silent on battery'
   | 'only its power devices in reach'

@@ -126,6 +126,15 @@ export class WorldJudge implements Observer {
       this.report('not restored', subject, `${subject} ${state}, and no post says so`)
   }
 
+  /** Counts the boots of a guest's node between the loss of the guest and the latest start of the watchdog. */
+  #countUnwatchedBoots(name: string): number {
+    const { cluster, watchdog } = this.#site
+    const guest = cluster.guests.find((each) => each.name === name)
+    const lostAtMs = this.#chronicle.absenceOf(guest)?.atMs ?? Number.POSITIVE_INFINITY
+    const boots = cluster.nodes.find((node) => node.name === guest?.node)?.boots ?? []
+    return boots.filter(({ startMs }) => startMs > lostAtMs && startMs < watchdog.startedAtMs).length
+  }
+
   #listCircumstances(subject: string): Circumstance[] {
     const { world, cluster, network, watchdogs, surroundings } = this.#site
     const chronicle = this.#chronicle
@@ -142,6 +151,7 @@ export class WorldJudge implements Observer {
     const all: Record<Circumstance, boolean> = {
       'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
       'no outlets': this.#spec.outlets === 'none',
+      'no meter': this.#spec.outlets === 'unmetered',
       'router on another node': this.#spec.router === 'guest' && (this.#spec.on?.router ?? 'pve1') !== subject,
       'single node': cluster.nodes.length === 1,
       'router is a guest': this.#spec.router === 'guest',
@@ -159,6 +169,8 @@ export class WorldJudge implements Observer {
       'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !this.#site.watchdog.isRunning,
       'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
       'several blackouts': world.cuts.filter(({ by }) => by !== 'command').length >= 3 * world.hosts.length,
+      'its node booted twice unwatched': this.#countUnwatchedBoots(subject) > 1,
+      'shutdown unseen': chronicle.isShutdownUnseen(cluster.nodes.find(({ name }) => name === subject)),
       'reset by hand': chronicle.resetInMorning.has(subject),
       'upsd lost on battery': chronicle.absenceAt(serviceAddress(this.#spec, 'upsd'))?.isOnBattery === true,
       'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,

@@ -60,9 +60,16 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'blocked in silence', 'other node failed') || is(finding, 'cycle promised', 'other node failed'),
   },
   {
-    title: 'a node that was shut down is reported as critical if its meter is on the unnamed outlet of a running node',
-    story: { site: { mapping: 'swapped' }, episodes: [[0.2, 'shutdown', 'pve2']] },
-    matches: (finding) => is(finding, 'called critical', 'cables swapped'),
+    title: 'a guest that a crash took down is not reported if its node reboots cleanly before the watchdog runs again',
+    story: {
+      site: {},
+      episodes: [
+        [0, 'stop watchdog', '', 8],
+        [1, 'panic', 'pve3'],
+        [4, 'reboot', 'pve3'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not reported', 'its node booted twice unwatched'),
   },
   {
     title: 'a guest without "start at boot" is not reported if blackouts stop the watchdog again and again',

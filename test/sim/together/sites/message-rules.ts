@@ -1,6 +1,6 @@
 import type { MessageAlert } from '../../../../src/core/alerts/message.ts'
 import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
-import type { Cluster, Host } from '../../../../src/lab/world/index.ts'
+import type { Cluster, ClusterNode, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { NAS } from './build.ts'
@@ -147,12 +147,23 @@ export class MessageRules {
       cluster.ha.services.some(({ state }) => state === 'error') ||
       (isAway && cluster.cephFlags !== undefined) ||
       isServiceLost ||
+      cluster.nodes.some((node) => this.#isShutdownInDoubt(node)) ||
       world.hosts.some(({ name, state }) => name === NAS.name && state !== 'up') ||
       // Proxmox shows no difference between a guest's own shutdown and its crash.
       chronicle.stoppedGuests.values().some(({ isThroughProxmox }) => !isThroughProxmox) ||
       !network.reaches(this.#upsd) ||
       watchdogs.some(({ isRunning }) => !isRunning)
     )
+  }
+
+  /** The owner is rightly called if nobody saw a shutdown, or if the node's meter is on the cable of a running one. */
+  #isShutdownInDoubt(node: ClusterNode | undefined): boolean {
+    const { world, cluster, surroundings } = this.#site
+    if (node === undefined || !this.#chronicle.absenceOf(node)?.isShutdown) return false
+    // The configuration has the nodes on the outlets in their order.
+    const measured = world.strips.flatMap(({ outlets }) => outlets)[cluster.nodes.indexOf(node)]?.hosts[0]
+    const isMisleading = surroundings.devices.some(({ hasMeter, hasNames }) => hasMeter && !hasNames)
+    return (isMisleading && measured?.state === 'up') || this.#chronicle.isShutdownUnseen(node)
   }
 
   #listFaults(): Fault[] {
@@ -246,7 +257,9 @@ export class MessageRules {
       const node = 'vmid' in subject ? cluster.nodes.find((each) => each.name === subject.node) : subject
       const { by, isShutdown, hadFailed, atMs = 0 } = this.#chronicle.absenceOf(node) ?? {}
       const isOrdered =
-        by === 'owner' && !hadFailed && (isShutdown || this.#chronicle.isInMaintenance(node?.name ?? ''))
+        by === 'owner' &&
+        !hadFailed &&
+        ((isShutdown && !this.#isShutdownInDoubt(node)) || this.#chronicle.isInMaintenance(node?.name ?? ''))
       const isAbout = node === subject ? NODE_ALERTS.test(labels.alertname ?? '') : !isManaged(cluster, name)
       const isOwners = isOrdered && this.#chronicle.absenceOf(subject)?.by === 'owner'
       if (isOwners && isAbout && word(name).test(summary) && startsMs >= atMs && time.nowMs > atMs)
