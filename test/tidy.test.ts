@@ -46,6 +46,11 @@ describe.skipIf(reason)('import directions', () => {
     )
     expect(wrong).toEqual([])
   })
+
+  test('only presence reads the evidence that it stores about a host', () => {
+    const readers = sources.filter((path) => !/^src\/(?:core\/(?:power\/presence|state|support)|store)\//.test(path))
+    expect(places(readers, /\b(?:standbySince|startingSince|isSilenceWatched)\b/)).toEqual([])
+  })
 })
 
 describe.skipIf(reason)('circles', () => {
@@ -74,6 +79,9 @@ describe.skipIf(reason)('circles', () => {
 describe('the import rules', () => {
   test.each([
     ['src/core/a/b.ts', '../../ports/clock.ts'],
+    ['src/core/guards/a.ts', '../power/presence/meter.ts'],
+    ['src/core/guards/a.ts', '../power/presence/record.ts'],
+    ['src/core/decide.ts', './power/presence/signs.ts'],
     ['src/core/a.ts', 'zod'],
     ['src/core/a.ts', 'node:fs'],
     ['src/ports/a.ts', '../engine/b.ts'],
@@ -119,6 +127,8 @@ describe('the import rules', () => {
 
   test.each([
     ['src/core/a/b.ts', '../time.ts'],
+    ['src/core/guards/a.ts', '../power/presence/presence.ts'],
+    ['src/core/decide.ts', './power/presence/record.ts'],
     ['src/ports/a.ts', '../core/time.ts'],
     ['src/ports/a.ts', 'zod'],
     ['src/config/a.ts', '../ports/probe.ts'],

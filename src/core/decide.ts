@@ -12,11 +12,10 @@ import { applyProbesToOperations } from './operations/mapping.ts'
 import { handleCommandResult } from './operations/results.ts'
 import { handleOperatorRequest } from './orders/handle-order.ts'
 import { arbitratePowerRequests } from './power/arbiter.ts'
-import { learnPowerDraws } from './power/learn-draw.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
+import { recordPresence } from './power/presence/record.ts'
 import { expireRequests } from './power/requests.ts'
-import { recordAbsences } from './recovery/absences.ts'
 import { recordBasis } from './recovery/basis.ts'
 import { recordClusterViews } from './recovery/cluster-views.ts'
 import { recoverHosts } from './recovery/recover.ts'
@@ -46,8 +45,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   const draft = new Draft(state, now)
   if (input.kind !== 'started') discardEvidenceAfterStall(draft)
   recordInput(draft, input)
-  recordAbsences(draft, state)
-  if (input.kind === 'round') learnPowerDraws(draft)
+  recordPresence(draft, state, input)
   if (!getRoundState(draft.state).stopping) stepPowerFailurePlan(draft, input)
   stepUpdates?.(draft, input)
   expireRequests(draft)

@@ -116,7 +116,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'hosts in an unknown state do not count towards a storm',
     edits: edit(
-      'guards/storm.ts',
+      'power/presence/replies.ts',
       "=> liveState?.verdict === 'up' && liveState.failures === 0",
       "=> liveState?.verdict === 'unknown' || (liveState?.verdict === 'up' && liveState.failures === 0)",
     ),

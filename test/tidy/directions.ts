@@ -25,6 +25,10 @@ const WRITERS = /^(?:engine\/actions\/|clients\/(?:proxmox|ssh)\/|lab\/|app\/pro
 /** These files serve commands that a person runs outside the daemon. */
 const OFFLINE = /^app\/(?:node-package\/|setup\/|proxmox\/(?:audit-offline|check|check-endpoint)\.ts$)/
 
+const PRESENCE = 'core/power/presence/'
+/** The files that hand new evidence to presence. */
+const PRESENCE_FEEDERS = ['core/decide.ts', 'core/evidence/observe.ts']
+
 /** The specifiers that a source file imports or re-exports from, types included. */
 export function importsOf(source: string): string[] {
   const code = source.replace(/\/\*[\s\S]*?\*\//g, '').replace(/^\s*\/\/.*$/gm, '')
@@ -46,6 +50,11 @@ export function forbidden(path: string, specifier: string): string | undefined {
   if (target.startsWith('../')) return 'src imports nothing outside itself'
   if (WRITE_ACCESS.test(target) && !WRITERS.test(own) && !OFFLINE.test(own)) {
     return 'only the runner in engine/actions/ has write access to Proxmox and SSH'
+  }
+  if (target.startsWith(PRESENCE) && !own.startsWith(PRESENCE)) {
+    const modules = PRESENCE_FEEDERS.includes(own) ? ['presence.ts', 'record.ts'] : ['presence.ts']
+    if (!modules.includes(target.slice(PRESENCE.length)))
+      return 'presence is read through presence.ts, and fed through record.ts'
   }
   const to = part(target)
   if (to === from) return undefined

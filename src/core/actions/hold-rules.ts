@@ -1,5 +1,5 @@
 import { formatDurationText, formatList } from '../format.ts'
-import { readMeter } from '../power/meter.ts'
+import { findPresence } from '../power/presence/presence.ts'
 import { describeRequest, describeRequester, getRequestExpiry, requestsForTarget } from '../power/requests.ts'
 import { activeUpdateRun, findUpdateInstallingPackages } from '../queries/active-update.ts'
 import { hasHandedBack, isHeldByPlan, mustKeepHaDisarmed } from '../queries/plan-progress.ts'
@@ -13,7 +13,6 @@ import {
 } from '../queries/supply.ts'
 import type { PowerRequest, RequestPurpose } from '../state/features/power.ts'
 import { getClusterFeeds, getEffectiveMode, getMeta, getRoundState } from '../state/initial.ts'
-import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 
@@ -144,8 +143,7 @@ export const pausedUnlessOffRule: HoldRule<'paused'> = {
   code: 'paused',
   conditionText: 'The host is paused, and no meter shows that it is off.',
   check(state, target, now) {
-    const host = getPolicyIndex(state.policy).host(target.host ?? '')
-    const isOff = host !== undefined && readMeter(state, host).shows === 'off'
+    const isOff = findPresence(state, target.host ?? '', now)?.power.shows === 'off'
     const pause = isOff ? undefined : pausedRule.check(state, target, now)
     return pause && `${pause} No meter shows that the host is off.`
   },

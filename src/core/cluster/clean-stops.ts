@@ -52,7 +52,15 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
     if (isBack || (detectedKind === undefined && (isExpired || hasLeftMaintenance))) continue
     const isDueToMaintenance =
       detectedKind === undefined ? previous?.isDueToMaintenance : node.lrm?.mode === 'maintenance'
-    after[node.name] = { kind, at, isDown, ...(isDueToMaintenance ? { isDueToMaintenance } : {}) }
+    const isAssumed =
+      detectedKind === undefined ? previous?.isAssumed : node.stopping === undefined || isDueToMaintenance
+    after[node.name] = {
+      kind,
+      at,
+      isDown,
+      ...(isDueToMaintenance && { isDueToMaintenance }),
+      ...(isAssumed && { isAssumed }),
+    }
   }
   return after
 }
@@ -60,19 +68,19 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
 /** Returns the entries of `indicators` whose node is already down. Nodes that are still shutting down are omitted. */
 export function completedCleanStops(indicators: CleanStopIndicators): Readonly<Record<string, CleanStop>> {
   const downNodes = Object.entries(indicators).filter(([, indicator]) => indicator.isDown)
-  return Object.fromEntries(downNodes.map(([node, { kind, at }]) => [node, { kind, at }]))
+  return Object.fromEntries(downNodes.map(([node, { kind, at, isAssumed }]) => [node, { kind, at, isAssumed }]))
 }
 
 /**
  * Merges the intentional shutdowns and reboots from two sources: the cluster state and the nodes' journals. If a node
- * appears in both, the journal entry is used unless it has `isGuess` set.
+ * appears in both, the journal entry is used unless it is a guess and the cluster state knows better.
  */
 export function mergeCleanStops<S extends CleanStop = CleanStop>(
   indicators: Readonly<Record<string, S>>,
   fromJournals: Readonly<Record<string, NoInfer<S>>>,
 ): Readonly<Record<string, S>> {
   const journalStops = Object.entries(fromJournals).filter(
-    ([node, { isGuess }]) => isGuess !== true || indicators[node] === undefined,
+    ([node, { isGuess }]) => isGuess !== true || indicators[node] === undefined || indicators[node].isAssumed,
   )
   return { ...indicators, ...Object.fromEntries(journalStops) }
 }

@@ -190,7 +190,9 @@ describe('a clean stop', () => {
 
   it('a stopall task suggests a reboot, and is forgotten if the node stays up', () => {
     const before = signs({ tasks: [task('stopall', 'pve3')] })
-    expect(completedCleanStops(signs({ specs: dead3 }, before))).toEqual({ pve3: { kind: 'rebooting', at: NOW } })
+    expect(completedCleanStops(signs({ specs: dead3 }, before))).toEqual({
+      pve3: { kind: 'rebooting', isAssumed: true, at: NOW },
+    })
     const late = { ...NOW, monoMs: NOW.monoMs + 301_000, wallMs: NOW.wallMs + 301_000 }
     expect(signs({}, before, late)).toEqual({})
   })

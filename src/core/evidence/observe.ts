@@ -2,9 +2,8 @@ import { formatCount, formatDurationText, formatList } from '../format.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
-import { findPowerRestoration } from '../power/presence/power-restorations.ts'
-import { getPresence, isKnownOff } from '../power/presence/presence.ts'
-import { findPowerOn } from '../power/presence/signs.ts'
+import { getPresence, isTakenDown } from '../power/presence/presence.ts'
+import { findBootStart } from '../power/presence/record.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
@@ -19,8 +18,6 @@ import { findFailedReferenceCarrier, isRoutingInDoubt, REFERENCE_PREFIX } from '
 /** The maximum time that a cluster is expected to take to report that a node has joined or left. */
 const MAX_MEMBERSHIP_LAG_MS = 30_000
 const PEER_CONFLICT_TIMEOUT_MS = 900_000
-/** How long the services of a host may take to start if it was not away for long enough to be declared down. */
-const MAX_SERVICE_START_MS = 180_000
 
 /**
  * Discards all probe results if the watchdog process has stalled since the last tick. A stall is detected in two ways.
@@ -129,31 +126,13 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
     contradictedSince,
     bootingSince,
     silentAfter: failures === 1 ? before.lastLifeAt : before.silentAfter,
+    kernelBackAt: roundResult === 'kernel-only' && before.failures > 0 ? draft.now : before.kernelBackAt,
     returnedAt: verdict === 'up' && before.verdict === 'down' ? draft.now : before.returnedAt,
     wasSeenUp: roundResult === 'up' || before.wasSeenUp,
     healthySince: verdict !== 'up' || roundResult !== 'up' ? undefined : (before.healthySince ?? draft.now),
   }
   draft.put('liveHosts', host.name, after)
   reportHostChanges(draft, host, before, after, results)
-}
-
-/**
- * Returns the time since which a host whose kernel alone replies has been booting, or undefined if it is not booting or
- * its time is up. A node without quorum opens its web port only after 80 s, because pveproxy waits for
- * `pvecm updatecerts`. The same delay covers a host that is stopping its services.
- */
-function findBootStart({ state, now }: Draft, host: HostPolicy, before: LiveHostState): Instant | undefined {
-  const { verdict, bootingSince, failures, wedgedRounds } = before
-  const limitMs = verdict === 'up' ? Math.min(host.bootGraceMs, MAX_SERVICE_START_MS) : host.bootGraceMs
-  if (bootingSince !== undefined) return elapsedMs(bootingSince, now) < limitMs ? bootingSince : undefined
-  if (verdict === 'wedged' || wedgedRounds > 0 || limitMs === 0) return undefined
-  const { stop } = getPresence(state, host, now)
-  const mayBeBooting =
-    failures > 0 ||
-    stop !== undefined ||
-    findPowerOn(state, host, now) !== undefined ||
-    (verdict !== 'up' && findPowerRestoration(state, host, undefined, now) !== undefined)
-  return mayBeBooting ? now : undefined
 }
 
 /**
@@ -260,9 +239,10 @@ function explainExpectedDowntime(draft: Draft, host: HostPolicy): string | undef
       : 'planned work is in progress'
   }
   const { stop, excuse, evidence } = getPresence(draft.state, host, draft.now)
-  if (excuse === 'left-off') return stop?.kind === 'shut-down' ? 'it was shut down cleanly' : 'it may be off'
+  const shutdownText = stop?.isGuess ? 'it was shut down or rebooted' : 'it was shut down cleanly'
+  if (excuse === 'left-off') return stop?.kind === 'shut-down' ? shutdownText : 'it may be off'
   if (stop !== undefined && elapsedMs(stop.at, draft.now) < host.bootGraceMs)
-    return stop.kind === 'rebooting' ? 'it is being rebooted' : 'it was shut down cleanly'
+    return stop.kind === 'rebooting' ? 'it is being rebooted' : shutdownText
   return evidence === 'power-on' ? 'it was powered on recently' : undefined
 }
 
@@ -329,7 +309,7 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
 }
 
 function listPossiblyRunningHosts(state: State): readonly HostPolicy[] {
-  return state.policy.hosts.filter((host) => !isKnownOff(state, host))
+  return state.policy.hosts.filter((host) => !isTakenDown(getPresence(state, host)))
 }
 
 /**

@@ -2,8 +2,7 @@ import { getUnmatchedReason } from '../cluster/host-matching.ts'
 import { isCephHealthCause } from '../cluster/storage-problems.ts'
 import { describeService, getDependencies, listLostServices, listServices } from '../dependencies/queries.ts'
 import { formatDurationText, formatList } from '../format.ts'
-import { getPresence, isKnownOff } from '../power/presence/presence.ts'
-import { isFailureConfirmed } from '../power/presence/signs.ts'
+import { getPresence, isTakenDown } from '../power/presence/presence.ts'
 import { hasOwnHaMaintenance } from '../queries/active-update.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { Service } from '../state/features/dependencies.ts'
@@ -15,6 +14,7 @@ import type { ClusterPeerStatus, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 import { findPossibleSelfFence, isLastNode } from './last-node.ts'
+import { checkShutDown } from './shut-down.ts'
 
 /** A node's report of the cluster status is ignored once it is older than this. */
 export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
@@ -80,20 +80,11 @@ function checkBootingAfterSelfFence(context: GuardContext): string | undefined {
     : undefined
 }
 
-function checkRebooting({ state, host, now }: GuardContext): string | undefined {
-  const { stop } = getPresence(state, host, now)
+function checkRebooting({ state, host, now, presence: { stop } }: GuardContext): string | undefined {
   if (stop?.kind !== 'rebooting') return undefined
   const remainingMs = host.bootGraceMs - elapsedSinceMs(state, stop.at, now)
   return remainingMs > 0
     ? `${host.name} is rebooting, and has another ${formatDurationText(remainingMs)} to come back.`
-    : undefined
-}
-
-function checkShutDown({ state, host, now, record }: GuardContext): string | undefined {
-  const { stop, evidence } = getPresence(state, host, now)
-  if (stop?.kind === 'shut-down' && evidence !== 'reboot-overdue') return `${host.name} was shut down cleanly.`
-  return host.mayBeOff && evidence !== 'spare-failed' && !isFailureConfirmed(record)
-    ? `${host.name} may be off or asleep (mayBeOff), and neither a power meter nor its journal shows a failure.`
     : undefined
 }
 
@@ -167,7 +158,7 @@ function describePossibleQuoratePartition(
   const isOff = (name: string) => {
     const other = getPolicyIndex(state.policy).host(name)
     if (name === host.name || other === undefined || state.liveHosts[name]?.verdict === 'up') return false
-    return awayBefore.includes(name) || isKnownOff(state, other)
+    return awayBefore.includes(name) || isTakenDown(getPresence(state, other))
   }
   const voters = [...Object.entries(hosts).filter(([name]) => !isOff(name)), ...Object.entries(others)]
   const votes = voters.reduce((sum, [, voterVotes]) => sum + voterVotes, 0)

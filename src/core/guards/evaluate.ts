@@ -1,5 +1,6 @@
 import { listActiveHolds, type SwitchPurpose } from '../actions/holds.ts'
 import { GUARDS, type GuardCode, type Hold } from '../codes.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { isRecoveryTestPowerCut, type PowerOperation, type RequestPurpose } from '../state/features/power.ts'
 import { getHostRecord } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -128,6 +129,7 @@ function buildGuardContext(
     host,
     liveHostState: state.liveHosts[host.name],
     record: getHostRecord(state, host.name),
+    presence: getPresence(state, host, now),
     purpose,
     unresponsive,
     isBlockedByOtherGuard: (other) =>

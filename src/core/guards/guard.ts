@@ -1,4 +1,5 @@
 import type { GuardCode } from '../codes.ts'
+import type { Presence } from '../power/presence/presence.ts'
 import type { PowerOperation, RequestPurpose } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { HostRecord, LiveHostState, State } from '../state/types.ts'
@@ -11,6 +12,7 @@ export type GuardContext = {
   readonly host: HostPolicy
   readonly liveHostState: LiveHostState | undefined
   readonly record: HostRecord
+  readonly presence: Presence
   readonly purpose: RequestPurpose
   readonly unresponsive: UnresponsiveHostLookup
   /** Reports whether the given host is blocked by any guard other than the one for mass failures (`storm`). */

@@ -2,8 +2,7 @@ import { findHostSubnet, getDependencies } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
 import { isLostBesideCarrier } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
-import { findPowerRestoration } from '../power/presence/power-restorations.ts'
-import { findPowerOn } from '../power/presence/signs.ts'
+import { findPowerRestoration } from '../power/presence/presence.ts'
 import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -98,8 +97,8 @@ function checkStartupGrace({ state, now }: GuardContext): string | undefined {
   return `The watchdog has only just started or resumed, and will wait another ${formatDurationText(remainingMs)} before acting.`
 }
 
-function checkBootGrace({ state, now, host }: GuardContext): string | undefined {
-  const until = findPowerOn(state, host, now)?.until
+function checkBootGrace({ now, host, presence }: GuardContext): string | undefined {
+  const until = presence.bootsUntil
   return (
     until &&
     `${host.name} was powered on recently and has another ${formatDurationText(elapsedMs(now, until))} to boot.`

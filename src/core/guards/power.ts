@@ -1,7 +1,6 @@
 import { describeLookalikeGuests, getDependencies, runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount, formatDurationText } from '../format.ts'
 import { findOutletConflictAtLevel, listReachableOutletLevels } from '../power/level.ts'
-import { readMeter } from '../power/meter.ts'
 import type { OutletConflict } from '../power/outlet-conflicts.ts'
 import { describeTurnOffCause } from '../power/outlet-faults.ts'
 import { findOutletPolicy } from '../power/outlets.ts'
@@ -17,7 +16,6 @@ import { DAY_MS, type Instant } from '../time.ts'
 import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 import { checkHostMayRunWatchdog } from './own-host.ts'
-import { describeFailedStart, hasStayedOff } from './remedies.ts'
 
 /**
  * A power operation is considered stuck once it has been failing to turn its outlets on for this long. A stuck
@@ -47,21 +45,16 @@ export const powerGuards: readonly Guard[] = [
     check: (context) => outletConflictMessage(context, 'outlet-name-mismatch'),
   },
   { code: 'switched-off-by-operator', purposes: AUTOMATIC_PURPOSES, check: checkSwitchedOff },
-  { code: 'shut-down', purposes: RECOVERY_ONLY, check: checkStandbyPowerDraw },
   { code: 'cycle-limit', purposes: RECOVERY_ONLY, check: checkCycleLimit },
   { code: 'boot-grace', purposes: ['ups'], check: checkAlreadyBooting },
 ]
 
-/**
- * Blocks the power cut if the host is already booting after a power failure. A host is considered to be booting if it
- * was confirmed off and now draws more than standby power.
- */
-function checkAlreadyBooting({ state, host }: GuardContext): string | undefined {
-  if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined) return undefined
-  const { shows, watts, couldBeRunning } = readMeter(state, host)
-  if (!couldBeRunning) return undefined
-  const draw = watts === undefined ? 'more than standby power' : `${watts.toFixed(0)} W`
-  return `${host.name} is drawing ${draw}, so it ${shows === 'running' ? 'appears to be' : 'may be'} booting.`
+/** Blocks the power cut if a host that the power failure plan has seen off is no longer off. */
+function checkAlreadyBooting({ state, host, presence }: GuardContext): string | undefined {
+  if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined || presence.state === 'off') return undefined
+  const { shows, watts } = presence.power
+  if (watts === undefined || shows === 'off') return `${host.name} is no longer known to be off, so it may be booting.`
+  return `${host.name} is drawing ${watts.toFixed(0)} W, so it ${shows === 'running' ? 'appears to be' : 'may be'} booting.`
 }
 
 function checkHasPowerDevice({ host }: GuardContext): string | undefined {
@@ -199,21 +192,6 @@ function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
     }
   }
   return undefined
-}
-
-/**
- * Blocks if the host draws only standby power, which means that it was shut down. A hung host draws its usual power.
- */
-function checkStandbyPowerDraw({ state, host, record }: GuardContext): string | undefined {
-  const { watts, isPowered, couldBeOff } = readMeter(state, host)
-  // Without a reading, the last one still counts. After a restart, only a fallback device may be reachable.
-  if (watts === undefined || !isPowered) {
-    const wasInStandby = record.standbySince !== undefined || (isPowered && couldBeOff)
-    return wasInStandby ? `${host.name} drew only standby power when it was last metered.` : undefined
-  }
-  if (!couldBeOff) return undefined
-  if (hasStayedOff(state, host.name)) return describeFailedStart(state, host.name)
-  return `${host.name} is drawing only ${watts.toFixed(1)} W, so it was shut down or its power supply has failed.`
 }
 
 export function countCyclesInLastDay(state: State, record: HostRecord, now: Instant): number {

@@ -10,7 +10,7 @@ export const GUARD_REASON_CLAUSES: Readonly<Record<GuardCode, string>> = {
   'network-rescue': 'it may still recover its lost IP address',
   'self-reset': 'its hardware timer may still bring it back',
   rebooting: 'it is rebooting',
-  'shut-down': 'it appears to have been shut down on purpose',
+  'shut-down': 'it may be off or asleep',
   'peers-see-it': 'the other nodes still see it as a cluster member',
   'peers-unknown': 'the other nodes cannot confirm that it is down',
   'ha-transition': 'HA is busy',

@@ -1,10 +1,12 @@
 import type { GuardCode } from '../codes.ts'
 import { formatList } from '../format.ts'
+import { findPresence } from '../power/presence/presence.ts'
 import { requestsForTarget } from '../power/requests.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { describeSelfCutObstacle, findSelfCutObstacle } from './own-host.ts'
 import { GUARD_REASON_CLAUSES } from './reasons.ts'
+import { adviseOnDoubt, describeDoubt, describeFailedStart } from './shut-down.ts'
 
 type Remedies = Readonly<Partial<Record<GuardCode, (host: string, state: State) => string>>>
 
@@ -16,10 +18,7 @@ const checkNetwork = () => 'Check the network between it and the watchdog.'
 /** The advice for each guard that does not clear by itself. The first entry that applies is used. */
 const LASTING_REMEDIES: Remedies = {
   'switched-off-by-operator': (host) => `To start it, run proxmox-watchdog outlets on ${host}.`,
-  'shut-down': (host, state) =>
-    hasStayedOff(state, host)
-      ? 'Press its power button, and set its firmware to power on after AC loss.'
-      : 'If it should be running, press its power button or check its console.',
+  'shut-down': (host, state) => adviseOnDoubt(findPresence(state, host)),
   unmapped: restartByHand,
   'runs-here': restartByHand,
   'may-run-here'(name, state) {
@@ -63,31 +62,33 @@ export const isLastingGuard = (code: GuardCode) => code in LASTING_REMEDIES
 
 /** Tells a person what to do about a dead host whose recovery these guards block. */
 export function describeRemedy(state: State, host: string, codes: readonly GuardCode[]): string {
+  const { wedgedRounds = 0, refusals = [] } = state.liveHosts[host] ?? {}
+  if (wedgedRounds > 0 && refusals.some(({ code }) => code === 'peers-see-it') && !codes.includes('cycle-limit'))
+    return 'It is still in its cluster, and its guests may be running. Log in over SSH or at its console, and run systemctl status pveproxy.'
   const remedy = Object.entries(REMEDIES).find(([code]) => codes.includes(code as GuardCode))?.[1]
-  return remedy?.(host, state) ?? 'Check its console, and restart it by hand if it is dead.'
+  return remedy?.(host, state) ?? 'Check its console, and restart it by hand if it hangs.'
 }
 
-export const formatReasons = (codes: readonly GuardCode[]) =>
-  formatList(codes.map((code) => GUARD_REASON_CLAUSES[code]))
+/** Joins the guards' clauses, which complete "The host will not be power-cycled because ...". */
+export function formatReasons(state: State, host: string, codes: readonly GuardCode[]): string {
+  const clauses = codes.map((code) => {
+    const presence = code === 'shut-down' ? findPresence(state, host) : undefined
+    return (presence && describeDoubt(presence)) ?? GUARD_REASON_CLAUSES[code]
+  })
+  return formatList(clauses)
+}
 
 /** Gives the reasons and the remedy. Unlike the guards' own messages, the text has no countdown that could go stale. */
 export function describeBlockedHost(state: State, host: string, codes: readonly GuardCode[]): string {
   if (codes.includes('host-alive') && !codes.includes('wedged'))
     return 'It has begun to respond again. Check its console if it is not up soon.'
   const reason =
-    codes.includes('shut-down') && hasStayedOff(state, host)
+    codes.includes('shut-down') && findPresence(state, host)?.doubt === 'stayed-off'
       ? describeFailedStart(state, host)
-      : `It will not be power-cycled, because ${formatReasons(codes.filter((code) => code !== 'host-alive'))}.`
+      : `It will not be power-cycled, because ${formatReasons(
+          state,
+          host,
+          codes.filter((code) => code !== 'host-alive'),
+        )}.`
   return `${reason} ${describeRemedy(state, host, codes)}`
-}
-
-/** Reports whether the host has drawn only standby power ever since its outlet was turned on. */
-export function hasStayedOff({ hosts }: State, host: string): boolean {
-  const { bootGraceUntil, standbySince, startingSince, stop } = hosts[host] ?? {}
-  return bootGraceUntil !== undefined && standbySince !== undefined && startingSince === undefined && stop === undefined
-}
-
-export function describeFailedStart({ hosts }: State, host: string): string {
-  const wasCycled = (hosts[host]?.outage?.cycles ?? 0) > 0
-  return `${host} did not start ${wasCycled ? 'after the power cycle' : 'when it got power'}.`
 }

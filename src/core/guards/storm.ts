@@ -1,6 +1,6 @@
 import { formatDurationText, formatList } from '../format.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
-import { getPresence, isKnownOff } from '../power/presence/presence.ts'
+import { getPresence, isAlive, isTakenDown } from '../power/presence/presence.ts'
 import { isAnyUpsOnBattery, upsesInUnknownState } from '../queries/supply.ts'
 import { getRoundState } from '../state/initial.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
@@ -37,12 +37,12 @@ export function unresponsiveHostNames(state: State, cluster: string): string[] {
 
 /** A host that goes off for no known reason during a mass failure is part of it. One that was off before is not. */
 function isAccountedFor(state: State, host: HostPolicy): boolean {
-  if (isManagedElsewhere(state, host) || isKnownOff(state, host)) return true
-  const { evidence, excuse } = getPresence(state, host)
+  if (isManagedElsewhere(state, host)) return true
+  const presence = getPresence(state, host)
+  if (isTakenDown(presence)) return true
+  const { evidence, excuse } = presence
   return excuse === 'left-off' || (evidence === 'standby' && getRoundState(state).storms[host.cluster] === undefined)
 }
-
-export const isAlive = (liveState: LiveHostState | undefined) => liveState?.verdict === 'up' && liveState.failures === 0
 
 /** Reports whether the host's name does not resolve and the host has never replied since the watchdog started. */
 function hasUnresolvableName(liveState: LiveHostState | undefined): boolean {

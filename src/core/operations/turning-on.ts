@@ -2,7 +2,7 @@ import { formatDurationText, formatList } from '../format.ts'
 import { OPERATION_STUCK_AFTER_MS } from '../guards/power.ts'
 import { findHostPolicy, formatOutletSubject } from '../power/arbiter.ts'
 import { hostsOnOutlet } from '../power/outlets.ts'
-import { hasRepliedSince } from '../power/presence/seen-off.ts'
+import { hasRepliedSince } from '../power/presence/presence.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import {

@@ -1,4 +1,5 @@
 import { formatList } from '../format.ts'
+import { hostWatts } from '../queries/host-watts.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   type DeviceRef,
@@ -16,7 +17,6 @@ import { listOperations, listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, HOUR_MS } from '../time.ts'
 import { firstUsableDeviceLevel } from './level.ts'
-import { readMeter } from './meter.ts'
 import { findDevicePolicy, listIntentionallyOffOutlets } from './outlets.ts'
 import { describeRequest, endRequest, findWinningRequest } from './requests.ts'
 
@@ -233,7 +233,7 @@ export function createOperation(
     mappingHash: host?.mappingHash ?? request.target,
     outlets: refs.map((ref) => newOutletProgress(draft, request, ref)),
     evidence: [request.reason],
-    watts: host && readMeter(draft.state, host).watts,
+    watts: host && hostWatts(draft.state, host),
     phase: request.goal === 'on' ? 'all-on' : 'checking',
     createdAt: draft.now,
     holdMs: request.holdMs ?? host?.offHoldMs ?? 0,

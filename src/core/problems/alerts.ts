@@ -7,7 +7,7 @@ import { findAlertCondition, findAlertDefinition } from '../alerts/own/catalog.t
 import { AlertContext } from '../alerts/own/condition.ts'
 import { formatGuestName, stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost } from '../guards/remedies.ts'
-import { mayBeOutOfReach } from '../power/presence/presence.ts'
+import { findCondition } from '../power/presence/presence.ts'
 import { Draft } from '../state/draft.ts'
 import { withShortGuestNames } from '../state/released-text.ts'
 import { listAlertRecords } from '../state/rows.ts'
@@ -36,7 +36,7 @@ function shortenAlertText(text: string, site: ProblemContext | undefined): strin
 }
 
 /**
- * Returns a more careful summary for a host that its alert calls down or dead. The host may only be out of reach, or it
+ * Returns a more careful summary for a host that its alert calls down. The host may only be out of reach, or it
  * may be back before its alert has resolved.
  */
 function summarizeUnreachableHost(
@@ -49,9 +49,10 @@ function summarizeUnreachableHost(
     if (alertname === 'ProxmoxRecoveryHeld') return `The recovery of ${host} was blocked`
     return alertname === 'ProxmoxHostDown' && status === 'firing' ? `${host} had stopped responding` : undefined
   }
-  if (!mayBeOutOfReach(site.state, host)) return undefined
-  if (alertname === 'ProxmoxRecoveryHeld') return `${host} is not responding, and its recovery is blocked`
-  return alertname === 'ProxmoxHostDown' ? `${host} is not responding` : undefined
+  const condition = findCondition(site.state, host)
+  if (condition === undefined) return undefined
+  if (alertname === 'ProxmoxRecoveryHeld') return `${host} is ${condition}, and its recovery is blocked`
+  return alertname === 'ProxmoxHostDown' && condition !== 'down' ? `${host} is not responding` : undefined
 }
 
 export function toProblemAlert(incident: Incident, site: ProblemContext | undefined): ProblemAlert {

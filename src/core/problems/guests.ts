@@ -7,7 +7,7 @@ import type { GuestModel } from '../cluster/model-types.ts'
 import { formatGuestName, formatShortList } from '../format.ts'
 import { type Failover, isUnrecoverable, predictFailover } from '../placement/failover.ts'
 import { buildFailoverContext } from '../placement/failover-context.ts'
-import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
+import { findCondition, findPresence } from '../power/presence/presence.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import { findCheckContext, hostToNodeName } from './subjects.ts'
@@ -49,11 +49,10 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
     // from the watchdog. Both still run their guests.
     const isDead = (node: string) => {
       const host = hostsByNode.get(node) ?? ''
-      const { verdict, failures = 0 } = site.state.liveHosts[host] ?? {}
-      const policy = policies.host(host)
-      if (policy !== undefined && getPresence(site.state, policy).evidence === 'runs-watchdog') return false
+      const { failures = 0 } = site.state.liveHosts[host] ?? {}
+      if (findPresence(site.state, host)?.evidence === 'runs-watchdog') return false
       return (
-        (verdict === 'down' && !mayBeOutOfReach(site.state, host)) ||
+        findCondition(site.state, host) === 'down' ||
         (failures > 0 && model.nodes.some(({ name, online }) => name === node && online === false))
       )
     }

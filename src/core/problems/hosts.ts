@@ -7,7 +7,7 @@ import { describeBlockedHost, formatReasons, isLastingGuard } from '../guards/re
 import { offPeriodEnd } from '../operations/off-period.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
-import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
+import { findCondition, getPresence } from '../power/presence/presence.ts'
 import { findDrain } from '../queries/active-update.ts'
 import type { PowerOperation, PowerRequest } from '../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
@@ -104,8 +104,7 @@ function describeFailure(site: ProblemContext, host: HostPolicy, liveHost: LiveH
       : 'It is not responding to probes, but the other nodes still see it'
   const isUnprobed =
     Object.keys(liveHost.latest).length === 0 && findTargetOperation(site.state, host.name) === undefined
-  const condition =
-    liveHost.verdict === 'down' && mayBeOutOfReach(site.state, host.name) ? 'not responding' : liveHost.verdict
+  const condition = findCondition(site.state, host.name) ?? liveHost.verdict
   return {
     planned: false,
     severity: 'critical',
@@ -154,7 +153,9 @@ function describeRecovery(
   if (persistentCodes.length > 0) return { action: describeBlockedHost(state, host.name, persistentCodes) }
   return {
     doing:
-      codes.length === 0 ? 'A power cycle is about to begin' : `No power cycle yet, because ${formatReasons(codes)}`,
+      codes.length === 0
+        ? 'A power cycle is about to begin'
+        : `No power cycle yet, because ${formatReasons(state, host.name, codes)}`,
   }
 }
 
@@ -166,7 +167,11 @@ function describeDryRun(
 ) {
   const atMs = state.hosts[host]?.outage?.firstWouldCycleAt?.wallMs
   if (atMs !== undefined) return stripFinalPeriod(describeHeldCycle({ host, atMs }, formatTime))
-  const reasons = formatReasons(codes.filter((code) => code !== 'dry-run'))
+  const reasons = formatReasons(
+    state,
+    host,
+    codes.filter((code) => code !== 'dry-run'),
+  )
   return reasons === '' ? undefined : `In act mode, the watchdog would wait before a power cycle, because ${reasons}`
 }
 
@@ -281,7 +286,7 @@ function describeCleanStop(site: ProblemContext, host: HostPolicy): CauseDetails
   const { name, cluster, bootGraceMs } = host
   const peers = getClusterFeeds(state).peers[cluster]
   const liveHost = state.liveHosts[name]
-  const { stop, excuse } = getPresence(state, host, now)
+  const { stop, excuse, isGuess } = getPresence(state, host, now)
   const isReboot = stop?.kind === 'rebooting'
   const graceMs = isReboot ? bootGraceMs : stop?.by === 'owner' ? 0 : CLEAN_SHUTDOWN_GRACE_MS
   const remainingMs = stop === undefined ? 0 : graceMs - elapsedMs(stop.at, now)
@@ -294,7 +299,8 @@ function describeCleanStop(site: ProblemContext, host: HostPolicy): CauseDetails
     if (hasReturned && stop === undefined)
       return { ...common, title: `${name} is starting`, doing: 'Waiting for it to rejoin its cluster' }
     if (!isReboot || remainingMs <= 0) {
-      const title = stop?.kind === 'shut-down' ? `${name} was shut down cleanly` : `${name} is off or asleep`
+      const shutdownText = stop?.isGuess && isGuess ? 'was shut down or rebooted' : 'was shut down cleanly'
+      const title = stop?.kind === 'shut-down' ? `${name} ${shutdownText}` : `${name} is off or asleep`
       const isSettled = now.wallMs - common.sinceMs > CLUSTER_SETTLE_MS
       return {
         ...common,
@@ -349,7 +355,7 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
       ...{ cluster, clusters: [cluster], hosts },
       title: formatNamesWithState(
         hosts,
-        hosts.some((host) => mayBeOutOfReach(state, host)) ? 'not responding' : 'down',
+        hosts.some((host) => (findCondition(state, host) ?? 'down') !== 'down') ? 'not responding' : 'down',
       ),
       detail: 'They stopped responding at the same time, so there is probably a common cause.',
       doing: 'Power cycles are suspended',

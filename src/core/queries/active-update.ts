@@ -60,6 +60,13 @@ export function hasOwnHaMaintenance({ updateRuns }: State, host: string): boolea
   return Object.values(updateRuns).some((run) => run.hosts.some((update) => update.host === host && update.maintenance))
 }
 
+/** Reports whether a run has ordered a reboot of the host, and had not finished with the host at the time `at`. */
+export function wasToldToReboot({ updateRuns }: State, name: string, at: Instant): boolean {
+  return Object.values(updateRuns)
+    .flatMap(({ hosts }) => hosts)
+    .some(({ host, reboot, finishedAt = at }) => host === name && reboot !== undefined && isReached(at, finishedAt))
+}
+
 /** Lists the temporary changes, such as HA maintenance mode, that must still be undone on the host being updated. */
 export function changesToUndo(run: UpdateRun): readonly string[] {
   const current = currentHost(run)

@@ -1,7 +1,7 @@
 import type { EventCode } from '../codes.ts'
 import { formatCount, formatDurationText, formatShortList, stripFinalPeriod } from '../format.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
-import { readMeter } from '../power/meter.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { findUpsHostPolicy, getPowerSource, getStatusReading } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import { getClusterFeeds } from '../state/initial.ts'
@@ -80,7 +80,7 @@ function describePeers(state: State, { name }: HostPolicy, now: Instant): string
 const formatWatts = (watts: number) => `${Math.round(watts * 10) / 10} W`
 
 function describeMeter(state: State, host: HostPolicy, { operation: id = '' }: Event, now: Instant): string {
-  const { shows, watts, at } = readMeter(state, host)
+  const { shows, watts, at } = getPresence(state, host, now).power
   if (watts !== undefined) {
     const age = at === undefined ? '' : ` (read ${formatAge(at, now)})`
     return `Meter: ${formatWatts(watts)}${METER_RESULTS[shows]}${age}.`

@@ -1,12 +1,11 @@
 import type { GuardCode } from '../codes.ts'
-import { formatCount, formatDurationText, formatList } from '../format.ts'
+import { formatCount, formatDurationText } from '../format.ts'
 import { evaluateAllGuards, listPowerCutHolds } from '../guards/evaluate.ts'
 import type { UnresponsiveHostLookup } from '../guards/guard.ts'
-import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
+import { formatReasons } from '../guards/remedies.ts'
 import { createUnresponsiveHostLookup } from '../guards/storm.ts'
 import { offPeriodEnd } from '../operations/off-period.ts'
 import { findHostPolicy, findTargetOperation, formatOutletSubject } from '../power/arbiter.ts'
-import { getPresence } from '../power/presence/presence.ts'
 import type { Evidence, Verdict } from '../state/features/evidence.ts'
 import { formatOutletList, type PowerOperation } from '../state/features/power.ts'
 import { getHostRecord, getRoundState } from '../state/initial.ts'
@@ -108,11 +107,8 @@ function describeNextAction(state: State, host: HostPolicy, now: Instant): Expla
   }
   const refusals = listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state))
   if (refusals.length === 0) return { sentence: 'The host is about to be power-cycled.', at: now }
-  const isOursToStart = getPresence(state, host, now).by === 'plan'
-  const clauses = refusals.map(({ code }) =>
-    code === 'shut-down' && isOursToStart ? 'it was shut down in the power failure' : GUARD_REASON_CLAUSES[code],
-  )
-  const reasons = formatList([...new Set(clauses)])
+  const codes = refusals.map(({ code }) => code)
+  const reasons = formatReasons(state, host.name, codes)
   return {
     sentence: `${host.name} will not be power-cycled because ${reasons}. This is re-evaluated at every check.`,
     at: nextRound,

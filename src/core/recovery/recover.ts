@@ -4,11 +4,11 @@ import { formatCount, formatDurationText } from '../format.ts'
 import { listPowerCutHolds } from '../guards/evaluate.ts'
 import type { UnresponsiveHostLookup } from '../guards/guard.ts'
 import { countCyclesInLastDay } from '../guards/power.ts'
-import { createUnresponsiveHostLookup, isAlive } from '../guards/storm.ts'
+import { createUnresponsiveHostLookup } from '../guards/storm.ts'
 import { resendWakeOnLan } from '../operations/wake-on-lan.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
 import { createIntentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
-import { getPresence } from '../power/presence/presence.ts'
+import { findCondition, getPresence, isAlive } from '../power/presence/presence.ts'
 import { createRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -213,7 +213,9 @@ function computeDetectionMs({
   verdictSince,
   lastLifeAt,
   lastUserlandLifeAt,
+  wasSeenUp,
 }: LiveHostState): number | undefined {
+  if (!wasSeenUp) return undefined
   const lastReplyAt = verdict === 'wedged' ? lastUserlandLifeAt : lastLifeAt
   return lastReplyAt && Math.max(0, Math.round(elapsedMs(lastReplyAt, verdictSince)))
 }
@@ -287,7 +289,7 @@ function recordRefusals(
   if (shouldAlert)
     draft.report(
       'recovery-held',
-      `${host.name} is dead, and its recovery has been blocked for ${formatDurationText(blockedMs)}: ${describeRecoveryBlockers(refusals, liveState)}`,
+      `${host.name} is ${findCondition(draft.state, host.name)}, and its recovery has been blocked for ${formatDurationText(blockedMs)}: ${describeRecoveryBlockers(refusals, liveState)}`,
       eventFields,
     )
   if (refusedSince !== undefined && blockedMs < draft.state.policy.heldAlertAfterMs) {

@@ -44,6 +44,8 @@ export type HostRecord = {
   readonly stop?: HostStop
   /** The time since which the host has been drawing only standby power. It is cleared when the power draw rises. */
   readonly standbySince?: Instant
+  /** Whether the watchdog saw the host fall silent. It is stored only for a node whose peers are all off. */
+  readonly isSilenceWatched?: boolean
   readonly draw?: LearnedDraw
   /** The first of a series of signs that the host is starting. It limits how long these signs can delay recovery. */
   readonly startingSince?: Instant
@@ -255,6 +257,8 @@ export type LiveHostState = {
   readonly returnedAt?: Instant
   /** The time of the last reply before the host's most recent silence. */
   readonly silentAfter?: Instant
+  /** The time at which the kernel alone last replied again after a silence. */
+  readonly kernelBackAt?: Instant
   /** The time since which only the kernel has been replying, if the host appears to be booting. */
   readonly bootingSince?: Instant
   readonly refusals: readonly Hold<GuardCode>[]

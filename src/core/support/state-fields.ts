@@ -17,7 +17,7 @@ const OUTLET = { device: 'device', outlet: 'text' } as const
 const IDENTITY = { deviceId: 'serial', model: 'text' } as const
 const HA_SERVICES = text('sid', 'request')
 const TIMER = { ...keep('state'), ...text('name', 'problem'), proof: keep('atMs', 'resetMs') }
-const CLEAN_STOP = { ...keep('kind', 'at', 'isGuess', 'isFromJournal', 'utcOffsetMs'), ...text('guests') }
+const CLEAN_STOP = { ...keep('kind', 'at', 'isGuess', 'isAssumed', 'isFromJournal', 'utcOffsetMs'), ...text('guests') }
 const RECOVERY_TIMES = keep('noticeMs', 'bootMs', 'readyMs', 'downMs', 'drainMs', 'returnMs')
 const ALERT_FACTS = {
   ...text('guestTitle', 'hosts', 'sharedSentence'),
@@ -184,7 +184,15 @@ const FEEDS = {
 
 const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][string]> } = {
   hosts: {
-    ...keep('cycleTimes', 'standbySince', 'startingSince', 'bootGraceUntil', 'backAt', 'mappingVerifiedAt'),
+    ...keep(
+      'cycleTimes',
+      'standbySince',
+      'isSilenceWatched',
+      'startingSince',
+      'bootGraceUntil',
+      'backAt',
+      'mappingVerifiedAt',
+    ),
     ...keep('lacksNetworkRescue'),
     ...text('host', 'mappingDoubt', 'provenOutlets', 'loadTestedMapping'),
     outage: {
@@ -198,7 +206,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     waking: keep('since', 'purpose', 'sentAt'),
     proofs: { ...RECOVERY_TIMES, ...keep('at', 'by'), ...text('outlets') },
     timer: TIMER,
-    draw: { ...text('mappingHash'), running: keep('watts', 'at'), off: keep('watts', 'at') },
+    draw: { ...text('mappingHash'), running: keep('watts', 'at'), off: keep('watts', 'at', 'earlierWatts') },
     verifying: { ...keep('stoppedResponding', 'offAt', 'onAt', 'since', 'until'), ...text('operation', 'outlets') },
   },
   requests: {
@@ -365,7 +373,15 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   },
   liveHosts: {
     ...keep('verdict', 'verdictSince', 'failures', 'unknownRounds', 'wedgedRounds', 'contradictedSince'),
-    ...keep('lastLifeAt', 'lastUserlandLifeAt', 'healthySince', 'wasSeenUp', 'returnedAt', 'silentAfter'),
+    ...keep(
+      'lastLifeAt',
+      'lastUserlandLifeAt',
+      'healthySince',
+      'wasSeenUp',
+      'returnedAt',
+      'silentAfter',
+      'kernelBackAt',
+    ),
     ...keep('bootingSince', 'refusedSince', 'holdReported'),
     ...text('host'),
     latest: [EVIDENCE],

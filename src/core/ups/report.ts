@@ -1,6 +1,5 @@
 import { formatDurationText, formatGuestName, formatList, formatTruncatedList } from '../format.ts'
-import { findHostPolicy } from '../power/arbiter.ts'
-import { getPresence, mayBeOutOfReach } from '../power/presence/presence.ts'
+import { findCondition, findPresence } from '../power/presence/presence.ts'
 import { isIdle } from '../queries/plan-progress.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import { getRoundState } from '../state/initial.ts'
@@ -20,9 +19,8 @@ export function endOutage(edit: OutageEditor): void {
   edit.set({ phase: 'over', endedAt: edit.now })
   // A host or guest may have stopped for another reason, and the summary must not call it running.
   for (const { host } of edit.hosts().filter(isIdle)) {
-    const config = findHostPolicy(edit.state, host)
-    const isDown = edit.state.liveHosts[host]?.verdict === 'down' && !mayBeOutOfReach(edit.state, host)
-    if (config && isDown && (getPresence(edit.state, config, edit.now).by ?? 'recovery') === 'recovery')
+    const isDown = findCondition(edit.state, host) === 'down'
+    if (isDown && (findPresence(edit.state, host, edit.now)?.by ?? 'recovery') === 'recovery')
       edit.setHost(host, { step: 'starting', onAt: undefined })
   }
   for (const { cluster, trusted, guests } of Object.values(edit.state.powerSites)) {

@@ -2,6 +2,7 @@ import { getUnmatchedReason } from '../cluster/host-matching.ts'
 import type { GuardCode } from '../codes.ts'
 import { describeLookalikeGuests, getDependencies, RUNS_IN_REMEDY } from '../dependencies/queries.ts'
 import { findSelfCutObstacle } from '../guards/own-host.ts'
+import { getPresence } from '../power/presence/presence.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
@@ -52,7 +53,6 @@ const PERSISTENCE: Readonly<
   unmapped: ORDERED,
   'protected-outlet': ORDERED,
   'switched-off-by-operator': ORDERED,
-  'shut-down': ORDERED,
   wedged: ORDERED,
   maintenance: ORDERED,
   paused: ORDERED,
@@ -95,6 +95,15 @@ const PERSISTENCE: Readonly<
     getRoundState(state).pair?.policy.whenAlone === 'hold'
       ? lasting('Run enough instances that can probe it, or set `pair.whenAlone: act`.')
       : BRIEF,
+  // The owner of a spare with a meter expects that meter to show a hang.
+  'shut-down'(state, host) {
+    const { doubt, power } = getPresence(state, host)
+    if (doubt !== 'spare' || power.shows !== 'running') return ORDERED
+    return {
+      ...lasting('If it never sleeps, remove its `mayBeOff`. Otherwise, ignore this alert.'),
+      reason: 'it draws so little that a hang may look like sleep',
+    }
+  },
   'power-device-unreachable': lastingWithOwnAlert('Check the power device and its network.'),
   'identity-mismatch': lastingWithOwnAlert('If the device was replaced, run proxmox-watchdog devices accept.'),
   'outlet-missing': lastingWithOwnAlert('Correct its outlet in the configuration.'),

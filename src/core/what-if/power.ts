@@ -7,9 +7,8 @@ import { REFERENCE_PREFIX } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { listPowerCutHolds } from '../guards/evaluate.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
-import { isAlive } from '../guards/storm.ts'
 import { firstUsableDeviceLevel } from '../power/level.ts'
-import { METER_SETTLE_MS } from '../power/presence/signs.ts'
+import { isAlive, METER_SETTLE_MS } from '../power/presence/presence.ts'
 import { describeSelfReset, getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { findLatestRecoveryProof, hasFailedToBootInTest, lastMeasuredMs } from '../queries/proofs.ts'
@@ -279,6 +278,13 @@ function describePowerCycle(
       return buildLine(
         'info',
         `${noticedText}, but the host would not be power-cycled, because it has no power device.`,
+        'not power-cycled',
+      )
+    }
+    if (host.mayBeOff && permanentHolds.every(({ code }) => code === 'shut-down')) {
+      return buildLine(
+        'warning',
+        'The host would not be power-cycled, because it may be off or asleep, unless its journal shows a crash or a meter shows more than it could draw asleep.',
         'not power-cycled',
       )
     }

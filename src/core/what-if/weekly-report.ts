@@ -105,7 +105,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     [
       unknown.length > 0 && `${formatCount(unknown.length, 'thing')} could not be checked.`,
       ignored.length > 0 && `${formatCount(ignored.length, 'alert is', 'alerts are')} ignored or silenced.`,
-      awayHosts.length > 0 && `Off on purpose: ${formatTruncatedNames(awayHosts)}.`,
+      awayHosts.length > 0 && `Expected to be off: ${formatTruncatedNames(awayHosts)}.`,
     ],
     [describeProofs(state), describeTimers(input), ...describeBatteries(state)],
     outlook?.sentences.slice(needsAttention ? 1 : 0) ?? [],

@@ -1,8 +1,7 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
 import { listOutletConflicts } from '../../core/power/outlet-conflicts.ts'
-import { getPresence } from '../../core/power/presence/presence.ts'
-import { SIGNS } from '../../core/power/presence/signs.ts'
+import { describeSign, getPresence } from '../../core/power/presence/presence.ts'
 import { describeSelfReset } from '../../core/queries/hardware-timer.ts'
 import { findLatestRecoveryProof, findMappingVerifiedAt } from '../../core/queries/proofs.ts'
 import { getVerdictStart } from '../../core/recovery/explain.ts'
@@ -52,7 +51,7 @@ function toPresenceView(policy: HostPolicy, { state, now }: ViewContext): Host['
     until: mapDefined(until, (at) => toFutureTime(at, now)),
     by: hasTripped ? undefined : by,
     evidence,
-    reason: SIGNS[evidence].reason,
+    reason: describeSign(evidence),
     isGuess,
   }
 }

@@ -351,7 +351,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'the firmware has no time to boot before a blind cut',
     edits: edit(
       'ups/hosts/start.ts',
-      'if (nextMethod !== undefined && isSeenOff) return',
+      'if (nextMethod !== undefined && isNextMethodSafe) return',
       'if (nextMethod !== undefined) return',
     ),
     first: 'the restart after a power failure waits one',
@@ -407,7 +407,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a host that upsmon shut down is forgotten',
-    edits: edit('ups/hosts/presence.ts', '&& isSeenOff) recordFoundOff', '&& false) recordFoundOff'),
+    edits: edit(
+      'ups/hosts/presence.ts',
+      'hasLostMains(editor, host)) && isOff(editor, host)',
+      'hasLostMains(editor, host)) && false',
+    ),
     first: 'the plan starts a host that upsmon',
   },
   {

@@ -100,12 +100,28 @@ describe('the last running node', () => {
     expect(await outcome('pve1')).toBe('cycled')
   })
 
-  test('is cycled after a restart of the watchdog, which then hears from no node', async () => {
+  test('is cycled after a restart of the watchdog, if that had seen it miss a single check', async () => {
+    const { site, act, wait, shutDown, outcome } = await watch(UNMETERED)
+    await shutDown('pve2', 5)
+    await act(hang('pve1'))
+    await wait(1, () => site.watchdog.daemon?.state().liveHosts.pve1?.failures === 1)
+    site.kill(MINUTE_MS)
+    expect(await outcome('pve1', 8)).toBe('cycled')
+  })
+
+  test('is held if it fell silent while the watchdog was stopped, until it has run again', async () => {
     const { site, act, shutDown, outcome } = await watch(UNMETERED)
     await shutDown('pve2', 5)
+    site.kill(2 * MINUTE_MS)
+    await act({ kind: 'shutdown', host: 'pve1' })
+    expect(await outcome('pve1', 8)).toBe('shut-down')
+    // Neither another restart nor a peer that was off at the time adds any evidence.
     site.kill(MINUTE_MS)
+    await act({ kind: 'press-power-button', host: 'pve2' })
+    expect(await outcome('pve1', 10)).toBe('shut-down')
+    await act({ kind: 'press-power-button', host: 'pve1' }, 4)
     await act(hang('pve1'))
-    expect(await outcome('pve1', 8)).toBe('cycled')
+    expect(await outcome('pve1')).toBe('cycled')
   })
 
   test('is cycled as the test of a storm if a meter shows that the other node is off for no known reason', async () => {

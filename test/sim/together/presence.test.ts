@@ -2,6 +2,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { getPresence } from '../../../src/core/power/presence/presence.ts'
 import { explainHost } from '../../../src/core/recovery/explain.ts'
 import { getRoundState } from '../../../src/core/state/initial.ts'
+import { addTask } from '../../../src/lab/world/cluster/tasks.ts'
+import type { HostWatts } from '../../../src/lab/world/spec.ts'
 import { Audience } from '../problems/audience.ts'
 import { MINUTE, SECOND } from '../setup.ts'
 import { Site } from './site.ts'
@@ -9,9 +11,15 @@ import { buildLayout } from './sites/build.ts'
 import { connectChannels, replaceMachine } from './sites/outside.ts'
 import type { SiteSpec } from './sites/traits.ts'
 
+/** A node that stops this many minutes after `watch` has its journal read in time, or is only seen to leave. */
+const ANNOUNCED = (10 * SECOND) / MINUTE
+const UNANNOUNCED = 0
+
 /** Returns a site whose watchdog has read everything once. The tests follow its node pve3. */
-async function watch(spec: SiteSpec = {}) {
-  const site = new Site(buildLayout(spec), 0)
+async function watch(spec: SiteSpec = {}, watts?: HostWatts) {
+  const layout = buildLayout(spec)
+  if (watts !== undefined) Object.assign(layout.surroundings!.world.hosts[2]!, { watts })
+  const site = new Site(layout, 0)
   onTestFinished(() => site.watchdog.close())
   const audience = new Audience()
   site.observer = { inspect() {}, change() {} }
@@ -90,15 +98,78 @@ test('a node that the plan has shut down is not said to have been shut down on p
 })
 
 describe('a reboot that hangs', () => {
-  test.each([0, 5, 10])('is recovered if it begins %i s into the poll of the journal', async (offsetS) => {
-    const { site, wait, wasCut, machine } = await watch()
-    await wait((offsetS * SECOND) / MINUTE)
-    site.act({ kind: 'break-boot', host: 'pve3', bootCount: 1 })
-    site.act({ kind: 'reboot', host: 'pve3' })
+  async function hangInReboot(offset: number) {
+    const night = await watch()
+    await night.wait(offset)
+    night.site.act({ kind: 'break-boot', host: 'pve3', bootCount: 1 })
+    night.site.act({ kind: 'reboot', host: 'pve3' })
+    return night
+  }
+
+  test('is recovered after the boot grace if the node has announced it', async () => {
+    const { wait, wasCut, machine } = await hangInReboot(ANNOUNCED)
     expect(await wait(9, wasCut)).toBe(false)
     expect(await wait(5, wasCut)).toBe(true)
     expect(await wait(14, () => machine() === 'up')).toBe(true)
   })
+
+  test('calls the owner and is not cut if only the peers saw the node leave', async () => {
+    const { wait, wasCut, posts } = await hangInReboot(UNANNOUNCED)
+    expect(await wait(28, wasCut)).toBe(false)
+    expect(posts()[0]).toMatch(/CRITICAL pve3 is down.*may have been shut down.*still shows a load/s)
+    expect(posts().join()).not.toMatch(/dead|on purpose|cleanly|power button/)
+  })
+})
+
+test('a node that was seen to stop its guests and then to leave is not taken to be rebooting', async () => {
+  const { site, wait, wasCut, presence } = await watch({ outlets: 'unmetered' })
+  site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve3', type: 'stopall', id: '', forMs: MINUTE }))
+  await wait(1 + UNANNOUNCED)
+  site.act({ kind: 'shutdown', host: 'pve3' })
+  expect(await wait(14, wasCut)).toBe(false)
+  expect(presence()).toMatchObject({ state: 'off', doubt: 'left-cluster' })
+})
+
+test('a node whose web service fails after a reboot is only called wedged, and is recovered if it hangs later', async () => {
+  const { site, wait, wasCut, machine, posts } = await watch()
+  await wait(UNANNOUNCED)
+  site.act({ kind: 'reboot', host: 'pve3' })
+  await wait(2, () => machine() === 'booting')
+  Object.defineProperty(site.world.hosts[2], 'webPortOpensAtMs', { get: () => Number.MAX_SAFE_INTEGER, set() {} })
+  expect(await wait(28, wasCut)).toBe(false)
+  expect(posts().join()).toMatch(/pve3 is wedged, and its recovery is blocked.*systemctl status pveproxy/s)
+  expect(posts().join()).not.toMatch(/dead|shut down|power button/)
+  site.act({ kind: 'hang', host: 'pve3' })
+  expect(await wait(5, wasCut)).toBe(true)
+})
+
+describe('a server that upsmon shuts down in its first power failure', () => {
+  async function shutDownOnBattery(standby: number) {
+    const night = await watch({ upses: 'one', bootSeconds: '590' }, { standby, idle: 200, booting: 110, hung: 200 })
+    night.site.act({ kind: 'mains-off' })
+    await night.wait(1 + UNANNOUNCED)
+    night.site.act({ kind: 'shutdown', host: 'pve3' })
+    await night.wait(3)
+    night.site.act({ kind: 'mains-on' })
+    return night
+  }
+
+  test.each([8, 32, 50])('is started again if it draws %i W when it is off', async (standby) => {
+    const { wait, machine } = await shutDownOnBattery(standby)
+    expect(await wait(12, () => machine() === 'booting')).toBe(true)
+  })
+
+  test.each([14, 50])('is not cut in a boot that raises its draw from %i W to less than usual', async (standby) => {
+    const { site, wait, wasCut } = await shutDownOnBattery(standby)
+    site.act({ kind: 'break-boot', host: 'pve3', bootCount: 1 })
+    site.act({ kind: 'press-power-button', host: 'pve3' })
+    expect(await wait(9, wasCut)).toBe(false)
+  })
+})
+
+test('the owner of a spare that draws too little for a hang to show is warned', async () => {
+  const { wait, posts } = await watch({ spare: 'yes', watts: '0.5 and 6' })
+  expect(await wait(25, () => /pve3.*a hang may look like sleep/s.test(posts().join()))).toBe(true)
 })
 
 test('a node that carries the watchdog and stops responding is not called down, nor are its guests', async () => {

@@ -3,7 +3,6 @@ import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../../power/arbiter.ts'
 import { isManagedElsewhere } from '../../power/managed-elsewhere.ts'
 import { getPresence } from '../../power/presence/presence.ts'
-import { findPowerOn } from '../../power/presence/signs.ts'
 import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { Verdict } from '../../state/features/evidence.ts'
@@ -129,7 +128,10 @@ export class AlertContext {
   }
 
   #isBooting(host: HostPolicy): boolean {
-    return (this.state.liveHosts[host.name]?.bootingSince ?? findPowerOn(this.state, host, this.now)) !== undefined
+    return (
+      (this.state.liveHosts[host.name]?.bootingSince ?? getPresence(this.state, host, this.now).bootsUntil) !==
+      undefined
+    )
   }
 
   #hasActivePowerOperation(host: HostPolicy): boolean {

@@ -4,6 +4,7 @@ import { describeEvidence } from '../../evidence/observe.ts'
 import { formatCount, formatDurationText, formatList } from '../../format.ts'
 import { describeRemedy } from '../../guards/remedies.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
+import { findCondition } from '../../power/presence/presence.ts'
 import { describeRecoveryBlockers, formatCycleCountSuffix } from '../../recovery/recover.ts'
 import { getEffectiveMode, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
@@ -166,7 +167,7 @@ export const RECOVERY_ALERTS = {
       // timer, so leave the alert unchanged until the flag is set again.
       return now.holdReported === true ? 'holds' : 'unsure'
     }),
-    summary: (_context, host) => `${host} is dead, and its recovery is blocked`,
+    summary: ({ state }, host) => `${host} is ${findCondition(state, host) ?? 'down'}, and its recovery is blocked`,
     describe({ state }, host) {
       const now = state.liveHosts[host]
       const codes = now?.refusals.map(({ code }) => code) ?? []

@@ -1,7 +1,7 @@
 import { findUpsHostPolicy } from '../../queries/supply.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { StoredUpsState } from '../../state/features/ups.ts'
-import { getClusterFeeds, getMeta } from '../../state/initial.ts'
+import { getClusterFeeds, getHostRecord, getMeta } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listHostOutlets } from '../../state/policy-index.ts'
 import type { State } from '../../state/types.ts'
@@ -24,6 +24,13 @@ export function findPowerRestoration(
     const agoMs = elapsedSinceMs(state, at, now)
     return agoMs < host.bootGraceMs && (lastReplyAt === undefined || elapsedMs(lastReplyAt, now) >= agoMs)
   })
+}
+
+/** Reports whether something may have started a silent host since it went off. */
+export function hasSignOfStart(state: State, host: HostPolicy, now: Instant): boolean {
+  const { startingSince, bootGraceUntil = now } = getHostRecord(state, host.name)
+  if (startingSince !== undefined || !isReached(bootGraceUntil, now)) return true
+  return findPowerRestoration(state, host, state.liveHosts[host.name]?.lastLifeAt, now) !== undefined
 }
 
 /** Indirect signs are needed because the watchdog may not have observed the power failure. */

@@ -7,7 +7,7 @@ import type { HostPolicy } from '../../state/policy.ts'
 import type { HostRecord, LiveHostState, State } from '../../state/types.ts'
 import { addMs } from '../../time.ts'
 import { findPowerRestoration } from './power-restorations.ts'
-import { getPresence, mayBeOutOfReach } from './presence.ts'
+import { findCondition, getPresence } from './presence.ts'
 import { SIGNS } from './signs.ts'
 import { TRANSITIONS } from './transitions.ts'
 
@@ -16,6 +16,8 @@ const ago = (minutes: number) => addMs(NOON, -minutes * 60_000)
 type Situation = {
   readonly silentMinutes?: number
   readonly watts?: number
+  readonly usualWatts?: number
+  readonly isToldToReboot?: boolean
   readonly meteredMinutes?: number
   readonly record?: Partial<HostRecord>
   readonly live?: Partial<LiveHostState>
@@ -23,13 +25,24 @@ type Situation = {
 }
 
 /** Returns a site on which pve2 has stopped responding. */
-function build({ silentMinutes = 20, watts, meteredMinutes = 600, record, live, policy }: Situation) {
+function build({
+  silentMinutes = 20,
+  watts,
+  usualWatts,
+  isToldToReboot,
+  meteredMinutes = 600,
+  record,
+  live,
+  policy,
+}: Situation) {
   const site = healthySiteState()
   const host = { ...site.policy.hosts.find(({ name }) => name === 'pve2')!, ...policy }
   const { device, outlet } = host.levels[0]![0]!
   const readings = { [outlet]: { state: 'on', watts, at: NOON } } as const
   const silence = { verdict: 'down', verdictSince: ago(silentMinutes - 1), lastLifeAt: ago(silentMinutes) } as const
   const pve2 = { ...site.liveHosts.pve2!, ...silence, failures: 3, healthySince: undefined, ...live }
+  const draw = usualWatts && { mappingHash: host.mappingHash, running: { watts: usualWatts, at: ago(60) } }
+  const run = { ended: { at: ago(1) }, hosts: [{ host: 'pve2', reboot: { cycles: 0 } }] }
   const state: State = {
     ...site,
     policy: {
@@ -38,7 +51,8 @@ function build({ silentMinutes = 20, watts, meteredMinutes = 600, record, live, 
       hosts: site.policy.hosts.map((each) => (each.name === 'pve2' ? host : each)),
     },
     feeds: {},
-    hosts: { pve2: { host: 'pve2', cycleTimes: [], ...record } },
+    updateRuns: isToldToReboot ? { run } : {},
+    hosts: { pve2: { host: 'pve2', cycleTimes: [], draw, ...record } },
     liveHosts: { ...site.liveHosts, pve2: { ...pve2, lastUserlandLifeAt: pve2.lastLifeAt } },
     liveDevices: { [device]: { ...site.liveDevices[device]!, since: ago(meteredMinutes), readings } },
   }
@@ -47,6 +61,7 @@ function build({ silentMinutes = 20, watts, meteredMinutes = 600, record, live, 
 
 const shutdown: HostStop = { kind: 'shut-down', by: 'owner', at: ago(20) }
 const guess: HostStop = { ...shutdown, isGuess: true }
+const inUpdate: HostStop = { ...guess, by: 'update' }
 const spare = { mayBeOff: true }
 
 describe('the state of a silent host', () => {
@@ -62,11 +77,59 @@ describe('the state of a silent host', () => {
       'stopping shutdown-begun',
       true,
     ],
-    ['it left its cluster and never went off', { watts: 90, record: { stop: guess } }, 'failed reboot-overdue', false],
+    ['it left its cluster and never went off', { watts: 90, record: { stop: guess } }, 'failed shutdown-overdue', true],
+    [
+      'it left during an update that had ordered no reboot',
+      { watts: 90, record: { stop: inUpdate } },
+      'failed shutdown-overdue',
+      true,
+    ],
+    [
+      'an update told it to reboot',
+      { watts: 90, isToldToReboot: true, record: { stop: inUpdate } },
+      'failed reboot-overdue',
+      false,
+    ],
+    [
+      'nobody saw it fall silent',
+      { watts: 90, record: { isSilenceWatched: false } },
+      'unknown silence-unwatched',
+      true,
+    ],
+    [
+      'its kernel has replied again since its shutdown',
+      { live: { verdict: 'wedged', kernelBackAt: ago(15) }, record: { stop: shutdown } },
+      'failed wedged',
+      false,
+    ],
+    [
+      'its kernel has kept replying since its shutdown',
+      { live: { verdict: 'wedged' }, record: { stop: shutdown } },
+      'failed wedged',
+      true,
+    ],
+    [
+      'it is a spare that draws as little as in a sleep',
+      { policy: spare, usualWatts: 9, watts: 9 },
+      'off may-be-off',
+      true,
+    ],
+    [
+      'it is a spare that draws a little less than usual',
+      { policy: spare, usualWatts: 16, watts: 12 },
+      'off may-be-off',
+      true,
+    ],
+    [
+      'it is a small spare that draws more than usual',
+      { policy: spare, usualWatts: 6, watts: 9 },
+      'failed spare-failed',
+      false,
+    ],
     ['it left its cluster and has no meter', { record: { stop: guess } }, 'off shutdown', true],
     [
-      'it left its cluster while its meter was not read',
-      { watts: 90, meteredMinutes: 15, record: { stop: guess } },
+      'it was told to reboot while its meter was not read',
+      { watts: 90, meteredMinutes: 15, isToldToReboot: true, record: { stop: inUpdate } },
       'failed shutdown-overdue',
       true,
     ],
@@ -103,8 +166,8 @@ describe('the state of a silent host', () => {
   })
 
   test('is not called down in messages if the watchdog runs on that host', () => {
-    expect(mayBeOutOfReach(build({ policy: { runsHere: true } }).state, 'pve2')).toBe(true)
-    expect(mayBeOutOfReach(build({}).state, 'pve2')).toBe(false)
+    expect(findCondition(build({ policy: { runsHere: true } }).state, 'pve2')).toBe('not responding')
+    expect(findCondition(build({}).state, 'pve2')).toBe('down')
   })
 })
 

@@ -11,7 +11,11 @@ import { findTargetOperation } from '../arbiter.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
 import { isKeptOffOnRequest } from '../outlets.ts'
 import { hasRequest } from '../requests.ts'
+import { type Doubt, findDoubt } from './doubts.ts'
+import { type Meter, readMeter } from './meter.ts'
+import { isAfterLastReply } from './replies.ts'
 import {
+  findPowerOn,
   findReboot,
   isFailureConfirmed,
   isTurnedOffManually,
@@ -20,8 +24,15 @@ import {
   type Sign,
   type SignName,
 } from './signs.ts'
-import { findStop, isUndoneByWatchdog } from './stops.ts'
+import { findStandingStop } from './stops.ts'
 import { type RecordedState, TRANSITIONS } from './transitions.ts'
+
+// Code outside this folder reads presence through this file, and feeds it through record.ts.
+
+export type { Doubt } from './doubts.ts'
+export { findPowerRestoration } from './power-restorations.ts'
+export { getBootTime, hasRepliedSince, isAlive, isStillClusterMember, lastReplyAt } from './replies.ts'
+export { METER_SETTLE_MS } from './signs.ts'
 
 /** How long a host that has come back may take to rejoin its cluster. */
 const REJOIN_MS = 3 * 60_000
@@ -36,7 +47,14 @@ export type Presence = {
   readonly by: Responsible | undefined
   /** The row of the table that decided. It is undefined if none applies, because the host has not been probed yet. */
   readonly evidence: SignName | undefined
+  /** Whether the evidence also allows another state. */
   readonly isGuess: boolean
+  /** Why the host may be off instead of hung. It outlasts the deadline after which the host is reported as failed. */
+  readonly doubt: Doubt | undefined
+  /** What its power devices show, for actions that need a second witness, and for messages. */
+  readonly power: Pick<Meter, 'shows' | 'watts' | 'at'>
+  /** The end of the time to boot that the host has been given, while that lasts. */
+  readonly bootsUntil: Instant | undefined
   /** The shutdown or reboot that the host has announced and not come back from. */
   readonly stop: HostStop | undefined
   /**
@@ -61,15 +79,47 @@ export function getPresence(state: State, host: HostPolicy, now = getRoundState(
     by: to === 'running' ? undefined : findResponsible(observation, to),
     evidence: on,
     isGuess: sign?.isGuess === true,
+    doubt: findDoubt(observation, on),
+    power: readPower(observation),
+    bootsUntil: findPowerOn(state, host, now)?.until,
     stop: observation.stop,
     excuse: findExcuse(observation, to),
   }
 }
 
+/** Returns the presence of the host with this name, or undefined if no such host is configured. */
+export function findPresence(state: State, name: string, now?: Instant): Presence | undefined {
+  const host = getPolicyIndex(state.policy).host(name)
+  return host && getPresence(state, host, now)
+}
+
+/** Returns a phrase that completes "It is off, because ...". */
+export function describeSign(evidence: SignName): string {
+  return SIGNS[evidence].reason
+}
+
 function observe(state: State, host: HostPolicy, now: Instant): Observation {
-  const announced = findStop(state, host)
-  const stop = announced && !isUndoneByWatchdog(state, host, announced) ? announced : undefined
-  return { state, host, now, live: state.liveHosts[host.name] ?? {}, record: getHostRecord(state, host.name), stop }
+  return {
+    state,
+    host,
+    now,
+    live: state.liveHosts[host.name] ?? {},
+    record: getHostRecord(state, host.name),
+    stop: findStandingStop(state, host),
+    meter: readMeter(state, host),
+  }
+}
+
+/**
+ * A fallback device, such as a BMC, counts if the primary one shows nothing. A reading does not show that the host is off
+ * if it has replied since, or if its outlet may be the wrong one.
+ */
+function readPower({ state, host, record, meter }: Observation): Presence['power'] {
+  const meters = [meter, ...host.levels.slice(1).map((outlets) => readMeter(state, host, outlets))]
+  const { shows, watts, at } = meters.find((each) => each.shows !== 'unknown') ?? meter
+  if (shows !== 'off') return { shows, watts, at }
+  const isTrusted = record.mappingSuspect === undefined && (at === undefined || isAfterLastReply(state, host.name, at))
+  return { shows: isTrusted ? 'off' : 'unknown', watts, at }
 }
 
 function findTransition(observation: Observation): { to: PresenceState; on?: SignName; sign?: Sign } {
@@ -122,21 +172,26 @@ function findExcuse(observation: Observation, current: PresenceState): Presence[
 }
 
 /**
- * Reports whether a host has certainly left its cluster. A guess is not enough unless the host has announced a shutdown,
+ * Reports whether somebody has taken the host out of its cluster. A guess is not enough unless the host was seen to leave,
  * because it may be running on the other side of a network partition.
  */
-export function isKnownOff(state: State, host: HostPolicy): boolean {
-  if (hostsShutDownByPlan(state)?.has(host.name)) return true
-  const { state: current, by, isGuess, stop } = getPresence(state, host)
-  return (current === 'off' || current === 'stopping') && (stop?.kind === 'shut-down' || (by === 'owner' && !isGuess))
+export function isTakenDown({ state, by, isGuess, stop }: Presence): boolean {
+  if (state !== 'off' && state !== 'stopping') return state === 'starting' && by === 'plan'
+  return stop?.kind === 'shut-down' || by === 'plan' || (by === 'owner' && !isGuess)
 }
 
 const OUT_OF_REACH_SIGNS: readonly SignName[] = ['seen-by-peers', 'runs-watchdog', 'network-in-doubt']
 
-/** Reports whether a silent host may still be running, so that messages must not call it or its guests down. */
-export function mayBeOutOfReach(state: State, name: string): boolean {
+/**
+ * Returns what a message may call a host that fails its probes. A silent host that may still be running is only "not
+ * responding", and its guests must not be called down either.
+ */
+export function findCondition(state: State, name: string): 'down' | 'not responding' | 'wedged' | undefined {
   const host = getPolicyIndex(state.policy).host(name)
-  if (host === undefined) return false
+  const verdict = state.liveHosts[name]?.verdict
+  if (verdict === 'wedged') return verdict
+  if (host === undefined || verdict === 'up') return undefined
   const observation = observe(state, host, getRoundState(state).lastTickAt)
-  return OUT_OF_REACH_SIGNS.some((sign) => SIGNS[sign].find(observation))
+  if (OUT_OF_REACH_SIGNS.some((sign) => SIGNS[sign].find(observation))) return 'not responding'
+  return verdict === 'down' ? verdict : undefined
 }

@@ -3,7 +3,7 @@ import { NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../../test/faces/situation.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import { addMs } from '../../time.ts'
-import { isSeenOff } from './seen-off.ts'
+import { hasGoneOff } from './seen-off.ts'
 
 /** Reports whether pve2 counts as off to a process that started `agoMs` ago and has never had a reply from it. */
 function countsAsOff(agoMs: number, watts?: number): boolean {
@@ -19,7 +19,7 @@ function countsAsOff(agoMs: number, watts?: number): boolean {
     liveHosts: { pve2: { ...state.liveHosts.pve2, lastLifeAt: undefined, latest } },
     liveDevices: watts === undefined ? {} : { [device]: { reachable: true, readings } },
   }
-  return isSeenOff(restarted, getPolicyIndex(restarted.policy).host('pve2')!, NOON)
+  return hasGoneOff(restarted, getPolicyIndex(restarted.policy).host('pve2')!, NOON)
 }
 
 test('right after a restart, a host that does not respond is not verified off until its meter has been read', () => {

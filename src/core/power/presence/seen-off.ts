@@ -1,56 +1,34 @@
 import { findReferenceCarrier, provesOwnNetwork } from '../../dependencies/network-proof.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { DeviceRef } from '../../state/features/power.ts'
-import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
+import { getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import type { ClusterPeerStatus, State } from '../../state/types.ts'
+import type { State } from '../../state/types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
-import { readMeter } from '../meter.ts'
+import { readMeter } from './meter.ts'
+import { hasSignOfStart } from './power-restorations.ts'
+import {
+  isAfterLastReply,
+  isStillClusterMember,
+  lastReplyAt,
+  MAX_EVIDENCE_AGE_MS,
+  MIN_UNRESPONSIVE_MS,
+} from './replies.ts'
 import { findStop } from './stops.ts'
 
-/**
- * How long a host must be unresponsive before it is considered off. A short gap is not enough, because the host's
- * network stack drops packets during shutdown.
- */
-const MIN_UNRESPONSIVE_MS = 15_000
-/** The maximum age of the probe results and cluster status that are used to verify that a host is off. */
-const MAX_EVIDENCE_AGE_MS = 45_000
 /** How long to wait for a fresh power reading after the host's last reply, or after the watchdog starts. */
 const METER_WAIT_MS = 90_000
 
-/** Returns the time at which the host last replied to a probe or an uptime query, as far as this process knows. */
-export function lastReplyAt(state: State, host: string): Instant | undefined {
-  const probeReplyAt = state.liveHosts[host]?.lastLifeAt
-  const readAt = getBootTime(state, host)?.readAt
-  if (probeReplyAt === undefined || readAt === undefined) return probeReplyAt ?? readAt
-  return elapsedMs(probeReplyAt, readAt) > 0 ? readAt : probeReplyAt
-}
-
-/** Returns the host's boot time, as calculated from its uptime, and the time at which the uptime was read. */
-export function getBootTime(state: State, host: string): NonNullable<ClusterPeerStatus['boots']>[string] | undefined {
-  return findClusterPeerStatus(state, host)?.boots?.[host]
-}
-
-function findClusterPeerStatus(state: State, host: string): ClusterPeerStatus | undefined {
-  const policy = state.policy.hosts.find(({ name }) => name === host)
-  return policy === undefined ? undefined : getClusterFeeds(state).peers[policy.cluster]
-}
-
-/** Reports whether the host has replied after `since`. */
-export function hasRepliedSince(state: State, host: string, since: Instant): boolean {
-  const repliedAt = lastReplyAt(state, host)
-  return repliedAt !== undefined && elapsedMs(since, repliedAt) > 0
-}
-
 /**
- * Reports whether a host is certainly off. A host is off if all its outlets are off. Otherwise, all of these must hold:
+ * Reports whether the sign `seen-off` holds, for which the plan cannot wait three rounds.
+ * A host is off if all its outlets are off. Otherwise, all of these must hold:
  * - The host has not replied to any probe for `MIN_UNRESPONSIVE_MS`.
  * - The watchdog's own network is healthy, or the host's meters show standby power.
  * - Neither the power meters nor the cluster show the host as running.
  *
  * Missing replies alone are not enough, because they could also mean a hang, a network problem or a reboot.
  */
-export function isSeenOff(state: State, policy: HostPolicy, now: Instant): boolean {
+export function hasGoneOff(state: State, policy: HostPolicy, now: Instant): boolean {
   const host = policy.name
   const refs = policy.levels[0] ?? []
   if (refs.length > 0 && refs.every((ref) => isOutletOff(state, ref))) return true
@@ -74,18 +52,6 @@ function isWaitingForFirstReading(state: State, host: string, refs: readonly Dev
 }
 
 /**
- * Reports whether the cluster has quorum and still lists the host as a member well after the host's last reply. In that
- * case the host is still running, and only the watchdog cannot reach it.
- */
-export function isStillClusterMember(state: State, host: string, now: Instant): boolean {
-  const view = findClusterPeerStatus(state, host)
-  if (view?.quorate !== true || !view.members.includes(host) || elapsedMs(view.at, now) > MAX_EVIDENCE_AGE_MS)
-    return false
-  const repliedAt = lastReplyAt(state, host)
-  return repliedAt === undefined || elapsedMs(repliedAt, view.at) >= MIN_UNRESPONSIVE_MS
-}
-
-/**
  * Reports whether the host was already rebooting before the watchdog told it to shut down. Such a host will come back
  * up.
  */
@@ -94,12 +60,6 @@ function isRebooting(state: State, host: HostPolicy, now: Instant): boolean {
   if (stop?.kind !== 'rebooting' || elapsedMs(stop.at, now) > (state.policy.ups?.bootPatienceMs ?? 0)) return false
   const orderedAt = activePowerOutage(state)?.hosts[host.name]?.shutdownAt
   return orderedAt === undefined || elapsedMs(stop.at, orderedAt) > 0
-}
-
-/** Reports whether the host's meters show only standby power. Returns false if it has no meter. */
-export function drawsOnlyStandbyPower(state: State, host: string, now: Instant): boolean {
-  const policy = state.policy.hosts.find(({ name }) => name === host)
-  return policy !== undefined && classifyPowerDraw(state, policy, now) === 'idle'
 }
 
 /**
@@ -139,14 +99,18 @@ type PowerDraw = 'idle' | 'draws' | 'wait' | 'unknown'
 
 /** Classifies the host's power draw since its last reply. Returns `wait` if a newer reading is still expected. */
 function classifyPowerDraw(state: State, host: HostPolicy, now: Instant): PowerDraw {
-  const { shows, watts, at, couldBeRunning } = readMeter(state, host)
+  const { shows, suggests, watts, at } = readMeter(state, host)
+  // An unclear draw is standby power that has not been learned yet, unless the host may have been started since.
+  const isUnclear = shows === 'unknown' && (watts !== undefined || suggests === 'running')
+  const wasOff = activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
+  if (isUnclear && wasOff && hasSignOfStart(state, host, now)) return 'draws'
   if (at === undefined) return 'unknown'
   const repliedAt = lastReplyAt(state, host.name)
-  if (repliedAt !== undefined && elapsedMs(repliedAt, at) <= MIN_UNRESPONSIVE_MS)
+  if (repliedAt !== undefined && !isAfterLastReply(state, host.name, at))
     return elapsedMs(repliedAt, now) < METER_WAIT_MS ? 'wait' : 'unknown'
   if (shows === 'off') return 'idle'
   // If only some outlets have a meter, their draw can still show that the host runs.
-  return shows === 'running' || (watts === undefined && couldBeRunning) ? 'draws' : 'unknown'
+  return shows === 'running' || (watts === undefined && suggests === 'running') ? 'draws' : 'unknown'
 }
 
 function isOutletOff({ liveDevices }: State, { device, outlet }: DeviceRef): boolean {

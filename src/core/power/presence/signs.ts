@@ -1,4 +1,5 @@
 import { describeLookalikeGuests, getDependencies, runsWatchdog } from '../../dependencies/queries.ts'
+import { wasToldToReboot } from '../../queries/active-update.ts'
 import { isHeldByPlan } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { elapsedSinceMs, processUptimeMs } from '../../state/elapsed.ts'
@@ -9,11 +10,11 @@ import type { HostPolicy } from '../../state/policy.ts'
 import type { HostRecord, LiveHostState, State } from '../../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../time.ts'
 import { findTargetOperation } from '../arbiter.ts'
-import { readMeter } from '../meter.ts'
 import { findOutletConflict } from '../outlet-conflicts.ts'
 import { isKeptOffOnRequest } from '../outlets.ts'
+import { fitsSleep, type Meter } from './meter.ts'
 import { findPowerRestoration } from './power-restorations.ts'
-import { isSeenOff } from './seen-off.ts'
+import { hasGoneOff } from './seen-off.ts'
 import { MAX_STOP_DURATION_MS } from './stops.ts'
 
 /**
@@ -30,6 +31,7 @@ export type Observation = {
   readonly live: Partial<LiveHostState>
   readonly record: HostRecord
   readonly stop: HostStop | undefined
+  readonly meter: Meter
 }
 
 /** A piece of evidence that holds. `until` is the deadline of the state that it leads to. */
@@ -45,13 +47,13 @@ type SignDefinition = {
 export const SIGNS = {
   'seen-off': {
     reason: 'it went silent in a power failure, and neither a meter nor its cluster shows it running',
-    find({ state, host, now, live, stop }) {
+    find({ state, host, now, live, stop, meter }) {
       const outage = activePowerOutage(state)
       const progress = outage?.hosts[host.name]
       if (progress === undefined || (outage?.phase !== 'on-battery' && !isHeldByPlan(progress))) return undefined
-      if (!isSeenOff(state, host, now)) return undefined
+      if (!hasGoneOff(state, host, now)) return undefined
       const isAnnounced = stop?.kind === 'shut-down' || progress.shutdownAt !== undefined
-      const isGuess = readMeter(state, host).shows !== 'off' && (!isAnnounced || progress.step === 'starting')
+      const isGuess = meter.shows !== 'off' && (!isAnnounced || progress.step === 'starting')
       return { since: progress.offAt ?? stop?.at ?? live.lastLifeAt, isGuess }
     },
   },
@@ -68,14 +70,13 @@ export const SIGNS = {
   },
   'outlet-off': {
     reason: 'its outlet is off',
-    find({ state, host, live }) {
-      const { shows, isPowered } = readMeter(state, host)
+    find({ state, host, live, record, meter: { shows, isPowered } }) {
       const isOff =
         isKeptOffOnRequest(state, host) || isTurnedOffManually(state, host) || (shows === 'off' && !isPowered)
       const [outlet] = (host.levels[0] ?? []).map((ref) => state.outlets[outletKey(ref)])
       const since =
         outlet?.offOnPurpose?.at ?? outlet?.manuallyOffSince ?? findTargetOperation(state, host.name)?.allOffAt
-      return isOff && { since: since ?? live.lastLifeAt }
+      return isOff && { since: since ?? live.lastLifeAt, isGuess: record.mappingSuspect !== undefined }
     },
   },
   reboot: { reason: 'it has announced a reboot', find: findReboot },
@@ -115,19 +116,25 @@ export const SIGNS = {
   },
   standby: {
     reason: 'it draws only standby power',
-    find({ state, host, now, record: { standbySince }, stop }) {
+    find(observation) {
+      const { state, host, now, record, stop, meter } = observation
+      const { standbySince } = record
       if (standbySince === undefined) return undefined
-      if (stop?.kind === 'shut-down' || host.mayBeOff) return { since: standbySince }
+      if (stop?.kind === 'shut-down' || host.mayBeOff) {
+        const isMetered = meter.shows === 'off' && record.mappingSuspect === undefined
+        return { since: standbySince, isGuess: !isMetered && !isShutdownCertain(observation) }
+      }
       // Without a shutdown to explain it, the meter may be on the wrong outlet.
       return elapsedSinceMs(state, standbySince, now) >= METER_SETTLE_MS && { since: standbySince, isGuess: true }
     },
   },
   'reboot-overdue': {
-    reason: 'it left its cluster in good order but never stopped drawing power, so its reboot has hung',
+    reason: 'an update told it to reboot, and it still draws power but has not come back',
     find(observation) {
       const { state, host, live, stop } = observation
-      if (stop?.isGuess !== true || stop.by === 'plan' || host.mayBeOff || live.lastLifeAt === undefined)
+      if (stop?.isGuess !== true || stop.by !== 'update' || !wasToldToReboot(state, host.name, stop.at))
         return undefined
+      if (host.mayBeOff || live.lastLifeAt === undefined) return undefined
       // In a gap of the readings, the host may have been off, and its owner may have started it.
       const wasMetered = (host.levels[0] ?? []).every(({ device }) => {
         const since = state.liveDevices[device]?.since
@@ -136,7 +143,10 @@ export const SIGNS = {
       return wasMetered && findOverdueStop(observation)
     },
   },
-  'shutdown-overdue': { reason: 'it began to shut down, but still draws power', find: findOverdueStop },
+  'shutdown-overdue': {
+    reason: 'it began to shut down or reboot, but its outlet still shows a load',
+    find: findOverdueStop,
+  },
   'start-overdue': {
     reason: 'it was started, but has not come up in time',
     find(observation) {
@@ -154,8 +164,11 @@ export const SIGNS = {
     },
   },
   shutdown: {
-    reason: 'it was shut down cleanly',
-    find: ({ stop }) => stop?.kind === 'shut-down' && { since: stop.at, isGuess: stop.isGuess },
+    reason: 'it stopped in good order',
+    find(observation) {
+      const { stop } = observation
+      return stop?.kind === 'shut-down' && { since: stop.at, isGuess: !isShutdownCertain(observation) }
+    },
   },
   'seen-by-peers': {
     reason: 'the other nodes see it, although it does not respond to probes',
@@ -186,6 +199,10 @@ export const SIGNS = {
       const at = live.verdict === 'down' ? findPowerRestoration(state, host, live.lastLifeAt, now)?.at : undefined
       return at && { since: at, until: addMs(at, host.bootGraceMs), isGuess: true }
     },
+  },
+  'silence-unwatched': {
+    reason: 'it fell silent while neither the watchdog nor another node was running',
+    find: (observation) => observation.record.isSilenceWatched === false && { since: findFailureStart(observation) },
   },
   'no-reply': {
     reason: 'it does not respond',
@@ -226,15 +243,24 @@ function findOverdueStop(observation: Observation): Sign | false {
   const isSettled = stop.isGuess || !live.lastLifeAt || elapsedMs(live.lastLifeAt, now) >= METER_SETTLE_MS
   const isOverdue = isSettled && elapsedSinceMs(state, stop.at, now) >= host.bootGraceMs
   if (!isOverdue || mayMeterAnotherHost(observation)) return false
-  return drawsRunningPower(observation) && { since: addMs(stop.at, host.bootGraceMs) }
+  return drawsRunningPower(observation) && { since: addMs(stop.at, host.bootGraceMs), isGuess: stop.isGuess }
 }
 
 function mayMeterAnotherHost({ state, host }: Observation): boolean {
   return (host.levels[0] ?? []).some((ref) => findOutletConflict(state, host, ref)?.code === 'outlet-name-mismatch')
 }
 
-function drawsRunningPower({ state, host }: Observation): boolean {
-  return readMeter(state, host).shows === 'running'
+function drawsRunningPower({ state, host, live, meter: { shows, watts = 0 } }: Observation): boolean {
+  const mayBeAsleep = host.mayBeOff === true && live.verdict !== 'wedged' && fitsSleep(state, host, watts)
+  return shows === 'running' && !mayBeAsleep
+}
+
+/** An owner's shutdown shows that a host is off until the first sign of a start, or the first attempt at one. */
+function isShutdownCertain({ state, host, now, record, stop, meter }: Observation): boolean {
+  if (stop?.kind !== 'shut-down' || stop.isGuess || stop.by !== 'owner') return false
+  if (meter.suggests === 'running' || (record.bootGraceUntil ?? record.startingSince) !== undefined) return false
+  // Some shutdown policies of HA record a reboot as a shutdown.
+  return stop.isFromJournal === true || elapsedSinceMs(state, stop.at, now) >= host.bootGraceMs
 }
 
 /** Reports whether the current outage of a host with `mayBeOff` is known to be a failure. */

@@ -30,6 +30,9 @@ export function findStop(state: State, host: HostPolicy): HostStop | undefined {
     const utcOffsetMs = state.liveHosts[host.name]?.lastLifeAt && reported.utcOffsetMs
     return { ...reported, utcOffsetMs, by: attributeStop(state, host, reported) }
   }
+  if (stop.isAssumed && !reported.isAssumed)
+    return { ...stop, kind: reported.kind, isGuess: reported.isGuess, isAssumed: undefined }
+  if (reported.isAssumed) return stop
   const isFromThisProcess = elapsedMs(getRoundState(state).startedAt, stop.at) > 0
   const isCorrection = stop.isGuess || (isFromThisProcess && elapsedMs(stop.at, reported.at) > 0)
   const isBetter = isCorrection && !reported.isGuess && (stop.isGuess || reported.kind !== stop.kind)
@@ -38,7 +41,8 @@ export function findStop(state: State, host: HostPolicy): HostStop | undefined {
 
 /** Reports whether the host has been seen running since `stop`. A host keeps responding while it shuts down. */
 function hasRunSince(state: State, { name, cluster, channels }: HostPolicy, stop: CleanStop): boolean {
-  const { returnedAt, lastUserlandLifeAt, lastLifeAt, contradictedSince, healthySince } = state.liveHosts[name] ?? {}
+  const { returnedAt, lastUserlandLifeAt, lastLifeAt, contradictedSince, healthySince, verdict } =
+    state.liveHosts[name] ?? {}
   if (returnedAt !== undefined && elapsedMs(stop.at, returnedAt) > 0) return true
   const repliedAt = channels.some(({ proves }) => proves === 'userland') ? lastUserlandLifeAt : lastLifeAt
   if (repliedAt !== undefined && elapsedMs(stop.at, repliedAt) > MAX_STOP_DURATION_MS) return true
@@ -46,23 +50,39 @@ function hasRunSince(state: State, { name, cluster, channels }: HostPolicy, stop
   // A quick reboot can fall between two rounds.
   const bootedAt = view?.boots?.[name]?.at
   if (bootedAt !== undefined && elapsedMs(stop.at, bootedAt) > 0) return true
-  const isRunning = (healthySince ?? contradictedSince) !== undefined
+  const hasRejoined = verdict === 'wedged' && (view?.words?.[name]?.seenBy.length ?? 0) > 0
+  const isRunning = hasRejoined || (healthySince ?? contradictedSince) !== undefined
   return isRunning && view?.members.includes(name) === true && view.cleanStops[name] === undefined
 }
 
 /**
- * Reports whether the watchdog has itself started the host since `stop`, which then no longer explains its silence. The
- * stop stays in the record all the same, because nodes that come up later report it anew.
+ * Returns the stop that explains why the host does not work. A stop that no longer does so stays in the record all the
+ * same, because nodes that come up later report it anew.
  */
-export function isUndoneByWatchdog(state: State, { name }: HostPolicy, stop: HostStop): boolean {
-  if (stop.by === 'plan') {
-    return Object.values(state.powerOutages).some(({ hosts: { [name]: progress }, endedAt }) => {
-      return progress !== undefined && isLeftToRecovery(progress) && (!endedAt || isReached(stop.at, endedAt))
-    })
-  }
+export function findStandingStop(state: State, host: HostPolicy): HostStop | undefined {
+  const stop = findStop(state, host)
+  return stop && !isUndoneByWatchdog(state, host, stop) && !isWedgedAfterBoot(state, host, stop) ? stop : undefined
+}
+
+/** Reports whether the watchdog has itself started the host since `stop`. */
+function isUndoneByWatchdog(state: State, { name }: HostPolicy, stop: HostStop): boolean {
   const { outage, cycleTimes } = getHostRecord(state, name)
   const cycledAt = outage !== undefined && outage.cycles > 0 ? cycleTimes.at(-1) : undefined
-  return stop.isGuess === true && cycledAt !== undefined && isReached(stop.at, cycledAt)
+  if (stop.kind === 'shut-down' && cycledAt !== undefined && isReached(stop.at, cycledAt)) return true
+  if (stop.by !== 'plan') return false
+  return Object.values(state.powerOutages).some(({ hosts: { [name]: progress }, endedAt }) => {
+    return progress !== undefined && isLeftToRecovery(progress) && (!endedAt || isReached(stop.at, endedAt))
+  })
+}
+
+/**
+ * A kernel that replies again has booted. The shutdown counts again if it falls silent, because it may have been a
+ * rescue system, whose own shutdown nobody reports.
+ */
+function isWedgedAfterBoot(state: State, { name }: HostPolicy, stop: HostStop): boolean {
+  const { verdict, kernelBackAt } = state.liveHosts[name] ?? {}
+  const startedAt = kernelBackAt ?? state.hosts[name]?.startingSince
+  return stop.kind === 'shut-down' && verdict === 'wedged' && startedAt !== undefined && isReached(stop.at, startedAt)
 }
 
 /** A stop belongs to whoever had a reason to stop the host when it began, and to the owner if nobody else had. */

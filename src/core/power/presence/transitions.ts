@@ -45,6 +45,7 @@ export const TRANSITIONS: readonly Transition[] = [
   { from: ANY, on: 'may-be-off', to: 'off' },
   { from: ANY, on: 'network-in-doubt', to: 'unknown' },
   { from: ANY, on: 'power-returned', to: 'starting' },
+  { from: ANY, on: 'silence-unwatched', to: 'unknown' },
   { from: ANY, on: 'no-reply', to: 'failed' },
   { from: ANY, on: 'replied-recently', to: 'running' },
 ]

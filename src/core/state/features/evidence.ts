@@ -50,6 +50,8 @@ export type CleanStop = {
   readonly at: Instant
   /** True if `kind` is a guess. corosync logs the same message when a node leaves for a reboot and for a shutdown. */
   readonly isGuess?: true
+  /** True if a reboot is assumed only because the node was stopping or moving its guests, as it does for a shutdown too. */
+  readonly isAssumed?: true
   /** True if the node's own journal has just reported the stop. HA's status can still show one from an earlier boot. */
   readonly isFromJournal?: true
   /** The names of the guests that went down with the node. */

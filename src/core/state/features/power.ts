@@ -91,14 +91,19 @@ export type TimedOutletReading = {
   readonly at: Instant
 }
 
+/** A host that draws no more than this is off, unless `standbyWatts` is set or it was seen to run on so little. */
+export const DEFAULT_STANDBY_WATTS = 5
+/** Meters show a few tenths of a watt without a load. */
+export const NO_LOAD_WATTS = 1
+
 /** What a host was seen to draw from its primary outlets, and when. */
 export type LearnedDraw = {
   /** Identifies the outlets that were metered. */
   readonly mappingHash: string
   /** The lowest recent draw while the host responded. */
   readonly running: { readonly watts: number; readonly at: Instant }
-  /** The draw after the host's last shutdown. */
-  readonly off?: { readonly watts: number; readonly at: Instant }
+  /** The lowest draw after the host's last shutdown. `earlierWatts` is that of the shutdown before. */
+  readonly off?: { readonly watts: number; readonly at: Instant; readonly earlierWatts?: number }
 }
 
 export type OutletStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'

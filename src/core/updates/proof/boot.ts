@@ -2,8 +2,8 @@ import { formatDurationText, formatList, stripFinalPeriod } from '../../format.t
 import { updateOperation } from '../../operations/command.ts'
 import { resolveWakeOnLan } from '../../operations/wake-on-lan.ts'
 import { findHostPolicy, findTargetOperation } from '../../power/arbiter.ts'
-import { readMeter } from '../../power/meter.ts'
 import { isKeptOffOnRequest, markMappingSuspect } from '../../power/outlets.ts'
+import { getPresence } from '../../power/presence/presence.ts'
 import { requestsForTarget } from '../../power/requests.ts'
 import { measureElapsedMs, storeRecoveryProof } from '../../recovery/verification.ts'
 import { isRecoveryTestPowerCut, type PowerOperation } from '../../state/features/power.ts'
@@ -163,9 +163,8 @@ function describeMissingHost(editor: UpdateRunEditor, host: HostPolicy, sshError
   const guestsNote = 'The migrated guests are still running on the other nodes.'
   if (sshError !== undefined)
     return `${name} has started, but does not respond to SSH: ${stripFinalPeriod(sshError)}. Check its console. ${guestsNote}`
-  const { watts } =
-    host.levels.map((outlets) => readMeter(state, host, outlets)).find(({ shows }) => shows === 'running') ?? {}
-  if (watts !== undefined)
+  const { shows, watts = 0 } = getPresence(state, host).power
+  if (shows === 'running')
     return `${name} is drawing ${Math.round(watts)} W, so it is powered on, but it has not finished booting. Check its console. ${guestsNote}`
   const error = editor.run.lastAction?.lastError
   const wakeResult =

@@ -2,7 +2,7 @@ import { INITIAL_ATTEMPT, mayRetry, sendPowerPlanAction } from '../../actions/at
 import { stopsWithNode } from '../../dependencies/order.ts'
 import { getDependencies } from '../../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
-import { getBootTime } from '../../power/presence/seen-off.ts'
+import { getBootTime } from '../../power/presence/presence.ts'
 import { isIdle } from '../../queries/plan-progress.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'

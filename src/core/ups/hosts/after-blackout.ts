@@ -1,4 +1,4 @@
-import { getBootTime } from '../../power/presence/seen-off.ts'
+import { getBootTime } from '../../power/presence/presence.ts'
 import { findUpsUnitPolicy, hasFreshStatus } from '../../queries/supply.ts'
 import type { HostProgress, StoredUpsState } from '../../state/features/ups.ts'
 import { getRoundState } from '../../state/initial.ts'

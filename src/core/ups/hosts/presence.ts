@@ -3,8 +3,7 @@ import { listActiveHolds } from '../../actions/holds.ts'
 import { formatGuestName, formatList } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../../power/outlets.ts'
-import { getPresence } from '../../power/presence/presence.ts'
-import { hasRepliedSince, isStillClusterMember } from '../../power/presence/seen-off.ts'
+import { findPresence, hasRepliedSince, isStillClusterMember } from '../../power/presence/presence.ts'
 import { isHeldByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
@@ -32,27 +31,25 @@ export function trackHostPresence(editor: OutageEditor): void {
   if (outage.dryRun || outage.phase !== 'on-battery') return
   for (const host of editor.hosts()) {
     if (host.step !== 'running' && host.step !== 'preparing') continue
-    const policy = findHostPolicy(state, host.host)
-    if (policy === undefined) continue
+    const presence = findPresence(state, host.host, now)
+    if (presence === undefined) continue
     const shutdown = findShutdown(editor, host)
-    const { by, evidence } = getPresence(state, policy, now)
-    const isSeenOff = evidence === 'seen-off'
     const isDown = state.liveHosts[host.host]?.verdict === 'down' && !isStillClusterMember(state, host.host, now)
-    if (!isDown && !(shutdown !== undefined && isSeenOff)) continue
-    if (host.unseen || by === 'owner') leaveAlone(editor, host)
-    else if ((shutdown?.by === 'plan' || hasLostMains(editor, host)) && isSeenOff) recordFoundOff(editor, host)
+    if (!isDown && !(shutdown !== undefined && isOff(editor, host))) continue
+    if (host.unseen || presence.by === 'owner') leaveAlone(editor, host)
+    else if ((shutdown?.by === 'plan' || hasLostMains(editor, host)) && isOff(editor, host))
+      recordFoundOff(editor, host)
   }
 }
 
 /** Reports whether the plan may treat a host as off. One that was removed from the configuration cannot be waited for. */
 export function isOff({ state, now }: OutageEditor, { host }: HostProgress): boolean {
-  const policy = findHostPolicy(state, host)
-  return policy === undefined || getPresence(state, policy, now).evidence === 'seen-off'
+  const presence = findPresence(state, host, now)
+  return presence === undefined || presence.evidence === 'seen-off'
 }
 
 function findShutdown({ state }: OutageEditor, { host }: HostProgress): HostStop | undefined {
-  const policy = findHostPolicy(state, host)
-  const stop = policy && getPresence(state, policy).stop
+  const stop = findPresence(state, host)?.stop
   return stop?.kind === 'shut-down' ? stop : undefined
 }
 

@@ -1,6 +1,6 @@
 import { getDependencies, listServices } from '../../dependencies/queries.ts'
 import { allowsConcurrentStart } from '../../guards/power.ts'
-import { readMeter } from '../../power/meter.ts'
+import { getPresence } from '../../power/presence/presence.ts'
 import { isIdle } from '../../queries/plan-progress.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
 import type { HostProgress, PowerOutage } from '../../state/features/ups.ts'
@@ -196,7 +196,7 @@ export function msUntilHubIsUsable({ state, now }: OutageEditor, host: HostPolic
     ({ name, providers }) => providers.length > 0 && host.levels[0]?.some(({ device }) => device === name),
   )
   const device = hub && state.liveDevices[hub.name]
-  if (device === undefined || readMeter(state, host).shows === 'off') return 0
+  if (device === undefined || getPresence(state, host, now).power.shows === 'off') return 0
   if (device.reachable !== true) return host.levels.length > 1 ? 0 : undefined
   return Math.max(0, host.bootGraceMs - elapsedMs(device.since, now))
 }

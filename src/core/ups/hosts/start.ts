@@ -2,8 +2,7 @@ import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../.
 import { listActiveHolds } from '../../actions/holds.ts'
 import { formatDurationText } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
-import { readMeter } from '../../power/meter.ts'
-import { drawsOnlyStandbyPower, hasRepliedSince } from '../../power/presence/seen-off.ts'
+import { findPresence, hasRepliedSince } from '../../power/presence/presence.ts'
 import { createRequest, endRequest } from '../../power/requests.ts'
 import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
@@ -181,9 +180,8 @@ function continueHostStart(editor: OutageEditor, host: HostProgress): void {
  * host, they may be at its console.
  */
 function hasHungWhileBooting({ state }: OutageEditor, { host, offAt, lateReported }: HostProgress): boolean {
-  const config = findHostPolicy(state, host)
-  if (config === undefined || offAt === undefined || lateReported === true) return false
-  return state.liveHosts[host]?.verdict === 'down' && readMeter(state, config).shows === 'running'
+  if (offAt === undefined || lateReported === true) return false
+  return state.liveHosts[host]?.verdict === 'down' && findPresence(state, host)?.power.shows === 'running'
 }
 
 /** The plan lacks the guards for cutting a host that draws power. It still starts the guests once the host is up. */
@@ -204,7 +202,7 @@ function startMethodTimeoutMs(
   if (method === 'firmware') return firmwareStartTimeoutMs(editor, current)
   const hasNextMethod = current.hostPlan.startBy[(current.startMethodIndex ?? 0) + 1] !== undefined
   if (method === 'wake' && hasNextMethod && current.attempt.attempts === 0 && !canBeWoken(editor, current)) return 0
-  if (method === 'wake' && drawsOnlyStandbyPower(editor.state, host, editor.now)) return WAKE_TIMEOUT_MS
+  if (method === 'wake' && findPresence(editor.state, host, editor.now)?.power.shows === 'off') return WAKE_TIMEOUT_MS
   return bootTimeoutMs(editor, host)
 }
 
@@ -237,9 +235,11 @@ function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): numbe
   const { firmwareWaitMs, bootPatienceMs } = editor.policy
   const laterMethods = host.hostPlan.startBy.slice((host.startMethodIndex ?? 0) + 1)
   const nextMethod = laterMethods.find((method) => method !== 'wake' || canBeWoken(editor, host)) ?? laterMethods[0]
-  const isSeenOff =
-    nextMethod !== 'outlet' || host.offAt === undefined || drawsOnlyStandbyPower(editor.state, host.host, editor.now)
-  if (nextMethod !== undefined && isSeenOff) return firmwareWaitMs
+  const isNextMethodSafe =
+    nextMethod !== 'outlet' ||
+    host.offAt === undefined ||
+    findPresence(editor.state, host.host, editor.now)?.power.shows === 'off'
+  if (nextMethod !== undefined && isNextMethodSafe) return firmwareWaitMs
   const measuredBootMs = longestRecentDurationMs(editor.state, bootDurationKey(host.host))
   return Math.max(firmwareWaitMs, measuredBootMs === undefined ? bootPatienceMs : 2 * measuredBootMs)
 }
@@ -277,9 +277,9 @@ function isNode(editor: OutageEditor, { host, cluster }: HostProgress): boolean 
  * no host that draws power, so it must hand this one back to recovery.
  */
 function hasHungSinceItsReturn({ state }: OutageEditor, { host, step, offAt }: HostProgress): boolean {
-  const [config, { verdict, returnedAt } = {}] = [findHostPolicy(state, host), state.liveHosts[host]]
+  const { verdict, returnedAt } = state.liveHosts[host] ?? {}
   const hasReturned = step === 'off' && offAt !== undefined && returnedAt !== undefined && isReached(offAt, returnedAt)
-  return hasReturned && verdict !== 'up' && config !== undefined && readMeter(state, config).shows === 'running'
+  return hasReturned && verdict !== 'up' && findPresence(state, host)?.power.shows === 'running'
 }
 
 function recordHostBackOnline(editor: OutageEditor, host: HostProgress, news = 'is back online'): void {
@@ -374,7 +374,7 @@ function mayHaveBeenWoken(
   return (
     attempt.attempts > 1 ||
     hostPlan.startBy[(startMethodIndex ?? 0) + 1] !== undefined ||
-    !drawsOnlyStandbyPower(state, host, now)
+    findPresence(state, host, now)?.power.shows !== 'off'
   )
 }
 
@@ -433,7 +433,7 @@ function wasCycled({ state, now }: OutageEditor, { host, startMethodSince = now 
  * press the power button, and only a meter can show that they have not done so.
  */
 function findPowerCycleHold({ state, now }: OutageEditor, { host, cycles = 0 }: HostProgress): string | undefined {
-  const limit = drawsOnlyStandbyPower(state, host, now) ? MAX_POWER_CYCLES : 1
+  const limit = findPresence(state, host, now)?.power.shows === 'off' ? MAX_POWER_CYCLES : 1
   if (cycles >= Math.min(limit, state.policy.maxCyclesPerOutage)) return 'Power-cycling it has not helped.'
   const [hold] = listActiveHolds(state, 'switch-ups', { host }, now, ['store', 'pause', 'dry-run'])
   return hold && `Its outlet cannot be used. ${hold.sentence}`

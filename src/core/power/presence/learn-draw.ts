@@ -1,18 +1,28 @@
-import { activePowerOutage } from '../queries/supply.ts'
-import type { Draft } from '../state/draft.ts'
-import { elapsedSinceMs } from '../state/elapsed.ts'
-import { getHostRecord } from '../state/initial.ts'
-import type { HostPolicy } from '../state/policy.ts'
-import type { State } from '../state/types.ts'
-import { DAY_MS, elapsedMs, type Instant, isReached } from '../time.ts'
-import { findTargetOperation } from './arbiter.ts'
-import { getLearnedDraw, isUsualDraw, MAX_STANDBY_WATTS, NO_LOAD_WATTS, readMeter } from './meter.ts'
-import { isMeterPossiblyStale } from './outlets.ts'
+import type { Draft } from '../../state/draft.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
+import { NO_LOAD_WATTS } from '../../state/features/power.ts'
+import { getHostRecord } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import { DAY_MS, elapsedMs, type Instant, isReached } from '../../time.ts'
+import { findTargetOperation } from '../arbiter.ts'
+import { isMeterPossiblyStale } from '../outlets.ts'
+import {
+  findCertainShutdown,
+  findTrustedOffWatts,
+  getLearnedDraw,
+  isClearlyAbove,
+  isUsualDraw,
+  MAX_STANDBY_WATTS,
+  readMeter,
+} from './meter.ts'
+import { hasSignOfStart } from './power-restorations.ts'
 
 /** A learned draw is lowered only by a reading under this share of it, so that noise causes no writes. */
 const LOWER_DRAW_RATIO = 0.8
 /** A host still draws power for a moment after its last reply, while it unmounts its disks. */
 const POWER_DOWN_MS = 30_000
+/** A host that draws less than this may have been unplugged. */
+const UNPLUGGED_WATTS = 0.3
 
 /** Records what each metered host draws while it runs, and while it is verifiably off. */
 export function learnPowerDraws(draft: Draft): void {
@@ -53,17 +63,13 @@ function learnOffDraw(draft: Draft, host: HostPolicy, watts: number, at: Instant
   if (draw === undefined || shutDownAt === undefined || watts > MAX_STANDBY_WATTS || isUsualDraw(watts, draw)) return
   const { failures = 0, verdict, lastLifeAt } = state.liveHosts[host.name] ?? {}
   if (failures === 0 || verdict === 'wedged' || (lastLifeAt && elapsedMs(lastLifeAt, at) < POWER_DOWN_MS)) return
-  // During one shutdown, a higher reading is a start, and no reading at all is a power supply that was unplugged.
-  const earlier = draw.off && isReached(shutDownAt, draw.off.at) ? draw.off : undefined
-  if (earlier && (watts < NO_LOAD_WATTS || watts >= earlier.watts * LOWER_DRAW_RATIO)) return
-  draft.updateHostRecord(host.name, { draw: { ...draw, off: { watts, at: now } } })
-}
-
-/** Returns the time of a shutdown that the host announced or the plan verified, unless the host may be starting. */
-function findCertainShutdown(state: State, { name }: HostPolicy): Instant | undefined {
-  const { stop, startingSince } = getHostRecord(state, name)
-  if (startingSince !== undefined) return undefined
-  const progress = activePowerOutage(state)?.hosts[name]
-  if (progress?.step === 'off' && progress.offAt !== undefined && progress.shutdownAt) return progress.shutdownAt
-  return stop?.kind === 'shut-down' && !stop.isGuess ? stop.at : undefined
+  if (hasSignOfStart(state, host, now)) return
+  const { off } = draw
+  if (off === undefined || !isReached(shutDownAt, off.at))
+    return draft.updateHostRecord(host.name, { draw: { ...draw, off: { watts, at: now, earlierWatts: off?.watts } } })
+  // During one shutdown, a higher reading is a start.
+  if (watts >= off.watts * LOWER_DRAW_RATIO) return
+  const trustedWatts = findTrustedOffWatts(draw)
+  const isUnplugged = watts < UNPLUGGED_WATTS && trustedWatts !== undefined && !isClearlyAbove(off.watts, trustedWatts)
+  if (!isUnplugged) draft.updateHostRecord(host.name, { draw: { ...draw, off: { ...off, watts, at: now } } })
 }

@@ -1,20 +1,27 @@
-import { formatDurationText, formatShortList } from '../format.ts'
-import { isAlive } from '../guards/storm.ts'
-import { UTC } from '../history/calendar.ts'
-import { findTargetOperation } from '../power/arbiter.ts'
-import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
-import { readMeter } from '../power/meter.ts'
-import { getPresence } from '../power/presence/presence.ts'
-import { findPowerOn, METER_SETTLE_MS } from '../power/presence/signs.ts'
-import { findStop, isDuringPowerFailure } from '../power/presence/stops.ts'
-import type { Draft } from '../state/draft.ts'
-import { elapsedSinceMs } from '../state/elapsed.ts'
-import type { HostStop } from '../state/features/evidence.ts'
-import { getHostRecord } from '../state/initial.ts'
-import type { HostPolicy } from '../state/policy.ts'
-import { getPolicyIndex } from '../state/policy-index.ts'
-import type { State } from '../state/types.ts'
-import { addMs, elapsedMs, HOUR_MS, isReached } from '../time.ts'
+import { formatDurationText, formatShortList } from '../../format.ts'
+import { UTC } from '../../history/calendar.ts'
+import { listOtherNodes } from '../../queries/other-nodes.ts'
+import { isHeldByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
+import type { Draft } from '../../state/draft.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
+import type { HostStop } from '../../state/features/evidence.ts'
+import { getHostRecord } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import { getPolicyIndex } from '../../state/policy-index.ts'
+import type { Input, LiveHostState, State } from '../../state/types.ts'
+import { addMs, elapsedMs, HOUR_MS, type Instant, isReached } from '../../time.ts'
+import { findTargetOperation } from '../arbiter.ts'
+import { isManagedElsewhere } from '../managed-elsewhere.ts'
+import { learnPowerDraws } from './learn-draw.ts'
+import { isClearlyAbove, readMeter } from './meter.ts'
+import { findPowerRestoration } from './power-restorations.ts'
+import { getPresence } from './presence.ts'
+import { isAlive } from './replies.ts'
+import { findPowerOn, METER_SETTLE_MS } from './signs.ts'
+import { findStop, isDuringPowerFailure } from './stops.ts'
+
+// Code outside this folder feeds presence through this file, and reads it through presence.ts.
 
 /** Signs that a host is starting delay its recovery by at most this many boot grace periods. */
 const MAX_BOOT_GRACES = 2
@@ -23,13 +30,40 @@ const DEVICE_TIMEOUT_MS = 30_000
 /** The time of day identifies a shutdown only if it is more recent than this. */
 const RECENT_STOP_MS = 12 * HOUR_MS
 const MAX_LISTED_GUESTS = 20
+/** How long the services of a host may take to start if it was not away for long enough to be declared down. */
+const MAX_SERVICE_START_MS = 180_000
 
 /**
  * Stores what the watchdog could not find out again after a restart about the hosts that are off: how they stopped,
  * and whether they have been started. `before` is the state before the current input.
  */
-export function recordAbsences(draft: Draft, before: State): void {
+export function recordPresence(draft: Draft, before: State, input: Input): void {
   detectRestartsByHand(draft, before)
+  recordAbsences(draft, before)
+  for (const host of draft.state.policy.hosts) recordSilenceOfLastNode(draft, host)
+  if (input.kind === 'round') learnPowerDraws(draft)
+}
+
+/**
+ * Returns the time since which a host whose kernel alone replies has been booting, or undefined if it is not booting or
+ * its time is up. A node without quorum opens its web port only after 80 s, because pveproxy waits for
+ * `pvecm updatecerts`. The same delay covers a host that is stopping its services.
+ */
+export function findBootStart({ state, now }: Draft, host: HostPolicy, before: LiveHostState): Instant | undefined {
+  const { verdict, bootingSince, failures, wedgedRounds } = before
+  const limitMs = verdict === 'up' ? Math.min(host.bootGraceMs, MAX_SERVICE_START_MS) : host.bootGraceMs
+  if (bootingSince !== undefined) return elapsedMs(bootingSince, now) < limitMs ? bootingSince : undefined
+  if (verdict === 'wedged' || wedgedRounds > 0 || limitMs === 0) return undefined
+  const { stop } = getPresence(state, host, now)
+  const mayBeBooting =
+    failures > 0 ||
+    stop !== undefined ||
+    findPowerOn(state, host, now) !== undefined ||
+    (verdict !== 'up' && findPowerRestoration(state, host, undefined, now) !== undefined)
+  return mayBeBooting ? now : undefined
+}
+
+function recordAbsences(draft: Draft, before: State): void {
   for (const host of draft.state.policy.hosts) {
     const { name } = host
     const liveHost = draft.state.liveHosts[name]
@@ -59,6 +93,38 @@ export function recordAbsences(draft: Draft, before: State): void {
   }
 }
 
+/**
+ * Only the watchdog can see the shutdown of a cluster's last running node. If it was not running, that node may have been
+ * shut down, and a peer that is started later knows no more about it.
+ */
+function recordSilenceOfLastNode(draft: Draft, host: HostPolicy): void {
+  const { state, now } = draft
+  const live = state.liveHosts[host.name]
+  if (state.hosts[host.name]?.isSilenceWatched !== undefined) {
+    const hasReplied = live?.failures === 0 && (live.verdict === 'up' || live.verdict === 'wedged')
+    if (hasReplied) draft.updateHostRecord(host.name, { isSilenceWatched: undefined })
+    return
+  }
+  if (live === undefined || live.failures === 0) return
+  const others = listOtherNodes(state, host) ?? []
+  const isOff = (other: HostPolicy) => {
+    if (!state.liveHosts[other.name]?.failures) return false
+    const { state: current, evidence, power } = getPresence(state, other, now)
+    return current === 'off' && (evidence !== 'may-be-off' || power.shows === 'off')
+  }
+  if (others.length === 0 || !others.every(isOff)) return
+  draft.updateHostRecord(host.name, { isSilenceWatched: live.wasSeenUp === true || wasSeenToGo(state, host) })
+}
+
+/** Reports whether an earlier process saw the host stop or fail, or is to start it again. */
+function wasSeenToGo(state: State, { name }: HostPolicy): boolean {
+  const { stop, outage } = getHostRecord(state, name)
+  const progress = activePowerOutage(state)?.hosts[name]
+  if (stop !== undefined || (progress && (isHeldByPlan(progress) || isLeftToRecovery(progress)))) return true
+  if (outage === undefined || outage.recoveredAt !== undefined) return false
+  return outage.noticeMs !== undefined || (outage.cycles > 0 && outage.relapsedAt === undefined)
+}
+
 function hasPlanRunSince({ powerOutages }: State, { at }: HostStop): boolean {
   return Object.values(powerOutages).some(({ endedAt }) => endedAt === undefined || isReached(at, endedAt))
 }
@@ -66,18 +132,20 @@ function hasPlanRunSince({ powerOutages }: State, { at }: HostStop): boolean {
 function trackPowerDraw(draft: Draft, host: HostPolicy, before: State): void {
   const { state, now } = draft
   const standbySince = state.hosts[host.name]?.standbySince
-  const { shows, watts, isPowered, couldBeOff } = readMeter(state, host)
+  const { shows, suggests, watts, isPowered } = readMeter(state, host)
   if (watts === undefined || !isPowered) return
-  if (couldBeOff) return standbySince ? undefined : draft.updateHostRecord(host.name, { standbySince: now })
-  if (standbySince !== undefined) {
+  if (suggests === 'off' && standbySince === undefined) draft.updateHostRecord(host.name, { standbySince: now })
+  if (suggests !== 'off' && standbySince !== undefined) {
     const wasOff = elapsedSinceMs(state, standbySince, now) >= METER_SETTLE_MS
     draft.updateHostRecord(host.name, { standbySince: undefined, ...(wasOff && { startingSince: undefined }) })
     return extendBootGrace(draft, host, `its power draw has risen from standby to ${watts.toFixed(0)} W`)
   }
-  // An unclear reading may have been standby power that has not been learned yet.
+  // An unclear reading may have been standby power that has not been learned yet, and may be a boot that needs little.
   const earlier = readMeter(before, host)
-  if (shows === 'running' && earlier.shows === 'unknown' && earlier.watts !== undefined && earlier.watts < watts)
-    extendBootGrace(draft, host, `its power draw has risen to ${watts.toFixed(0)} W`)
+  if (shows === 'off' || earlier.shows === 'running' || earlier.watts === undefined || !earlier.isPowered) return
+  const hasRisen =
+    shows === 'running' ? watts > earlier.watts : isClearlyAbove(watts, earlier.watts) && !findPowerOn(state, host, now)
+  if (hasRisen) extendBootGrace(draft, host, `its power draw has risen to ${watts.toFixed(0)} W`)
 }
 
 /**
@@ -161,7 +229,11 @@ function reportShutdown(draft: Draft, host: HostPolicy, stop: HostStop): void {
     guests.length === 0
       ? ''
       : ` ${guests.length === 1 ? 'This guest' : 'These guests'} went down with it: ${formatShortList(guests, MAX_LISTED_GUESTS)}.`
-  draft.report('host-shut-down', `${host.name} was shut down${time} and will be left off.${guestText}`, {
+  const doubtText =
+    stop.isGuess && standbySince === undefined
+      ? ' Only the other nodes saw it leave. If you meant to reboot it, check its console.'
+      : ''
+  draft.report('host-shut-down', `${host.name} was shut down${time} and will be left off.${doubtText}${guestText}`, {
     host: host.name,
   })
 }

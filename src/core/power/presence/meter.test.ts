@@ -1,20 +1,27 @@
 import { expect, test } from 'vitest'
-import { ago, NOON } from '../../../test/faces/clock.ts'
-import { healthySiteState, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
-import { Draft } from '../state/draft.ts'
-import type { HostPolicy } from '../state/policy.ts'
-import type { HostRecord, State } from '../state/types.ts'
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '../time.ts'
+import { ago, NOON } from '../../../../test/faces/clock.ts'
+import { healthySiteState, hostNow, POLICY, stripNow } from '../../../../test/faces/situation.ts'
+import { Draft } from '../../state/draft.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import type { HostRecord, State } from '../../state/types.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../time.ts'
 import { learnPowerDraws } from './learn-draw.ts'
 import { readMeter } from './meter.ts'
 
 const HOST = POLICY.hosts.find(({ name }) => name === 'pve2') as HostPolicy
 
-type Known = { running?: number; off?: number; standbyWatts?: number; ageMs?: number; record?: Partial<HostRecord> }
+type Known = {
+  running?: number
+  off?: number
+  earlierWatts?: number
+  standbyWatts?: number
+  ageMs?: number
+  record?: Partial<HostRecord>
+}
 
-function stateWith(watts: number, { running, off, standbyWatts, ageMs = HOUR_MS, record }: Known): State {
+function stateWith(watts: number, { running, off, earlierWatts, standbyWatts, ageMs = HOUR_MS, record }: Known): State {
   const at = ago(ageMs)
-  const learnedOff = off === undefined ? undefined : { watts: off, at }
+  const learnedOff = off === undefined ? undefined : { watts: off, at, earlierWatts }
   const draw =
     running === undefined
       ? undefined
@@ -36,7 +43,12 @@ test.for([
   [3, { running: 60, off: 0.5 }, 'off'],
   [4, { running: 4 }, 'unknown'],
   [4, { running: 4, off: 0.5 }, 'running'],
-  [25, { running: 30, off: 18 }, 'unknown'],
+  [25, { running: 30, off: 18, earlierWatts: 18 }, 'unknown'],
+  [32, {}, 'unknown'],
+  // One shutdown may have stalled, but two that agree have not.
+  [11, { running: 20, off: 11 }, 'unknown'],
+  [11, { running: 20, off: 11, earlierWatts: 11 }, 'off'],
+  [18, { running: 60, off: 18, earlierWatts: 0.6 }, 'unknown'],
   [7, { running: 7, standbyWatts: 10 }, 'off'],
   [25, { running: 140, off: 25, standbyWatts: 5 }, 'running'],
   [0, { standbyWatts: 0 }, 'unknown'],
@@ -45,9 +57,9 @@ test.for([
 })
 
 test('an unclear reading still refuses the cuts that the fixed limit refuses', () => {
-  expect(readMeter(stateWith(4, { running: 4 }), HOST)).toMatchObject({ couldBeOff: true, couldBeRunning: false })
-  expect(readMeter(stateWith(8, { running: 60 }), HOST)).toMatchObject({ couldBeOff: false, couldBeRunning: true })
-  expect(readMeter(stateWith(8, { running: 60 }), { ...HOST, mayBeOff: true }).couldBeOff).toBe(true)
+  expect(readMeter(stateWith(4, { running: 4 }), HOST)).toMatchObject({ suggests: 'off' })
+  expect(readMeter(stateWith(8, { running: 60 }), HOST)).toMatchObject({ suggests: 'running' })
+  expect(readMeter(stateWith(8, { running: 60 }), { ...HOST, mayBeOff: true }).suggests).toBe('off')
 })
 
 test('what was learned does not apply to other outlets', () => {
@@ -91,4 +103,15 @@ test('standby power is learned only after an announced shutdown, and not from a 
   ])
   expect(learn(stateWith(7, { running: 8, record: { stop } }), down)).toEqual([8, undefined])
   expect(learn(stateWith(60, { running: 200, record: { stop } }), down)).toEqual([200, undefined])
+})
+
+test.for([
+  ['a slow shutdown ends', 0.6, { running: 60, off: 18 }, 0.6],
+  ['a slow shutdown ends below the range of the meter', 0, { running: 20, off: 11 }, 0],
+  ['a server in standby is unplugged', 0, { running: 90, off: 14 }, 14],
+  ['a large server goes into standby', 32, { running: 140 }, 32],
+] as const)('the right standby power is stored if %s', ([, watts, known, expected]) => {
+  const down = { ...hostNow('pve2', 'down', 3), healthySince: undefined, lastLifeAt: ago(2 * MINUTE_MS) }
+  const stop = { kind: 'shut-down', by: 'owner', at: ago(3 * MINUTE_MS) } as const
+  expect(learn(stateWith(watts, { ...known, ageMs: MINUTE_MS, record: { stop } }), down)[1]).toBe(expected)
 })
