@@ -203,7 +203,8 @@ describe('the guests that the alerts need', () => {
     ]),
   ])('%s, they run until the battery is nearly low, stop in order and come back', async (_title, spec, kept) => {
     const prepare = spec.storage && routerOnSharedStorage
-    const night = await blackout({ ...spec, router: 'guest', primary: 'upsmon' }, spec.nodes ? 26 : 48, prepare)
+    const site: SiteSpec = { ...spec, router: 'guest', primary: 'upsmon', guestStop: 'slow' }
+    const night = await blackout(site, spec.nodes ? 26 : 48, prepare)
     const stops = [...night.text.matchAll(/power-guest-stopped: (\w+)/g)].map(([, name]) => name)
     expect(stops.slice(-kept.length)).toEqual(kept)
     expect(night.minuteOf(`power-guest-stopped: ${kept[0]}`)).toBeGreaterThanOrEqual(
@@ -215,10 +216,12 @@ describe('the guests that the alerts need', () => {
   })
 
   test('a slow router stops early, so that its node still waits for the low battery', async () => {
-    const slowRouter = (site: Site) => changeGuest(site, 'opnsense', { startup: 'order=1,down=300' })
+    const slowRouter = (site: Site) =>
+      changeGuest(site, 'opnsense', { startup: 'order=1,down=300', shutdownMs: 280_000 })
     const night = await blackout({ router: 'guest', battery: 'small', primary: 'upsmon' }, 26, slowRouter)
     expect(night.minuteOf('power-guest-stopped: opnsense')).toBeGreaterThan(night.minuteOf('power-node-off') + 5)
-    expect(night.guestsAtLowMark).toEqual(['dogbox'])
+    expect(night.minuteOf('pve1 is shutting down') - night.minuteOf('ups-low-battery')).toBeOneOf([0, 1])
+    expect(night.cutWhileRunning).toEqual([])
     expect(night.stillDown).toEqual([])
   })
 
