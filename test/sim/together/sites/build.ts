@@ -26,6 +26,7 @@ const SECOND_BATTERY_MINUTES = { large: 13, small: 10, 'too small': 4 }
 const SLOW_METER_MS = 300_000
 /** How long slow guests need to shut down. */
 const SHUTDOWN_MS = { database: 100_000, qemu: 30_000, lxc: 5_000 }
+const QUICKEST_NODE_SHUTDOWN_MS = 6_000
 /** A NAS without outlets is plugged into the wall. */
 export const NAS = { name: 'nas', supplies: [], bootMs: 180_000 }
 const RESTORE_POLICIES = { 'powers on': 'on', 'stays off': 'stay-off', 'last state': 'last' } as const
@@ -122,6 +123,7 @@ function worldOf(spec: SiteSpec): WorldSpec {
       supplies: [{ strip, outlet: asPlugged(spec, nodes).indexOf(name) }],
       watts: wattsOf(spec),
       bootMs: 1000 * (name === nodesOf(spec).at(-1) ? Number(bootSeconds) : Math.min(60, Number(bootSeconds))),
+      shutdownDurationMs: spec.guestStop === 'quickest' ? QUICKEST_NODE_SHUTDOWN_MS : undefined,
       powerRestorePolicy: RESTORE_POLICIES[firmware],
       forgetsWakeOnLan: spec.wakeOnLan === 'forgotten',
     })),

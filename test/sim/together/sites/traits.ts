@@ -10,7 +10,8 @@ const VARIANTS = {
   storage: { local: 30, nas: 20, 'nas guest': 15, 'ceph 3/2': 17, 'ceph 2/2': 12, 'ceph 2/1': 6 },
   /** A NAS on the mains goes down in every blackout, and needs three minutes to boot. */
   nasPower: { own: 45, mains: 55 },
-  guestStop: { quick: 50, slow: 50 },
+  /** In the quickest variant, a whole node stops between two polls of its journal, so often only its peers see that. */
+  guestStop: { quick: 15, quickest: 35, slow: 50 },
   /** A pod runs in a VM that it cannot identify. */
   watchdog: { machine: 34, laptop: 11, guest: 41, pair: 10, pod: 4 },
   /** Whether HA manages the name server, the hub and the watchdog, if they are guests. */
