@@ -7,8 +7,10 @@ import {
   type TestClusterSpec,
 } from '../../../test/support/core/cluster/lab.ts'
 import type { Labels } from '../alert-catalog/types.ts'
+import { listChangedRules } from '../alerts/routing/ignoring.ts'
+import { IGNORE_MARK } from '../alerts/routing/muting.ts'
 import { addMs, DAY_MS } from '../time.ts'
-import { createIdentities, listFormerHosts, updateIdentities } from './identities.ts'
+import { createIdentities, type Identities, listFormerHosts, updateIdentities } from './identities.ts'
 import { buildClusterModel } from './model.ts'
 import type { ClusterModel } from './model-types.ts'
 
@@ -16,8 +18,9 @@ type Step = { spec?: TestClusterSpec; day?: number; disks?: Record<string, strin
 const hosts = [1, 2, 3].map((n) => ({ name: `pve${n}`, address: `10.0.0.${n}` }))
 
 /** Plays the steps, and returns the changes as `FROM` or `FROM>TO`. */
-function play(steps: readonly Step[], ignored: readonly Labels[] = []) {
+function play(steps: readonly Step[], ignored: readonly Labels[] = [], storedGuests?: Identities['guests']) {
   let identities = createIdentities(ignored)
+  if (storedGuests !== undefined) identities = { ...identities, guests: storedGuests }
   const changes = steps.flatMap(({ spec = {}, day = 0, disks, model: overrides }) => {
     const model = { ...buildClusterModel(buildClusterViews(spec), NOW), at: addMs(NOW, day * DAY_MS), ...overrides }
     const listed = disks && Object.entries(disks).map(([name, serial]) => ({ name, serial }))
@@ -27,7 +30,11 @@ function play(steps: readonly Step[], ignored: readonly Labels[] = []) {
     return result.changes
   })
   const name = (labels: Labels) => labels.guest ?? labels.disk ?? labels.node
-  return { identities, changes: changes.map(({ from, to }) => (to ? `${name(from)}>${name(to)}` : name(from))) }
+  return {
+    identities,
+    subjectChanges: changes,
+    changes: changes.map(({ from, to }) => (to ? `${name(from)}>${name(to)}` : name(from))),
+  }
 }
 
 const OTHER = guest(100, 'pve1')
@@ -64,7 +71,7 @@ describe('guests', () => {
   })
 
   it('a guest that is restored under another ID moves there', () => {
-    expect(play([listed(VM), gone, listed(VM, 'pve2', 207)]).changes).toEqual(['qemu/107>qemu/207'])
+    expect(play([listed(VM), gone, { ...listed(VM, 'pve2', 207), day: 1 }]).changes).toEqual(['qemu/107>qemu/207'])
   })
 
   it('a deleted guest is forgotten after 30 days', () => {
@@ -79,7 +86,56 @@ describe('guests', () => {
   })
 })
 
+describe.each([
+  ['VM', VM],
+  ['container', CONTAINER],
+])('copies of a %s', (_, config) => {
+  /** Returns one step a day, in which the same configuration is listed under each of the IDs. */
+  const days = (...lists: number[][]): Step[] =>
+    lists.map((vmids, day) => ({
+      day,
+      spec: {
+        guests: [OTHER, ...vmids.map((vmid) => guest(vmid, 'pve1'))],
+        configs: Object.fromEntries(vmids.map((vmid) => [`qemu/${vmid}`, buildGuestConfig(config)])),
+      },
+    }))
+
+  it.each([
+    ['the original', days([107], [107, 900], [107])],
+    ['an original that was first seen together with it', days([107, 900], [107])],
+    ['the next copy', days([107], [107, 900], [107], [107, 901])],
+    ['an original that is restored later', days([107], [107, 900], [107], [], [107])],
+  ])('the rules of a deleted copy do not move to %s', (_, steps) => {
+    expect(play(steps).changes).toEqual([])
+  })
+
+  it('only the rules of the original move to a later restore under a third ID', () => {
+    expect(play(days([107], [107, 900], [107], [207])).changes).toEqual(['qemu/107>qemu/207'])
+  })
+
+  it('nothing moves between two guests that an earlier version had stored', () => {
+    const identity = play(days([107])).identities.guests['qemu/107']?.identity
+    expect(play(days([107]), [], { 'qemu/107': { identity }, 'qemu/900': { identity } }).changes).toEqual([])
+  })
+
+  it('a copy that replaces its original gets only the rules that are older than the copy', () => {
+    const matchers = [IGNORE_MARK, 'alertname="PveGuestDown"', 'guest="qemu/107"']
+    const { subjectChanges } = play(days([107], [107, 900], [107, 900], [900]))
+    const rules = [0.5, 1.5].map((day) => ({
+      ...{ id: 1, startsMs: NOW.wallMs + day * DAY_MS, endsMs: Number.MAX_SAFE_INTEGER, by: 'anna', comment: '' },
+      matchers: [...matchers, `cluster="${subjectChanges[0]?.from.cluster}"`],
+    }))
+    const moved = listChangedRules(rules, subjectChanges).map(({ matchers }) => matchers)
+    expect(moved).toEqual([expect.arrayContaining(['guest="qemu/900"']), undefined])
+  })
+})
+
 describe('disks', () => {
+  it('a rule does not move between disks that report the same serial number', () => {
+    expect(play([{ disks: { sda: 'A', sdb: 'A' } }, { disks: { sdc: 'A' } }]).changes).toEqual([])
+    expect(play([{ disks: { sda: 'A' } }, { disks: { sdb: 'A', sdc: 'A' } }]).changes).toEqual([])
+  })
+
   const disks = { sda: 'A', sdb: 'B' }
   it.each([
     ['swap their names', { sda: 'B', sdb: 'A' }, ['sda>sdb', 'sdb>sda']],

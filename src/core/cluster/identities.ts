@@ -7,7 +7,13 @@ import type { ClusterModel, GuestModel } from './model-types.ts'
 // stored under one ends or moves with its owner.
 
 /** A guest, disk, node or device that has gone, or that now has the labels `to`. The labels are those of its alerts. */
-export type SubjectChange = { readonly from: Labels; readonly to?: Labels; readonly sentence: string }
+export type SubjectChange = {
+  readonly from: Labels
+  readonly to?: Labels
+  /** If set, only the ignore rules that were made before this Unix time move. Later ones end. */
+  readonly movesRulesBeforeMs?: number
+  readonly sentence: string
+}
 
 /**
  * `ids` has the SMBIOS UUID and the MAC addresses. A migration and a restore keep them, but a clone and a restore with
@@ -19,6 +25,13 @@ type GuestIdentity = { readonly name?: string; readonly ids: readonly string[]; 
 type KnownGuest = {
   /** Undefined until the guest's configuration has been read. */
   readonly identity?: GuestIdentity
+  /** When the guest appeared under this ID. Version 0.4.0 did not store this. */
+  readonly listedSinceMs?: number
+  /**
+   * Set once the guest has existed beside a copy or its original. A rule that is made then means only one of the two.
+   * For the original, this is when the copy appeared. It is 0 for the copy, and for both if their order is unknown.
+   */
+  readonly movesRulesBeforeMs?: number
   readonly missingSinceMs?: number
   /** If another guest had this ID before, the Unix time at which that one was found to be gone. */
   readonly replacedS?: number
@@ -70,7 +83,7 @@ export function updateIdentities(
   const { cluster } = inputs.model
   return {
     identities: { guests, disks, nodes, nodeByHost },
-    changes: changes.map(({ from, to, sentence }) => ({ from: { cluster, ...from }, to, sentence })),
+    changes: changes.map((change) => ({ ...change, from: { cluster, ...change.from } })),
   }
 }
 
@@ -99,10 +112,15 @@ function updateDisks(
   changes: SubjectChange[],
 ): Record<string, string> {
   const identified = listed.filter(({ serial }) => serial !== '' && serial !== 'unknown')
-  const after = Object.fromEntries(identified.map(({ name, serial }) => [name, serial]))
+  const current = Object.fromEntries(identified.map(({ name, serial }) => [name, serial]))
+  const after = { ...current }
   for (const [disk, serial] of Object.entries(before)) {
     if (after[disk] === serial) continue
-    const newName = identified.find((other) => other.serial === serial && before[other.name] !== serial)?.name
+    // Some USB enclosures report one serial number for all their disks, which then cannot be told apart.
+    const isUnique = [before, current].every(
+      (disks) => Object.values(disks).filter((each) => each === serial).length === 1,
+    )
+    const newName = isUnique ? identified.find((other) => other.serial === serial)?.name : undefined
     const from = { node, disk }
     if (newName !== undefined)
       changes.push({ from, to: { disk: newName }, sentence: `Disk ${disk} on ${node} is now named ${newName}.` })
@@ -123,24 +141,60 @@ function updateGuests(
   const after: Record<string, KnownGuest> = {}
   for (const guest of guests) {
     const [known = {}, identity] = [before[guest.id], identifyGuest(guest)]
-    if (identity === undefined) after[guest.id] = known
-    else if (isSameGuest(known, identity)) after[guest.id] = { identity, replacedS: known.replacedS }
+    const { missingSinceMs, ...present } = known
+    const isNew = missingSinceMs !== undefined || (known.identity === undefined && known.listedSinceMs === undefined)
+    const listedSinceMs = isNew ? at.wallMs : known.listedSinceMs
+    if (identity === undefined) after[guest.id] = { ...known, listedSinceMs }
+    else if (isSameGuest(known, identity)) after[guest.id] = { ...present, identity, listedSinceMs }
     else {
       changes.push({ from: { guest: guest.id }, sentence: `${guest.id} is now another guest, ${guest.name}.` })
-      after[guest.id] = { identity, replacedS: Math.floor((known.missingSinceMs ?? at.wallMs) / 1000) }
+      after[guest.id] = {
+        identity,
+        listedSinceMs: at.wallMs,
+        replacedS: Math.floor((missingSinceMs ?? at.wallMs) / 1000),
+      }
     }
   }
+  markCopies(after)
   for (const [guest, known] of Object.entries(before)) {
     if (after[guest] !== undefined) continue
     const missing = { ...known, missingSinceMs: known.missingSinceMs ?? at.wallMs }
-    const restored = guests.find(({ id }) => isCopyOf(known.identity, after[id]?.identity))
+    const { movesRulesBeforeMs } = known
+    const restored = guests.find(({ id }) => isSuccessorOf(known, after[id]))
     if (restored !== undefined)
-      changes.push({ from: { guest }, to: { guest: restored.id }, sentence: `${guest} is now ${restored.id}.` })
+      changes.push({
+        from: { guest },
+        to: { guest: restored.id },
+        movesRulesBeforeMs,
+        sentence: `${guest} is now ${restored.id}.`,
+      })
     else if (at.wallMs - missing.missingSinceMs >= DELETED_GUEST_RETENTION_MS)
       changes.push({ from: { guest }, sentence: `${guest} was deleted.` })
     else after[guest] = missing
   }
   return after
+}
+
+/** Sets `movesRulesBeforeMs` for the guests that share a UUID or a MAC address, as they do during a restore test. */
+function markCopies(listed: Record<string, KnownGuest>): void {
+  const owners = Object.entries(listed).flatMap(([guest, { identity, listedSinceMs = 0 }]) =>
+    [...new Set(identity?.ids)].map((id) => ({ id, guest, listedSinceMs })),
+  )
+  for (const copies of Map.groupBy(owners, ({ id }) => id).values()) {
+    const [, firstCopy] = copies.toSorted((a, b) => a.listedSinceMs - b.listedSinceMs)
+    if (firstCopy === undefined) continue
+    for (const { guest, listedSinceMs } of copies) {
+      const limitMs = listedSinceMs < firstCopy.listedSinceMs ? firstCopy.listedSinceMs : 0
+      const known = listed[guest]
+      listed[guest] = { ...known, movesRulesBeforeMs: Math.min(limitMs, known?.movesRulesBeforeMs ?? limitMs) }
+    }
+  }
+}
+
+/** Reports whether a listed guest was restored from a deleted one. A guest that was there first cannot have been. */
+function isSuccessorOf(deleted: KnownGuest, listed: KnownGuest = {}): boolean {
+  const isYounger = (listed.listedSinceMs ?? 0) > (deleted.listedSinceMs ?? 0)
+  return isYounger && deleted.movesRulesBeforeMs !== 0 && isCopyOf(deleted.identity, listed.identity)
 }
 
 /** Returns undefined while the configuration is unread, or is the placeholder of a restore or a clone. */

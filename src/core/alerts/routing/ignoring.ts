@@ -67,7 +67,8 @@ export function listChangedRules(silences: readonly Silence[], changes: readonly
     const labels = getRuleLabels(rule)
     const change = changes.find(({ from }) => Object.entries(from).every(([name, value]) => labels[name] === value))
     if (change === undefined) return []
-    const matchers = change.to && toRuleMatchers({ ...labels, ...change.to })
+    const moves = change.to !== undefined && rule.startsMs < (change.movesRulesBeforeMs ?? NEVER_MS)
+    const matchers = moves ? toRuleMatchers({ ...labels, ...change.to }) : undefined
     const outcome = matchers
       ? `${describeIgnoreRule({ matchers })} is ignored instead.`
       : `${describeIgnoreRule(rule)} is no longer ignored.`
