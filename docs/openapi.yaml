@@ -614,6 +614,13 @@ paths:
           schema:
             type: string
             enum: [ "true", "false" ]
+        - name: sentences
+          in: query
+          required: false
+          description: whether to add free text, which may be private
+          schema:
+            type: string
+            enum: [ "true", "false" ]
       responses:
         "200":
           description: Success.

@@ -42,6 +42,7 @@ const exportResponse = z
 export const supportQuery = z.object({
   periodMs: z.coerce.number().positive().default(DAY_MS).describe('how far back the file goes'),
   journals: z.enum(['true', 'false']).optional().describe('whether to add the nodes’ journals'),
+  sentences: z.enum(['true', 'false']).optional().describe('whether to add free text, which may be private'),
 })
 
 /** All routes of the API. The server, the command-line client and the OpenAPI document are derived from this table. */

@@ -27,6 +27,8 @@ const supportFileSchema = z.object({
   format: z.literal(SUPPORT_FORMAT_NAME),
   version: z.literal(SUPPORT_FORMAT_VERSION),
   watchdogVersion: z.string(),
+  // Version 0.4.0 always wrote the sentences, and did not have this field.
+  hasSentences: z.boolean().default(true),
   leftOut: z.record(z.string(), z.number()),
   keptNames: z.array(z.string()),
   decisions: z.array(decisionSchema),

@@ -6,14 +6,16 @@ import { formatCount } from '../core/format.ts'
 import { type Cli, fail } from './cli.ts'
 import type { ExitStatus } from './exit-codes.ts'
 import { loadStoredState } from './stored-state.ts'
+import { describeSentences } from './support-warnings.ts'
 import { writeNewFile } from './write-new-file.ts'
 
 /** Runs `support FILE --device NAME`. A device that fails is worth reporting, so that is not an error. */
-export async function reportDevice(cli: Cli, file: string, name: string): Promise<ExitStatus> {
+export async function reportDevice(cli: Cli, file: string, name: string, withSentences = false): Promise<ExitStatus> {
   const loaded = loadConfiguration({ env: cli.env, file: cli.globalOptions().config })
   if (!loaded.ok) return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
   const { configuration } = loaded
-  const recorded = await recordDevice(configuration, name, await loadStoredState(configuration.stateDirectory))
+  const state = await loadStoredState(configuration.stateDirectory)
+  const recorded = await recordDevice(configuration, name, state, withSentences)
   if (!recorded.ok) return fail(cli, { exit: 'usage', sentence: recorded.sentence })
   const written = writeNewFile(file, `${JSON.stringify(recorded.recording, null, 2)}\n`)
   if (!written.ok) return fail(cli, written)
@@ -23,6 +25,7 @@ export async function reportDevice(cli: Cli, file: string, name: string): Promis
   if (recorded.omittedAnswers > 0) out(`The size limit left out ${formatCount(recorded.omittedAnswers, 'answer')}.`)
   if (recorded.failure !== undefined) out(`The watchdog could not read the device: ${recorded.failure}`)
   out('Names, addresses and serial numbers are replaced, and unknown fields keep only their name and type.')
+  out(describeSentences(withSentences))
   out('The file has no password, token or handshake. Read it before you attach it to an issue.')
   return 'ok'
 }

@@ -10,9 +10,10 @@ import { Client, type CliFailure, type Reply, resolveStateDirectory } from './cl
 import { loadCliConfiguration } from './configuration.ts'
 import type { ExitStatus } from './exit-codes.ts'
 import { readStoppedWatchdog } from './stored-state.ts'
+import { describeSentences, formatTextWarning } from './support-warnings.ts'
 import { writeNewFile } from './write-new-file.ts'
 
-export type NightOptions = { readonly since?: string; readonly journals?: boolean }
+export type NightOptions = { readonly since?: string; readonly journals?: boolean; readonly sentences?: boolean }
 
 const DEFAULT_PERIOD = '24h'
 /** The watchdog builds the file in short slices, which takes a while for thousands of hosts. */
@@ -20,18 +21,22 @@ const BUILD_TIMEOUT_MS = 5 * 60_000
 
 /** Writes the support file of the recent past, and says what it holds. */
 export async function reportNight(cli: Cli, path: string, options: NightOptions): Promise<ExitStatus> {
-  const { since = DEFAULT_PERIOD, journals = false } = options
+  const { since = DEFAULT_PERIOD, journals = false, sentences = false } = options
   const period = await parseDurationOption('--since', since)
   if (!period.ok) return fail(cli, period)
   const found = await resolveStateDirectory(cli)
   if (!found.ok) return fail(cli, found)
-  const query = { periodMs: String(period.ms), journals: String(journals) }
+  const query = { periodMs: String(period.ms), journals: String(journals), sentences: String(sentences) }
   const client = new Client(join(found.directory, SOCKET_NAME))
   const online = await client.call('support', { query, timeoutMs: BUILD_TIMEOUT_MS })
-  const reply = online.ok ? online : await buildOffline(cli, client, online, period.ms)
+  const reply = online.ok ? online : await buildOffline(cli, client, online, period.ms, sentences)
   if (!reply.ok) return fail(cli, reply)
   const parsed = parseSupportFile(reply.value)
   if (!parsed.ok) return fail(cli, { exit: 'no', sentence: parsed.sentence })
+  if (parsed.file.hasSentences && !sentences) {
+    const sentence = `The running watchdog (${parsed.file.watchdogVersion}) cannot leave out private text, so no file was written. Restart it to finish the upgrade, and try again.`
+    return fail(cli, { exit: 'no', sentence })
+  }
   const written = writeNewFile(path, formatSupportFile(reply.value as object), 0o644)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(
@@ -40,7 +45,13 @@ export async function reportNight(cli: Cli, path: string, options: NightOptions)
   return 'ok'
 }
 
-async function buildOffline(cli: Cli, client: Client, failure: CliFailure, periodMs: number): Promise<Reply<unknown>> {
+async function buildOffline(
+  cli: Cli,
+  client: Client,
+  failure: CliFailure,
+  periodMs: number,
+  withSentences: boolean,
+): Promise<Reply<unknown>> {
   const untilMs = Date.now()
   const sinceMs = untilMs - periodMs
   const query = { sinceWallMs: sinceMs, limit: MAX_SUPPORT_EVENTS }
@@ -55,7 +66,7 @@ async function buildOffline(cli: Cli, client: Client, failure: CliFailure, perio
   }
   cli.terminal.err('The watchdog is not running, so the file has no current state and no journals.')
   try {
-    return { ok: true, value: JSON.parse(String(await buildSupportFile(sources, { sinceMs, untilMs }))) }
+    return { ok: true, value: JSON.parse(String(await buildSupportFile(sources, { sinceMs, untilMs, withSentences }))) }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
     return { ok: false, exit: 'noPermission', sentence: `Could not read the recordings in ${directory}: use sudo.` }
@@ -84,15 +95,15 @@ function describeFile(file: SupportFile, wantsJournals: boolean): string[] {
     `It holds ${formatList(contents)}.`,
     leftOut.length > 0 && `Left out because they were too large or unreadable: ${leftOut.join(', ')}.`,
     file.events.length === MAX_SUPPORT_EVENTS && 'Older events of the period did not fit.',
-    'It has no secrets. Names, addresses, serial numbers and URLs are replaced.',
-    file.keptNames.length > 0 && `These names are ordinary words, and were kept: ${file.keptNames.join(', ')}.`,
+    'It has no secrets from the configuration. Names, addresses, serial numbers and URLs are replaced.',
+    file.keptNames.length > 0 && `These names are small numbers, and were kept: ${file.keptNames.join(', ')}.`,
+    describeSentences(file.hasSentences),
     describeJournals(file, wantsJournals),
     'Nothing was sent anywhere. Attach the file to your report.',
   ].filter((line) => line !== false)
 }
 
 function describeJournals({ journals }: SupportFile, wantsJournals: boolean): string {
-  if (journals.length > 0)
-    return `It also holds ${formatCount(journals.length, 'journal')}, in which only known names and addresses are replaced. Read them before you post the file.`
+  if (journals.length > 0) return formatTextWarning(formatCount(journals.length, 'journal'))
   return wantsJournals ? 'No journals were available.' : 'The nodes’ journals are left out; --journals adds them.'
 }

@@ -112,7 +112,12 @@ export interface Daemon {
 export type WhatIfRequest = { readonly host?: string; readonly fresh: boolean }
 
 /** The period of a support file, in Unix milliseconds. */
-export type SupportRequest = { readonly sinceMs: number; readonly untilMs: number; readonly withJournals?: boolean }
+export type SupportRequest = {
+  readonly sinceMs: number
+  readonly untilMs: number
+  readonly withJournals?: boolean
+  readonly withSentences?: boolean
+}
 
 export type DaemonInfo = {
   readonly version: string

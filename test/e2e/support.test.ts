@@ -18,10 +18,17 @@ test('`support` reports a power cycle, also after a crash, and `plan` shows wher
   expect(await command('support', running, '--since', '24h')).toMatch(
     /It holds the version .* the current state, \d+ events.* decisions about power.*journals are left out.*Nothing was sent/,
   )
+  const expectSentences = async (name: string) => {
+    const file = join(site.directory, name)
+    expect(await command('support', file, '--sentences')).toMatch(/holds sentences.*Read them before you post/)
+    expect(readFileSync(file, 'utf8')).toContain('host-2 is being power-cycled')
+  }
+  await expectSentences('running-sentences.json')
   await daemon.kill()
+  await expectSentences('stopped-sentences.json')
   expect(await command('support', stopped)).toContain('The watchdog is not running')
   for (const file of [running, stopped]) {
-    expect(readFileSync(file, 'utf8')).not.toContain('pve2')
+    expect(readFileSync(file, 'utf8')).not.toMatch(/pve2|is being/)
     expect(await command('plan', file)).toMatch(
       /same cycle-begun: host-2 is being power-cycled.* none would now be different/,
     )

@@ -6,6 +6,7 @@ import { configurationJsonSchema, type JsonSchema } from '../../config/json-sche
 import { toPolicy } from '../../config/policy.ts'
 import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { isRecord } from '../../core/json.ts'
+import { matchHostsByAlias } from '../../core/power/outlet-conflicts.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../core/state/initial.ts'
 import type { AnyRule } from '../../core/support/field-rules.ts'
 import { INPUT_FIELDS, STATE_FIELDS } from '../../core/support/state-fields.ts'
@@ -14,27 +15,40 @@ import { REGISTRIES } from '../registry.ts'
 import { buildSupportFile, EVENT_FIELDS, MESSAGE_FIELDS, type SupportSources } from './support-file.ts'
 
 /** Every planted value contains one of these. */
-const MARKS = /zzmark|203\.0\.113|de:ad:be|fd77|987654321/i
+const MARKS = /zzmark|203\.0\.113|de:ad:be|fd77|987654321|green|4711|48\.858/i
 const PLANTED = [
   'zzmark',
+  'green',
+  '4711',
+  'Ian Green has the key, gate code 4711, position 48.85837',
+  'web:green/qemu/4711 green/127.0.0.1 green',
   'The disk ZZMARK1234 of Zzmärk’s PC failed, see https://a:zzmark@power.net/on?id=987654321.',
   '203.0.113.9:8006 [fd77::1] DE:AD:BE:EF:00:01 zzmark@power.net 987654321',
 ]
 
 afterEach(() => void vi.unstubAllEnvs())
 
-async function exportText(sources: Partial<SupportSources>, recording?: object, kind = 'action'): Promise<string> {
+async function exportText(
+  sources: Partial<SupportSources>,
+  recording?: object,
+  kind = 'action',
+  withSentences = false,
+): Promise<string> {
   const list = async () => (recording === undefined ? [] : [{ name: '', number: 1, wallMs: 1, kind }])
   const all = { recordings: { list, read: async () => recording }, events: [], ...sources } as SupportSources
-  return String(await buildSupportFile(all, { sinceMs: 0, untilMs: 2 }))
+  return String(await buildSupportFile(all, { sinceMs: 0, untilMs: 2, withSentences }))
 }
 
 /** Builds a value that has the planted text in every field and key that may hold text, and in an unlisted field. */
 function plantByRule(rule: AnyRule, planted: string): unknown {
   if (rule === 'keep' || rule === 'code') return 1
-  if (Array.isArray(rule)) return { [planted]: plantByRule(rule[0], planted) }
+  if (typeof rule === 'function') return plantByRule(rule(planted), planted)
+  if (Array.isArray(rule)) return { [rule[1] === 'code' ? 'own' : planted]: plantByRule(rule[0], planted) }
   if (!isRecord(rule)) return planted
-  const fields = Object.entries(rule).map(([key, each]) => [key, plantByRule(each as AnyRule, planted)])
+  const fields = Object.entries(rule).map(([key, each]) => {
+    const value = plantByRule(each as AnyRule, planted)
+    return [key, key === 'hosts' && isRecord(each) ? [value] : value]
+  })
   return { ...Object.fromEntries(fields), unlisted: planted, unlistedNumber: 987654321 }
 }
 
@@ -49,6 +63,12 @@ function listSettings(schema: unknown = configurationJsonSchema(REGISTRIES)): [k
 function hasFreeKeys(schema: unknown): boolean {
   if (!isRecord(schema)) return false
   return isRecord(schema.additionalProperties) || [schema.items, schema.anyOf, schema.oneOf].flat().some(hasFreeKeys)
+}
+
+/** Reports whether a setting accepts other strings than a few fixed words. */
+function acceptsText(schema: unknown): boolean {
+  if (!isRecord(schema) || 'enum' in schema || 'const' in schema) return false
+  return [schema.type].flat().includes('string') || [schema.items, schema.anyOf, schema.oneOf].flat().some(acceptsText)
 }
 
 /** Returns a valid configuration with every channel, heartbeat, power driver and probe, and a mark in each name. */
@@ -93,7 +113,7 @@ function configureEverything() {
 test.each(PLANTED)('no field of the state exports %s', async (planted) => {
   const state = plantByRule(STATE_FIELDS, planted)
   const text = await exportText({}, { at: { ...NOON, bootId: planted }, state })
-  expect(JSON.parse(text).decisions[0].state.policy.hosts.name).toBeTypeOf('string')
+  expect(JSON.parse(text).decisions[0].state.policy.hosts[0].name).toBeTypeOf('string')
   expect(text).not.toMatch(MARKS)
   expect(text).not.toContain('unlisted')
 })
@@ -118,8 +138,13 @@ test.each(PLANTED)('no event or message exports %s', async (planted) => {
 
 test('no setting of any section, channel or driver exports a planted value or reads a secret', async () => {
   const reveal = vi.spyOn(Secret.prototype, 'reveal')
-  const keys = [...new Set(listSettings().map(([key]) => key))]
-  expect(keys).toEqual(expect.arrayContaining(['chats', 'pingKey', 'entity', 'password']))
+  const keys = [
+    ...new Set(listSettings().flatMap(([key, schema]) => (acceptsText(schema) ? key : []))),
+    'password',
+    'token',
+    'unlisted',
+  ]
+  expect(keys).toEqual(expect.arrayContaining(['chats', 'entity', 'address']))
   const values = [...PLANTED, new Secret({ file: '/zzmark' }), new InMemorySecret('zzmark')]
   const settings = [
     ...values.map((value) => Object.fromEntries(keys.map((key) => [key, value]))),
@@ -151,12 +176,54 @@ test('a configuration with every channel, heartbeat, driver and probe exports th
   })
 })
 
-test('a host has one pseudonym in the state, the events and the journals', async () => {
-  const text = await exportText({
-    current: { at: NOON, state: powerCyclingState() },
-    events: [{ id: 1, at: NOON, code: 'host-down', severity: 'info', host: 'pve2', sentence: 'pve2 is down.' }],
-    journals: [{ node: 'pve2', lines: ['pve2 kernel: e1000e hang'] }],
+test('the reason for an order is hidden, and the names in it are replaced if sentences are asked for', async () => {
+  const order = { order: 'pause', target: '*', by: 'web:grace', reason: 'Grace has the key' }
+  const exportOrder = async (withSentences: boolean) => {
+    const file = JSON.parse(await exportText({}, { input: { kind: 'operator', order } }, 'action', withSentences))
+    expect(file.hasSentences).toBe(withSentences)
+    return file.decisions[0].input.order
+  }
+  expect(await exportOrder(false)).toEqual({ ...order, by: 'web:user-1', reason: '(hidden)' })
+  expect(await exportOrder(true)).toEqual({ ...order, by: 'web:user-1', reason: 'user-1 has the key' })
+})
+
+test('a number or an object in the place of a name is not exported', async () => {
+  const events = [{ id: 1, host: 4711, sentence: { green: 4711 }, facts: 4711 }]
+  expect(await exportText({ events: events as never })).not.toMatch(MARKS)
+})
+
+test('the codes that decisions read survive beside names that are the same words', async () => {
+  const buildState = (host: string, cluster: string, storage: string) => ({
+    policy: { hosts: [{ name: host, cluster }] },
+    feeds: { feeds: { peers: { [cluster]: { storageTroubleCauses: ['PG_AVAILABILITY', storage] } } } },
+    alerts: { [`PveGuestDown/${cluster}/qemu/100`]: { name: 'PveGuestDown' } },
+    learnedTimes: { [`node:${host}`]: {} },
+    updateRuns: { 'update-3': { lastAction: { key: JSON.stringify({ do: 'sync', host }) } } },
   })
+  const { decisions } = JSON.parse(await exportText({}, { state: buildState('node', 'feeds', 'sync') }))
+  expect(decisions[0].state).toEqual(buildState('host-1', 'cluster-1', 'storage-1'))
+})
+
+test('the pseudonym of an outlet refers to the same hosts as its name', async () => {
+  const policy = { hosts: [{ name: 'pve1' }, { name: 'pve2.home.lan' }] }
+  const pins = { strip: { device: 'strip', aliases: { 0: 'Green’s Proxmox 02', 1: 'pve1', 2: 'pve10' } } }
+  const { state } = JSON.parse(await exportText({}, { state: { policy, pins } })).decisions[0]
+  const aliases = Object.values<string>(state.pins['name-1'].aliases)
+  expect(aliases.map((alias) => matchHostsByAlias(state.policy, alias))).toEqual([['host-2'], ['host-1'], []])
+  expect(aliases.join()).not.toMatch(MARKS)
+})
+
+test('a host has one pseudonym in the state, the events and the journals', async () => {
+  const text = await exportText(
+    {
+      current: { at: NOON, state: powerCyclingState() },
+      events: [{ id: 1, at: NOON, code: 'host-down', severity: 'info', host: 'pve2', sentence: 'pve2 is down.' }],
+      journals: [{ node: 'pve2', lines: ['pve2 kernel: e1000e hang'] }],
+    },
+    undefined,
+    'action',
+    true,
+  )
   const { current, events, journals } = JSON.parse(text)
   const { host } = events[0]
   expect(events[0].sentence).toBe(`${host} is down.`)

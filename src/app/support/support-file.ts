@@ -1,11 +1,18 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import type { Policy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
-import { type AnyRule, keep, type Rule, type StringRule, text, writeAllowed } from '../../core/support/field-rules.ts'
-import { type NameKind, Pseudonyms } from '../../core/support/pseudonyms.ts'
-import { type Outcome, SUPPORT_FORMAT_NAME, SUPPORT_FORMAT_VERSION } from '../../core/support/recorded-decision.ts'
+import { type AnyRule, keep, keys, type Rule, text, writeAllowed } from '../../core/support/field-rules.ts'
+import { NAME_KINDS, type NameKind, Pseudonyms } from '../../core/support/pseudonyms.ts'
+import {
+  type Outcome,
+  type RecordedDecision,
+  SUPPORT_FORMAT_NAME,
+  SUPPORT_FORMAT_VERSION,
+} from '../../core/support/recorded-decision.ts'
 import { chooseInputFields, EVENT_FACTS, STATE_FIELDS } from '../../core/support/state-fields.ts'
+import { createStringFilter, type StringFilterOptions } from '../../core/support/string-filter.ts'
 import type { Instant } from '../../core/time.ts'
 import type { StoredEvent, SupportRequest } from '../../ports/daemon.ts'
 import type { Recording, RecordingFolder } from '../../store/recordings.ts'
@@ -42,17 +49,20 @@ const PIECES_PER_SLICE = 2_000
 
 type Section = keyof typeof MAX_SECTION_BYTES
 
-const OUTCOME_FIELDS: Rule<Outcome> = { ...text('host', 'sentence'), code: 'keep', guards: 'code' }
+const OUTCOME_FIELDS: Rule<Outcome> = { host: 'key', sentence: 'text', code: 'keep', guards: 'code' }
 const DECISION_FIELDS = { at: 'keep', outcomes: OUTCOME_FIELDS, input: chooseInputFields, state: STATE_FIELDS }
 export const EVENT_FIELDS: Rule<StoredEvent> = {
   ...keep('id', 'code', 'severity', 'at'),
-  ...text('host', 'device', 'outlet', 'operation', 'guest', 'sentence'),
+  ...keys('host', 'device', 'outlet', 'guest'),
+  operation: 'code',
+  sentence: 'text',
   guards: 'code',
   facts: EVENT_FACTS,
 }
 export const MESSAGE_FIELDS: Rule<RecordedMessage> = {
   ...keep('atMs', 'isEdit'),
-  ...text('channel', 'title', 'lines'),
+  ...text('title', 'lines'),
+  channel: 'channel',
   result: 'code',
 }
 
@@ -61,7 +71,7 @@ export const MESSAGE_FIELDS: Rule<RecordedMessage> = {
  * fit is counted in `leftOut`: refusals before actions, and older entries before newer ones.
  */
 export async function buildSupportFile(sources: SupportSources, request: SupportRequest): Promise<Buffer> {
-  const { sinceMs, untilMs } = request
+  const { sinceMs, untilMs, withSentences = false } = request
   const recordings = (await sources.recordings.list()).filter(({ wallMs }) => wallMs >= sinceMs && wallMs <= untilMs)
   const { action = [], refusal = [], message = [] } = Object.groupBy(recordings, ({ kind }) => kind)
   const writer = new SectionWriter()
@@ -71,20 +81,24 @@ export async function buildSupportFile(sources: SupportSources, request: Support
     const value = await sources.recordings.read(recording).catch(() => undefined)
     if (value === undefined) return undefined
     await writer.registerNamesIn(value, rule)
-    return writer.write(value, rule)
+    return writer.write(value, rule, { withSentences, policy: findPolicy(value as Partial<RecordedDecision>) })
   }
   const byNumber = (a: Recording, b: Recording) => a.number - b.number
   // Decisions come first, because they may register the names of hosts and guests that have since been removed.
   await writer.addSection('decisions', [...action, ...refusal], writeRecording(DECISION_FIELDS), byNumber)
-  await writer.addSection('current', toList(sources.current), (current) => writer.write(current, DECISION_FIELDS))
+  await writer.addSection('current', toList(sources.current), (current) =>
+    writer.write(current, DECISION_FIELDS, { withSentences, policy: findPolicy(current) }),
+  )
   await writer.addSection('configuration', toList(sources.configuration), (configuration) =>
-    writeConfiguration(configuration, (value) => writer.pseudonyms.replace(value)),
+    writeConfiguration(configuration, (name) => writer.pseudonyms.replaceName('name', name)),
   )
   const byId = (a: StoredEvent, b: StoredEvent) => a.id - b.id
-  await writer.addSection('events', sources.events.toReversed(), (event) => writer.write(event, EVENT_FIELDS), byId)
+  const writeEvent = (event: StoredEvent) => writer.write(event, EVENT_FIELDS, { withSentences })
+  await writer.registerNamesIn(sources.events, EVENT_FIELDS)
+  await writer.addSection('events', sources.events.toReversed(), writeEvent, byId)
   await writer.addSection('messages', message, writeRecording(MESSAGE_FIELDS), byNumber)
   await writer.addSection('journals', sources.journals ?? [], (journal) =>
-    writeAllowed(journal, text('node', 'lines'), (line) => writer.pseudonyms.replaceKnown(line)),
+    writer.write(journal, { node: 'host', lines: 'text' }, { withSentences: true }),
   )
   return writer.finish({
     format: SUPPORT_FORMAT_NAME,
@@ -93,7 +107,13 @@ export async function buildSupportFile(sources: SupportSources, request: Support
     nodeVersion: process.version,
     sinceMs,
     untilMs,
+    hasSentences: withSentences,
   })
+}
+
+/** Returns the policy under which a decision was made. A recorded message has none. */
+function findPolicy({ input, state }: Partial<RecordedDecision>): Policy | undefined {
+  return input?.kind === 'configured' ? input.policy : state?.policy
 }
 
 const toList = <T>(value: T | undefined): T[] => (value === undefined ? [] : [value])
@@ -105,12 +125,12 @@ class SectionWriter {
   #pieceCount = 0
 
   async registerNames({ current, configuration, clusters = [] }: SupportSources): Promise<void> {
-    await this.registerNamesIn(current, DECISION_FIELDS)
     const register = (kind: NameKind, items: readonly { readonly name: string }[] = []) =>
       this.pseudonyms.register(
         kind,
         items.map(({ name }) => name),
       )
+    await this.registerNamesIn(current, DECISION_FIELDS)
     register('host', configuration?.hosts)
     register('device', configuration?.powerDevices)
     register('channel', [...(configuration?.alerting.channels ?? []), ...(configuration?.alerting.heartbeats ?? [])])
@@ -119,23 +139,24 @@ class SectionWriter {
 
   /** Registers the names in a value, so that they are recognized in every sentence that is written afterwards. */
   async registerNamesIn(value: unknown, rule: AnyRule): Promise<void> {
-    const names = new Map<NameKind, Set<string>>([['host', new Set()]])
-    const collect = (name: string, kind: StringRule) => {
-      if (kind === 'subnet') this.pseudonyms.replaceSubnet(name)
-      else if (kind !== 'text' && kind !== 'code') names.set(kind, (names.get(kind) ?? new Set<string>()).add(name))
-      return ''
-    }
+    const names = new Map(NAME_KINDS.map((kind) => [kind, new Set<string>()]))
+    const collect = createStringFilter({
+      replaceName(kind, name) {
+        names.get(kind)?.add(name)
+        return name
+      },
+      replaceSubnet: (subnet) => this.pseudonyms.replaceSubnet(subnet),
+      replaceKnown: (sentence) => sentence,
+    })
     for (const _ of writeAllowed(value, rule, collect)) if (this.#isSliceOver()) await setImmediate()
     for (const [kind, found] of names) {
       this.pseudonyms.register(kind, found)
-      await setImmediate()
+      if (found.size > 0) await setImmediate()
     }
   }
 
-  write(value: unknown, rule: AnyRule): Iterable<string> {
-    return writeAllowed(value, rule, (original, kind) =>
-      kind === 'subnet' ? this.pseudonyms.replaceSubnet(original) : this.pseudonyms.replace(original),
-    )
+  write(value: unknown, rule: AnyRule, options: StringFilterOptions): Iterable<string> {
+    return writeAllowed(value, rule, createStringFilter(this.pseudonyms, options))
   }
 
   /** Adds a list with one item on each line. It takes `items` until its share is full, and sorts them by `compare`. */

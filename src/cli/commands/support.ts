@@ -16,6 +16,7 @@ export function supportCommand(cli: Cli): Command {
     .description('report a bad night or a device in one file, without secrets or names; nothing is sent anywhere')
     .argument('<file>', 'the file to create')
     .option('--since <duration>', 'how far back the file goes (default: 24h)')
+    .option('--sentences', 'add the text of events, messages, reasons and errors, which may contain names')
     .option('--journals', 'add the last lines of the nodes’ journals, which may contain names')
     .addOption(device)
     .addHelpText('after', EXAMPLES)
@@ -25,6 +26,6 @@ export function supportCommand(cli: Cli): Command {
         return cli.setExitStatus(await reportNight(cli, file, options))
       }
       const { reportDevice } = await import('../support-device.ts')
-      cli.setExitStatus(await reportDevice(cli, file, options.device))
+      cli.setExitStatus(await reportDevice(cli, file, options.device, options.sentences))
     })
 }

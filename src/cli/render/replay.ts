@@ -2,6 +2,7 @@ import type { SupportFile } from '../../api/support-file.ts'
 import { formatLocalTime } from '../../api/text/format.ts'
 import { formatCount } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
+import { HIDDEN } from '../../core/support/field-rules.ts'
 import type { Outcome } from '../../core/support/recorded-decision.ts'
 import type { ReplayedDecision } from '../../core/support/replay.ts'
 import { VERSION } from '../../version.ts'
@@ -25,11 +26,16 @@ function renderDecision({ at, recorded, replayed, isSame, error }: ReplayedDecis
   const line = (label: string, text: string) =>
     wrap(`  ${label}`.padEnd(LABEL_WIDTH) + sanitizeLine(text), canvas.columns, ' '.repeat(LABEL_WIDTH))
   const list = (label: string, outcomes: readonly Outcome[]) =>
-    outcomes.map(({ code, guards = [], sentence }) =>
-      line(label, `${code}${guards.length > 0 ? ` (${guards.join(', ')})` : ''}: ${sentence}`),
+    outcomes.map(({ code, host, guards = [], sentence }) =>
+      line(
+        label,
+        `${code}${guards.length > 0 ? ` (${guards.join(', ')})` : ''}: ${sentence === HIDDEN ? (host ?? sentence) : sentence}`,
+      ),
     )
   const time = formatLocalTime(new Date(at.wallMs).toISOString())
-  if (isSame) return [`${time}  ${canvas.paint('green', 'same')}`, ...list('', recorded), '']
+  // If the file has no sentences, those of the replay say what was decided.
+  const described = recorded.some(({ sentence }) => sentence === HIDDEN) ? replayed : recorded
+  if (isSame) return [`${time}  ${canvas.paint('green', 'same')}`, ...list('', described), '']
   const nothing = error === undefined ? 'No action and no new refusal.' : `The replay failed: ${error}`
   return [
     `${time}  ${canvas.paint('red', 'different')}`,

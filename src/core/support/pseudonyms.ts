@@ -1,31 +1,39 @@
 import { findSubnet } from '../dependencies/subnets.ts'
-import { VOCABULARY } from './vocabulary.ts'
+import { NOT_A_NODE } from '../state/policy.ts'
 
-/** What a replaced value is. Its pseudonym begins with this word, as in `host-2`. */
-export type NameKind =
-  | 'host'
-  | 'cluster'
-  | 'guest'
-  | 'storage'
-  | 'device'
-  | 'outlet'
-  | 'ups'
-  | 'channel'
-  | 'user'
-  | 'serial'
-  | 'id'
-  | 'name'
-
-const OWN_WORDS: ReadonlySet<string> = new Set(VOCABULARY.trim().split('\n'))
+/** What a replaced value is. Its pseudonym begins with the first of these words that applies, as in `host-2`. */
+export const NAME_KINDS = [
+  'host',
+  'cluster',
+  'guest',
+  'storage',
+  'device',
+  'ups',
+  'outlet',
+  'channel',
+  'user',
+  'tag',
+  'model',
+  'serial',
+  'id',
+  'name',
+] as const
+export type NameKind = (typeof NAME_KINDS)[number]
 
 const LETTER = '[\\p{L}\\p{N}\\p{M}\\p{So}]'
 const WORD = new RegExp(`${LETTER}+`, 'u')
 const STARTS_WITH_LETTER = new RegExp(`^${LETTER}`, 'u')
-/** A short number, with a unit or as part of a timestamp. A longer number may be a serial or telephone number. */
-const QUANTITY = /^(?:\d{1,5}(?:ms|[smhdwvxz]|[kmgt]i?b)?|\d\dt\d\d)$/i
-/** A guest's ID can have nine digits, and has to match the number in other fields. */
-const ENDS_BEFORE_GUEST_ID = /(?:qemu\/|lxc\/|vm:|ct:|VM |CT |container )$/
-const UNSPECIFIC_ADDRESSES: ReadonlySet<string> = new Set(['0.0.0.0', '127.0.0.1', '255.255.255.255'])
+/** Outlets are numbered, and a name that is such a number cannot be told from an outlet inside a key. */
+const SMALL_NUMBER = /^\d{1,2}$/
+/** These values stand in the place of a name, and have a meaning for decisions. */
+const RESERVED_NAMES: ReadonlySet<string> = new Set(['', '*', NOT_A_NODE])
+const UNSPECIFIC_ADDRESSES: ReadonlySet<string> = new Set([
+  '0.0.0.0',
+  '127.0.0.1',
+  '255.255.255.255',
+  '::1',
+  'localhost',
+])
 
 /** The forms that are recognized without being registered, in the order in which they are tried. */
 const FORMS = {
@@ -39,7 +47,7 @@ const FORMS = {
   domain: /(?:[\p{L}\p{N}][\p{L}\p{N}_-]{0,62}\.){1,12}\p{L}{2,}(?![\p{L}\p{N}])/uy,
 } as const
 
-type Form = keyof typeof FORMS | 'word'
+type Form = keyof typeof FORMS
 type Match = { readonly length: number; readonly replacement: () => string }
 
 const FORM_PATTERNS = Object.entries(FORMS) as [Form, RegExp][]
@@ -59,7 +67,7 @@ export class Pseudonyms {
   readonly #keptNames = new Set<string>()
   readonly #subnets: string[] = []
 
-  /** The registered names that are not replaced, because the watchdog's own messages use the same word. */
+  /** The registered names that are not replaced, because they are numbers below 100. */
   get keptNames(): readonly string[] {
     return [...this.#keptNames].sort()
   }
@@ -69,13 +77,15 @@ export class Pseudonyms {
    * replacing any text. Names of one call keep their alphabetical order, because decisions use it to break ties.
    */
   register(kind: NameKind, names: Iterable<string>): void {
-    const newNames = [...new Set(names)].filter((name) => this.#needsPseudonym(name)).sort()
+    const newNames = [...new Set(names)].filter((name) => this.#needsPseudonym(kind, name)).sort()
     const width = String((this.#counts.get(kind) ?? 0) + newNames.length).length
     for (const name of newNames) {
       const pseudonym = `${kind}-${String(this.#count(kind)).padStart(width, '0')}`
       this.#names.set(name, pseudonym)
       this.#namesInLowerCase.set(name.toLowerCase(), pseudonym)
-      const { 0: word, index: offset } = WORD.exec(name) as RegExpExecArray
+      const firstWord = WORD.exec(name)
+      if (firstWord === null) continue
+      const { 0: word, index: offset } = firstWord
       const shapes = this.#shapes.get(word.toLowerCase()) ?? []
       if (shapes.some((shape) => shape.offset === offset && shape.length === name.length)) continue
       const longestFirst = [...shapes, { offset, length: name.length }].sort((a, b) => b.length - a.length)
@@ -83,25 +93,10 @@ export class Pseudonyms {
     }
   }
 
-  /**
-   * Replaces the registered names, everything that looks like an address or a URL, and every other word that the
-   * watchdog's own messages do not use. A name that nothing has registered is therefore replaced too. `toolWords` are
-   * further words to keep, in lower case.
-   */
-  replace(text: string, toolWords?: ReadonlySet<string>): string {
-    return this.#replace(text, (word, before) => {
-      if (toolWords?.has(word.toLowerCase())) return word
-      if (isOrdinary(word) || (/^\d{1,9}$/.test(word) && ENDS_BEFORE_GUEST_ID.test(before))) return word
-      return this.#pseudonymOf('word', word)
-    })
-  }
-
-  /**
-   * Like `replace`, but keeps unknown words. It is meant for text that another program wrote, such as a journal, which
-   * would otherwise be unreadable. The result may contain names that were not registered.
-   */
-  replaceKnown(text: string): string {
-    return this.#replace(text, (word) => word)
+  /** Returns the pseudonym of a whole name or address. A name that is not registered yet is registered as `kind`. */
+  replaceName(kind: NameKind, name: string): string {
+    if (!this.#names.has(name) && !this.#recognized.has(name)) this.register(kind, [name])
+    return this.#names.get(name) ?? this.#recognized.get(name) ?? this.#matchForm(name, 0)?.replacement() ?? name
   }
 
   /**
@@ -109,21 +104,16 @@ export class Pseudonyms {
    * in it, because some guards ask whether a host is reached through the gateway.
    */
   replaceSubnet(subnet: string): string {
-    if (!this.#subnets.includes(subnet)) this.#subnets.push(subnet)
+    if (!this.#subnets.includes(subnet)) this.#addSubnet(subnet)
     const network = formatInSubnet(subnet, this.#subnets.indexOf(subnet), 0)
     return `${network}/${subnet.includes(':') ? 64 : 16}`
   }
 
-  #needsPseudonym(name: string): boolean {
-    if (this.#names.has(name) || !WORD.test(name) || QUANTITY.test(name)) return false
-    // An address keeps its form, so that code which parses it still can.
-    if (findForm(name, 0)?.text === name) return false
-    if (!OWN_WORDS.has(name.toLowerCase())) return true
-    this.#keptNames.add(name)
-    return false
-  }
-
-  #replace(text: string, replaceWord: (word: string, before: string) => string): string {
+  /**
+   * Replaces the registered names in a sentence, and everything that looks like an address or a URL. All other words and
+   * numbers stay, so the owner has to read the result before posting it.
+   */
+  replaceKnown(text: string): string {
     const words = new RegExp(WORD, 'gu')
     let result = ''
     let position = 0
@@ -135,11 +125,29 @@ export class Pseudonyms {
       const start = isName ? index - name.offset : index
       const match = isName ? name : form
       result += text.slice(position, start)
-      result += match?.replacement() ?? replaceWord(word, text.slice(Math.max(0, index - 10), index))
+      result += match?.replacement() ?? word
       position = start + (match?.length ?? word.length)
       words.lastIndex = position
     }
     return result + text.slice(position)
+  }
+
+  /** An address that was replaced before its subnet was known needs a new pseudonym inside that subnet. */
+  #addSubnet(subnet: string): void {
+    this.#subnets.push(subnet)
+    for (const address of this.#recognized.keys())
+      if (findSubnet({ subnets: this.#subnets }, [address]) === subnet) this.#recognized.delete(address)
+  }
+
+  #needsPseudonym(kind: NameKind, name: string): boolean {
+    if (this.#names.has(name) || RESERVED_NAMES.has(name) || UNSPECIFIC_ADDRESSES.has(name)) return false
+    if (SMALL_NUMBER.test(name)) {
+      if (kind !== 'name') this.#keptNames.add(name)
+      return false
+    }
+    // An address keeps its form, so that code which parses it still can. A host with a domain has to keep its order.
+    const found = findForm(name, 0)
+    return found?.text !== name || (kind === 'host' && found.form === 'domain')
   }
 
   #matchName(text: string, word: string, index: number, position: number): (Match & { offset: number }) | undefined {
@@ -158,7 +166,7 @@ export class Pseudonyms {
     if (found === undefined) return undefined
     const value = found.form === 'url' ? found.text : found.text.toLowerCase()
     const replacement = () => {
-      if (UNSPECIFIC_ADDRESSES.has(value) || OWN_WORDS.has(value)) return found.text
+      if (UNSPECIFIC_ADDRESSES.has(value)) return found.text
       return this.#pseudonymOf(found.form, found.form === 'mac' ? value.replaceAll('-', ':') : value)
     }
     return { length: found.text.length, replacement }
@@ -181,12 +189,6 @@ export class Pseudonyms {
     this.#counts.set(kind, count)
     return count
   }
-}
-
-function isOrdinary(word: string): boolean {
-  const lowerCase = word.toLowerCase()
-  // Messages build many plurals from the singular.
-  return QUANTITY.test(word) || OWN_WORDS.has(lowerCase) || OWN_WORDS.has(lowerCase.replace(/s$/, ''))
 }
 
 function findForm(text: string, index: number): { form: Form; text: string } | undefined {

@@ -1,6 +1,7 @@
 // The fields of the state and of the inputs that a support file may contain. If the compiler has sent you here, add your
-// new field: in `keep` if it cannot hold free text, and otherwise in `text`. Use `omit` only if no decision reads it.
+// new field: `StringRule` and `Rule` describe the choices. Use `text` or `omit` only if no decision reads its content.
 
+import { isCephHealthCause } from '../cluster/storage-problems.ts'
 import type { ActionAttempt } from '../state/features/cluster-actions.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import type { Evidence } from '../state/features/evidence.ts'
@@ -8,35 +9,53 @@ import type { TimedOutletReading } from '../state/features/power.ts'
 import type { UpsReading } from '../state/features/ups-observation.ts'
 import type { Policy } from '../state/policy.ts'
 import type { Change, ClusterFeeds, Collections, DevicePoll, EventFacts, Input, State } from '../state/types.ts'
-import { type AnyRule, keep, type Rule, text } from './field-rules.ts'
+import { type AnyRule, codeIf, codes, keep, keys, type Rule, text } from './field-rules.ts'
 
-const CODED = text('code', 'sentence')
+export const PROBE = codeIf(/^(?:icmp|tcp|https?)(?::\d{1,5})?$/)
+export const STAGE_NAME = codeIf(/^last$/)
+const AUTHOR = codeIf(/^(?:recovery|ups|update)$/, 'user')
+const GUEST_LOCK = codeIf(/^(?:backup|clone|create|migrate|rollback|snapshot|suspending|suspended)$/)
+const CEPH_FLAG = codeIf(/^(?:pause(?:rd|wr)?|no(?:out|down|backfill|rebalance|recover))$/)
+const UPS_STATUS = codeIf(/^(?:OL|OB|LB|HB|RB|CHRG|DISCHRG|BYPASS|CAL|OFF|OVER|TRIM|BOOST|FSD|ALARM|TEST|ACFAIL)$/)
+const chooseCauseRule = (cause: string) => (/^[A-Z_]+$/.test(cause) && isCephHealthCause(cause) ? 'code' : 'storage')
+const ALERT_LABELS = {
+  ...keys('host', 'cluster', 'node', 'guest', 'device', 'outlet', 'ups', 'storage', 'channel'),
+  alertname: 'alert',
+  severity: codeIf(/^(?:info|warning|critical)$/),
+  source: codeIf(/^proxmox-watchdog$/),
+}
+
+const CODED = { ...codes('code'), ...text('sentence') }
 const HOLD = { ...CODED, ...keep('lasting') }
 const NOTE = { ...keep('at'), ...text('sentence') }
-const OUTLET = { device: 'device', outlet: 'text' } as const
-const IDENTITY = { deviceId: 'serial', model: 'text' } as const
-const HA_SERVICES = text('sid', 'request')
+const OUTLET = { device: 'device', outlet: 'key' } as const
+const IDENTITY = { deviceId: 'serial', model: 'model' } as const
+const HA_SERVICES = { sid: 'key', request: codeIf(/^(?:started|stopped|enabled|disabled|ignored)$/) } as const
 const TIMER = { ...keep('state'), ...text('name', 'problem'), proof: keep('atMs', 'resetMs') }
 const CLEAN_STOP = { ...keep('kind', 'at', 'isGuess', 'isAssumed', 'isFromJournal', 'utcOffsetMs'), ...text('guests') }
 const RECOVERY_TIMES = keep('noticeMs', 'bootMs', 'readyMs', 'downMs', 'drainMs', 'returnMs')
 const ALERT_FACTS = {
-  ...text('guestTitle', 'hosts', 'sharedSentence'),
+  ...keys('hosts'),
+  ...text('guestTitle', 'sharedSentence'),
   serial: 'serial',
   smartdMessages: 'omit',
 } as const
 const STAGE = {
   ...keep('afterMs', 'chargeBelowPercent', 'runtimeBelowMs'),
-  ...text('shedTags', 'hosts'),
-  name: 'name',
+  ...keys('hosts'),
+  shedTags: 'tag',
+  name: STAGE_NAME,
 } as const
-const UPS_HOST = { ...keep('onBatteryWhen', 'shutdownBy', 'hasOwnSsh', 'startBy'), ...text('host', 'units', 'mac') }
+const UPS_HOST = { ...keep('onBatteryWhen', 'shutdownBy', 'hasOwnSsh', 'startBy'), ...keys('host', 'units', 'mac') }
 const ATTEMPT = {
   ...keep('attempts', 'askedAt', 'lostAt', 'taken', 'nextAt'),
-  ...text('actionId', 'lastError'),
+  ...codes('actionId'),
+  ...text('lastError'),
 } satisfies Rule<ActionAttempt>
 const PAIR = {
   ...keep('role'),
-  ...text('refusal', 'observers'),
+  ...keys('observers'),
+  ...text('refusal'),
   policy: keep('witnesses', 'aloneForMs', 'whenAlone'),
   vantages: [[keep('verdict', 'answerMs', 'loss')]],
   aloneSince: ['keep'],
@@ -44,29 +63,46 @@ const PAIR = {
 const BREADCRUMB = {
   ...OUTLET,
   ...keep('offAt', 'holdMs'),
-  ...text('operation', 'target', 'reason'),
+  ...codes('operation'),
+  ...keys('target'),
+  ...text('reason'),
   deviceId: 'serial',
 } as const
 const PLAN_GUEST = {
   ...keep('running', 'onboot', 'order', 'upMs', 'downMs', 'ha', 'locked'),
-  ...text('guest', 'node', 'tags', 'lock'),
+  ...keys('guest', 'node'),
+  tags: 'tag',
+  lock: GUEST_LOCK,
   name: 'guest',
   storages: 'storage',
 } as const
 
+/** An update recognizes the action that it has sent by these fields. */
+export const ACTION_KEY = {
+  ...keep('do', 'enable', 'seconds', 'pulse', 'method', 'set', 'flags', 'force'),
+  ...keys('host', 'node', 'guest', 'target', 'kernel', 'fallback'),
+  services: HA_SERVICES,
+}
+
 export const EVENT_FACTS: Rule<EventFacts> = {
   ...keep('plannedAs', 'mode'),
-  ...text('action', 'guest', 'spared', 'basis', 'ups'),
+  ...codes('action'),
+  ...keys('guest', 'ups'),
+  ...text('basis'),
+  spared: 'name',
 }
 
 const EVIDENCE: Rule<Evidence> = {
   ...keep('round', 'says', 'proves', 'sentAt', 'receivedAt', 'noSuchName'),
-  ...text('host', 'vantage', 'channel', 'detail'),
+  ...keys('host'),
+  ...text('detail'),
+  vantage: codeIf(/^here$/),
+  channel: PROBE,
 }
 
 const OUTLET_READING: Rule<TimedOutletReading> = {
   ...keep('state', 'watts', 'onForMs', 'timer', 'at'),
-  ...text('alias'),
+  alias: 'alias',
   faults: { ...keep('kind'), ...text('cause') },
 }
 
@@ -82,16 +118,19 @@ const UPS_READING: Rule<UpsReading> = {
     'loadPercent',
   ),
   ...keep('watts', 'nominalWatts', 'inputVolts'),
-  ...text('ups', 'status', 'model', 'alarm', 'testFailed', 'loginRefused', 'sentence'),
+  ...keys('ups'),
+  ...text('alarm', 'testFailed', 'loginRefused', 'sentence'),
+  status: UPS_STATUS,
+  model: 'model',
   serial: 'serial',
 }
 
 const PROVIDER: Rule<Provider> = {
   ...keep('knownBy'),
-  ...text('host', 'cluster', 'node'),
+  ...keys('host', 'cluster', 'node'),
   guest: {
     ...keep('vmid', 'isStopped', 'isManagedByHa', 'hasRun', 'isAddressConfigured', 'replacedS'),
-    id: 'text',
+    id: 'key',
     name: 'guest',
     storages: 'storage',
   },
@@ -102,24 +141,24 @@ const POLICY: Rule<Policy> = {
   ...keep('maxCyclesPerOutage', 'maxCyclesPerDay', 'clearAfterHealthyMs', 'cycleSpacingMs', 'onWedged'),
   ...keep('acceptSelfCut', 'heldAlertAfterMs', 'standbyWatts', 'stormCanaryAfterMs', 'deviceCheckMs'),
   ...keep('offLeavesWithinMs'),
-  disabledAlerts: 'code',
+  disabledAlerts: 'alert',
   hosts: {
     ...keep('runsHere', 'mayBeOff', 'rescueWaitMs', 'offHoldMs', 'bootGraceMs', 'onWedged'),
     name: 'host',
     node: 'host',
     cluster: 'cluster',
     address: 'name',
-    mappingHash: 'text',
-    channels: { name: 'text', proves: 'keep' },
+    mappingHash: 'key',
+    channels: { name: PROBE, proves: 'keep' },
     levels: OUTLET,
-    wakeOnLan: { ...keep('port'), ...text('mac', 'broadcast') },
+    wakeOnLan: { ...keep('port'), ...keys('mac', 'broadcast') },
   },
-  references: { ...keep('standsIn'), ...text('channels'), name: 'name', address: 'name' },
+  references: { ...keep('standsIn'), channels: PROBE, name: 'name', address: 'name' },
   devices: {
     name: 'device',
     driver: 'code',
     slowestCommandMs: 'keep',
-    outlets: { ...keep('protected', 'maxWatts'), ...text('outlet', 'label') },
+    outlets: { ...keep('protected', 'maxWatts'), ...keys('outlet'), label: 'outlet' },
   },
   ups: {
     ...keep('stayUp', 'debounceMs', 'marginMs', 'guestDownMs', 'guestDeadlineMs', 'nodeDownMs', 'nodeDeadlineMs'),
@@ -132,50 +171,39 @@ const POLICY: Rule<Policy> = {
     ...keep('automatic', 'securityOnly', 'changedFiles', 'drain', 'localDisks', 'unmovableGuests', 'maxMemoryPercent'),
     ...keep('minChargePercent', 'twoNodes', 'onHungReboot', 'proveRecoveryAfterMs', 'waitDeadlineMs'),
     ...keep('migrationDeadlineMs', 'upgradeDeadlineMs', 'rebootDeadlineMs'),
-    ...text('hosts', 'blockingAlerts', 'shutDownTags'),
+    ...keys('hosts'),
+    ...text('blockingAlerts'),
+    shutDownTags: 'tag',
     timeZone: 'code',
     windows: { ...keep('opens', 'minutes'), ...text('text') },
-    canary: { ...keep('pauseMs'), ...text('host') },
+    canary: { ...keep('pauseMs'), ...keys('host') },
   },
 }
 
 const FEEDS = {
-  ...text('peersConfigured'),
+  ...keys('peersConfigured'),
   peersAsked: ['keep'],
   loginFailures: ['text'],
   peers: [
     {
       ...keep('at', 'quorate', 'isHaStuck', 'storageTroubleSince', 'size'),
-      ...text(
-        'nodes',
-        'ownNodeWithoutHost',
-        'formerNodes',
-        'members',
-        'viewsDisagree',
-        'haBusy',
-        'fencedNodes',
-        'selfFencing',
-      ),
-      ...text(
-        'costsQuorum',
-        'storageTrouble',
-        'storageTroubleCauses',
-        'crashedHosts',
-        'inMaintenance',
-        'watchdogHosts',
-      ),
+      ...keys('nodes', 'ownNodeWithoutHost', 'formerNodes', 'members', 'fencedNodes', 'selfFencing'),
+      ...text('viewsDisagree', 'haBusy'),
+      ...keys('costsQuorum', 'crashedHosts', 'inMaintenance', 'watchdogHosts'),
+      ...text('storageTrouble'),
       nodeNames: ['host'],
       unmatched: ['text'],
-      storageTroubleByHost: ['text'],
-      storageUses: { ...keep('at'), ...text('host', 'cause') },
+      storageTroubleCauses: chooseCauseRule,
+      storageTroubleByHost: [chooseCauseRule],
+      storageUses: { ...keep('at'), host: 'key', cause: chooseCauseRule },
       tasks: ['text'],
       cleanStops: [CLEAN_STOP],
       boots: [keep('at', 'readAt')],
       words: [
         {
           ...keep('at', 'quorate'),
-          ...text('seenBy'),
-          elsewhere: { ...keep('neededVotes'), ...text('awayBefore'), hosts: ['keep'], others: ['keep'] },
+          ...keys('seenBy'),
+          elsewhere: { ...keep('neededVotes'), ...keys('awayBefore'), hosts: ['keep'], others: ['keep'] },
         },
       ],
     },
@@ -194,38 +222,49 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'mappingVerifiedAt',
     ),
     ...keep('lacksNetworkRescue'),
-    ...text('host', 'mappingDoubt', 'provenOutlets', 'loadTestedMapping'),
+    ...keys('host', 'provenOutlets', 'loadTestedMapping'),
+    ...text('mappingDoubt'),
     outage: {
       ...keep('startedAt', 'verdict', 'cycles', 'wouldCycles', 'wouldCycleAt', 'recoveredAt', 'relapsedAt'),
       ...keep('limitReported', 'isConfirmed', 'onAt', 'noticeMs', 'firstWouldCycleAt'),
-      ...text('id', 'cycledBy'),
+      ...codes('id'),
+      ...keys('cycledBy'),
     },
     lockout: NOTE,
     mappingSuspect: NOTE,
     stop: { ...CLEAN_STOP, ...keep('by', 'isReported', 'releasedAt') },
     waking: keep('since', 'purpose', 'sentAt'),
-    proofs: { ...RECOVERY_TIMES, ...keep('at', 'by'), ...text('outlets') },
+    proofs: { ...RECOVERY_TIMES, ...keep('at', 'by'), ...keys('outlets') },
     timer: TIMER,
-    draw: { ...text('mappingHash'), running: keep('watts', 'at'), off: keep('watts', 'at', 'earlierWatts') },
-    verifying: { ...keep('stoppedResponding', 'offAt', 'onAt', 'since', 'until'), ...text('operation', 'outlets') },
+    draw: { ...keys('mappingHash'), running: keep('watts', 'at'), off: keep('watts', 'at', 'earlierWatts') },
+    verifying: {
+      ...keep('stoppedResponding', 'offAt', 'onAt', 'since', 'until'),
+      ...codes('operation'),
+      ...keys('outlets'),
+    },
   },
   requests: {
     ...keep('revision', 'purpose', 'goal', 'blocks', 'madeAt', 'overridesProtected', 'verifiesMapping', 'holdMs'),
-    ...text('id', 'target', 'by', 'reason', 'runKind'),
-    until: keep('at', 'renewedAt', 'ttlMs'),
+    ...codes('id', 'runKind'),
+    ...keys('target'),
+    ...text('reason'),
+    by: AUTHOR,
+    until: (until) => (typeof until === 'string' ? 'keep' : keep('at', 'renewedAt', 'ttlMs')),
   },
   operations: {
     ...keep('kind', 'purpose', 'level', 'epoch', 'phase', 'createdAt', 'holdMs', 'allOffAt', 'mustBeOnBy'),
     ...keep('overridesProtected', 'verifiesMapping', 'stoppedResponding', 'mappingProbes', 'turningOnSince'),
     ...keep('onFailureReported', 'watts'),
-    ...text('id', 'target', 'reason', 'outage', 'mappingHash', 'evidence', 'othersAlive', 'othersUnresponsive'),
-    request: { ...keep('revision'), ...text('id') },
+    ...codes('id', 'outage'),
+    ...keys('target', 'mappingHash', 'othersAlive', 'othersUnresponsive'),
+    ...text('reason', 'evidence'),
+    request: { ...keep('revision'), ...codes('id') },
     finalProbe: { ...keep('askedAt', 'answeredAt', 'alive', 'spent'), ...text('sentence') },
     aborted: CODED,
     outlets: {
       ...keep('step', 'identityOk', 'attempts', 'nextAt', 'deviceTimerAt', 'timerArmed', 'offMayLandUntil'),
       ...keep('offCommittedAt', 'offConfirmedAt', 'onSentAt', 'offTries'),
-      ...text('command'),
+      ...codes('command'),
       ref: OUTLET,
       before: OUTLET_READING,
       last: OUTLET_READING,
@@ -234,43 +273,49 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   },
   commands: {
     ...keep('outletIndex', 'op', 'attempt', 'epoch', 'sendBefore', 'armSeconds'),
-    ...text('id', 'operation'),
+    ...codes('id', 'operation'),
     ref: OUTLET,
   },
-  pins: { ...IDENTITY, ...keep('at'), ...text('device', 'outlets'), aliases: ['text'], timerSurvivedOff: ['keep'] },
+  pins: { ...IDENTITY, ...keep('at'), ...keys('device', 'outlets'), aliases: ['alias'], timerSurvivedOff: ['keep'] },
   outlets: {
     ...keep('manuallyOffSince', 'lastState', 'timerUntil'),
-    ...text('key', 'tripped'),
-    offOnPurpose: { ...keep('at'), ...text('request', 'target', 'by') },
+    ...keys('key'),
+    ...text('tripped'),
+    offOnPurpose: { ...keep('at'), ...codes('request'), ...keys('target'), by: AUTHOR },
   },
   alerts: {
     ...keep('state', 'since', 'overSince', 'flapping', 'resolvedAt'),
-    ...text('key', 'name', 'subject'),
-    fired: { ...keep('startsMs'), ...text('fingerprint', 'summary'), labels: ['text'] },
-    raised: { ...keep('holds'), ...text('sentence'), labels: ['text'], facts: ALERT_FACTS },
+    key: 'alert',
+    name: 'alert',
+    subject: 'key',
+    fired: { ...keep('startsMs'), ...text('summary'), fingerprint: 'id', labels: () => ALERT_LABELS },
+    raised: { ...keep('holds'), ...text('sentence'), labels: () => ALERT_LABELS, facts: ALERT_FACTS },
   },
   upsUnits: {
     ...keep('supply', 'since', 'lastReplyAt', 'restoredAt', 'low', 'fsd', 'chargePercent', 'runtimeMs', 'tells'),
-    ...text('unit', 'model'),
+    ...keys('unit'),
+    model: 'model',
     serial: 'serial',
     gap: keep('since', 'until'),
   },
   powerOutages: {
     ...keep('startedAt', 'phase', 'dryRun', 'loggedOutAt', 'mainsBackAt', 'returningAt', 'endedAt', 'relapses'),
     ...keep('notBackReported', 'unsavedReported', 'blindReported'),
-    ...text('id'),
+    ...codes('id'),
     urgent: { ...NOTE, ...keep('code') },
     timeline: NOTE,
     units: [
       {
         ...keep('onBatteryMs', 'earlierMs', 'unwatchedMs', 'confirmedAt', 'since', 'wattMs', 'meteredAt'),
         ...keep('lowestChargePercent', 'lowestRuntimeMs', 'unseen'),
-        ...text('unit'),
+        ...keys('unit'),
       },
     ],
     stages: {
       ...keep('postponedToMs', 'begunAt', 'lastOnBatteryAt', 'committedAt', 'finishedAt'),
-      ...text('name', 'why', 'deferred', 'spared'),
+      ...text('why', 'deferred'),
+      spared: 'name',
+      name: STAGE_NAME,
       plan: STAGE,
     },
     hosts: [
@@ -278,7 +323,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
         ...keep('stage', 'takesPercent', 'step', 'since', 'unseen', 'leftAlone', 'ready', 'staysUp', 'shutdownAt'),
         ...keep('offAt', 'lookedAt', 'startBegunAt', 'startMethodIndex', 'startMethodSince', 'switchedOnAt'),
         ...keep('rounds', 'cycles', 'onAt', 'lateReported'),
-        ...text('host', 'cluster', 'node'),
+        ...keys('host', 'cluster', 'node'),
         hostPlan: UPS_HOST,
         attempt: ATTEMPT,
       },
@@ -286,7 +331,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     clusters: [
       {
         ...keep('ha', 'haMethod', 'haSince', 'haFollowedAt', 'ceph', 'cephFlags', 'lateReported'),
-        ...text('cluster', 'replicated'),
+        ...keys('cluster', 'replicated'),
         haServices: HA_SERVICES,
         haAttempt: ATTEMPT,
         cephAttempt: ATTEMPT,
@@ -297,41 +342,52 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       {
         ...keep('order', 'downMs', 'upMs', 'shed', 'ha', 'onboot', 'step', 'heldUp'),
         ...keep('stopAskedAt', 'stoppedAt', 'startedAt'),
-        ...text('cluster', 'guest', 'node', 'host'),
+        ...keys('cluster', 'guest', 'node', 'host'),
         name: 'guest',
         attempt: ATTEMPT,
       },
     ],
   },
-  learnedTimes: { ...keep('tookMs'), ...text('key') },
+  learnedTimes: { ...keep('tookMs'), ...keys('key') },
   updateRuns: {
     ...keep('startedAt', 'startedS', 'securityOnly', 'ignoresWindows', 'isProof', 'drain', 'surveyed', 'turn'),
-    ...text('id', 'by', 'abortedBy'),
+    ...codes('id'),
+    by: AUTHOR,
+    abortedBy: AUTHOR,
     lastAction: {
       ...ATTEMPT,
       ...keep('epoch', 'at'),
-      ...text('id', 'key', 'what', 'subject'),
+      ...codes('id'),
+      ...keys('subject'),
+      ...text('what'),
+      key: 'action-key',
       result: { ...CODED, ...keep('outcome') },
     },
     waiting: { ...CODED, ...keep('since', 'briefSince') },
-    paused: { ...NOTE, ...text('code', 'by') },
+    paused: { ...NOTE, ...codes('code'), by: AUTHOR },
     ended: NOTE,
     hosts: {
       ...keep('step', 'since', 'startedAt', 'finishedAt', 'result', 'leftRunning', 'maintenance', 'noout', 'trial'),
       ...keep('hadFallback', 'upSinceStop', 'testSkipped'),
-      ...text('host', 'cluster', 'storages', 'keptStopped', 'observedBootId', 'leftToHa', 'notes'),
+      ...keys('host', 'cluster', 'storages', 'keptStopped', 'observedBootId', 'leftToHa'),
+      ...text('notes'),
       work: { ...keep('at', 'packages', 'restartsCluster'), ...text('rebootReasons') },
-      guests: { ...keep('handling', 'step', 'returns'), ...text('guest', 'target', 'sentence'), name: 'guest' },
+      guests: {
+        ...keep('handling', 'step', 'returns'),
+        ...keys('guest', 'target'),
+        ...text('sentence'),
+        name: 'guest',
+      },
       haRelease: { ...keep('method', 'mode', 'isUndoing'), services: HA_SERVICES },
       upgrade: keep('attempt', 'state', 'since', 'unreachableSince'),
-      reboot: { ...keep('cycles'), ...text('bootId', 'kernel', 'survivor') },
+      reboot: { ...keep('cycles'), ...keys('bootId', 'kernel', 'survivor') },
       uptimes: ['keep'],
       trouble: HOLD,
       proof: {
         ...keep('kind', 'expectedEndAt', 'acceptsRisk', 'evidence', 'wokenAt'),
-        ...text('outlets', 'mappingHash'),
+        ...keys('outlets', 'mappingHash'),
         load: { ...keep('pulses'), samples: ['keep'] },
-        cut: { ...keep('attempt', 'askedAt', 'epoch', 'hasBegun', 'offAt', 'onAt'), ...text('node'), failure: CODED },
+        cut: { ...keep('attempt', 'askedAt', 'epoch', 'hasBegun', 'offAt', 'onAt'), ...keys('node'), failure: CODED },
         times: RECOVERY_TIMES,
         outcome: { ...CODED, ...keep('ok', 'at') },
       },
@@ -340,27 +396,29 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   disarms: {
     ...keep('goal', 'permanent', 'mode', 'madeAt', 'forMs', 'rearmAt', 'acceptsQuorumLoss', 'mustRearmHa'),
     ...keep('muxModified', 'since', 'askedAt', 'settledAt'),
-    ...text('cluster', 'node', 'by', 'reason', 'note'),
+    ...keys('cluster', 'node'),
+    ...text('reason', 'note'),
+    by: AUTHOR,
   },
   guestRecords: {
     ...keep('resets', 'outageResets'),
     counts: keep('watchdog', 'probable', 'recovery'),
     last: keep('at', 'seenBy', 'unlogged'),
     lines: 'omit',
-    run: { ...keep('paused', 'agentAnswered'), ...text('process', 'bootId', 'answeredAt') },
+    run: { ...keep('paused', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
   },
   dependencies: {
     ...keep('key'),
-    ...text('unmatchedRunsIn'),
+    ...keys('unmatchedRunsIn'),
     subnets: 'subnet',
-    hostAddresses: ['text'],
+    hostAddresses: ['key'],
     services: {
       ...keep('kind'),
-      ...text('name', 'cluster', 'addresses', 'hostNames', 'macs', 'unknownHosts'),
+      ...keys('name', 'cluster', 'addresses', 'hostNames', 'macs', 'unknownHosts'),
       providers: PROVIDER,
-      uncheckedGuests: ['text'],
+      uncheckedGuests: ['key'],
     },
-    cephStorages: { ...keep('spareCount'), ...text('cluster'), name: 'storage', providers: PROVIDER },
+    cephStorages: { ...keep('spareCount'), ...keys('cluster'), name: 'storage', providers: PROVIDER },
   },
   meta: {
     ...keep('key', 'epoch', 'nextId', 'rebootedAt', 'lastCycleEndedAt', 'recordsProvenOutlets', 'reportDueMs'),
@@ -368,8 +426,8 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...text('forcedDryRun'),
     lastBootId: 'id',
     clusterSizes: ['keep'],
-    clusterNodes: ['text'],
-    inheritedPowerOns: [{ ...keep('until'), ...text('operation') }],
+    clusterNodes: ['key'],
+    inheritedPowerOns: [{ ...keep('until'), ...codes('operation') }],
   },
   liveHosts: {
     ...keep('verdict', 'verdictSince', 'failures', 'unknownRounds', 'wedgedRounds', 'contradictedSince'),
@@ -383,14 +441,14 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'kernelBackAt',
     ),
     ...keep('bootingSince', 'refusedSince', 'holdReported'),
-    ...text('host'),
-    latest: [EVIDENCE],
+    ...keys('host'),
+    latest: [EVIDENCE, PROBE],
     refusals: { ...HOLD, ...keep('code') },
     abandoned: { ...NOTE, ...keep('times') },
   },
   liveDevices: {
     ...keep('reachable', 'since', 'failureReported', 'identityOk', 'failures'),
-    ...text('device'),
+    ...keys('device'),
     lastError: CODED,
     readings: [OUTLET_READING],
     highPower: [keep('since', 'reported')],
@@ -399,43 +457,57 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   liveRound: {
     ...keep('key', 'round', 'at', 'startedAt', 'graceFrom', 'lastTickAt', 'referencesAnswer', 'isolatedSince'),
     ...keep('routingInDoubtAt', 'storeOk', 'stopping', 'hasUnreadBreadcrumbs'),
-    ...text('failedReferenceCarrier', 'brokenProbes'),
+    ...keys('failedReferenceCarrier'),
+    brokenProbes: PROBE,
     storms: ['keep'],
-    stormCanary: { ...keep('at'), ...text('host') },
+    stormCanary: { ...keep('at'), ...keys('host') },
     pair: PAIR,
   },
   feeds: { ...FEEDS, ...keep('key') },
   liveUps: {
     ...keep('silentSince', 'reportedProblems'),
-    ...text('unit'),
+    ...keys('unit'),
     reading: UPS_READING,
     heard: UPS_READING,
     discharging: keep('at', 'chargePercent'),
   },
   powerSites: {
     ...keep('at', 'trusted', 'ceph'),
-    ...text('cluster', 'qdeviceNode', 'cephFlags', 'cephTroubles'),
+    ...keys('cluster', 'qdeviceNode'),
+    ...text('cephTroubles'),
+    cephFlags: CEPH_FLAG,
     nodes: { ...keep('online', 'votes', 'wakeable'), node: 'host', host: 'host' },
     guests: PLAN_GUEST,
     lastRunning: PLAN_GUEST,
-    ha: { ...keep('quiet', 'disarmed', 'way'), ...text('holding', 'why', 'busy'), services: HA_SERVICES },
+    ha: { ...keep('quiet', 'disarmed', 'way'), ...keys('holding'), ...text('why', 'busy'), services: HA_SERVICES },
     quorum: keep('present', 'needed', 'qdeviceVotes'),
     lacks: { ...keep('for'), ...text('sentence') },
-    replication: { ...keep('lastSyncMs', 'failing'), ...text('job', 'node') },
+    replication: { ...keep('lastSyncMs', 'failing'), ...keys('job', 'node') },
   },
+}
+
+/** The rules for the keys of those collections that are not keyed by names. */
+const ROW_KEYS: Partial<Record<keyof Collections, Rule<string>>> = {
+  ...codes('requests', 'operations', 'commands', 'powerOutages', 'updateRuns'),
+  ...codes('dependencies', 'meta', 'liveRound', 'feeds'),
+  alerts: 'alert',
 }
 
 export const STATE_FIELDS = {
   policy: POLICY,
-  ...Object.fromEntries(Object.entries(ROWS).map(([name, row]) => [name, [row]])),
+  ...Object.fromEntries(Object.entries(ROWS).map(([name, row]) => [name, [row, ROW_KEYS[name as keyof Collections]]])),
 } as Record<keyof State, AnyRule>
 
-const chooseChangeFields = ({ collection }: Change) => ({ collection: 'keep', key: 'text', value: ROWS[collection] })
+const chooseChangeFields = ({ collection }: Change) => ({
+  collection: 'keep',
+  key: ROW_KEYS[collection] ?? 'key',
+  value: ROWS[collection],
+})
 
 const DEVICE_POLL = {
   ...CODED,
   ...keep('kind', 'coversAllOutlets'),
-  ...text('device'),
+  ...keys('device'),
   identity: IDENTITY,
   readings: [OUTLET_READING],
 } as const satisfies Rule<DevicePoll>
@@ -444,7 +516,7 @@ const DEVICE_POLL = {
 export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Input, { kind: Kind }>> } = {
   started: { ...keep('kind'), ...text('stateLossReason'), breadcrumbs: BREADCRUMB, unreadBreadcrumbs: keep('lastId') },
   'marks-found': { ...keep('kind'), breadcrumbs: BREADCRUMB },
-  configured: { ...keep('kind'), ...text('readdressedHosts'), policy: POLICY },
+  configured: { ...keep('kind'), ...keys('readdressedHosts'), policy: POLICY },
   round: { ...keep('kind', 'round'), evidence: EVIDENCE },
   probed: { ...keep('kind'), evidence: EVIDENCE },
   'device-read': DEVICE_POLL,
@@ -452,35 +524,43 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
   'devices-looked-at': { ...keep('kind'), devicePolls: DEVICE_POLL },
   'command-result': {
     ...keep('kind'),
-    ...text('command'),
+    ...codes('command'),
     result: { ...CODED, ...keep('outcome'), reading: OUTLET_READING, identity: IDENTITY },
   },
   operator: {
     ...keep('kind'),
     order: {
       ...keep('order', 'goal', 'protected', 'verify', 'holdMs', 'untilMs', 'forMs'),
-      ...text('by', 'target', 'reason', 'host', 'device'),
+      ...keys('target', 'host', 'device'),
+      ...text('reason'),
+      by: AUTHOR,
     },
   },
   fed: { ...keep('kind'), feeds: FEEDS },
   'ups-read': { ...keep('kind'), readings: UPS_READING },
   'logins-tested': { ...keep('kind'), failures: ['text'] },
   'power-site': { ...keep('kind'), site: ROWS.powerSites },
-  'action-result': { ...keep('kind'), ...text('action'), result: { ...CODED, ...keep('outcome') } },
+  'action-result': { ...keep('kind'), ...codes('action'), result: { ...CODED, ...keep('outcome') } },
   'update-order': 'omit',
   'update-observation': 'omit',
-  'rescue-read': { ...keep('kind', 'isMissing'), ...text('host') },
-  'timer-read': { ...keep('kind'), ...text('host'), timer: TIMER },
+  'rescue-read': { ...keep('kind', 'isMissing'), ...keys('host') },
+  'timer-read': { ...keep('kind'), ...keys('host'), timer: TIMER },
   store: { ...keep('kind', 'ok'), ...text('sentence') },
-  noted: { ...keep('kind', 'code', 'severity'), ...text('sentence', 'host', 'guest'), facts: EVENT_FACTS },
-  observed: { ...keep('kind', 'name', 'holds'), ...text('subject', 'sentence'), labels: ['text'], facts: ALERT_FACTS },
+  noted: { ...keep('kind', 'code', 'severity'), ...keys('host', 'guest'), ...text('sentence'), facts: EVENT_FACTS },
+  observed: {
+    ...keep('kind', 'name', 'holds'),
+    ...keys('subject'),
+    ...text('sentence'),
+    labels: () => ALERT_LABELS,
+    facts: ALERT_FACTS,
+  },
   'service-changes': { ...keep('kind'), changes: chooseChangeFields },
   pair: {
     ...keep('kind', 'wasStalled'),
     ...text('uncertaintyReason'),
     pair: PAIR,
     rows: chooseChangeFields,
-    takeover: { ...keep('leaseMs'), ...text('name', 'from'), breadcrumbs: BREADCRUMB },
+    takeover: { ...keep('leaseMs'), ...keys('name', 'from'), breadcrumbs: BREADCRUMB },
   },
   stopping: keep('kind'),
   wake: keep('kind'),

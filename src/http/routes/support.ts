@@ -7,13 +7,18 @@ export function addSupportRoute(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.support.path, (context) => {
     const query = supportQuery.safeParse(context.req.query())
     if (!query.success)
-      return errorResponse(context, 'bad-request', 'periodMs must be a positive number, and journals true or false.')
-    const { periodMs, journals } = query.data
+      return errorResponse(
+        context,
+        'bad-request',
+        'periodMs must be a positive number, and journals and sentences true or false.',
+      )
+    const { periodMs, journals, sentences } = query.data
     const untilMs = daemon.now().wallMs
     return supportFileResponse(context, daemon, {
       sinceMs: untilMs - periodMs,
       untilMs,
       withJournals: journals === 'true',
+      withSentences: sentences === 'true',
     })
   })
 }

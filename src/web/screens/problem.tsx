@@ -113,7 +113,7 @@ function SupportDownload({ id }: { id: string }) {
       </a>{' '}
       <span class="dim">
         for a bug report. It holds the version, the configuration, and the events, messages and decisions around this
-        problem. It has no secrets or journals, and names and addresses are replaced.
+        problem. It has no secrets, journals or free text, and names and addresses are replaced.
       </span>
     </p>
   )

@@ -225,7 +225,9 @@ describe('answers that are private or not understood', () => {
 
   test('Home Assistant is asked for the model, and the entity and the path of its URL are replaced', async () => {
     const port = await serveHttp({
-      '/zq/api/services/homeassistant/update_entity': [{ entity_id: 'person.zq', state: 'zq', attributes: PRIVATE }],
+      '/zq/api/services/homeassistant/update_entity': [
+        { entity_id: 'person.zq', state: '52.7319', attributes: PRIVATE },
+      ],
       '/zq/api/states/switch.zq': { entity_id: 'switch.zq', state: 'on', last_changed: '', attributes: PRIVATE },
       '/zq/api/template': ['IKEA', 'E1603', '2.3.089'],
     })
@@ -266,6 +268,7 @@ describe('answers that are private or not understood', () => {
       'device.location "zq"',
       'driver.parameter.community "7319"',
       'battery.runtime "12 min"',
+      'ups.alarm "garage door 7319"',
       'ups.id "zq',
     ]
     const list = ['BEGIN LIST VAR zqunit', ...variables.map((each) => `VAR zqunit ${each}`), 'END LIST VAR zqunit']
@@ -294,8 +297,8 @@ describe('answers that are private or not understood', () => {
 
   test('a device that does not answer is recorded with the reason', async () => {
     const port = await listen(createServer((socket) => socket.destroy()))
-    const { failure, answers } = await recordPowerDevice({ driver: 'shelly', address: ADDRESS, port }, '0')
-    expect(failure).toMatch(/^device-1 \(shelly at 198\.18\.0\.1\), identifying the device: the connection failed/)
+    const { result, answers } = await recordPowerDevice({ driver: 'shelly', address: ADDRESS, port }, '0')
+    expect(result).toEqual({ error: 'unreachable' })
     expect(answers).toEqual([])
   })
 })

@@ -1,8 +1,9 @@
-import { expect, onTestFinished, test } from 'vitest'
+import { assert, expect, onTestFinished, test } from 'vitest'
 import type { RunningDaemon } from '../../../src/app/daemon.ts'
 import { listProblemViews } from '../../../src/http/views/problems.ts'
 import { Audience, settingsWith } from '../problems/audience.ts'
 import { THREE_NODES } from './night.ts'
+import { openSite } from './open-faults/known-failure.ts'
 import { MINUTE_MS, Site } from './site.ts'
 
 test('an ignored guest is not reported again, still blocks an update, and is counted in the weekly report', async () => {
@@ -63,4 +64,30 @@ test('an ignored guest is not reported again, still blocks an update, and is cou
 
   alerting()?.endSilence(id, 'anna')
   expect(await site.pass(5 * MINUTE_MS, () => postsAbout('media') > 1)).toBe(true)
+})
+
+test('the original is still reported after its ignored copy was deleted while the watchdog was stopped', async () => {
+  const { site, wait } = await openSite({ nodes: '1' })
+  const { guests } = site.cluster
+  const original = guests.find(({ id, onboot, running }) => id.startsWith('qemu/') && onboot && running)
+  assert(original !== undefined)
+  async function stopAndAwaitAlert(guest: string) {
+    const findAlert = () =>
+      site.watchdog.daemon?.alerting
+        .list({ status: 'firing', limit: 100 })
+        .find(({ labels }) => labels.alertname === 'PveGuestDown' && labels.guest === guest)
+    site.act({ kind: 'guest-stop', guest })
+    for (let minute = 0; minute < 30 && findAlert() === undefined; minute += 1) await wait(1)
+    return findAlert() ?? assert.fail(`${guest} has no alert.`)
+  }
+
+  const copy = { ...structuredClone(original), id: 'qemu/900', vmid: 900, seed: original.id, addresses: [] }
+  site.atThisMoment(() => guests.push(copy))
+  await wait(3)
+  const { id } = await stopAndAwaitAlert(copy.id)
+  expect(site.watchdog.daemon?.alerting.ignore(id, 'anna', 'a restore test').ok).toBe(true)
+  site.kill(MINUTE_MS)
+  site.atThisMoment(() => guests.pop())
+  await wait(4)
+  expect((await stopAndAwaitAlert(original.id)).muted).toBeUndefined()
 })

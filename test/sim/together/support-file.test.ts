@@ -35,8 +35,12 @@ async function exportNight(site: Site) {
   const parsed = parseSupportFile(JSON.parse(text))
   assert(parsed.ok)
   const { nodes, guests } = site.cluster
-  const names = [...nodes, ...guests].map(({ name }) => name).filter((name) => !parsed.file.keptNames.includes(name))
-  const leaks = [...names, ...nodes.map(({ address }) => address)].filter((name) => text.includes(name))
+  const names = [...nodes, ...guests].map(({ name }) => name)
+  // The kind of a service is a code, which may be the same word as the name of its guest.
+  const values = text.replaceAll(/"kind":"[a-z-]+"|proxmox-watchdog|"[a-zA-Z]+":/g, '')
+  const leaks = [...names, ...nodes.map(({ address }) => address)].filter((name) => values.includes(name))
+  // Only the pseudonym of an outlet may have a space, so any other is part of a sentence.
+  leaks.push(...(text.match(/[^"]*[^\d"] [^"]*/g) ?? []))
   const decisions = parsed.file.decisions.map(replayDecision)
   const events = leader.events({ limit: 1000 })
   return {
@@ -59,7 +63,7 @@ test.each<SiteSpec>([{ ha: 'yes', router: 'guest' }, { watchdog: 'pair' }])(
     expect(leaks).toEqual([])
     expect(differences).toEqual([])
     expect(codes).toContain('cycle-begun')
-    expect(file.messages).toContainEqual(expect.objectContaining({ title: expect.stringContaining('host-3') }))
+    expect(file.messages).toContainEqual(expect.objectContaining({ title: '(hidden)' }))
     expect(basisOf('cycle-begun')).toEqual([
       expect.stringMatching(/^Probes: icmp got no reply.*failed checks in a row\. The last reply came .* before\.$/),
       expect.stringMatching(/^Other nodes: none saw it as a cluster member, and they had quorum/),

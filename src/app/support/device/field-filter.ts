@@ -1,6 +1,7 @@
 import { isRecord, parseJson } from '../../../core/json.ts'
 import { Pseudonyms } from '../../../core/support/pseudonyms.ts'
 import { redactSecretEncodings } from '../../../io/process/last-output-line.ts'
+import { keepErrorPhrases } from './error-phrases.ts'
 import { type FieldKind, findFieldKind, type KnownFields } from './known-fields.ts'
 
 const MAX_DEPTH = 12
@@ -15,19 +16,13 @@ const PLAIN_VALUE = /^(?:-?\d{1,9}(?:\.\d+)?|[01]{1,32}|on|off|true|false|unknow
 const FIELD_NAME = /^(?!.*(?:\d{4}|(?=[a-f]*\d)[\da-f]{6}|\d[.:-]\d+[.:-]\d))[a-z_@#][\w.:@#-]{0,63}$/i
 const REDFISH_SEGMENT =
   /^(?:redfish|v1|Systems|Actions|ComputerSystem\.Reset|System\.Embedded\.\d|system|Self|(?:Node)?\d{0,2})$/i
-/** Short numbers count as quantities, but these forms may be a position or the bytes of a key. */
+/** Some NUT drivers add a unit to a number, or write it with a decimal comma. */
+const QUANTITY =
+  /^\s*[+-]?\d{1,9}(?:[.,]\d+)?\s*(?:%|percent|k?w|va?|hz|[smh]|(?:watt|volt|sec|second|min|minute|hour)s?)?\.?\s*$/i
+/** These forms may be a position or the bytes of a key. */
 const COORDINATE_OR_BYTES = /\d+\.\d{4,}|\b[\da-f]{2}(?:[ ,]+[\da-f]{2}\b){3,}/gi
 const OUTLINE_TOKEN =
   /"((?:\\.|[^"\\])*)"(\s*:)?|<\/?(?:html|head|title|body|h1|script|form)\b|[{}[\],:]|[^{}[\],:"<]+|./gis
-
-/** The words of fence agents, ipmitool, Net-SNMP and upsd by which the drivers recognize an error. */
-const TOOL_WORDS: ReadonlySet<string> = new Set(
-  `algorithm auth authentication authorizationerror capabilities chassis cipher correct decryption eaton entered establish
-  hmac ignoring insufficient ipmi keyerror level matching noaccess nosuchname notwritable obtain please privilege
-  privileges rakp raw rmcp readonly reason requested resources returned role rsp 0xc1 0xd4 snmpget snmpset snmpwalk suite
-  traceback unable unauthorized unrecognised unrecognized usage v2 what we you have enter accessible need username mins
-  secs sec percent watt watts volt volts kw yes`.split(/\s+/),
-)
 
 export const describeType = (value: unknown): string => `<${typeof value}>`
 
@@ -37,11 +32,13 @@ export class FieldFilter {
   /** Owners name hosts and devices after their model, so only serial numbers are registered for a manufacturer's text. */
   readonly #serials = new Pseudonyms()
   readonly #secrets: readonly string[]
+  readonly #withSentences: boolean
   readonly #ids = new Map<string, string>()
 
-  constructor(pseudonyms: Pseudonyms, secrets: readonly string[]) {
+  constructor(pseudonyms: Pseudonyms, secrets: readonly string[], withSentences: boolean) {
     this.#pseudonyms = pseudonyms
     this.#secrets = secrets
+    this.#withSentences = withSentences
   }
 
   /** Filters the body of a response. If it is not JSON, only its outline is kept. */
@@ -60,6 +57,10 @@ export class FieldFilter {
     switch (kind) {
       case 'value':
         return PLAIN_VALUE.test(value) ? this.#withoutLongSecrets(value) : describeType(value)
+      case 'quantity':
+        return QUANTITY.test(value) || /^(?:yes|no)$/i.test(value)
+          ? this.#withoutLongSecrets(value)
+          : this.message(value)
       case 'text':
         return this.text(value)
       case 'message':
@@ -91,12 +92,8 @@ export class FieldFilter {
 
   message(value: string): string {
     const text = redactSecretEncodings(value, this.#secrets).slice(0, MAX_TEXT_LENGTH * 4)
-    return this.#pseudonyms.replace(text.replaceAll(COORDINATE_OR_BYTES, '0'), TOOL_WORDS)
-  }
-
-  /** Keeps the value of a variable that is only a number, which redacting a short secret could otherwise damage. */
-  quantity(value: string): string {
-    return PLAIN_VALUE.test(value) ? this.field('value', value) : this.message(value)
+    if (!this.#withSentences) return keepErrorPhrases(text)
+    return this.#pseudonyms.replaceKnown(text.replaceAll(COORDINATE_OR_BYTES, '0'))
   }
 
   name(value: string): string {

@@ -46,12 +46,14 @@ export function describeHttpRequest(path: string, body: string | undefined): str
 function filterHttp(driver: string, exchange: Exchange<'http'>, filter: FieldFilter): RecordedAnswer {
   const { path, body, status, text } = exchange
   const target = exchange.location === undefined ? null : URL.parse(exchange.location, 'http://device')
+  // Home Assistant answers a service call with the states that have changed, which may belong to any entity.
+  const isAboutOthers = driver === 'home-assistant' && status === 200 && path.includes('/api/services/')
   return {
     kind: 'http',
     request: describeHttpRequest(filterPath(driver, path, filter), body),
     status,
     location: target === null ? undefined : filter.field('path', target.pathname),
-    ...filter.body(text, HTTP_FIELDS[driver] ?? {}),
+    ...filter.body(text, isAboutOthers ? {} : (HTTP_FIELDS[driver] ?? {})),
   }
 }
 
@@ -94,7 +96,7 @@ function filterNutValue(name: string, value: string, filter: FieldFilter): strin
   if (value.trim() === '') return value
   const kind = findFieldKind(NUT_FIELDS, name)
   if (kind === undefined) return describeType(Number.isNaN(Number(value)) ? value : 0)
-  return kind === 'message' ? filter.quantity(value) : filter.field(kind, value)
+  return filter.field(kind, value)
 }
 
 /** The lines that have no room for anything personal. */

@@ -2,13 +2,24 @@
  * How the value of a known field gets into a recording.
  * - `value`: a number, a flag or a state such as `on`. Of other text, only the type is kept.
  * - `text`: the manufacturer's text, such as a model or an error code. Addresses and serial numbers are replaced.
- * - `message`: free text, in which unknown words are replaced too.
+ * - `message`: free text. By default, only the phrases by which a driver recognizes an error are kept.
+ * - `quantity`: a number that may have a unit, or `yes` or `no`. Anything else is a message.
  * - `name`, `base64-name`: a name that the owner chose.
  * - `id`: a serial number or MAC address. Its replacement has the same form, because drivers validate it.
  * - `child-id`: the ID of a TP-Link outlet, whose last two digits are its number.
  * - `entity`, `path`: an entity ID of Home Assistant, and a link of Redfish.
  */
-export type FieldKind = 'value' | 'text' | 'message' | 'name' | 'base64-name' | 'id' | 'child-id' | 'entity' | 'path'
+export type FieldKind =
+  | 'value'
+  | 'text'
+  | 'message'
+  | 'quantity'
+  | 'name'
+  | 'base64-name'
+  | 'id'
+  | 'child-id'
+  | 'entity'
+  | 'path'
 
 /** Paths of fields by their kind. Keys are joined with `/`, arrays add nothing, and `#` stands for a number. */
 export type KnownFields = Partial<Record<FieldKind, readonly string[]>>
@@ -95,13 +106,14 @@ export const HTTP_FIELDS: Readonly<Record<string, KnownFields>> = {
 const OUTLETS = ['outlet.#', 'outlet.group.#']
 const dotted = (parents: readonly string[], keys: string) => under(parents, keys).map((path) => path.replace('/', '.'))
 
-/** The variables of NUT, as named in its docs/nut-names.txt. Their quantities may have units, so they are messages. */
+/** The variables of NUT, as named in its docs/nut-names.txt. */
 export const NUT_FIELDS: KnownFields = {
-  message: [
+  message: ['ups.alarm'],
+  quantity: [
     ...dotted(['battery'], 'charge charge.low charge.restart runtime runtime.low voltage voltage.nominal'),
     ...dotted(['input', 'output'], 'voltage voltage.nominal frequency'),
     ...dotted(['ups'], 'load realpower realpower.nominal power power.nominal delay.shutdown delay.start'),
-    ...dotted(['ups'], 'timer.shutdown timer.start alarm'),
+    ...dotted(['ups'], 'timer.shutdown timer.start'),
     ...dotted(['driver.parameter'], 'pollfreq pollinterval'),
     ...dotted(OUTLETS, 'realpower switchable'),
   ],

@@ -55,10 +55,12 @@ export async function recordDevice(
   configuration: Configuration,
   name: string,
   state: StoredState,
+  withSentences = false,
 ): Promise<Result<RecordedDevice, CodedFailure<'unknown-device'>>> {
   const units = configuration.ups?.units ?? []
   const device = configuration.powerDevices.find((each) => each.name === name)
-  if (device !== undefined) return buildRecording(configuration, await observePowerDevice(configuration, device, state))
+  if (device !== undefined)
+    return buildRecording(configuration, await observePowerDevice(configuration, device, state), withSentences)
   // A UPS with switched outlets may have the same name as a power device.
   const unit = units.find((each) => each.name === name || `ups:${each.name}` === name)
   if (unit === undefined) {
@@ -67,14 +69,8 @@ export async function recordDevice(
     return failure('unknown-device', `There is no power device or UPS named ${name}. ${choices}`)
   }
   const { result: outcome, exchanges } = await observeExchanges(() => queryUps({ ...unit, host: unit.server }))
-  return buildRecording(configuration, {
-    driver: 'ups',
-    settings: unit,
-    hostOutlets: [],
-    outcome,
-    exchanges,
-    measured: [],
-  })
+  const observation = { driver: 'ups', settings: unit, hostOutlets: [], outcome, exchanges, measured: [] }
+  return buildRecording(configuration, observation, withSentences)
 }
 
 async function observePowerDevice(
@@ -124,9 +120,17 @@ function listMeasurements(
   })
 }
 
-function buildRecording(configuration: Configuration, observation: Observation): RecordedDevice & { ok: true } {
+function buildRecording(
+  configuration: Configuration,
+  observation: Observation,
+  withSentences: boolean,
+): RecordedDevice & { ok: true } {
   const { driver, settings, outcome, exchanges } = observation
-  const filter = new FieldFilter(createPseudonyms(configuration, settings), listSecrets(settings, exchanges))
+  const filter = new FieldFilter(
+    createPseudonyms(configuration, settings),
+    listSecrets(settings, exchanges),
+    withSentences,
+  )
   // The first pass registers the names and serial numbers, which an earlier answer may mention in a text.
   filterAnswers(driver, exchanges, filter)
   const allAnswers = filterAnswers(driver, exchanges, filter)

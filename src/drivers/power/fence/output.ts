@@ -67,7 +67,7 @@ const ERROR_BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
 }
 
 /** Maps a fence agent's error messages to error codes. This is needed because most agents exit with 1 for any error. */
-const ERROR_BY_MESSAGE: readonly {
+export const ERROR_BY_MESSAGE: readonly {
   readonly pattern: RegExp
   readonly code: DeviceErrorCode
   readonly hint?: string

@@ -17,7 +17,7 @@ const INSUFFICIENT_PRIVILEGE_MESSAGE =
   'the BMC user lacks the privilege to control power, or the cipher suite is limited to a lower privilege level'
 
 /** The error messages that ipmitool 1.8.19 prints with `-v`. It exits with 1 for all of them. */
-const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
+export const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'the BMC rejected the password'],
   [/unauthorized name/, 'credentials-refused', 'the BMC does not recognize the username'],
   [/insufficient resources/, 'refused', 'the BMC has too many open sessions'],
