@@ -122,6 +122,12 @@ export class Chronicle {
     return isShutdown === true && isUnwatched === true && !hasWitness
   }
 
+  /** Reports whether a node was shut down on battery, so that the plan has to start it again. */
+  isLeftToPlan(node: ClusterNode): boolean {
+    const { isOnBattery, isShutdown, by } = this.absenceOf(node) ?? {}
+    return isOnBattery === true && (by === 'watchdog' || (by === 'owner' && !isShutdown))
+  }
+
   /** Catches up with the world. `onCut` is called for each loss of power, while the chronicle is still as before it. */
   update(onCut: (cut: Cut) => void): void {
     const { world, cluster, watchdogs } = this.#site

@@ -467,4 +467,38 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [1, 'blackout', '', 7],
     ],
   },
+  'a shutdown that only the peers saw does not get the neighbour on a swapped cable cut': {
+    site: { mapping: 'swapped', guestStop: 'quickest' },
+    episodes: [[0.05, 'shutdown', 'pve3']],
+  },
+  'a server that draws 14 W when off is started after a shutdown on battery that only its peers saw': {
+    site: { upses: 'one', watts: '14 and 90', guestStop: 'quickest' },
+    episodes: [
+      [0, 'blackout', '', 4],
+      [2.05, 'shutdown', 'pve3'],
+    ],
+  },
+  'a spare that sleeps at nearly its idle draw is left asleep': {
+    site: { spare: 'yes', watts: '6.5 and 9' },
+    episodes: [[0, 'sleep', 'pve3']],
+  },
+  'the last node is left off if it was shut down while the watchdog was stopped': {
+    site: { nodes: '2', qdevice: 'outside', outlets: 'unmetered' },
+    episodes: [
+      [0.083, 'shutdown', 'pve2'],
+      [15, 'stop watchdog', '', 5],
+      [15.5, 'shutdown', 'pve1'],
+    ],
+  },
+  'a working node whose pveproxy fails after a reboot is called neither dead nor shut down': {
+    site: {},
+    episodes: [
+      [0, 'reboot', 'pve2'],
+      [0.5, 'pveproxy fails', 'pve2', 40],
+    ],
+  },
+  'the router keeps running on the node that stays up, so the owner hears of nodes that stay off': {
+    site: { watchdog: 'guest', upses: 'one', router: 'guest', firmware: 'last state' },
+    episodes: [[0, 'blackout', '', 8]],
+  },
 }

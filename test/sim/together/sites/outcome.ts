@@ -14,7 +14,9 @@ type Morning = { readonly site: Site; readonly spec: SiteSpec; readonly chronicl
 export function findOutcome(morning: Morning, isStorageUp: boolean): Outcome {
   const { site, chronicle } = morning
   const isMissing = (subject: ClusterNode | Guest) => (chronicle.absenceOf(subject)?.by ?? 'owner') !== 'owner'
-  const nodes = site.cluster.nodes.filter((node) => isMissing(node) || node.host.isNetworkDown)
+  const nodes = site.cluster.nodes.filter(
+    (node) => isMissing(node) || chronicle.isLeftToPlan(node) || node.host.isNetworkDown,
+  )
   const [obstacle] = nodes.flatMap((node) => findPhysicalObstacle(morning, node) ?? [])
   if (obstacle !== undefined) return { kind: 'impossible', reason: obstacle }
   if (nodes[0] !== undefined) return { kind: 'broken', reason: explainNode(morning, nodes[0]) }
@@ -60,6 +62,7 @@ function explainNode({ site, spec, chronicle }: Morning, node: ClusterNode): str
   if (isMappedWrongly(spec, node.name)) return 'a node is mapped to the wrong outlet'
   if (state === 'wedged' && spec.onWedged !== 'cycle') return 'a node is wedged, and `onWedged` is `alert`'
   if (chronicle.absenceOf(node)?.by === 'watchdog') return 'the watchdog did not start a node that it had stopped'
+  if (chronicle.isLeftToPlan(node)) return 'the watchdog did not start a node that was shut down on battery'
   if (state === 'standby') return 'the firmware stays off, and nothing woke the node'
   const guards = site.refusals.findLast(({ host }) => host === node.name)?.guards
   return guards === undefined

@@ -161,8 +161,8 @@ export class PowerRules {
   #checkStart(node: ClusterNode): void {
     const { world, watchdogs, network, time } = this.#site
     const { name, host } = node
-    const { isOnBattery, isShutdown, by, atMs = 0 } = this.#chronicle.absenceOf(node) ?? {}
-    const isThePlans = isOnBattery === true && (by === 'watchdog' || (by === 'owner' && !isShutdown))
+    const { atMs = 0 } = this.#chronicle.absenceOf(node) ?? {}
+    const isThePlans = this.#chronicle.isLeftToPlan(node)
     const isUpsInSight = world.upses.length > 0 && network.reaches(this.#upsd)
     const isWatched = isUpsInSight && watchdogs.some(({ isRunning }) => isRunning)
     // A shutdown at the very beginning or end of a power failure may be seen on the other side of it.
