@@ -16,7 +16,7 @@ const BOOT_OVERDUE_MS = 9 * MINUTE_MS
 const CHANNELS = ['discord', 'slack'] as const
 /** These alerts name nodes and guests, but say nothing about their faults. */
 const STANDING = /Back(?:ed)?up|UpdatesPending|RebootRequired|HostUnprotected/i
-const IMPERATIVE = /[:.,] (?:or )?(?:check|continue|fix|press|repair|restart|run|shut|turn) /i
+const IMPERATIVE = /[:.,] (?:or )?(?:check|continue|fix|log in|press|repair|restart|run|shut|turn) /i
 /** An older post is edited to say only this, and the newer one has the details. */
 const SUPERSEDED = 'There is a newer message'
 const NODE_ALERTS = /HostDown|HostWedged|NodeOffline|RecoveryHeld|Storm|HostNotBack/
