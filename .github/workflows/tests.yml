@@ -17,7 +17,7 @@ concurrency:
 jobs:
   tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # Tests run on the supported Debian release as root with their own namespaces, because many are skipped otherwise.
     container:
       image: node:24-bookworm

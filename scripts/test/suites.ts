@@ -56,7 +56,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/e2e/{alerts-kill,pair/chaos}.test.ts',
   'test/packages/npm.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
-  'test/sim/together/{changing-year,healthy-month,kept-stories,nights,scrambled,stay-up}.test.ts',
+  'test/sim/together/{changing-year,healthy-month,nights,scrambled}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */
