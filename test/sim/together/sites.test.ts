@@ -25,7 +25,7 @@ beforeAll(
   async () => {
     if (CHOSEN !== undefined) process.stdout.write(`Playing SITE_SEEDS=${CHOSEN}\n`)
     const nights: Night[] = []
-    await onEveryCore(SEEDS, async (seed, play) => {
+    await onEveryCore(SEEDS, async (seed, { play }) => {
       const story = drawStory(seed)
       const night = await play(story)
       nights.push(night)

@@ -36,8 +36,19 @@ export type Night = {
   readonly idleEpisodeCount: number
 }
 
+type Options = {
+  /** Plays without any watchdog, to show what Proxmox does alone. The findings then mean nothing. */
+  readonly isAlone?: boolean
+  /** Runs when the last episode is over, and may let time pass. The owner does not get up before it has resolved. */
+  readonly afterEpisodes?: (site: Site) => Promise<void>
+}
+
 /** Plays a story and the morning after it. */
-export async function playStory(story: Story, mutate?: (site: Site) => void): Promise<Night> {
+export async function playStory(
+  story: Story,
+  mutate?: (site: Site) => void,
+  { isAlone = false, afterEpisodes }: Options = {},
+): Promise<Night> {
   const spec = story.site
   const site = new Site(buildLayout(spec), 0)
   const audience = new Audience()
@@ -50,6 +61,7 @@ export async function playStory(story: Story, mutate?: (site: Site) => void): Pr
     connectChannels(site, audience)
     if (spec.primary !== undefined) startPrimary(site, spec)
     if (spec.runtime === 'missing') hideRuntime(site)
+    if (isAlone) for (const watchdog of site.watchdogs) Object.defineProperty(watchdog, 'isStartDue', { value: false })
     mutate?.(site)
     const tick = () => {
       site.time.after(TICK_MS, tick)
@@ -58,10 +70,12 @@ export async function playStory(story: Story, mutate?: (site: Site) => void): Pr
     tick()
     if (spec.timer !== undefined) void owner.fitTimers(spec.timer === 'fragile')
     await site.pass(DUSK_MS)
-    const warnings = [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
+    const warnings = isAlone ? [] : [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
 
     const idleEpisodeCount = await playEpisodes(site, story, chronicle, owner)
-    await morning(site, judge)
+    const episodesEndedAtMs = site.time.nowMs
+    await afterEpisodes?.(site)
+    await morning(site, judge, episodesEndedAtMs)
     const stillDown = [...site.cluster.nodes, ...site.cluster.guests].flatMap((each) =>
       chronicle.absenceOf(each) ? each.name : [],
     )
@@ -115,9 +129,8 @@ async function playEpisodes(site: Site, story: Story, chronicle: Chronicle, owne
 }
 
 /** Waits until nothing is due any more, and then checks what is left. */
-async function morning(site: Site, judge: WorldJudge): Promise<void> {
+async function morning(site: Site, judge: WorldJudge, beganAtMs = site.time.nowMs): Promise<void> {
   const { time, world } = site
-  const beganAtMs = time.nowMs
   // The longest waits of the watchdog are 15 minutes before it calls a host dead, and 45 before an update gives up.
   const patienceMinutes = () => {
     if (!site.watchdogs.some(({ isRunning }) => isRunning)) return 2

@@ -1,7 +1,7 @@
 import { registerHooks } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { applyEdits } from '../../mutant.ts'
-import type { Story } from './story.ts'
+import type { Job } from './player.ts'
 
 // The process of a `Player`. The edits exist only in its memory, so the product needs no switch for them.
 const edited = applyEdits({ name: 'of this process', edits: JSON.parse(process.argv[2] ?? '[]') })
@@ -13,7 +13,8 @@ registerHooks({
 })
 
 process.on('disconnect', () => process.exit())
-process.on('message', async (story: Story) => {
+process.on('message', async (job: Job) => {
   const { playStory } = await import('./night.ts')
-  process.send?.(await playStory(story))
+  const { compareNight } = await import('../ordinary/measure.ts')
+  process.send?.(await (job.kind === 'play' ? playStory(job.story) : compareNight(job.night)))
 })

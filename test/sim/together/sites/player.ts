@@ -2,10 +2,15 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import type { Edit } from '../../mutant.ts'
+import type { Comparison } from '../ordinary/measure.ts'
+import type { OrdinaryNight } from '../ordinary/nights.ts'
 import type { Night } from './night.ts'
 import type { Story } from './story.ts'
 
 export type Play = (story: Story) => Promise<Night>
+export type Job =
+  | { readonly kind: 'play'; readonly story: Story }
+  | { readonly kind: 'measure'; readonly night: OrdinaryNight }
 
 /** Plays nights in a process of its own, because a night replaces global state, and needs a whole core. */
 export class Player implements Disposable {
@@ -18,11 +23,17 @@ export class Player implements Disposable {
     this.#child.once('exit', (code, signal) => this.#ended.abort(`The simulation ended with ${signal ?? code}.`))
   }
 
-  readonly play: Play = async (story) => {
-    this.#child.send(story)
-    const [night] = await once(this.#child, 'message', { signal: this.#ended.signal })
-    return night
-  };
+  readonly play: Play = (story) => this.#run({ kind: 'play', story })
+
+  measure(night: OrdinaryNight): Promise<Comparison> {
+    return this.#run({ kind: 'measure', night })
+  }
+
+  async #run<Result>(job: Job): Promise<Result> {
+    this.#child.send(job)
+    const [result] = await once(this.#child, 'message', { signal: this.#ended.signal })
+    return result
+  }
 
   [Symbol.dispose](): void {
     this.#child.kill()
@@ -30,11 +41,11 @@ export class Player implements Disposable {
 }
 
 /** Runs `work` for each item, on as many cores as there are. Each core keeps its player, which is faster once warm. */
-export async function onEveryCore<Item>(items: readonly Item[], work: (item: Item, play: Play) => Promise<void>) {
+export async function onEveryCore<Item>(items: readonly Item[], work: (item: Item, player: Player) => Promise<void>) {
   const queue = items.values()
   const runCore = async () => {
     using player = new Player()
-    for (const item of queue) await work(item, player.play)
+    for (const item of queue) await work(item, player)
   }
   await Promise.all(Array.from({ length: Math.min(availableParallelism(), items.length) }, runCore))
 }

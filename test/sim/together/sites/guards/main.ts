@@ -77,7 +77,7 @@ function report(result: keyof typeof counts, name: string, detail: string): void
   print(`${result.padEnd(8)} ${name}: ${detail}`)
 }
 
-await onEveryCore(mutants, async (mutant, playUnchanged) => {
+await onEveryCore(mutants, async (mutant, { play: playUnchanged }) => {
   const { name, mask } = mutant
   const stories = listTrials(mutant)
   if (stories.length === 0) return report('LOST', name, 'no story is kept')

@@ -1,0 +1,52 @@
+import { nodesOf } from '../sites/traits.ts'
+import type { Intervention } from './interventions.ts'
+import { type Comparison, listLeftDown } from './measure.ts'
+import type { OrdinaryNight } from './nights.ts'
+
+/** A lone node has no peer that sees it leave. Unless its meter shows that it is off, it is taken for a hung one. */
+const LONE_NODE_STARTED = [
+  'unwanted start: pve1',
+  'unwanted change: outlet pve1 on',
+  'not as the owner left it: pve1, webshop, postgres, wiki',
+]
+
+/** The faults that are still open, by night. A night fails its test if it has other breaches, or no longer has these. */
+export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {
+  'unseen-shutdown lone/outside no-meter +5s': [
+    ...LONE_NODE_STARTED,
+    'needs an exception: a single node was shut down while nothing read its journal',
+  ],
+  'unseen-shutdown lone/outside 32W-off +10s': ['started against its owner: pve1', ...LONE_NODE_STARTED],
+  // A node and its peers all stop between two polls, so its shutdown is reported as a failure.
+  'site-shutdown three/outside no-meter +0s': ['called critical: pve3'],
+  'quick-site-shutdown two/outside no-meter +0s': ['called critical: pve2'],
+  'quick-site-shutdown two/outside no-meter +5s': ['called critical: pve2'],
+  'quick-site-shutdown two/outside no-meter +10s': ['called critical: pve2'],
+  'quick-site-shutdown three/outside 32W-off +5s': ['called critical: pve3'],
+}
+
+/** Lists what went wrong in a night. Rewriting the table accepts none of this. */
+export function listBreaches(night: OrdinaryNight, comparison: Comparison): string[] {
+  const { findings, idleEpisodeCount } = comparison.watched
+  return [
+    ...(idleEpisodeCount > 0 ? ['an episode had no effect'] : []),
+    ...findings.map(({ kind, subject }) => `${kind}: ${subject}`),
+    ...(night.quiet === undefined ? [] : listInterference(night, comparison)),
+  ]
+}
+
+/** If nothing fails, the watchdog must change nothing, and none of the judge's exceptions applies. */
+function listInterference({ story, quiet }: OrdinaryNight, { watched, alone }: Comparison): string[] {
+  const last = nodesOf(story.site).at(-1)
+  // The judge checks that the grace was over.
+  const isAllowed = ({ kind, subject }: Intervention) =>
+    quiet?.outlastsGrace === true && ((kind === 'cut' && subject === last) || subject === `outlet ${last} on`)
+  const unwanted = [...watched.interventions, ...watched.laterInterventions].filter((each) => !isAllowed(each))
+  const [down, downAlone] = [new Set(listLeftDown(watched.gaps)), new Set(listLeftDown(alone.gaps))]
+  const differing = [...down, ...downAlone].filter((name) => down.has(name) !== downAlone.has(name))
+  return [
+    ...new Set(unwanted.map(({ kind, subject }) => `unwanted ${kind === 'other' ? 'change' : kind}: ${subject}`)),
+    ...(differing.length === 0 ? [] : [`not as the owner left it: ${differing.join(', ')}`]),
+    ...watched.excuses.map((name) => `needs an exception: ${name}`),
+  ]
+}

@@ -1,0 +1,72 @@
+import type { Episode } from '../sites/episodes.ts'
+import type { Story } from '../sites/story.ts'
+import { nodesOf, type SiteSpec } from '../sites/traits.ts'
+
+/** What holds in a night in which nothing fails. */
+export type Quiet = {
+  /** How long the site is watched after the owner is done. */
+  readonly watchMinutes: number
+  /** Whether the reboot of the last node takes longer than `bootGrace`, so that the manual allows a power cycle. */
+  readonly outlastsGrace?: boolean
+}
+
+export type OrdinaryNight = {
+  /** The event, the site, and the hardware and phase if there are any, as in `shutdown three/outside slow-meter +5s`. */
+  readonly name: string
+  readonly story: Story
+  readonly quiet?: Quiet
+}
+
+/** Something that happens to a site, with the traits that it needs. `nodes` begins with the last node. */
+export type Happening = {
+  readonly traits?: SiteSpec
+  readonly quiet?: Quiet
+  episodes(nodes: readonly string[]): readonly Episode[]
+}
+
+const TWO = { nodes: '2', qdevice: 'outside' } as const
+const HA = { ha: 'yes', storage: 'ceph 3/2' } as const
+const CONTAINER = { watchdog: 'guest' } as const
+
+/** The watchdog runs outside the cluster, or in a container on the first node. */
+const SITES = {
+  'lone/outside': { nodes: '1' },
+  'lone/container': { nodes: '1', ...CONTAINER },
+  'two/outside': TWO,
+  'two/container': { ...TWO, ...CONTAINER },
+  'three/outside': {},
+  'three/container': CONTAINER,
+  'three-ha/outside': HA,
+  'three-ha/container': { ...HA, ...CONTAINER },
+} as const satisfies Record<string, SiteSpec>
+
+const HARDWARE = {
+  plain: {},
+  'no-meter': { outlets: 'unmetered' },
+  'slow-meter': { meter: 'slow' },
+  'swapped-cables': { mapping: 'swapped' },
+  '14W-off': { watts: '14 and 90' },
+  '32W-off': { watts: '32 and 140' },
+  'last-state': { firmware: 'last state' },
+  // Wake-on-LAN matters only if nothing else starts a node.
+  'forgets-wake': { wakeOnLan: 'forgotten', outlets: 'none', firmware: 'stays off' },
+  'nas-on-mains': { storage: 'nas', nasPower: 'mains' },
+  'slow-guests': { guestStop: 'slow' },
+} as const satisfies Record<string, SiteSpec>
+
+export type SiteName = keyof typeof SITES
+export type Hardware = keyof typeof HARDWARE
+export const SITE_NAMES = Object.keys(SITES) as readonly SiteName[]
+
+type Setting = { readonly site: SiteName; readonly hardware: Hardware; readonly delaySeconds: number }
+
+export function buildNight(event: string, happening: Happening, setting: Setting): OrdinaryNight {
+  const { site, hardware, delaySeconds } = setting
+  const { traits, quiet } = happening
+  const spec = { ...SITES[site], ...traits, ...HARDWARE[hardware] }
+  const episodes = happening
+    .episodes(nodesOf(spec).toReversed())
+    .map(([minute, ...rest]): Episode => [minute + delaySeconds / 60, ...rest])
+  const words = [event, site, hardware !== 'plain' && hardware, quiet !== undefined && `+${delaySeconds}s`]
+  return { name: words.filter(Boolean).join(' '), story: { site: spec, episodes }, quiet }
+}

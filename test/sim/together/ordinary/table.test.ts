@@ -1,0 +1,53 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { beforeAll, expect, test } from 'vitest'
+import { HOUR_MS } from '../../../../src/core/time.ts'
+import { describeFinding } from '../sites/findings.ts'
+import { onEveryCore } from '../sites/player.ts'
+import { KNOWN_BREACHES, listBreaches } from './breaches.ts'
+import type { Comparison } from './measure.ts'
+import { ALL_NIGHTS, buildRow, formatTable, parseTable } from './table.ts'
+
+const FILE = new URL('table.md', import.meta.url)
+const { NIGHTS = '', DIARY, UPDATE_GOLDEN } = process.env
+
+/** `NIGHTS='hang three/, slow-meter'` selects the nights whose names contain every word of one of the parts. */
+const FILTERS = NIGHTS.split(',').map((part) => part.trim().split(' '))
+const CHOSEN = ALL_NIGHTS.filter(({ name }) => FILTERS.some((words) => words.every((word) => name.includes(word))))
+if (CHOSEN.length === 0) throw new Error(`NIGHTS=${NIGHTS} matches no night of table.md.`)
+
+const rows = parseTable(readFileSync(FILE, 'utf8'))
+const comparisons = new Map<string, Comparison>()
+
+beforeAll(async () => {
+  await onEveryCore(CHOSEN, async (night, player) => {
+    const comparison = await player.measure(night)
+    comparisons.set(night.name, comparison)
+    const { diary } = DIARY === 'alone' ? comparison.alone : comparison.watched
+    if (DIARY) process.stdout.write(`\n${[night.name, ...diary].join('\n')}\n`)
+    if (UPDATE_GOLDEN !== '1') return
+    rows.set(night.name, buildRow(night, comparison))
+    writeFileSync(FILE, formatTable(rows))
+  })
+}, 2 * HOUR_MS)
+
+for (const night of CHOSEN) {
+  const known = KNOWN_BREACHES[night.name]
+  test(`the night "${night.name}" ends as the table says, and ${known ? 'is a known failure' : 'breaks no rule'}`, () => {
+    const comparison = comparisons.get(night.name) as Comparison
+    const command = `NIGHTS='${night.name}' npm test -- ordinary/table`
+    const details = [...comparison.watched.findings.map(describeFinding), `To see the night, run DIARY=1 ${command}`]
+    expect(listBreaches(night, comparison), details.join('\n')).toEqual(known ?? [])
+    expect(buildRow(night, comparison), `If this is intended, run UPDATE_GOLDEN=1 ${command}`).toEqual(
+      rows.get(night.name),
+    )
+  })
+}
+
+test('the table has one row for each night, and totals that follow from them', () => {
+  expect(readFileSync(FILE, 'utf8')).toBe(formatTable(rows))
+  expect(rows.size).toBe(ALL_NIGHTS.length)
+})
+
+test('every known failure is a night of the table', () => {
+  expect(ALL_NIGHTS.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(KNOWN_BREACHES)))
+})
