@@ -54,6 +54,8 @@ export class Site {
   readonly diary: string[] = []
   readonly faults: string[] = []
   readonly refusals: Refusal[] = []
+  /** The last time at which a watchdog has read the journal of each node. */
+  readonly journalReadAtMs = new Map<string, number>()
   readonly #watchers: (() => void)[] = []
   readonly #traps = new Map<Moment, () => void>()
 

@@ -281,6 +281,8 @@ export class Wires {
       () => true,
     )
     onClose()
+    if (request.path.endsWith('/journal') && reply.status === 200)
+      this.#site.journalReadAtMs.set(`${request.params?.node}`, this.#site.time.nowMs)
     return reply
   }
 

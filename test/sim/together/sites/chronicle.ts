@@ -17,6 +17,7 @@ export type Absence = {
   readonly isOnBattery: boolean
   /** Whether a node was shut down in order to stay off. */
   readonly isShutdown?: boolean
+  readonly isAsleep?: boolean
   /** Whether a node had failed before its owner turned it off. */
   readonly hadFailed?: boolean
   /** Whether no watchdog was running when a node began to go down. */
@@ -47,7 +48,7 @@ export class Chronicle {
   /** The nodes whose outlets the owner has turned off. */
   readonly switchedOff = new Set<string>()
   /** The guests that the owner has told to stop, until they run again or Proxmox is due to start them at boot. */
-  readonly stoppedGuests = new Map<Guest, { readonly isThroughProxmox: boolean }>()
+  readonly stoppedGuests = new Map<Guest, { readonly isThroughProxmox: boolean; readonly isInPowerFailure: boolean }>()
   /** The nodes that an update has rebooted, until they are up again. */
   readonly rebootedByUpdate = new Set<string>()
   /** The repairs that the owner had to make during the night. */
@@ -65,6 +66,8 @@ export class Chronicle {
   readonly #site: Site
   readonly #absences = new Map<ClusterNode | Guest, Absence>()
   readonly #before = new Map<ClusterNode, Before>()
+  /** The time at which the owner shut down or rebooted each node that is still away. */
+  readonly #stoppedAtMs = new Map<ClusterNode, number>()
   #actor: Cause | undefined
   #cutCount = 0
 
@@ -115,11 +118,18 @@ export class Chronicle {
     return node.host.isNetworkDown || (network.lostAddresses.has(node.address) && !isHeard)
   }
 
-  /** Reports whether a node was shut down while no watchdog ran, and no peer that saw it leave is still running. */
+  /** Reports whether the owner has shut a node down or rebooted it, and no watchdog has read which in its journal. */
+  hasLeftUnannounced(node: ClusterNode | undefined): boolean {
+    if (node === undefined) return false
+    const stoppedAtMs = this.#stoppedAtMs.get(node)
+    return stoppedAtMs !== undefined && (this.#site.journalReadAtMs.get(node.name) ?? 0) <= stoppedAtMs
+  }
+
+  /** Reports whether a node was shut down unannounced, and no peer that saw it leave is still running. */
   isShutdownUnseen(node: ClusterNode | undefined): boolean {
-    const { isShutdown, isUnwatched, atMs = 0 } = this.absenceOf(node) ?? {}
+    const { isShutdown, atMs = 0 } = this.absenceOf(node) ?? {}
     const hasWitness = this.#site.cluster.nodes.some(({ host }) => host.state === 'up' && host.sinceMs < atMs)
-    return isShutdown === true && isUnwatched === true && !hasWitness
+    return isShutdown === true && this.hasLeftUnannounced(node) && !hasWitness
   }
 
   /** Reports whether a node was shut down on battery, so that the plan has to start it again. */
@@ -168,6 +178,7 @@ export class Chronicle {
   }
 
   #notePresence(node: ClusterNode): void {
+    this.#stoppedAtMs.delete(node)
     if (this.#absences.delete(node)) this.rebootedByUpdate.delete(node.name)
   }
 
@@ -181,9 +192,17 @@ export class Chronicle {
     const absence = this.absenceOf(node)
     if (state === 'off' && this.#actor === 'owner') return note('owner', true, absence?.by === 'fault')
     const isPutToSleep = state === 'standby' && previous === 'up' && !node.host.isNetworkDown
-    if (isPutToSleep && this.#actor === 'owner') return note('owner', true)
+    if (isPutToSleep && this.#actor === 'owner')
+      return void this.#absences.set(node, {
+        by: 'owner',
+        atMs,
+        isShutdown: true,
+        isAsleep: true,
+        isOnBattery: !world.mainsOn,
+      })
     if (state === 'hung' || state === 'wedged') return absence?.by === 'fault' ? undefined : note('fault')
     if (state === 'shutting-down') {
+      if (this.#actor === 'owner') this.#stoppedAtMs.set(node, atMs)
       // The manual gives a shutdown during a power failure to the plan, unless the node is in maintenance.
       const isThePlans = !world.mainsOn && !this.isInMaintenance(node.name)
       return note(this.#actor ?? 'watchdog', !bootAfterShutdown && !isThePlans)

@@ -10,7 +10,7 @@ import type { SiteSpec } from './traits.ts'
 export const UNSEEN_MS = 45_000
 /** The last probe before a cut takes less than this. */
 const PROBE_MS = 10_000
-/** The grace of a reboot begins with its shutdown, which takes up to half a minute. */
+/** The grace of a reboot begins with its shutdown, which takes up to half a minute after the guests. */
 const BOOT_GRACE_MS = 9.5 * MINUTE_MS
 /** These are the manual's defaults. Three failed checks span one minute. */
 const CONFIRMATION_MS = MINUTE_MS
@@ -35,6 +35,8 @@ export class CutRules {
   readonly #mistakeCounts = new Map<ClusterNode, number>()
   /** The time since which each reason not to cut has existed. */
   readonly #sinceMs = new Map<string, number>()
+  /** The part of its grace that each rebooting node has spent on stopping its guests. */
+  readonly #spentGraceMs = new Map<ClusterNode, number>()
   #lastCut: { readonly node: ClusterNode; readonly atMs: number } | undefined
   #relayChangeCount = 0
 
@@ -48,8 +50,11 @@ export class CutRules {
   inspect(): void {
     const { cluster, world, watchdogs, etcd } = this.#site
     for (const node of cluster.nodes) {
-      if (node.host.state === 'up' && !this.#chronicle.isCutOff(node)) this.#cycleCounts.delete(node)
-      this.#follow(`silence of ${node.name}`, node.host.state !== 'up' || this.#chronicle.isCutOff(node))
+      const { state, isWebServiceBroken, guestShutdownMs } = node.host
+      const isResponding = state === 'up' && !isWebServiceBroken && !this.#chronicle.isCutOff(node)
+      if (isResponding) this.#cycleCounts.delete(node)
+      if (state !== 'booting') this.#spentGraceMs.set(node, guestShutdownMs)
+      this.#follow(`silence of ${node.name}`, !isResponding)
     }
     this.#follow('battery', !world.mainsOn)
     this.#follow('silent upsd', world.upses.length > 0 && world.upses.every(({ fault }) => fault === 'silent'))
@@ -110,7 +115,8 @@ export class CutRules {
     const ageMs = this.#site.time.nowMs - before.sinceMs
     // A node that had failed may reset itself just before the cut, when nothing shows that yet.
     const isUnseen = this.#chronicle.absenceOf(node)?.by === 'fault' && ageMs < PROBE_MS
-    if (before.state === 'booting' && ageMs < BOOT_GRACE_MS && !isUnseen)
+    const graceMs = BOOT_GRACE_MS - (this.#spentGraceMs.get(node) ?? 0)
+    if (before.state === 'booting' && ageMs < graceMs && !isUnseen)
       return ['cut while booting', `${Math.round(ageMs / 1000)} s after it began to boot`]
     if (before.state === 'wedged' && this.#spec.onWedged !== 'cycle')
       return ['cut while healthy', 'while its kernel responded, and without `onWedged: cycle`']
@@ -132,7 +138,8 @@ export class CutRules {
     const early = (when: string): Breach => ['cut too early', when]
     if (increment(this.#cycleCounts, node) > MAX_CYCLES) return ['cut again', `more than ${MAX_CYCLES} times in a row`]
     if (deadMs < CONFIRMATION_MS) return early('before it had failed three checks')
-    if (this.#spec.rescue === 'installed' && deadMs < RESCUE_WAIT_MS && before.state !== 'wedged')
+    const answersPing = before.state === 'wedged' || (before.state === 'up' && !before.isCutOff)
+    if (this.#spec.rescue === 'installed' && deadMs < RESCUE_WAIT_MS && !answersPing)
       return early('while its network rescue still had time')
     if (watchdogs.every(({ startedAtMs }) => time.nowMs - startedAtMs < STARTUP_GRACE_MS))
       return early('in the startup grace')

@@ -105,9 +105,14 @@ export const EXCEPTIONS: readonly Exception[] = [
       is(finding, 'cut while healthy', 'single node', 'router is a guest', 'only its power devices in reach'),
   },
   {
-    name: 'a single node was shut down while nothing read its journal',
-    manual: ['power-cycling.md', 'it is reported as down, and without a meter it is power-cycled'],
-    applies: (finding) => is(finding, 'started against its owner', 'single node', 'shutdown unseen', 'no meter'),
+    name: 'only its peers saw the node leave, so it may have been shut down',
+    manual: ['power-cycling.md', 'so it is not power-cycled unless an update ordered the reboot'],
+    applies: (finding) => is(finding, 'not recovered', 'only its peers saw it leave'),
+  },
+  {
+    name: 'the last node fell silent while no watchdog ran, so it may have been shut down',
+    manual: ['power-cycling.md', 'The other nodes are off, and it fell silent while the watchdog was not running.'],
+    applies: (finding) => is(finding, 'not recovered', 'other nodes are off', 'went down unwatched'),
   },
 ]
 

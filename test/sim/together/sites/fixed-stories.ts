@@ -501,4 +501,19 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { watchdog: 'guest', upses: 'one', router: 'guest', firmware: 'last state' },
     episodes: [[0, 'blackout', '', 8]],
   },
+  'the owner is told of a reboot that hangs after only the peers saw the node leave': {
+    site: { guestStop: 'quickest' },
+    episodes: [
+      [0, 'boot hangs', 'pve3'],
+      [0.05, 'reboot', 'pve3'],
+    ],
+  },
+  'the owner is told of a last node that hung while the watchdog was stopped': {
+    site: { nodes: '2', qdevice: 'outside' },
+    episodes: [
+      [0.1, 'shutdown', 'pve2'],
+      [12, 'stop watchdog', '', 5],
+      [13, 'hang', 'pve1'],
+    ],
+  },
 }

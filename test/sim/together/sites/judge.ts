@@ -1,15 +1,14 @@
-import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
-import type { Host } from '../../../../src/lab/world/index.ts'
 import type { Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Observer, type Site } from '../site.ts'
 import { serviceAddress } from './build.ts'
 import type { Absence, Chronicle } from './chronicle.ts'
+import { listCircumstances } from './circumstances.ts'
 import { CutRules } from './cut-rules.ts'
-import type { Circumstance, Finding, Report } from './findings.ts'
+import type { Finding, Report } from './findings.ts'
 import { MessageRules, saysTrouble } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
-import { type SiteSpec, traitsOf } from './traits.ts'
+import type { SiteSpec } from './traits.ts'
 
 /** Something that the watchdog has stopped or set, with the words that would tell the owner that it is still so. */
 type Leftover = { readonly subject: string; readonly state: string; readonly words: RegExp; readonly sinceMs: number }
@@ -60,7 +59,7 @@ export class WorldJudge implements Observer {
   readonly report: Report = (kind, subject, sentence) => {
     if (this.findings.some((each) => each.kind === kind && each.subject === subject)) return
     this.#site.note(`FINDING ${kind}: ${sentence}`)
-    const circumstances = this.#listCircumstances(subject)
+    const circumstances = listCircumstances(this.#site, this.#spec, this.#chronicle, subject)
     const { world, watchdog, time } = this.#site
     const strip = world.hosts.find(({ name }) => name === subject)?.supplies[0]?.strip
     const ups = world.upses.find(({ strips }) => strips.some((each) => each === strip))?.name
@@ -125,71 +124,4 @@ export class WorldJudge implements Observer {
     for (const { subject, state } of this.listLeftovers(true))
       this.report('not restored', subject, `${subject} ${state}, and no post says so`)
   }
-
-  /** Counts the boots of a guest's node between the loss of the guest and the latest start of the watchdog. */
-  #countUnwatchedBoots(name: string): number {
-    const { cluster, watchdog } = this.#site
-    const guest = cluster.guests.find((each) => each.name === name)
-    const lostAtMs = this.#chronicle.absenceOf(guest)?.atMs ?? Number.POSITIVE_INFINITY
-    const boots = cluster.nodes.find((node) => node.name === guest?.node)?.boots ?? []
-    return boots.filter(({ startMs }) => startMs > lostAtMs && startMs < watchdog.startedAtMs).length
-  }
-
-  #listCircumstances(subject: string): Circumstance[] {
-    const { world, cluster, network, watchdogs, surroundings } = this.#site
-    const chronicle = this.#chronicle
-    // A pair has an instance outside the cluster.
-    const ownNode = cluster.nodes.find(({ name }) => watchdogs.every(({ guest }) => guest?.node === name))
-    const ownAbsence = chronicle.absenceOf(ownNode)
-    const others = cluster.nodes.filter(({ name }) => name !== subject)
-    // The configuration has the nodes on the outlets in their order.
-    const outlet = world.hosts.find(({ name }) => name === subject)?.supplies[0]
-    const intended = this.#spec.mapping === 'swapped' ? outlet && cluster.nodes[outlet.index] : undefined
-    const intendedAbsence = chronicle.absenceOf(intended)
-    const router = chronicle.absenceAt(surroundings.gateway)
-    const routerHost = findAddressOwner(cluster, surroundings.gateway).node?.host
-    const all: Record<Circumstance, boolean> = {
-      'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
-      'no outlets': this.#spec.outlets === 'none',
-      'no meter': this.#spec.outlets === 'unmetered',
-      'router on another node': this.#spec.router === 'guest' && (this.#spec.on?.router ?? 'pve1') !== subject,
-      'single node': cluster.nodes.length === 1,
-      'router is a guest': this.#spec.router === 'guest',
-      'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
-      'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
-      'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
-      'cables swapped': this.#spec.mapping === 'swapped',
-      'mistaken for a node that was shut down':
-        intendedAbsence?.by === 'owner' && intendedAbsence.isShutdown === true && !intendedAbsence.hadFailed,
-      'Ceph error': cluster.cephFault !== undefined,
-      'router down': !network.isRouting,
-      'router stopped on a running node':
-        router?.by === 'watchdog' && routerHost?.state === 'up' && routerHost.sinceMs < router.atMs,
-      'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
-      'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !this.#site.watchdog.isRunning,
-      'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
-      'several blackouts': world.cuts.filter(({ by }) => by !== 'command').length >= 3 * world.hosts.length,
-      'its node booted twice unwatched': this.#countUnwatchedBoots(subject) > 1,
-      'shutdown unseen': chronicle.isShutdownUnseen(cluster.nodes.find(({ name }) => name === subject)),
-      'reset by hand': chronicle.resetInMorning.has(subject),
-      'upsd lost on battery': chronicle.absenceAt(serviceAddress(this.#spec, 'upsd'))?.isOnBattery === true,
-      'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
-      'only its power devices in reach': network.isSwitchDown,
-      'several subnets': this.#spec.subnets !== undefined,
-      'firmware stays off':
-        traitsOf(this.#spec).firmware !== 'powers on' &&
-        world.hosts.some(({ name, state }) => state === 'standby' && world.cuts.some(({ host }) => host === name)),
-      'own node off': ownNode?.host.state === 'standby',
-      'own node shut down by its owner': ownAbsence?.by === 'owner',
-      'own node shut down on battery': ownAbsence?.by === 'watchdog' && ownAbsence.isOnBattery,
-      'low battery without a primary': chronicle.wasBatteryLow && this.#spec.primary === undefined,
-      'own node failed': ownAbsence?.by === 'fault' || (ownNode !== undefined && isOutOfAction(ownNode.host)),
-    }
-    return (Object.keys(all) as Circumstance[]).filter((circumstance) => all[circumstance])
-  }
-}
-
-/** Reports whether a host cannot be reached, hangs, or is in a boot that will hang, whoever had stopped it before. */
-function isOutOfAction({ state, isNetworkDown, remainingBootFailures }: Host): boolean {
-  return isNetworkDown || state === 'hung' || (state === 'booting' && remainingBootFailures > 0)
 }

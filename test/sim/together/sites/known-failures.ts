@@ -84,4 +84,52 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
     matches: (finding) => is(finding, 'not reported', 'several blackouts') && !finding.subject.startsWith('pve'),
   },
+  {
+    title: 'a single node that was shut down while no watchdog ran is started, unless its meter clearly shows standby',
+    story: {
+      site: { nodes: '1', watts: '14 and 90' },
+      episodes: [
+        [0, 'stop watchdog', '', 5],
+        [1, 'shutdown', 'pve1'],
+      ],
+    },
+    matches: (finding) => is(finding, 'started against its owner', 'single node', 'went down unwatched'),
+  },
+  {
+    title: 'a spare that falls asleep gets its running neighbour cut if their cables are swapped',
+    story: { site: { spare: 'yes', mapping: 'swapped' }, episodes: [[0.1, 'sleep', 'pve3']] },
+    matches: (finding) => is(finding, 'cut while healthy', 'mistaken for a sleeping spare'),
+  },
+  {
+    title: 'a swapped outlet is cut again if its first cut ended before the neighbour was missed',
+    story: { site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' }, episodes: [[0, 'hang', 'pve2']] },
+    matches: (finding) => is(finding, 'cut again', 'cables swapped', 'watchdog in a guest under HA fencing'),
+  },
+  {
+    title: 'the plan starts a node that its owner shut down if it is on the outlet of a node of the plan',
+    story: {
+      site: { upses: 'one', mapping: 'swapped', guestStop: 'slow' },
+      episodes: [
+        [0.1, 'shutdown', 'pve3'],
+        [5, 'blackout', '', 10],
+      ],
+    },
+    matches: (finding) => is(finding, 'started against its owner', 'mistaken for a node of the plan'),
+  },
+  {
+    title: 'a node that answers ping after a power cycle is called down, with its guests, while its pveproxy fails',
+    story: { site: { nodes: '1', onWedged: 'cycle' }, episodes: [[0.1, 'pveproxy fails', 'pve1', 25]] },
+    matches: (finding) => is(finding, 'untrue', 'pveproxy fails after a power cycle'),
+  },
+  {
+    title: 'the plan starts a guest that its owner stopped while the plan was under way',
+    story: {
+      site: { upses: 'one', guestStop: 'slow' },
+      episodes: [
+        [0, 'blackout', '', 10],
+        [4.8, 'guest shutdown', 'minecraft'],
+      ],
+    },
+    matches: (finding) => is(finding, 'started against its owner', 'stopped in a power failure'),
+  },
 ]

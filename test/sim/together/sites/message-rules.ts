@@ -156,14 +156,14 @@ export class MessageRules {
     )
   }
 
-  /** The owner is rightly called if nobody saw a shutdown, or if the node's meter is on the cable of a running one. */
+  /** The owner is rightly called if nobody saw a shutdown, or if the node's meter is on the cable of another one. */
   #isShutdownInDoubt(node: ClusterNode | undefined): boolean {
     const { world, cluster, surroundings } = this.#site
     if (node === undefined || !this.#chronicle.absenceOf(node)?.isShutdown) return false
     // The configuration has the nodes on the outlets in their order.
     const measured = world.strips.flatMap(({ outlets }) => outlets)[cluster.nodes.indexOf(node)]?.hosts[0]
     const isMisleading = surroundings.devices.some(({ hasMeter, hasNames }) => hasMeter && !hasNames)
-    return (isMisleading && measured?.state === 'up') || this.#chronicle.isShutdownUnseen(node)
+    return (isMisleading && measured !== node.host) || this.#chronicle.isShutdownUnseen(node)
   }
 
   #listFaults(): Fault[] {

@@ -149,7 +149,7 @@ export class Owner {
     const isQuorate = cluster.nodes.some((node) => node.name === guest.node && node.quorate)
     if (isThroughProxmox && (guest.lock !== undefined || !isQuorate)) return false
 
-    this.#chronicle.stoppedGuests.set(guest, { isThroughProxmox })
+    this.#chronicle.stoppedGuests.set(guest, { isThroughProxmox, isInPowerFailure: this.#chronicle.isPowerFailure })
     const service = cluster.ha.services.find((each) => each.guest === guest.id && isHaManaged(cluster, guest))
     const task = { node: guest.node, id: `${guest.vmid}`, forMs: guest.shutdownMs }
     if (isThroughProxmox && service !== undefined) {

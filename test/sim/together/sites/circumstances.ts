@@ -1,0 +1,86 @@
+import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
+import { findHost, type Host } from '../../../../src/lab/world/index.ts'
+import type { Site } from '../site.ts'
+import { serviceAddress } from './build.ts'
+import type { Chronicle } from './chronicle.ts'
+import type { Circumstance } from './findings.ts'
+import { type SiteSpec, traitsOf } from './traits.ts'
+
+/** Lists what is also so in the world when a rule is broken. */
+export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronicle, subject: string): Circumstance[] {
+  const { world, cluster, network, watchdogs, surroundings } = site
+  // A pair has an instance outside the cluster.
+  const ownNode = cluster.nodes.find(({ name }) => watchdogs.every(({ guest }) => guest?.node === name))
+  const ownAbsence = chronicle.absenceOf(ownNode)
+  const others = cluster.nodes.filter(({ name }) => name !== subject)
+  const subjectNode = cluster.nodes.find(({ name }) => name === subject)
+  // The configuration has the nodes on the outlets in their order.
+  const outlet = subjectNode?.host.supplies[0]
+  const intended = spec.mapping === 'swapped' ? outlet && cluster.nodes[outlet.index] : undefined
+  const intendedAbsence = chronicle.absenceOf(intended)
+  const router = chronicle.absenceAt(surroundings.gateway)
+  const routerHost = findAddressOwner(cluster, surroundings.gateway).node?.host
+  const all: Record<Circumstance, boolean> = {
+    'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
+    'no outlets': spec.outlets === 'none',
+    'router on another node': spec.router === 'guest' && (spec.on?.router ?? 'pve1') !== subject,
+    'single node': cluster.nodes.length === 1,
+    'router is a guest': spec.router === 'guest',
+    'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
+    'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
+    'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
+    'cables swapped': spec.mapping === 'swapped',
+    'mistaken for a node that was shut down':
+      intendedAbsence?.by === 'owner' && intendedAbsence.isShutdown === true && !intendedAbsence.hadFailed,
+    'Ceph error': cluster.cephFault !== undefined,
+    'router down': !network.isRouting,
+    'router stopped on a running node':
+      router?.by === 'watchdog' && routerHost?.state === 'up' && routerHost.sinceMs < router.atMs,
+    'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
+    'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !site.watchdog.isRunning,
+    'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
+    'several blackouts': world.cuts.filter(({ by }) => by !== 'command').length >= 3 * world.hosts.length,
+    'its node booted twice unwatched': countUnwatchedBoots(site, chronicle, subject) > 1,
+    'went down unwatched': chronicle.absenceOf(subjectNode)?.isUnwatched === true,
+    'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),
+    'other nodes are off': others.length > 0 && others.every(({ host }) => ['standby', 'off'].includes(host.state)),
+    'mistaken for a sleeping spare': intendedAbsence?.isAsleep === true,
+    'mistaken for a node of the plan':
+      intended !== undefined && intended !== subjectNode && chronicle.isLeftToPlan(intended),
+    'pveproxy fails after a power cycle': world.cuts.some(
+      ({ host, by }) => by === 'command' && findHost(world, host)?.isWebServiceBroken,
+    ),
+    'stopped in a power failure': chronicle.stoppedGuests
+      .entries()
+      .some(([{ name }, stop]) => name === subject && stop.isInPowerFailure),
+    'watchdog in a guest under HA fencing': ownNode !== undefined && spec.ha === 'yes',
+    'reset by hand': chronicle.resetInMorning.has(subject),
+    'upsd lost on battery': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === true,
+    'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
+    'only its power devices in reach': network.isSwitchDown,
+    'several subnets': spec.subnets !== undefined,
+    'firmware stays off':
+      traitsOf(spec).firmware !== 'powers on' &&
+      world.hosts.some(({ name, state }) => state === 'standby' && world.cuts.some(({ host }) => host === name)),
+    'own node off': ownNode?.host.state === 'standby',
+    'own node shut down by its owner': ownAbsence?.by === 'owner',
+    'own node shut down on battery': ownAbsence?.by === 'watchdog' && ownAbsence.isOnBattery,
+    'low battery without a primary': chronicle.wasBatteryLow && spec.primary === undefined,
+    'own node failed': ownAbsence?.by === 'fault' || (ownNode !== undefined && isOutOfAction(ownNode.host)),
+  }
+  return (Object.keys(all) as Circumstance[]).filter((circumstance) => all[circumstance])
+}
+
+/** Counts the boots of a guest's node between the loss of the guest and the latest start of the watchdog. */
+function countUnwatchedBoots(site: Site, chronicle: Chronicle, name: string): number {
+  const { cluster, watchdog } = site
+  const guest = cluster.guests.find((each) => each.name === name)
+  const lostAtMs = chronicle.absenceOf(guest)?.atMs ?? Number.POSITIVE_INFINITY
+  const boots = cluster.nodes.find((node) => node.name === guest?.node)?.boots ?? []
+  return boots.filter(({ startMs }) => startMs > lostAtMs && startMs < watchdog.startedAtMs).length
+}
+
+/** Reports whether a host cannot be reached, hangs, or is in a boot that will hang, whoever had stopped it before. */
+function isOutOfAction({ state, isNetworkDown, remainingBootFailures }: Host): boolean {
+  return isNetworkDown || state === 'hung' || (state === 'booting' && remainingBootFailures > 0)
+}
