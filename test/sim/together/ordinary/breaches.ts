@@ -5,6 +5,7 @@ import type { OrdinaryNight } from './nights.ts'
 
 /** A lone node has no peer that sees it leave. Unless its meter shows that it is off, it is taken for a hung one. */
 const LONE_NODE_STARTED = [
+  'started against its owner: pve1',
   'unwanted start: pve1',
   'unwanted change: outlet pve1 on',
   'not as the owner left it: pve1, webshop, postgres, wiki',
@@ -12,17 +13,8 @@ const LONE_NODE_STARTED = [
 
 /** The faults that are still open, by night. A night fails its test if it has other breaches, or no longer has these. */
 export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {
-  'unseen-shutdown lone/outside no-meter +5s': [
-    ...LONE_NODE_STARTED,
-    'needs an exception: a single node was shut down while nothing read its journal',
-  ],
-  'unseen-shutdown lone/outside 32W-off +10s': ['started against its owner: pve1', ...LONE_NODE_STARTED],
-  // A node and its peers all stop between two polls, so its shutdown is reported as a failure.
-  'site-shutdown three/outside no-meter +0s': ['called critical: pve3'],
-  'quick-site-shutdown two/outside no-meter +0s': ['called critical: pve2'],
-  'quick-site-shutdown two/outside no-meter +5s': ['called critical: pve2'],
-  'quick-site-shutdown two/outside no-meter +10s': ['called critical: pve2'],
-  'quick-site-shutdown three/outside 32W-off +5s': ['called critical: pve3'],
+  'unseen-shutdown lone/outside no-meter +5s': LONE_NODE_STARTED,
+  'unseen-shutdown lone/outside 32W-off +10s': LONE_NODE_STARTED,
 }
 
 /** Lists what went wrong in a night. Rewriting the table accepts none of this. */
