@@ -63,7 +63,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a host may boot for ever',
     edits: edit(
       `${OWN}condition.ts`,
-      'findPowerOn(this.state, host, this.now)',
+      'getPresence(this.state, host, this.now).bootsUntil',
       'this.state.hosts[host.name]?.bootGraceUntil',
     ),
     first: 'alerts: a host that is off',

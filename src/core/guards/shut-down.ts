@@ -15,6 +15,8 @@ export function checkShutDown({ state, host: { name }, presence }: GuardContext)
       return `${name} left its cluster in good order, so it may have been shut down.`
     case 'spare':
       return `${name} may be off or asleep (mayBeOff), and neither a power meter nor its journal shows a failure.`
+    case 'other-outlet':
+      return `${name} may be asleep on the wrong outlet, because the draw of another host fell when it went silent.`
     case 'stayed-off':
       return describeFailedStart(state, name)
     case 'standby':
@@ -35,18 +37,21 @@ const CLAUSES: Readonly<Record<Doubt, string>> = {
   'shut-down': 'it was shut down on purpose',
   'left-cluster': 'it left its cluster in good order and may have been shut down',
   spare: 'it may be off or asleep',
+  'other-outlet': 'it may be asleep on the outlet of another host',
   'stayed-off': 'it did not start when it got power',
   standby: 'it draws only standby power',
   unwatched: 'it may have been shut down while the watchdog was not running',
 }
 
 /** Returns a clause that completes "It will not be power-cycled, because ...". */
-export function describeDoubt({ doubt, by, stop, evidence }: Presence): string | undefined {
+export function describeDoubt({ doubt, by, stop, evidence, power }: Presence): string | undefined {
   if (doubt === undefined) return undefined
   if (by === 'plan' && stop !== undefined) return 'it was shut down in the power failure'
   if (evidence === 'start-overdue') return 'it was started after a shutdown and somebody may be at its console'
   if (doubt === 'shut-down' && (evidence === 'shutdown-overdue' || evidence === 'wedged'))
     return 'it has begun a shutdown that has not finished'
+  if (doubt === 'unwatched' && power.shows === 'running')
+    return 'the watchdog did not see it fail and somebody may be at its console'
   return CLAUSES[doubt]
 }
 

@@ -124,6 +124,24 @@ describe('the last running node', () => {
     expect(await outcome('pve1')).toBe('cycled')
   })
 
+  test('is held if it was shut down unseen, and the other node is started before the watchdog', async () => {
+    const { site, act, shutDown, outcome } = await watch(UNMETERED)
+    await shutDown('pve2', 2)
+    site.kill(5 * MINUTE_MS)
+    await act({ kind: 'shutdown', host: 'pve1' }, 2)
+    await act({ kind: 'press-power-button', host: 'pve2' })
+    expect(await outcome('pve1', 10)).toBe('shut-down')
+  })
+
+  test('is held if the whole site was shut down unseen, and only the other node is started later', async () => {
+    const { site, act, outcome } = await watch(UNMETERED)
+    site.kill(4 * MINUTE_MS)
+    await act({ kind: 'shutdown', host: 'pve2' }, 1)
+    await act({ kind: 'shutdown', host: 'pve1' }, 10)
+    await act({ kind: 'press-power-button', host: 'pve2' })
+    expect(await outcome('pve1', 10)).toBe('shut-down')
+  })
+
   test('is cycled as the test of a storm if a meter shows that the other node is off for no known reason', async () => {
     const { act, outcome } = await watch(TWO, {
       configure: (configuration) => Object.assign(configuration, { recovery: { stormCanaryAfter: '6m' } }),

@@ -6,6 +6,7 @@ import { addTask } from '../../../src/lab/world/cluster/tasks.ts'
 import type { HostWatts } from '../../../src/lab/world/spec.ts'
 import { Audience } from '../problems/audience.ts'
 import { MINUTE, SECOND } from '../setup.ts'
+import { macOf } from './layout.ts'
 import { Site } from './site.ts'
 import { buildLayout } from './sites/build.ts'
 import { connectChannels, replaceMachine } from './sites/outside.ts'
@@ -188,3 +189,33 @@ test('a spare that hangs is power-cycled, as what-if has predicted', async () =>
   site.act({ kind: 'hang', host: 'pve3' })
   expect(await wait(10, wasCut)).toBe(true)
 })
+
+test.each(['4 and 60', '14 and 90'] as const)(
+  'a spare that sleeps on swapped cables at %s W calls the owner, and nothing is cut',
+  async (watts) => {
+    const { site, wait, wasCut, posts } = await watch({ spare: 'yes', mapping: 'swapped', watts })
+    site.act({ kind: 'hold-power-button', host: 'pve3' })
+    expect(await wait(10, wasCut)).toBe(false)
+    expect(posts().join()).toContain('may be asleep on the outlet of another host')
+  },
+)
+
+test.each([0, 2.5])(
+  'a woken server is not cut while its slow meter shows standby, at %d min into its period',
+  async (offset) => {
+    const { site, wait, wasCut, machine } = await watch({
+      upses: 'one',
+      meter: 'slow',
+      watts: '32 and 140',
+      bootSeconds: '590',
+    })
+    for (const node of site.cluster.nodes) Object.assign(node, { wakeAddress: macOf(node.name) })
+    site.kill(SECOND)
+    await wait(2)
+    site.act({ kind: 'mains-off' })
+    await wait(11 + offset)
+    site.act({ kind: 'mains-on' })
+    expect(await wait(15, () => machine() === 'booting')).toBe(true)
+    expect(await wait(7, wasCut)).toBe(false)
+  },
+)

@@ -8,7 +8,6 @@ import { findTargetOperation } from '../arbiter.ts'
 import { isMeterPossiblyStale } from '../outlets.ts'
 import {
   findCertainShutdown,
-  findTrustedOffWatts,
   getLearnedDraw,
   isClearlyAbove,
   isUsualDraw,
@@ -16,6 +15,7 @@ import {
   readMeter,
 } from './meter.ts'
 import { hasSignOfStart } from './power-restorations.ts'
+import { METER_SETTLE_MS } from './signs.ts'
 
 /** A learned draw is lowered only by a reading under this share of it, so that noise causes no writes. */
 const LOWER_DRAW_RATIO = 0.8
@@ -69,7 +69,10 @@ function learnOffDraw(draft: Draft, host: HostPolicy, watts: number, at: Instant
     return draft.updateHostRecord(host.name, { draw: { ...draw, off: { watts, at: now, earlierWatts: off?.watts } } })
   // During one shutdown, a higher reading is a start.
   if (watts >= off.watts * LOWER_DRAW_RATIO) return
-  const trustedWatts = findTrustedOffWatts(draw)
-  const isUnplugged = watts < UNPLUGGED_WATTS && trustedWatts !== undefined && !isClearlyAbove(off.watts, trustedWatts)
+  const wasInStandby =
+    off.earlierWatts === undefined
+      ? elapsedSinceMs(state, off.at, now) >= METER_SETTLE_MS
+      : !isClearlyAbove(off.watts, off.earlierWatts)
+  const isUnplugged = watts < UNPLUGGED_WATTS && wasInStandby
   if (!isUnplugged) draft.updateHostRecord(host.name, { draw: { ...draw, off: { ...off, watts, at: now } } })
 }

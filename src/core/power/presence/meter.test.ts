@@ -45,6 +45,7 @@ test.for([
   [4, { running: 4, off: 0.5 }, 'running'],
   [25, { running: 30, off: 18, earlierWatts: 18 }, 'unknown'],
   [32, {}, 'unknown'],
+  [14, { running: 40, off: 14 }, 'off'],
   // One shutdown may have stalled, but two that agree have not.
   [11, { running: 20, off: 11 }, 'unknown'],
   [11, { running: 20, off: 11, earlierWatts: 11 }, 'off'],
@@ -107,11 +108,11 @@ test('standby power is learned only after an announced shutdown, and not from a 
 
 test.for([
   ['a slow shutdown ends', 0.6, { running: 60, off: 18 }, 0.6],
-  ['a slow shutdown ends below the range of the meter', 0, { running: 20, off: 11 }, 0],
-  ['a server in standby is unplugged', 0, { running: 90, off: 14 }, 14],
+  ['a slow shutdown ends below the range of the meter', 0, { running: 36, off: 11 }, 0],
+  ['a server in standby is unplugged', 0, { running: 90, off: 14, ageMs: 6 * MINUTE_MS }, 14],
   ['a large server goes into standby', 32, { running: 140 }, 32],
 ] as const)('the right standby power is stored if %s', ([, watts, known, expected]) => {
   const down = { ...hostNow('pve2', 'down', 3), healthySince: undefined, lastLifeAt: ago(2 * MINUTE_MS) }
-  const stop = { kind: 'shut-down', by: 'owner', at: ago(3 * MINUTE_MS) } as const
-  expect(learn(stateWith(watts, { ...known, ageMs: MINUTE_MS, record: { stop } }), down)[1]).toBe(expected)
+  const stop = { kind: 'shut-down', by: 'owner', at: ago(8 * MINUTE_MS) } as const
+  expect(learn(stateWith(watts, { ageMs: MINUTE_MS, ...known, record: { stop } }), down)[1]).toBe(expected)
 })

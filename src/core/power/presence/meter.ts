@@ -12,11 +12,9 @@ export const MAX_STANDBY_WATTS = 40
 /** A reading fits a learned draw within this factor. */
 const TOLERANCE = 1.5
 /** A host that is off rarely draws more than this share of its usual power, but one that is still shutting down does. */
-const MAX_STANDBY_SHARE = 1 / 3
+const MAX_STANDBY_SHARE = 0.5
 /** A host that sleeps may draw this many times the standby limit. */
 const SLEEP_FACTOR = 2
-/** A shallow sleep only lowers a host's usual draw, and may leave this much. */
-const MAX_SLEEP_WATTS = 20
 /** Two readings of the same load differ by up to this share. */
 const NOISE = 0.1
 
@@ -86,8 +84,7 @@ export function isClearlyAbove(watts: number, lowerWatts: number): boolean {
 export function fitsSleep(state: State, host: HostPolicy, watts: number): boolean {
   const usualWatts = getLearnedDraw(state, host)?.running.watts
   if (usualWatts === undefined || watts > usualWatts * (1 + NOISE)) return false
-  if (watts <= SLEEP_FACTOR * (state.policy.standbyWatts ?? DEFAULT_STANDBY_WATTS)) return true
-  return watts <= MAX_SLEEP_WATTS && watts < usualWatts * (1 - NOISE)
+  return watts <= SLEEP_FACTOR * (state.policy.standbyWatts ?? DEFAULT_STANDBY_WATTS)
 }
 
 /** Returns the time of the shutdown that the host is in, if it announced one or the plan has verified it. */
@@ -111,10 +108,10 @@ function findOffWatts(state: State, host: HostPolicy): number | undefined {
  * Returns the standby power that outlasts a shutdown. A single shutdown may have stalled before the power went off, so
  * it never raises the value, and sets the first one only if that is far below the usual draw.
  */
-export function findTrustedOffWatts({ off, running }: LearnedDraw): number | undefined {
+function findTrustedOffWatts({ off, running }: LearnedDraw): number | undefined {
   if (off === undefined) return undefined
   if (off.earlierWatts !== undefined) return Math.min(off.watts, off.earlierWatts)
-  return off.watts <= running.watts * MAX_STANDBY_SHARE ? off.watts : undefined
+  return off.watts < running.watts * MAX_STANDBY_SHARE ? off.watts : undefined
 }
 
 function compareWithLearned(

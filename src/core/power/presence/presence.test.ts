@@ -115,10 +115,10 @@ describe('the state of a silent host', () => {
       true,
     ],
     [
-      'it is a spare that draws a little less than usual',
-      { policy: spare, usualWatts: 16, watts: 12 },
-      'off may-be-off',
-      true,
+      'it is a small spare whose announced reboot has hung',
+      { policy: spare, usualWatts: 9, watts: 9, record: { stop: { ...shutdown, kind: 'rebooting' } } },
+      'failed spare-failed',
+      false,
     ],
     [
       'it is a small spare that draws more than usual',

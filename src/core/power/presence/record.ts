@@ -1,7 +1,6 @@
 import { formatDurationText, formatShortList } from '../../format.ts'
 import { UTC } from '../../history/calendar.ts'
 import { listOtherNodes } from '../../queries/other-nodes.ts'
-import { isHeldByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
@@ -15,7 +14,7 @@ import { findTargetOperation } from '../arbiter.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
 import { learnPowerDraws } from './learn-draw.ts'
 import { isClearlyAbove, readMeter } from './meter.ts'
-import { findPowerRestoration } from './power-restorations.ts'
+import { findPowerRestoration, hasSignOfStart } from './power-restorations.ts'
 import { getPresence } from './presence.ts'
 import { isAlive } from './replies.ts'
 import { findPowerOn, METER_SETTLE_MS } from './signs.ts'
@@ -105,22 +104,27 @@ function recordSilenceOfLastNode(draft: Draft, host: HostPolicy): void {
     if (hasReplied) draft.updateHostRecord(host.name, { isSilenceWatched: undefined })
     return
   }
-  if (live === undefined || live.failures === 0) return
+  // Before the first round, the other nodes still have the state in which the last process left them.
+  if (live?.lastLifeAt !== undefined && live.failures === 0) return
   const others = listOtherNodes(state, host) ?? []
-  const isOff = (other: HostPolicy) => {
-    if (!state.liveHosts[other.name]?.failures) return false
-    const { state: current, evidence, power } = getPresence(state, other, now)
-    return current === 'off' && (evidence !== 'may-be-off' || power.shows === 'off')
-  }
-  if (others.length === 0 || !others.every(isOff)) return
-  draft.updateHostRecord(host.name, { isSilenceWatched: live.wasSeenUp === true || wasSeenToGo(state, host) })
+  if (others.length === 0 || others.some((other) => couldBeWitness(state, other, now))) return
+  draft.updateHostRecord(host.name, { isSilenceWatched: live?.wasSeenUp === true || wasSeenToGo(state, host) })
 }
 
-/** Reports whether an earlier process saw the host stop or fail, or is to start it again. */
+/** A node that may be booting after a blackout counts, so that a peer which hangs in that boot is still recovered. */
+function couldBeWitness(state: State, node: HostPolicy, now: Instant): boolean {
+  const { verdict, failures, lastLifeAt } = state.liveHosts[node.name] ?? {}
+  if (lastLifeAt !== undefined && failures === 0) return true
+  const { state: current, evidence } = getPresence(state, node, now)
+  if (evidence === 'may-be-off') return verdict !== 'down' || hasSignOfStart(state, node, now)
+  if (evidence === 'no-reply' || evidence === 'silence-unwatched') return lastLifeAt !== undefined
+  return current !== 'off'
+}
+
+/** Reports whether an earlier process saw the host stop or fail, or a power failure explains its silence. */
 function wasSeenToGo(state: State, { name }: HostPolicy): boolean {
   const { stop, outage } = getHostRecord(state, name)
-  const progress = activePowerOutage(state)?.hosts[name]
-  if (stop !== undefined || (progress && (isHeldByPlan(progress) || isLeftToRecovery(progress)))) return true
+  if (stop !== undefined || activePowerOutage(state)?.hosts[name] !== undefined) return true
   if (outage === undefined || outage.recoveredAt !== undefined) return false
   return outage.noticeMs !== undefined || (outage.cycles > 0 && outage.relapsedAt === undefined)
 }

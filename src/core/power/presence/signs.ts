@@ -100,12 +100,12 @@ export const SIGNS = {
   'spare-failed': {
     reason: 'its meter or its journal shows that it is neither off nor asleep',
     find(observation) {
-      const { state, host, now, live, record, stop } = observation
+      const { host, now, live, record, stop } = observation
       if (!host.mayBeOff || stop?.kind === 'shut-down') return undefined
       const sign = { since: findFailureStart(observation) }
       if (isFailureConfirmed(record)) return sign
       if (live.verdict !== 'down' && live.verdict !== 'wedged') return undefined
-      if (getClusterFeeds(state).peers[host.cluster]?.crashedHosts?.includes(host.name)) return sign
+      if (hasCrashed(observation)) return sign
       const isSettled = live.verdict === 'wedged' || elapsedMs(live.verdictSince ?? now, now) >= METER_SETTLE_MS
       return isSettled && drawsRunningPower(observation) && sign
     },
@@ -250,8 +250,9 @@ function mayMeterAnotherHost({ state, host }: Observation): boolean {
   return (host.levels[0] ?? []).some((ref) => findOutletConflict(state, host, ref)?.code === 'outlet-name-mismatch')
 }
 
-function drawsRunningPower({ state, host, live, meter: { shows, watts = 0 } }: Observation): boolean {
-  const mayBeAsleep = host.mayBeOff === true && live.verdict !== 'wedged' && fitsSleep(state, host, watts)
+function drawsRunningPower({ state, host, live, stop, meter: { shows, watts = 0 } }: Observation): boolean {
+  const isAwake = live.verdict === 'wedged' || (stop?.kind === 'rebooting' && !stop.isAssumed)
+  const mayBeAsleep = host.mayBeOff === true && !isAwake && fitsSleep(state, host, watts)
   return shows === 'running' && !mayBeAsleep
 }
 
@@ -261,6 +262,11 @@ function isShutdownCertain({ state, host, now, record, stop, meter }: Observatio
   if (meter.suggests === 'running' || (record.bootGraceUntil ?? record.startingSince) !== undefined) return false
   // Some shutdown policies of HA record a reboot as a shutdown.
   return stop.isFromJournal === true || elapsedSinceMs(state, stop.at, now) >= host.bootGraceMs
+}
+
+/** Reports whether the host's journal showed a crash just before it went silent. */
+export function hasCrashed({ state, host }: Observation): boolean {
+  return getClusterFeeds(state).peers[host.cluster]?.crashedHosts?.includes(host.name) === true
 }
 
 /** Reports whether the current outage of a host with `mayBeOff` is known to be a failure. */

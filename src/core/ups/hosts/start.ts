@@ -2,11 +2,11 @@ import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../.
 import { listActiveHolds } from '../../actions/holds.ts'
 import { formatDurationText } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
-import { findPresence, hasRepliedSince } from '../../power/presence/presence.ts'
+import { findPresence, hasRepliedSince, METER_SETTLE_MS } from '../../power/presence/presence.ts'
 import { createRequest, endRequest } from '../../power/requests.ts'
 import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
-import type { PowerRequest } from '../../state/features/power.ts'
+import { DEFAULT_STANDBY_WATTS, type PowerRequest } from '../../state/features/power.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { UpsHostPolicy } from '../../state/ups-policy.ts'
 import { addMs, elapsedMs, isReached } from '../../time.ts'
@@ -202,8 +202,11 @@ function startMethodTimeoutMs(
   if (method === 'firmware') return firmwareStartTimeoutMs(editor, current)
   const hasNextMethod = current.hostPlan.startBy[(current.startMethodIndex ?? 0) + 1] !== undefined
   if (method === 'wake' && hasNextMethod && current.attempt.attempts === 0 && !canBeWoken(editor, current)) return 0
-  if (method === 'wake' && findPresence(editor.state, host, editor.now)?.power.shows === 'off') return WAKE_TIMEOUT_MS
-  return bootTimeoutMs(editor, host)
+  const { shows, watts = 0 } = findPresence(editor.state, host, editor.now)?.power ?? {}
+  if (method !== 'wake' || shows !== 'off') return bootTimeoutMs(editor, host)
+  if (watts <= DEFAULT_STANDBY_WATTS) return WAKE_TIMEOUT_MS
+  // A server tests itself for minutes before its first reply, and a slow meter may show standby for as long.
+  return Math.min(bootTimeoutMs(editor, host), METER_SETTLE_MS + editor.state.policy.deviceCheckMs)
 }
 
 /**

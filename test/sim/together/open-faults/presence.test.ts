@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest'
+import { MINUTE } from '../../setup.ts'
+import { FIXED, openSite } from './known-failure.ts'
+
+test('known failure: onWedged applies to a node that left its cluster and booted while the watchdog was stopped', async () => {
+  const { site, wait, stateOf, refusals } = await openSite({ onWedged: 'cycle' })
+  site.act({ kind: 'reboot', host: 'pve3' })
+  await wait(2, () => stateOf('pve3') === 'booting')
+  site.kill(2 * MINUTE)
+  await wait(1)
+  site.act({ kind: 'wedge', host: 'pve3' })
+  await wait(25)
+  expect(refusals('pve3'), FIXED).toContain('shut-down')
+})
+
+test('known failure: the last node of a site that was shut down unseen stays off if its peer starts before the watchdog', async () => {
+  const { site, wait, cuts } = await openSite({ nodes: '2', qdevice: 'outside', outlets: 'unmetered' })
+  site.kill(6 * MINUTE)
+  for (const host of ['pve2', 'pve1']) {
+    site.act({ kind: 'shutdown', host })
+    await wait(2)
+  }
+  site.act({ kind: 'press-power-button', host: 'pve2' })
+  await wait(15, () => cuts().length > 0)
+  expect(cuts(), FIXED).toEqual(['pve1'])
+})
