@@ -14,7 +14,6 @@ import {
   MAX_STANDBY_WATTS,
   readMeter,
 } from './meter.ts'
-import { hasSignOfStart } from './power-restorations.ts'
 import { METER_SETTLE_MS } from './signs.ts'
 
 /** A learned draw is lowered only by a reading under this share of it, so that noise causes no writes. */
@@ -63,7 +62,7 @@ function learnOffDraw(draft: Draft, host: HostPolicy, watts: number, at: Instant
   if (draw === undefined || shutDownAt === undefined || watts > MAX_STANDBY_WATTS || isUsualDraw(watts, draw)) return
   const { failures = 0, verdict, lastLifeAt } = state.liveHosts[host.name] ?? {}
   if (failures === 0 || verdict === 'wedged' || (lastLifeAt && elapsedMs(lastLifeAt, at) < POWER_DOWN_MS)) return
-  if (hasSignOfStart(state, host, now)) return
+  if (getHostRecord(state, host.name).startingSince !== undefined) return
   const { off } = draw
   if (off === undefined || !isReached(shutDownAt, off.at))
     return draft.updateHostRecord(host.name, { draw: { ...draw, off: { watts, at: now, earlierWatts: off?.watts } } })

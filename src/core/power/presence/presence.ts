@@ -19,6 +19,7 @@ import {
   findReboot,
   isFailureConfirmed,
   isTurnedOffManually,
+  MAX_SERVICE_START_MS,
   type Observation,
   SIGNS,
   type Sign,
@@ -188,10 +189,13 @@ const OUT_OF_REACH_SIGNS: readonly SignName[] = ['seen-by-peers', 'runs-watchdog
  */
 export function findCondition(state: State, name: string): 'down' | 'not responding' | 'wedged' | undefined {
   const host = getPolicyIndex(state.policy).host(name)
-  const verdict = state.liveHosts[name]?.verdict
+  const { verdict, bootingSince, wedgedRounds = 0 } = state.liveHosts[name] ?? {}
   if (verdict === 'wedged') return verdict
   if (host === undefined || verdict === 'up') return undefined
   const observation = observe(state, host, getRoundState(state).lastTickAt)
   if (OUT_OF_REACH_SIGNS.some((sign) => SIGNS[sign].find(observation))) return 'not responding'
-  return verdict === 'down' ? verdict : undefined
+  if (verdict !== 'down') return undefined
+  // The verdict stays `down` for the whole boot grace, although the host may have started its guests long ago.
+  const hasBooted = bootingSince !== undefined && elapsedMs(bootingSince, observation.now) >= MAX_SERVICE_START_MS
+  return hasBooted || wedgedRounds > 0 ? 'not responding' : 'down'
 }

@@ -17,7 +17,7 @@ import { isClearlyAbove, readMeter } from './meter.ts'
 import { findPowerRestoration, hasSignOfStart } from './power-restorations.ts'
 import { getPresence } from './presence.ts'
 import { isAlive } from './replies.ts'
-import { findPowerOn, METER_SETTLE_MS } from './signs.ts'
+import { findPowerOn, MAX_SERVICE_START_MS, METER_SETTLE_MS } from './signs.ts'
 import { findStop, isDuringPowerFailure } from './stops.ts'
 
 // Code outside this folder feeds presence through this file, and reads it through presence.ts.
@@ -29,8 +29,6 @@ const DEVICE_TIMEOUT_MS = 30_000
 /** The time of day identifies a shutdown only if it is more recent than this. */
 const RECENT_STOP_MS = 12 * HOUR_MS
 const MAX_LISTED_GUESTS = 20
-/** How long the services of a host may take to start if it was not away for long enough to be declared down. */
-const MAX_SERVICE_START_MS = 180_000
 
 /**
  * Stores what the watchdog could not find out again after a restart about the hosts that are off: how they stopped,

@@ -1,6 +1,6 @@
 import { findReferenceCarrier, provesOwnNetwork } from '../../dependencies/network-proof.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
-import type { DeviceRef } from '../../state/features/power.ts'
+import { DEFAULT_STANDBY_WATTS, type DeviceRef } from '../../state/features/power.ts'
 import { getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
@@ -101,7 +101,7 @@ type PowerDraw = 'idle' | 'draws' | 'wait' | 'unknown'
 function classifyPowerDraw(state: State, host: HostPolicy, now: Instant): PowerDraw {
   const { shows, suggests, watts, at } = readMeter(state, host)
   // An unclear draw is standby power that has not been learned yet, unless the host may have been started since.
-  const isUnclear = shows === 'unknown' && (watts !== undefined || suggests === 'running')
+  const isUnclear = shows === 'unknown' && ((watts ?? 0) > DEFAULT_STANDBY_WATTS || suggests === 'running')
   const wasOff = activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
   if (isUnclear && wasOff && hasSignOfStart(state, host, now)) return 'draws'
   if (at === undefined) return 'unknown'

@@ -22,6 +22,8 @@ import { MAX_STOP_DURATION_MS } from './stops.ts'
  * boot loop passes through standby.
  */
 export const METER_SETTLE_MS = 5 * 60_000
+/** How long the services of a host usually take to start, once its kernel replies. */
+export const MAX_SERVICE_START_MS = 180_000
 
 /** The data from which the signs of one host are read. */
 export type Observation = {

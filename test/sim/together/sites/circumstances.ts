@@ -1,5 +1,5 @@
 import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
-import { findHost, type Host } from '../../../../src/lab/world/index.ts'
+import type { Host } from '../../../../src/lab/world/index.ts'
 import type { Site } from '../site.ts'
 import { serviceAddress } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
@@ -44,12 +44,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'went down unwatched': chronicle.absenceOf(subjectNode)?.isUnwatched === true,
     'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),
     'other nodes are off': others.length > 0 && others.every(({ host }) => ['standby', 'off'].includes(host.state)),
-    'mistaken for a sleeping spare': intendedAbsence?.isAsleep === true,
     'mistaken for a node of the plan':
       intended !== undefined && intended !== subjectNode && chronicle.isLeftToPlan(intended),
-    'pveproxy fails after a power cycle': world.cuts.some(
-      ({ host, by }) => by === 'command' && findHost(world, host)?.isWebServiceBroken,
-    ),
     'stopped in a power failure': chronicle.stoppedGuests
       .entries()
       .some(([{ name }, stop]) => name === subject && stop.isInPowerFailure),

@@ -516,4 +516,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [13, 'hang', 'pve1'],
     ],
   },
+  'a spare that falls asleep does not get its running neighbour cut if their cables are swapped': {
+    site: { spare: 'yes', mapping: 'swapped' },
+    episodes: [[0.1, 'sleep', 'pve3']],
+  },
+  'a node that answers ping after a power cycle is not called down while its pveproxy fails': {
+    site: { nodes: '1', onWedged: 'cycle' },
+    episodes: [[0.1, 'pveproxy fails', 'pve1', 25]],
+  },
 }

@@ -96,11 +96,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'started against its owner', 'single node', 'went down unwatched'),
   },
   {
-    title: 'a spare that falls asleep gets its running neighbour cut if their cables are swapped',
-    story: { site: { spare: 'yes', mapping: 'swapped' }, episodes: [[0.1, 'sleep', 'pve3']] },
-    matches: (finding) => is(finding, 'cut while healthy', 'mistaken for a sleeping spare'),
-  },
-  {
     title: 'a swapped outlet is cut again if its first cut ended before the neighbour was missed',
     story: { site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' }, episodes: [[0, 'hang', 'pve2']] },
     matches: (finding) => is(finding, 'cut again', 'cables swapped', 'watchdog in a guest under HA fencing'),
@@ -115,11 +110,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       ],
     },
     matches: (finding) => is(finding, 'started against its owner', 'mistaken for a node of the plan'),
-  },
-  {
-    title: 'a node that answers ping after a power cycle is called down, with its guests, while its pveproxy fails',
-    story: { site: { nodes: '1', onWedged: 'cycle' }, episodes: [[0.1, 'pveproxy fails', 'pve1', 25]] },
-    matches: (finding) => is(finding, 'untrue', 'pveproxy fails after a power cycle'),
   },
   {
     title: 'the plan starts a guest that its owner stopped while the plan was under way',
