@@ -72,7 +72,9 @@ describe('a site that depends on itself', () => {
   })
 
   test('Docker inside an LXC container does not rule out the node that carries it', async () => {
-    const { site } = await openSite({ watchdog: 'guest', on: { watchdog: 'pve3' } }, ({ sockets }) => {
+    const { site } = await openSite({ watchdog: 'guest', on: { watchdog: 'pve3' } }, ({ sockets, watchdog }) => {
+      // Inside Docker, `setup` cannot find the ID of the container.
+      watchdog.sections = { runsIn: undefined }
       // Only the kernel's name shows that Docker runs on a Proxmox node.
       Object.assign(sockets.files, { '/run/systemd/container': '', '/.dockerenv': '' })
       sockets.replace(os, 'release', () => '6.14.8-2-pve')
