@@ -25,6 +25,9 @@ export function trackStorms(
     // Fast path: the number of unhealthy hosts is usually within the limit.
     const names = suspectHostCount > limit ? unresponsive(cluster)[since === undefined ? 'probed' : 'names'] : []
     if (names.length > limit) {
+      // Hosts that all answer ping while they boot are coming back. The guard still counts them until they are up.
+      if (since === undefined && names.every((name) => draft.state.liveHosts[name]?.bootingSince !== undefined))
+        continue
       storms[cluster] = since ?? draft.now
       if (since !== undefined) continue
       changed = true

@@ -219,3 +219,16 @@ test.each([0, 2.5])(
     expect(await wait(7, wasCut)).toBe(false)
   },
 )
+
+test('two nodes that boot together are not reported as a mass failure', async () => {
+  const { site, wait, posts } = await watch({ nodes: '2', qdevice: 'outside', outlets: 'unmetered' })
+  await wait(ANNOUNCED)
+  site.act({ kind: 'shutdown', host: 'pve1' })
+  await wait(2)
+  site.act({ kind: 'hold-power-button', host: 'pve2' })
+  await wait(5)
+  for (const host of ['pve1', 'pve2']) site.act({ kind: 'press-power-button', host })
+  await wait(4)
+  expect(posts().join()).toContain('pve2 is back')
+  expect(posts().join()).not.toContain('Too many hosts')
+})
