@@ -1,4 +1,10 @@
-import { runsWatchdog } from '../dependencies/queries.ts'
+import {
+  describeProvider,
+  findLostAlertPath,
+  getDependencies,
+  listLostServices,
+  runsWatchdog,
+} from '../dependencies/queries.ts'
 import { formatCount, formatGuestName, formatList } from '../format.ts'
 import { isMerelyLeased } from '../queries/plan-impact.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
@@ -8,6 +14,7 @@ import { getRoundState } from '../state/initial.ts'
 import { listRequests } from '../state/rows.ts'
 import type { StagePolicy } from '../state/ups-policy.ts'
 import { elapsedMs } from '../time.ts'
+import { guestKey } from '../ups/guests/progress.ts'
 import { findRemaining } from '../ups/remaining.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
 import { bootDurationKey, longestRecentDurationMs } from '../ups/timing/measured-durations.ts'
@@ -61,6 +68,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       planned: true,
       severity: 'info',
       title: isPresumed ? 'Mains power is assumed to be back' : 'Mains power is back',
+      detail: describeComingSilence(site, outage),
       improvedMs: outage.mainsBackAt.wallMs,
       ...describeRestartProgress(site, outage),
     }
@@ -76,7 +84,10 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
     planned: false,
     severity: 'critical',
     title,
-    detail: [common.detail, describeOwnShutdown(site, outage)].filter(Boolean).join(' ') || undefined,
+    detail:
+      [common.detail, describeComingSilence(site, outage), describeOwnShutdown(site, outage)]
+        .filter(Boolean)
+        .join(' ') || undefined,
     ...describeShutdownProgress(site, outage),
   }
 }
@@ -99,6 +110,21 @@ function describeOwnShutdown({ state }: ProblemContext, { hosts, dryRun, urgent 
   if (findRemaining(state) !== undefined && urgent === undefined)
     return `${ownHost} will stay up without its other guests, and the watchdog will start everything again if mains returns before the battery is low. If the hosts stay off after a longer failure, press their power buttons.`
   return `If the watchdog has to stop with ${ownHost}, it cannot start anything again. Should ${formatNameList(stagedHosts)} then stay off after mains returns, press the power button.`
+}
+
+/** Says that this may be the last message, while the plan stops a guest that every channel needs. */
+function describeComingSilence({ state }: ProblemContext, outage: PowerOutage): string | undefined {
+  const map = getDependencies(state)
+  const lostServices = listLostServices(map, ({ cluster = '', guest }) => {
+    const step = guest && outage.guests[guestKey({ cluster, guest: guest.id })]?.step
+    return step === 'to-stop' || step === 'stopping'
+  })
+  const cause = findLostAlertPath(map, lostServices)
+  if (cause === undefined) return undefined
+  const warning = `Once ${describeProvider(cause)} has shut down, no message can be sent until it runs again.`
+  const offHosts = listHostsInSteps(outage, 'shutting-down', 'off')
+  if (outage.mainsBackAt === undefined || offHosts.length === 0) return warning
+  return `${warning} Should ${formatNameList(offHosts)} stay off after the restart, press the power button.`
 }
 
 function listHostsInSteps({ hosts }: PowerOutage, ...steps: readonly OutageHostStep[]): readonly string[] {

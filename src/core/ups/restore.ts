@@ -1,8 +1,9 @@
 import { INITIAL_ATTEMPT, isInFlight, sendPowerPlanAction } from '../actions/attempt.ts'
+import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, formatList, stripFinalPeriod } from '../format.ts'
 import { isHeldByPlan, isLeftToRecovery, isShutdownOver } from '../queries/plan-progress.ts'
 import { estimateMaxBatteryRuntimeMs, getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
-import type { HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
+import type { GuestProgress, HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
 import { DAY_MS, elapsedMs } from '../time.ts'
 import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
 import { startGuests } from './guests/start.ts'
@@ -270,12 +271,7 @@ function reportStalledRestore(edit: OutageEditor, missing: readonly HostProgress
         ? []
         : [`the Ceph flags in cluster ${cluster} are still set${errorSuffix(cephAttempt.lastError)}`]),
     ]),
-    ...Object.values(edit.outage.guests)
-      .filter(({ step }) => step !== 'running')
-      .map(
-        ({ name, guest, attempt }) =>
-          `${formatGuestName({ name, guest })} is not running${errorSuffix(attempt.lastError)}`,
-      ),
+    ...Object.values(edit.outage.guests).flatMap((guest) => describeMissingGuest(edit, guest) ?? []),
   ]
   // A host that its owner starts just before its outlet is cycled would be cut while it boots.
   const cycled = downHosts.filter((host) => isLeftToRecovery(host) || isCycleAhead(edit, host)).map(({ host }) => host)
@@ -287,6 +283,17 @@ function reportStalledRestore(edit: OutageEditor, missing: readonly HostProgress
     'power-return-stuck',
     `The cluster has not fully recovered: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. ${advice}`,
   )
+}
+
+/** Without quorum, the plan cannot see that a guest which it has left to its node is still running. */
+function describeMissingGuest(edit: OutageEditor, progress: GuestProgress): string | undefined {
+  const { cluster, guest, host = '', step, attempt } = progress
+  if (step === 'running' || isWatchdogGuest(getDependencies(edit.state), cluster, guest)) return undefined
+  const name = formatGuestName(progress)
+  const wasNeverStopped = step === 'left' && edit.outage.hosts[host]?.step === 'running'
+  return wasNeverStopped
+    ? `${name} is not confirmed to be running`
+    : `${name} is not running${errorSuffix(attempt.lastError)}`
 }
 
 function describeStartDelay(edit: OutageEditor, { hostPlan }: HostProgress): string {

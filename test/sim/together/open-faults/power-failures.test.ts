@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { DeviceRef } from '../../../../src/core/state/features/power.ts'
 import { realCore } from '../../core.ts'
+import { Audience } from '../../problems/audience.ts'
 import { guardsOf, site as watchedSite, withPolicy } from '../../scenarios/scenario.ts'
 import { fullSite, host, MINUTE, ref } from '../../setup.ts'
 import type { Site } from '../site.ts'
@@ -15,6 +16,29 @@ const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one', primary: 'upsmo
 const ALL_NODES = expect.arrayContaining(['pve1', 'pve2', 'pve3'])
 
 describe('the return from a power failure', () => {
+  test('known failure: the router comes back if mains returns while it stops, and the other nodes stay off', async () => {
+    const audience = new Audience()
+    const spec: SiteSpec = { watchdog: 'guest', upses: 'one', router: 'guest', firmware: 'stays off' }
+    const findRouter = (site: Site) => site.cluster.guests.find(({ name }) => name === 'opnsense')
+    const slowRouter = (site: Site) => Object.assign(findRouter(site) ?? {}, { shutdownMs: 100_000 })
+    const { site, wait, stateOf } = await openSite(spec, slowRouter, audience)
+    const findLine = (text: string) => site.diary.find((line) => line.includes(text))
+    const lastPost = () => audience.on('slack', 'post').at(-1)?.text
+    const warning = 'no message can be sent until it runs again'
+    site.act({ kind: 'mains-off' })
+    expect(await wait(45, () => findLine('qemu/110/status/shutdown') !== undefined)).toBe(true)
+    await wait(0.75)
+    expect(lastPost()).toContain(warning)
+    site.act({ kind: 'mains-on' })
+    await wait(20)
+    expect(['pve1', 'pve2', 'pve3'].map(stateOf)).toEqual(['up', 'standby', 'standby'])
+    expect(lastPost()).toMatch(new RegExp(`Mains power is back.*${warning}.*pve2 and pve3.*power button`, 's'))
+    expect(findLine('power-return-stuck')).toContain('webshop (100) is not running')
+    expect(findLine('power-return-stuck')).not.toContain('dogbox')
+    // Proxmox starts no guest without quorum.
+    expect(findRouter(site)?.running, FIXED).toBe(false)
+  })
+
   test('known failure: the site comes back although a guest on the watchdog’s node stays locked', async () => {
     const lockWebshop = (site: Site) => Object.assign(site.cluster.guests[0] ?? {}, { lock: 'backup' })
     const { diary, stillDown } = await playStory(
