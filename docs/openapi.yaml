@@ -5029,7 +5029,7 @@ components:
         active:
           description: whether the storage is active; null if unknown
           type: [ boolean, "null" ]
-        away: { description: true if the storage is inactive because its server or disk is away on purpose, type: boolean }
+        away: { description: true if the storage is inactive because its server or disk is expected to be away, type: boolean }
         full: { description: true if storage usage exceeds its threshold, type: boolean }
         usedBytes: { type: number }
         totalBytes: { type: number }

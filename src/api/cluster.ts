@@ -162,7 +162,7 @@ export const clusterStorageSchema = z.object({
   away: z
     .boolean()
     .optional()
-    .describe('true if the storage is inactive because its server or disk is away on purpose'),
+    .describe('true if the storage is inactive because its server or disk is expected to be away'),
   full: z.boolean().optional().describe('true if storage usage exceeds its threshold'),
   usedBytes: z.number(),
   totalBytes: z.number(),

@@ -229,7 +229,7 @@ function storageRow(group: readonly ClusterStorage[]): Cell[] {
 }
 
 function storageStateCell(group: readonly ClusterStorage[]): Cell {
-  if (group.some(({ away }) => away)) return 'away on purpose'
+  if (group.some(({ away }) => away)) return 'expected to be away'
   const inactiveNodes = group.filter(({ active }) => active === false).map(({ node }) => node)
   if (inactiveNodes.length > 0) {
     return { text: group.length === 1 ? 'INACTIVE' : `INACTIVE on ${inactiveNodes.join(', ')}`, style: 'red' }

@@ -41,7 +41,7 @@ export function explainIdleReplication(
   nodesExpectedDown: readonly string[] = [],
 ): string | undefined {
   const expectedDownNode = [source, target].find((node) => nodesExpectedDown.includes(node))
-  if (expectedDownNode !== undefined) return `${expectedDownNode} is in maintenance or was switched off on purpose.`
+  if (expectedDownNode !== undefined) return `${expectedDownNode} is expected to be away.`
   if (idle !== undefined) return `Replication job ${id} is ${idle}.`
   const maintenanceNode = nodes.find(({ name, inMaintenance }) => inMaintenance && (name === target || name === source))
   return maintenanceNode === undefined ? undefined : `${maintenanceNode.name} is in maintenance.`

@@ -153,7 +153,7 @@ function toQdeviceStatus({ quorum }: Cluster): StatusMessage | undefined {
 function buildStorageRows(storages: readonly ClusterStorage[]): ClusterRow['storages'] {
   const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage} on ${node}`))
   const rows = [...groups].map(([name, group]): ClusterRow['storages'][number] => {
-    if (group.some(({ away }) => away)) return { name, tone: 'unknown', sentence: 'away on purpose' }
+    if (group.some(({ away }) => away)) return { name, tone: 'unknown', sentence: 'expected to be away' }
     if (group.some(({ active }) => active === false)) return { name, tone: 'critical', sentence: 'inactive' }
     const activeStorage = group.find(({ active, totalBytes }) => active === true && totalBytes > 0)
     if (activeStorage === undefined) return { name, tone: 'unknown', sentence: 'unknown' }

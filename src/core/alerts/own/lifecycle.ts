@@ -303,5 +303,5 @@ function outOfServiceReason(state: State, host: HostPolicy): string {
     if (purpose === 'recovery' || !isHostTargeted(host, new Set([target]))) continue
     if (goal === 'off' || (goal === 'hands-off' && purpose !== 'operator')) return OUT_OF_SERVICE_REASONS[purpose]
   }
-  return host.mayBeOff ? 'allowed to be off' : 'switched off on purpose'
+  return host.mayBeOff ? 'allowed to be off' : 'expected to be away'
 }

@@ -21,3 +21,9 @@ it('fencing is reported unless the node was left off on purpose', () => {
     evaluateCheck(highAvailability, { cluster, evidence: { nodesLeftOff } }).failing
   expect([failing([]), failing(['pve3'])]).toEqual([['PveHaFence home/pve3'], []])
 })
+
+it('a node that may be a silent spare is not said to be off on purpose', () => {
+  const cluster = { ha: { nodeStates: { pve3: 'fence' } } }
+  const { result } = evaluateCheck(highAvailability, { cluster, evidence: { nodesLeftOff: ['pve3'] } })
+  expect(result.findings).toMatchObject([{ suppressedBy: 'pve3 is expected to be away.' }])
+})

@@ -85,7 +85,7 @@ const haFencingAlert: CheckAlert = {
         sentence: `HA is fencing ${node}${waitingText}.`,
         series: count === 0 ? undefined : waiting.map(({ sid }) => ({ service: sid })),
         // HA moves the guests of a node that was shut down by fencing it.
-        suppressedBy: evidence.nodesLeftOff?.includes(node) ? `${node} is off on purpose.` : undefined,
+        suppressedBy: evidence.nodesLeftOff?.includes(node) ? `${node} is expected to be away.` : undefined,
       }
     })
   },

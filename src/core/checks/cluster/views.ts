@@ -74,7 +74,7 @@ const staleViewAlert: CheckAlert = {
         {
           subject: CLUSTER_SUBJECT,
           sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on the cluster status are blocked.`,
-          suppressedBy: areAllAway ? 'All of its nodes are off on purpose.' : tokenNote,
+          suppressedBy: areAllAway ? 'All of its nodes are expected to be away.' : tokenNote,
         },
       ]
     }

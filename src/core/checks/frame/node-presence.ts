@@ -28,7 +28,7 @@ export function getNodePresence(
 ): NodePresence {
   const stop = cleanStops[node]
   if (evidence.nodesExpectedDown?.includes(node) === true)
-    return { stop: stop?.kind, reason: `${node} is in maintenance or was switched off on purpose.`, isOverdue: false }
+    return { stop: stop?.kind, reason: `${node} is expected to be away.`, isOverdue: false }
   if (stop === undefined) return { stop: undefined, reason: undefined, isOverdue: false }
   const isReboot = stop.kind === 'rebooting'
   return {

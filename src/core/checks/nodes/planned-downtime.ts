@@ -22,7 +22,7 @@ export function storageAbsenceReason(storage: string, { model, evidence }: Clust
   // A running guest hangs without its disks, however the server was shut down.
   const isExcused =
     host !== undefined && !model.guests.some(({ running, needs }) => running && needs?.includes(storage))
-  return isExcused ? `served by ${host}, which is away on purpose` : undefined
+  return isExcused ? `served by ${host}, which is expected to be away` : undefined
 }
 
 /**

@@ -86,7 +86,7 @@ function suppressionReason({ reasons }: CephHealth, context: ClusterContext): st
   if (reasons.length === 0 || !reasons.every((reason) => NODE_DOWN_WARNING_PATTERN.test(reason))) return undefined
   const { nodesLeftOff = [] } = context.evidence
   if (areOnlyLeftOffNodesDown(reasons, nodesLeftOff, context))
-    return 'Ceph is missing only nodes that are off on purpose.'
+    return 'Ceph is missing only nodes that are expected to be away.'
   for (const node of context.model.nodes.filter(({ name }) => !nodesLeftOff.includes(name))) {
     const hasJustBooted = node.online === true && (node.uptimeS ?? RECOVERY_AFTER_BOOT_S) < RECOVERY_AFTER_BOOT_S
     const reason = hasJustBooted ? `${node.name} has just booted.` : plannedAbsenceReason(node, context)
