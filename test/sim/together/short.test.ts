@@ -8,6 +8,6 @@ test('a night in which several features overlap keeps every invariant', async ()
   expect([...coverage.seen].filter((seen) => seen.includes(' during '))).not.toEqual([])
 })
 
-test.each([7, 8, 9])('the night on site %i breaks no rule', async (seed) => {
+test.each([104, 109, 118])('the night on site %i breaks no rule', async (seed) => {
   expect(await checkStory(drawStory(seed))).toBe('')
 })

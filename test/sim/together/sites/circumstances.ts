@@ -22,6 +22,10 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const routerHost = findAddressOwner(cluster, surroundings.gateway).node?.host
   const all: Record<Circumstance, boolean> = {
     'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
+    'cut through its own guest':
+      spec.hub === 'guest' &&
+      findAddressOwner(cluster, serviceAddress(spec, 'hub')).node === subjectNode &&
+      outlet?.on === false,
     'no outlets': spec.outlets === 'none',
     'router on another node': spec.router === 'guest' && (spec.on?.router ?? 'pve1') !== subject,
     'single node': cluster.nodes.length === 1,

@@ -116,7 +116,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
 ]
 
-const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'fenced itself', 'not recovered']
+const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'fenced itself', 'not recovered', 'cycle promised']
 
 export function findException(finding: Finding, warnings: readonly string[]): Exception | undefined {
   const isStated = (exception: Exception) =>

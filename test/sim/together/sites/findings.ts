@@ -30,6 +30,7 @@ export const RULES = {
 export type Circumstance =
   | 'database damaged in a power failure'
   | 'no outlets'
+  | 'cut through its own guest'
   | 'router on another node'
   | 'no quorum'
   | 'other node failed'

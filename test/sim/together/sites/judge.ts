@@ -95,13 +95,16 @@ export class WorldJudge implements Observer {
       all.push({ subject, state, words, sinceMs })
     // The posts that announce a shutdown or the return of the mains do not say what is left.
     const after = ({ atMs, isOnBattery }: Absence) => (isOnBattery ? chronicle.mainsChangedAtMs : atMs)
+    // A drain lasts until the owner ends it, which is not possible while no watchdog runs.
+    const isDrained = (node: string) => chronicle.maintenanceUntilMs.get(node) === Number.POSITIVE_INFINITY
     for (const node of cluster.nodes) {
       const { name, host, maintenance } = node
       const absence = chronicle.absenceOf(node)
       if (absence?.by === 'watchdog') add(name, `is ${host.state}`, saysTrouble(name), after(absence))
       else if (host.state === 'off' && !chronicle.switchedOff.has(name))
         add(name, 'has no power', saysTrouble(name), host.sinceMs)
-      if (maintenance) add(`maintenance of ${name}`, 'is still on', new RegExp(`${name}.* maintenance`), 0)
+      if (maintenance && !isDrained(name))
+        add(`maintenance of ${name}`, 'is still on', new RegExp(`${name}.* maintenance`), 0)
     }
     for (const guest of cluster.guests) {
       const absence = chronicle.absenceOf(guest)
@@ -114,7 +117,8 @@ export class WorldJudge implements Observer {
       if (mode !== undefined) add('HA', 'is disarmed', /\bHA\b.*(?:disarm|not .*armed)|arm HA/)
       const wanted = services.filter(({ guest }) => !chronicle.stoppedGuests.keys().some(({ id }) => id === guest))
       if (wanted.some((each) => each.requestedState !== 'started')) add('HA', 'does not run a guest', /\bHA\b/)
-      if (cluster.cephFlags?.has('noout')) add('noout', 'is still set', /noout/)
+      if (cluster.cephFlags?.has('noout') && !cluster.nodes.some(({ name }) => isDrained(name)))
+        add('noout', 'is still set', /noout/)
     }
     return untold ? all.filter(({ words, sinceMs }) => !this.#messages.wasPosted(words, sinceMs + MINUTE_MS)) : all
   }

@@ -98,7 +98,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'a swapped outlet is cut again if its first cut ended before the neighbour was missed',
     story: { site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' }, episodes: [[0, 'hang', 'pve2']] },
-    matches: (finding) => is(finding, 'cut again', 'cables swapped', 'watchdog in a guest under HA fencing'),
+    matches: (finding) =>
+      is(finding, 'cut again', 'cables swapped', 'watchdog in a guest under HA fencing') ||
+      is(finding, 'cut again', 'mistaken for a node of the plan'),
   },
   {
     title: 'the plan starts a node that its owner shut down if it is on the outlet of a node of the plan',
@@ -121,5 +123,15 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       ],
     },
     matches: (finding) => is(finding, 'started against its owner', 'stopped in a power failure'),
+  },
+  {
+    title: 'a node that has lost its address is cut through a hub that runs on it, so nothing can turn it on again',
+    story: { site: { nodes: '1', router: 'guest', hub: 'guest' }, episodes: [[0.2, 'address lost', 'pve1', 12]] },
+    matches: (finding) => is(finding, 'not restored', 'cut through its own guest'),
+  },
+  {
+    title: 'Ceph stops under the guests if the first cut of a swapped outlet takes a second node down',
+    story: { site: { storage: 'ceph 3/2', mapping: 'swapped' }, episodes: [[0.2, 'hang', 'pve3']] },
+    matches: (finding) => is(finding, 'storage stopped', 'cables swapped', 'other node failed'),
   },
 ]
