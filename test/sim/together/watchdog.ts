@@ -19,6 +19,17 @@ import { type Home, type Mode, SECRETS } from './layout.ts'
 import type { Site } from './site.ts'
 import type { Sockets } from './sockets.ts'
 import { Wires } from './wires.ts'
+// The daemon loads these on demand, which takes real time only once. A night would then depend on those before it.
+import '../../../src/app/proxmox/clients.ts'
+import '../../../src/app/proxmox/cluster-service.ts'
+import '../../../src/app/report/schedule.ts'
+import '../../../src/app/unprotected-hosts.ts'
+import '../../../src/app/updates/update-service.ts'
+import '../../../src/app/ups/ups-service.ts'
+import '../../../src/clients/nut/watch.ts'
+import '../../../src/clients/ssh/updates/host-updater.ts'
+import '../../../src/clients/wake-on-lan/magic-packet.ts'
+import '../../../src/engine/patching/patching-service.ts'
 
 const PING_TIMEOUT_MS = 3_000
 /** How long a process has to end by itself after SIGTERM. */
