@@ -42,7 +42,8 @@ export const GUARDS = {
   paused: 'An operator has paused recovery.',
   'order-stale': 'The power-off request is too old: the situation may have changed since it was made.',
   'dry-run': 'The watchdog is in dry-run mode: it reports what it would do, but does not switch any outlets.',
-  'power-device-unreachable': 'The power device is not responding, so its outlets cannot be switched reliably.',
+  'power-device-unreachable':
+    'The power device is not responding or would stop with the host, so its outlets cannot be switched reliably.',
   'store-unavailable': 'The state database is not writable, so a power cycle could not be tracked safely.',
   'evidence-missing': 'There are not enough recent probe results to show that the host is down.',
   wedged:

@@ -16,6 +16,7 @@ import { DAY_MS, type Instant } from '../time.ts'
 import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 import { checkHostMayRunWatchdog } from './own-host.ts'
+import { checkHubSurvivesCut } from './own-hub.ts'
 
 /**
  * A power operation is considered stuck once it has been failing to turn its outlets on for this long. A stuck
@@ -37,6 +38,7 @@ export const powerGuards: readonly Guard[] = [
   },
   { code: 'identity-mismatch', purposes: ALL_PURPOSES, check: checkDeviceIdentity },
   { code: 'power-device-unreachable', purposes: ALL_PURPOSES, check: checkDeviceReachable },
+  { code: 'power-device-unreachable', purposes: RECOVERY_ONLY, check: checkHubSurvivesCut },
   { code: 'cycle-in-flight', purposes: ALL_PURPOSES, check: checkCycleInFlight },
   { code: 'mapping-suspect', purposes: AUTOMATIC_PURPOSES, check: checkSuspectOutletMapping },
   {

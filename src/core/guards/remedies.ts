@@ -5,6 +5,7 @@ import { requestsForTarget } from '../power/requests.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { describeSelfCutObstacle, findSelfCutObstacle } from './own-host.ts'
+import { findHubLostInCut } from './own-hub.ts'
 import { GUARD_REASON_CLAUSES } from './reasons.ts'
 import { adviseOnDoubt, describeDoubt, describeFailedStart } from './shut-down.ts'
 
@@ -71,7 +72,10 @@ export function describeRemedy(state: State, host: string, codes: readonly Guard
 
 /** Joins the guards' clauses, which complete "The host will not be power-cycled because ...". */
 export function formatReasons(state: State, host: string, codes: readonly GuardCode[]): string {
+  const policy = getPolicyIndex(state.policy).host(host)
   const clauses = codes.map((code) => {
+    if (code === 'power-device-unreachable' && policy && findHubLostInCut(state, policy))
+      return 'its power device runs on it and could not turn it on again'
     const presence = code === 'shut-down' ? findPresence(state, host) : undefined
     return (presence && describeDoubt(presence)) ?? GUARD_REASON_CLAUSES[code]
   })

@@ -1,0 +1,31 @@
+import { describeProvider, getDependencies, listServices } from '../dependencies/queries.ts'
+import { firstUsableDeviceLevel, turnsOnByItself } from '../power/level.ts'
+import type { Provider, Service } from '../state/features/dependencies.ts'
+import { getMeta } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import type { State } from '../state/types.ts'
+import type { GuardContext } from './guard.ts'
+
+/** A host can look dead while its guests still run, so a hub among them would accept the OFF and stop with it. */
+export function checkHubSurvivesCut({ state, host, ownOperation }: GuardContext): string | undefined {
+  const hub = findHubLostInCut(state, host, ownOperation?.level)
+  const provider = hub?.providers.find((each) => each.host === host.name)
+  if (hub === undefined || provider === undefined) return undefined
+  return `The power device ${hub.name} needs ${describeProvider(provider)}, so it could not turn the power back on.`
+}
+
+/** Returns the hub that the cut of a host would stop for good. `level` defaults to the outlets that recovery would use. */
+export function findHubLostInCut(
+  state: State,
+  host: HostPolicy,
+  level = firstUsableDeviceLevel(state, host, 0, 'recovery'),
+): Service | undefined {
+  if (level === undefined) return undefined
+  const outlets = host.levels[level]?.filter((ref) => !turnsOnByItself(state, ref)) ?? []
+  const hasPeers = (getMeta(state).clusterSizes?.[host.cluster] ?? 1) > 1
+  const isLost = (provider: Provider) => provider.host === host.name && !(hasPeers && provider.guest?.isManagedByHa)
+  return listServices(getDependencies(state), 'power-device').find(({ name, providers }) => {
+    const running = providers.filter(({ guest }) => guest?.isStopped === false)
+    return running.length > 0 && running.every(isLost) && outlets.some(({ device }) => device === name)
+  })
+}
