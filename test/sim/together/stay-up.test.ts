@@ -41,6 +41,7 @@ const atMinute = (minutes: number, work: (site: Site) => unknown) => (site: Site
 describe('if mains power returns before the battery is low', () => {
   test.each<[string, SiteSpec]>([
     ['three nodes with HA', { ha: 'yes' }],
+    ['three nodes whose configuration has no `runsIn`', { runsIn: 'missing', upsSetUp: 'later' }],
     ['a single node', { nodes: '1', battery: 'large' }],
     ['two nodes without a QDevice, whose HA cannot be disarmed at once', { nodes: '2', ha: 'yes', version: '8.4' }],
     [
@@ -69,8 +70,11 @@ describe('if mains power returns before the battery is low', () => {
     expect(forecasts).toEqual([expected, expected])
   })
 
-  test('the site comes back although the watchdog was restarted without quorum', async () => {
-    const night = await blackout({}, 25, undefined, [10, 'restart'], [18, 'restart'])
+  test.each<[string, SiteSpec]>([
+    ['with', {}],
+    ['without', { runsIn: 'missing' }],
+  ])('the site comes back %s `runsIn` although the watchdog was restarted without quorum', async (_title, spec) => {
+    const night = await blackout(spec, 25, undefined, [10, 'restart'], [18, 'restart'])
     expect(night.text).not.toContain('The next stage will shut down the guests on pve1')
     // The guests of pve1 go with the first stage, which costs the quorum.
     expect(night.minuteOf('webshop (100) on pve1 has shut down')).toBe(5)

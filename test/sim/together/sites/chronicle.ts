@@ -22,6 +22,8 @@ export type Absence = {
   readonly hadFailed?: boolean
   /** Whether no watchdog was running when a node began to go down. */
   readonly isUnwatched?: boolean
+  /** Whether a node hung in its first boot after the plan had shut it down. */
+  readonly isAfterPlan?: boolean
   /** Whether a guest went down with its node. */
   readonly isWithNode?: boolean
 }
@@ -51,6 +53,8 @@ export class Chronicle {
   readonly stoppedGuests = new Map<Guest, { readonly isThroughProxmox: boolean; readonly isInPowerFailure: boolean }>()
   /** The nodes that an update has rebooted, until they are up again. */
   readonly rebootedByUpdate = new Set<string>()
+  /** The nodes whose outlet had just been turned off when another node hung. */
+  readonly cutBeforeOtherHang = new Set<string>()
   /** The repairs that the owner had to make during the night. */
   readonly repairs: string[] = []
   /** How many passing faults of the network, the devices and the watchdog's machine are under way. */
@@ -60,6 +64,7 @@ export class Chronicle {
   pausedUntilMs = 0
   wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
+  cephHealthyAtMs = 0
   /** Whether a UPS has reported a low battery in this night. */
   wasBatteryLow = false
   wasUpsdSilentOnBattery = false
@@ -143,6 +148,7 @@ export class Chronicle {
     const { world, cluster, watchdogs } = this.#site
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
+    if (cluster.cephFault === undefined) this.cephHealthyAtMs = world.nowMs
     this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
     this.wasUpsdSilentOnBattery ||= !world.mainsOn && world.upses.some(({ fault }) => fault === 'silent')
     for (const node of cluster.nodes) {
@@ -182,6 +188,14 @@ export class Chronicle {
     if (this.#absences.delete(node)) this.rebootedByUpdate.delete(node.name)
   }
 
+  #noteHang(node: ClusterNode, isUnwatched: boolean): void {
+    const { cuts, nowMs, mainsOn } = this.#site.world
+    const isAfterPlan = this.isLeftToPlan(node)
+    this.#absences.set(node, { by: 'fault', atMs: nowMs, isUnwatched, isAfterPlan, isOnBattery: !mainsOn })
+    for (const { host, by, atMs } of cuts)
+      if (by === 'command' && host !== node.name && nowMs - atMs < MINUTE_MS) this.cutBeforeOtherHang.add(host)
+  }
+
   #noteAbsence(node: ClusterNode, previous: HostState | undefined, cutBy: PowerCut['by'] | undefined): void {
     const { world, watchdogs } = this.#site
     const isUnwatched = !watchdogs.some(({ isRunning }) => isRunning)
@@ -200,7 +214,8 @@ export class Chronicle {
         isAsleep: true,
         isOnBattery: !world.mainsOn,
       })
-    if (state === 'hung' || state === 'wedged') return absence?.by === 'fault' ? undefined : note('fault')
+    if (state === 'hung' || state === 'wedged')
+      return absence?.by === 'fault' ? undefined : this.#noteHang(node, isUnwatched)
     if (state === 'shutting-down') {
       if (this.#actor === 'owner') this.#stoppedAtMs.set(node, atMs)
       // The manual gives a shutdown during a power failure to the plan, unless the node is in maintenance.

@@ -1,19 +1,24 @@
 import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
-import type { Host } from '../../../../src/lab/world/index.ts'
+import type { ClusterNode, Host } from '../../../../src/lab/world/index.ts'
 import type { Site } from '../site.ts'
 import { serviceAddress } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Circumstance } from './findings.ts'
 import { type SiteSpec, traitsOf } from './traits.ts'
 
+const FIRST_ROUND_MS = 10_000
+/** One poll of Ceph and one round of probes. */
+const CEPH_NOTICE_MS = 90_000
+
 /** Lists what is also so in the world when a rule is broken. */
 export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronicle, subject: string): Circumstance[] {
-  const { world, cluster, network, watchdogs, surroundings } = site
+  const { world, cluster, network, watchdog, watchdogs, surroundings } = site
   // A pair has an instance outside the cluster.
   const ownNode = cluster.nodes.find(({ name }) => watchdogs.every(({ guest }) => guest?.node === name))
   const ownAbsence = chronicle.absenceOf(ownNode)
   const others = cluster.nodes.filter(({ name }) => name !== subject)
   const subjectNode = cluster.nodes.find(({ name }) => name === subject)
+  const absence = chronicle.absenceOf(subjectNode)
   // The configuration has the nodes on the outlets in their order.
   const outlet = subjectNode?.host.supplies[0]
   const intended = spec.mapping === 'swapped' ? outlet && cluster.nodes[outlet.index] : undefined
@@ -22,16 +27,31 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const routerHost = findAddressOwner(cluster, surroundings.gateway).node?.host
   const all: Record<Circumstance, boolean> = {
     'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
-    'cut through its own guest':
-      spec.hub === 'guest' &&
-      findAddressOwner(cluster, serviceAddress(spec, 'hub')).node === subjectNode &&
-      outlet?.on === false,
+    'other node asleep': others.some((node) => chronicle.absenceOf(node)?.isAsleep),
+    'other node hung just after its cut': chronicle.cutBeforeOtherHang.has(subject),
+    'spare lost power': spec.spare === 'yes' && subjectNode === cluster.nodes.at(-1) && absence?.by === 'power',
+    'hung when started by hand after the plan':
+      absence?.isAfterPlan === true && traitsOf(spec).firmware !== 'powers on',
+    'router’s node hung in an update': routerHost?.state === 'hung' && chronicle.rebootedByUpdate.has(routerHost.name),
+    'own outlet off': ownNode !== undefined && ownNode === subjectNode && outlet?.on === false,
+    'watchdog just started': world.nowMs - watchdog.startedAtMs < FIRST_ROUND_MS,
+    'watchdog restarted during its shutdown':
+      absence?.isShutdown === true &&
+      !absence.isUnwatched &&
+      watchdog.startedAtMs > absence.atMs &&
+      watchdog.startedAtMs < (site.journalReadAtMs.get(subject) ?? 0),
+    'standby close to running power':
+      spec.watts === '6.5 and 9' && spec.outlets === undefined && subjectNode?.host.state === 'standby',
+    'Ceph failed just before it':
+      cluster.cephFault !== undefined &&
+      absence !== undefined &&
+      absence.atMs - chronicle.cephHealthyAtMs < CEPH_NOTICE_MS,
     'no outlets': spec.outlets === 'none',
     'router on another node': spec.router === 'guest' && (spec.on?.router ?? 'pve1') !== subject,
     'single node': cluster.nodes.length === 1,
     'router is a guest': spec.router === 'guest',
     'no quorum': !cluster.nodes.some(({ quorate }) => quorate),
-    'other node failed': others.some((node) => chronicle.absenceOf(node)?.by === 'fault' || node.host.isNetworkDown),
+    'other node failed': others.some((node) => hasFailed(site, chronicle, node)),
     'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
     'cables swapped': spec.mapping === 'swapped',
     'mistaken for a node that was shut down':
@@ -41,11 +61,11 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'router stopped on a running node':
       router?.by === 'watchdog' && routerHost?.state === 'up' && routerHost.sinceMs < router.atMs,
     'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
-    'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !site.watchdog.isRunning,
+    'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !watchdog.isRunning,
     'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
     'several blackouts': world.cuts.filter(({ by }) => by !== 'command').length >= 3 * world.hosts.length,
     'its node booted twice unwatched': countUnwatchedBoots(site, chronicle, subject) > 1,
-    'went down unwatched': chronicle.absenceOf(subjectNode)?.isUnwatched === true,
+    'went down unwatched': absence?.isUnwatched === true,
     'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),
     'other nodes are off': others.length > 0 && others.every(({ host }) => ['standby', 'off'].includes(host.state)),
     'mistaken for a node of the plan':
@@ -69,6 +89,14 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'own node failed': ownAbsence?.by === 'fault' || (ownNode !== undefined && isOutOfAction(ownNode.host)),
   }
   return (Object.keys(all) as Circumstance[]).filter((circumstance) => all[circumstance])
+}
+
+/** A node that stays off after its overdue reboot was cut has failed too, although its owner began that reboot. */
+function hasFailed({ world }: Site, chronicle: Chronicle, node: ClusterNode): boolean {
+  const { by, isShutdown, atMs = 0 } = chronicle.absenceOf(node) ?? {}
+  const wasCut = world.cuts.some((cut) => cut.host === node.name && cut.by === 'command' && cut.atMs > atMs)
+  const staysOff = by === 'owner' && !isShutdown && wasCut && node.host.state === 'standby'
+  return by === 'fault' || node.host.isNetworkDown || staysOff
 }
 
 /** Counts the boots of a guest's node between the loss of the guest and the latest start of the watchdog. */

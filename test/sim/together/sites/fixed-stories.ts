@@ -524,4 +524,19 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { nodes: '1', onWedged: 'cycle' },
     episodes: [[0.1, 'pveproxy fails', 'pve1', 25]],
   },
+  'a node that has lost its address is not cut through a hub that runs on it': {
+    site: { nodes: '1', router: 'guest', hub: 'guest' },
+    episodes: [[0.2, 'address lost', 'pve1', 12]],
+  },
+  'a guest without "start at boot" is reported if it is killed for lack of memory': {
+    site: { nodes: '1' },
+    episodes: [[0.2, 'guest killed', 'minecraft']],
+  },
+  'a short silence is not said to have ended with the power cycle of an earlier hang': {
+    site: {},
+    episodes: [
+      [0.2, 'hang', 'pve3'],
+      [22, 'address lost', 'pve3', 2],
+    ],
+  },
 }

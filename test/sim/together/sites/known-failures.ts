@@ -125,13 +125,124 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'started against its owner', 'stopped in a power failure'),
   },
   {
-    title: 'a node that has lost its address is cut through a hub that runs on it, so nothing can turn it on again',
-    story: { site: { nodes: '1', router: 'guest', hub: 'guest' }, episodes: [[0.2, 'address lost', 'pve1', 12]] },
-    matches: (finding) => is(finding, 'not restored', 'cut through its own guest'),
-  },
-  {
     title: 'Ceph stops under the guests if the first cut of a swapped outlet takes a second node down',
     story: { site: { storage: 'ceph 3/2', mapping: 'swapped' }, episodes: [[0.2, 'hang', 'pve3']] },
     matches: (finding) => is(finding, 'storage stopped', 'cables swapped', 'other node failed'),
+  },
+  {
+    title: 'the watchdog cuts its own node through a swapped outlet that was never verified, and that node stays off',
+    story: {
+      site: { nodes: '2', qdevice: 'outside', watchdog: 'guest', outlets: 'unmetered', mapping: 'swapped' },
+      episodes: [[0.2, 'hang', 'pve2']],
+    },
+    matches: (finding) =>
+      is(finding, 'cut itself', 'cables swapped', 'other node failed') ||
+      is(finding, 'not restored', 'cables swapped', 'own outlet off'),
+  },
+  {
+    title: 'a single node’s shutdown is forgotten if the watchdog restarts while the guests are stopping',
+    story: {
+      site: { nodes: '1', guestStop: 'slow', outlets: 'unmetered' },
+      episodes: [
+        [0.1, 'shutdown', 'pve1'],
+        [0.5, 'restart'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'called critical', 'single node', 'watchdog restarted during its shutdown') ||
+      is(finding, 'started against its owner', 'single node', 'watchdog restarted during its shutdown'),
+  },
+  {
+    title: 'a spare that stays off after a blackout is not reported',
+    story: { site: { spare: 'yes', outlets: 'none', firmware: 'stays off' }, episodes: [[0.2, 'blackout', '', 2]] },
+    matches: (finding) => is(finding, 'not reported', 'spare lost power', 'firmware stays off'),
+  },
+  {
+    title: 'a hung node is not recovered if a sleeping spare has cost the quorum',
+    story: {
+      site: { spare: 'yes', outlets: 'unmetered' },
+      episodes: [
+        [0.2, 'sleep', 'pve3'],
+        [0.8, 'hang', 'pve1'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not recovered', 'other node asleep', 'no quorum'),
+  },
+  {
+    title: 'an outlet stays suspect because another node hung just after its cut, although its own node then booted',
+    story: {
+      site: { nodes: '5', outlets: 'unmetered' },
+      episodes: [
+        [0.25, 'hang', 'pve3'],
+        [2, 'hang', 'pve1'],
+        [6, 'hang', 'pve3'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not recovered', 'other node hung just after its cut'),
+  },
+  {
+    title: 'a node that the plan could not start is not recovered if it hangs when its owner starts it',
+    story: {
+      site: {
+        nodes: '1',
+        upses: 'one',
+        battery: 'small',
+        watts: '6.5 and 9',
+        firmware: 'last state',
+        wakeOnLan: 'forgotten',
+        router: 'guest',
+        guestStop: 'quickest',
+        primary: 'upsmon',
+        bootSeconds: '240',
+      },
+      episodes: [
+        [0.3, 'blackout', '', 12],
+        [30, 'boot hangs', 'pve1'],
+        [36, 'button'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not recovered', 'hung when started by hand after the plan'),
+  },
+  {
+    title: 'nobody is told that an update has stopped if the router’s node hangs in its reboot',
+    story: {
+      site: { nodes: '2', ha: 'yes', qdevice: 'outside', storage: 'nas', router: 'guest', on: { router: 'pve2' } },
+      episodes: [
+        [0.2, 'boot hangs', 'pve2'],
+        [1.2, 'update'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'not restored', 'router’s node hung in an update', 'no way to tell') &&
+      finding.subject.startsWith('maintenance'),
+  },
+  {
+    title: 'a queued message calls a node down that came back while the watchdog was stopped',
+    story: {
+      site: { nodes: '1', router: 'guest', upses: 'one', upsd: 'node', bootSeconds: '360' },
+      episodes: [
+        [0.056, 'hang', 'pve1'],
+        [20.31, 'stop watchdog', '', 15],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'untrue', 'router is a guest', 'watchdog just started') && finding.sentence.endsWith('was not down'),
+  },
+  {
+    title: 'a shutdown is called unfinished if the node draws 6.5 W in standby and 9 W while it runs',
+    story: { site: { watts: '6.5 and 9', guestStop: 'slow' }, episodes: [[0.9, 'shutdown', 'pve3']] },
+    matches: (finding) => is(finding, 'called critical', 'standby close to running power'),
+  },
+  {
+    title: 'a node is cut although Ceph had failed first, if Ceph was not polled before the node’s last reply',
+    story: {
+      site: { storage: 'ceph 3/2' },
+      episodes: [
+        [0.95, 'ceph fails'],
+        [1.8, 'hang', 'pve1'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'cut too early', 'Ceph failed just before it') && finding.sentence.includes('Ceph'),
   },
 ]

@@ -35,7 +35,7 @@ type OpenFault = Fault & { readonly sinceMs: number; waitedMs: number; isPosted:
 
 const word = (name: string) => new RegExp(`\\b${name}\\b`)
 const TROUBLE =
-  'down|off|dead|hung|wedged|frozen|stopped|rebooted|restarted|fenced|lost|left|not (?:\\w+ )?(?:respond|com|start|run|back)|power-cycl|cannot|given up'
+  'down|off|dead|hung|wedged|frozen|stopped|was killed|rebooted|restarted|fenced|lost|left|not (?:\\w+ )?(?:respond|com|start|run|back)|power-cycl|cannot|given up'
 
 /** Matches a sentence which says that something is wrong with a node or guest. Naming it as a place is not enough. */
 export function saysTrouble(name: string): RegExp {

@@ -91,7 +91,7 @@ export class StatementRules {
           this.#checkStatement(statement, /pve\d/.exec(sentence)?.[0] ?? titleNode, sentence, asOfMs)
     }
     if (present.includes('Everything that was running before is running again')) this.#checkAllClear(asOfMs)
-    if (present.includes('The watchdog did not power-cycle it')) this.#checkNotCycled(summary, asOfMs)
+    if (present.includes('The watchdog did not power-cycle it')) this.#checkNotCycled(alert, asOfMs)
     if (present.includes('A power cycle is about to begin') && this.#etcdUpAtMs < asOfMs - LAG_MS)
       this.#report('untrue', 'site', '"A power cycle is about to begin", but no instance could lead without etcd')
     if (alert.status === 'resolved' && endsMs !== undefined) this.#checkEndTime(alert, asOfMs)
@@ -110,9 +110,11 @@ export class StatementRules {
   }
 
   /** A node whose hang was ended by a command to its outlet has been power-cycled, whichever instance sent it. */
-  #checkNotCycled(summary: string, asOfMs: number): void {
+  #checkNotCycled({ summary, startsMs }: MessageAlert, asOfMs: number): void {
     const name = /^(pve\d) is back/.exec(summary)?.[1] ?? ''
-    const fromMs = this.#outages.get(name)?.fromMs ?? asOfMs
+    const { fromMs = asOfMs, untilMs = asOfMs } = this.#outages.get(name) ?? {}
+    // The message is not about a hang that was over before its problem began.
+    if (untilMs < startsMs - this.#site.epochMs - LAG_MS) return
     const wasCycled = this.#site.world.cuts.some(
       ({ host, by, previousHostState, atMs }) =>
         host === name && by === 'command' && previousHostState === 'hung' && atMs >= fromMs && atMs < asOfMs,

@@ -70,7 +70,11 @@ export const SERVICES = ['watchdog', 'router', 'nameServer', 'qdevice', 'nas', '
 export type Service = (typeof SERVICES)[number]
 
 /** Traits that are left out have their plainest variant. `on` has the node of each service, by default the first. */
-export type SiteSpec = Partial<Traits> & { readonly on?: Partial<Record<Service, string>> }
+export type SiteSpec = Partial<Traits> & {
+  readonly on?: Partial<Record<Service, string>>
+  /** Older configurations have no `runsIn`, so the watchdog has to find its guest. Random sites do not draw this. */
+  readonly runsIn?: 'missing'
+}
 
 const PLAIN = {
   ...Object.fromEntries(Object.entries(VARIANTS).map(([trait, variants]) => [trait, Object.keys(variants)[0]])),
@@ -139,7 +143,7 @@ export function normalize(spec: SiteSpec): SiteSpec {
       (trait) => [trait, trait === 'upses' && upses === 'two' && count === 1 ? 'one' : traitsOf(spec)[trait]] as const,
     )
     .filter(([trait, variant]) => variant !== PLAIN[trait] && isVoid[trait] !== true)
-  const site: SiteSpec = Object.fromEntries(kept)
+  const site: SiteSpec = { ...Object.fromEntries(kept), ...(spec.runsIn && { runsIn: spec.runsIn }) }
   const on = listServicesOnCluster(site)
     .map((service) => [service, spec.on?.[service] ?? ''] as const)
     .filter(([, node]) => nodesOf(site).slice(1).includes(node))
