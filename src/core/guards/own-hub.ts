@@ -1,7 +1,7 @@
 import { describeProvider, getDependencies, listServices } from '../dependencies/queries.ts'
 import { firstUsableDeviceLevel, turnsOnByItself } from '../power/level.ts'
 import type { Provider, Service } from '../state/features/dependencies.ts'
-import { getMeta } from '../state/initial.ts'
+import { getClusterFeeds } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { GuardContext } from './guard.ts'
@@ -22,7 +22,7 @@ export function findHubLostInCut(
 ): Service | undefined {
   if (level === undefined) return undefined
   const outlets = host.levels[level]?.filter((ref) => !turnsOnByItself(state, ref)) ?? []
-  const hasPeers = (getMeta(state).clusterSizes?.[host.cluster] ?? 1) > 1
+  const hasPeers = (getClusterFeeds(state).peers[host.cluster]?.size ?? 1) > 1
   const isLost = (provider: Provider) => provider.host === host.name && !(hasPeers && provider.guest?.isManagedByHa)
   return listServices(getDependencies(state), 'power-device').find(({ name, providers }) => {
     const running = providers.filter(({ guest }) => guest?.isStopped === false)
