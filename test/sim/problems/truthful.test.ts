@@ -137,7 +137,12 @@ test('VMs that a full storage froze are all named, and their problem ends when t
 test('a storage that is still full after its VM has been resumed links to its own part of the runbook', async () => {
   await begin({ nodes: '1', storage: 'nas' })
   await play(1.75, { kind: 'storage-full', storage: 'shared' }, { kind: 'guest-freeze', guest: 'webshop' })
-  await play(2.75, { kind: 'guest-resume', guest: 'webshop' })
+  await play(
+    2.75,
+    { kind: 'storage-freed', storage: 'shared' },
+    { kind: 'guest-resume', guest: 'webshop' },
+    { kind: 'storage-full', storage: 'shared' },
+  )
   expect(audience.on('discord').at(-1)?.text).toMatch(/Storage shared is nearly full.*#pvestoragefull/s)
 })
 

@@ -1,4 +1,5 @@
 import { fnvHash } from '../../world/cluster/journal.ts'
+import { memoryUsedBytes } from '../../world/cluster/memory.ts'
 import { canReachQdevice } from '../../world/cluster/quorum.ts'
 import { buildNodeView, type ClusterNode, findNode } from '../../world/index.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
@@ -112,7 +113,7 @@ export function buildNodeRow(call: ApiCall, name: string): Record<string, unknow
   return {
     ...row,
     cpu: cpuUsage(call, name),
-    mem: memoryUsedBytes(found.node),
+    mem: memoryUsedBytes(cluster, found.node),
     disk: rootUsedBytes(found.node),
     uptime,
   }
@@ -120,10 +121,6 @@ export function buildNodeRow(call: ApiCall, name: string): Record<string, unknow
 
 export const ROOT_DISK_BYTES = 270_553_174_016
 const ROOT_DISK_USED_BYTES = 36_682_629_120
-
-export function memoryUsedBytes({ memoryBytes, health }: ClusterNode): number {
-  return Math.floor(memoryBytes * (health.memoryFull === true ? 0.9801 : 0.4))
-}
 
 export function rootUsedBytes({ health }: ClusterNode): number {
   return health.isRootDiskFull === true ? Math.ceil(ROOT_DISK_BYTES * 0.94) : ROOT_DISK_USED_BYTES

@@ -185,6 +185,7 @@ export const guestConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
       digest: configDigest(guest),
       [type === 'lxc' ? 'rootfs' : 'scsi0']: `${diskVolumeId(guest)},size=8G`,
       ...(guest.hasPassthrough ? PASSTHROUGH_CONFIG[type] : {}),
+      ...guest.devices,
       ...(guest.mapping === undefined ? {} : { hostpci1: `mapping=${guest.mapping}` }),
       ...(guest.onboot ? { onboot: 1 } : {}),
       ...(guest.startup === undefined ? {} : { startup: guest.startup }),

@@ -1,4 +1,5 @@
 import { armHa, disarmHa } from '../../world/cluster/disarm.ts'
+import { findHaRefusal } from '../../world/cluster/ha-requests.ts'
 import type { LrmMode, LrmView, ServiceView } from '../../world/cluster/types.ts'
 import { buildHaView } from '../../world/cluster/view.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
@@ -63,7 +64,7 @@ function serviceStatusEntry(call: ApiCall, { sid, node, state, requestedState }:
   const { armed, mode } = call.cluster.ha
   const isSuspended = armed !== 'armed' && mode === 'ignore'
   const crmState = isSuspended && state === 'ignored' && requestedState !== 'ignored' ? requestedState : state
-  const displayedState = isSuspended ? 'ignore' : requestedState === 'ignored' ? 'ignored' : crmState
+  const displayedState = isSuspended ? 'ignore' : describeServiceState(crmState, requestedState)
   return {
     id: `service:${sid}`,
     type: 'service',
@@ -76,6 +77,13 @@ function serviceStatusEntry(call: ApiCall, { sid, node, state, requestedState }:
     ...HA_RETRY_LIMITS,
     ...(isVersion9(call) ? { failback: 1 } : {}),
   }
+}
+
+/** Follows `get_verbose_service_state` in PVE/HA/Tools.pm for services that are ignored or disabled. */
+function describeServiceState(state: ServiceView['state'], requestedState: ServiceView['requestedState']): string {
+  if (requestedState === 'ignored') return 'ignored'
+  if (requestedState === 'disabled' && state === 'stopped') return 'disabled'
+  return requestedState === 'disabled' && state === 'error' ? 'clearing error flag' : state
 }
 
 /**
@@ -188,11 +196,14 @@ export const listHaResources: RouteHandler = (call) => {
  * Changes the requested state of an HA resource. The HA manager applies the change in its next loop iteration. Even if
  * the node has no HA services left, its local resource manager keeps the HA agent lock until its idle timeout expires.
  */
-export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
+export const setHaResource: RouteHandler = ({ world, cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)
   if (!node.quorate) throw noQuorumError(delays.lockMs)
   if (service === undefined) throw new PveHttpError(500, `no such resource '${parameters.sid}'`)
   const { state } = parameters
+  const refusal = findHaRefusal(service, state)
+  if (refusal !== undefined) throw new PveHttpError(500, refusal)
+  if (service.state === 'error' && service.requestedState !== 'disabled') service.sinceMs = world.nowMs
   if (state !== undefined)
     service.requestedState = REQUESTED_STATE_ALIASES[state as keyof typeof REQUESTED_STATE_ALIASES]
   return null

@@ -1,8 +1,9 @@
 import { MINUTE_S } from '../../../core/time.ts'
 import { simulateByteCounter, simulateLoad } from '../../world/cluster/load.ts'
+import { memoryUsedBytes } from '../../world/cluster/memory.ts'
 import { storageUsedBytes } from '../../world/cluster/storage.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
-import { memoryUsedBytes, ROOT_DISK_BYTES, rootUsedBytes } from './cluster-handlers.ts'
+import { ROOT_DISK_BYTES, rootUsedBytes } from './cluster-handlers.ts'
 import { requireLocalGuest } from './guest-handlers.ts'
 import { PveHttpError } from './http-error.ts'
 
@@ -64,7 +65,7 @@ export const getNodeRrdData: RouteHandler = (call) => {
   return generateRrdPoints(call, node.boots[0]?.startMs ?? node.bootedMs, (atS) => {
     const cpu = simulateRrdLoad(call, node.name, atS)
     const normalUsedBytes = node.memoryBytes * (0.3 + 0.3 * simulateLoad(`${node.name}/memory`, atS))
-    const memused = node.health.memoryFull === true ? memoryUsedBytes(node) : normalUsedBytes
+    const memused = node.health.memoryFull === true ? memoryUsedBytes(call.cluster, node) : normalUsedBytes
     return {
       cpu,
       maxcpu: node.cpus,

@@ -1,4 +1,5 @@
-import { guestLockedMessage, isHaManaged } from '../../world/cluster/guests.ts'
+import { guestLockedMessage } from '../../world/cluster/guest-options.ts'
+import { isHaManaged } from '../../world/cluster/guests.ts'
 import { isAllowedByRules } from '../../world/cluster/ha-recovery.ts'
 import { MIGRATION_DURATION_MS } from '../../world/cluster/migration.ts'
 import { addTask } from '../../world/cluster/tasks.ts'

@@ -1,3 +1,4 @@
+import { memoryUsedBytes } from '../../world/cluster/memory.ts'
 import { NODE_SERVICES } from '../../world/cluster/node-health.ts'
 import { replicationRunStatus } from '../../world/cluster/replications.ts'
 import { isStorageActive, isStorageEnabled, storageUsedBytes } from '../../world/cluster/storage.ts'
@@ -5,21 +6,14 @@ import type { Cluster, ClusterNode } from '../../world/index.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { nextBackupRunMs } from './backup-jobs.ts'
-import {
-  cpuUsage,
-  managerVersion,
-  memoryUsedBytes,
-  ROOT_DISK_BYTES,
-  rootUsedBytes,
-  toFlag,
-} from './cluster-handlers.ts'
+import { cpuUsage, managerVersion, ROOT_DISK_BYTES, rootUsedBytes, toFlag } from './cluster-handlers.ts'
 import { PveHttpError } from './http-error.ts'
 
 const GIB = 1024 ** 3
 
 export const getNodeStatus: RouteHandler = (call) => {
   const { world, node, wallClock } = call
-  const used = memoryUsedBytes(node)
+  const used = memoryUsedBytes(call.cluster, node)
   const rootUsed = rootUsedBytes(node)
   const load = cpuUsage(call, node.name) * node.cpus
   const free = Math.max(0, node.memoryBytes - used - GIB)

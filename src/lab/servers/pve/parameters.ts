@@ -38,6 +38,8 @@ const FORMAT_PATTERNS: Readonly<Record<string, RegExp>> = {
 
 export type ApiParameters = Readonly<Record<string, string>>
 
+export const isTrue = (value = '') => /^(1|on|yes|true)$/i.test(value)
+
 /** Validates parameters as strictly as Proxmox does, and rejects unknown, missing or mistyped ones. */
 export function checkParameters(
   path: string,

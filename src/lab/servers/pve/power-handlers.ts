@@ -1,19 +1,27 @@
-import { startGuest as start } from '../../world/cluster/act-on-guest.ts'
-import { shutDownGuest, shutDownInOrder } from '../../world/cluster/guest-shutdown.ts'
-import { findGuestStartError, GUEST_START_MS, guestLockedMessage, isHaManaged } from '../../world/cluster/guests.ts'
+import { requestGuestStop, stopAll } from '../../world/cluster/guest-shutdown.ts'
+import { isHaManaged, requestGuestStart } from '../../world/cluster/guests.ts'
+import { startAll } from '../../world/cluster/start-all.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
-import type { Task } from '../../world/cluster/types.ts'
 import { applyLabAction, canBeWoken } from '../../world/index.ts'
 import { type ApiCall, ResultWithCallback, type RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { requireLocalGuest } from './guest-handlers.ts'
 import { noQuorumError, PveHttpError } from './http-error.ts'
+import { isTrue } from './parameters.ts'
 import { formatUpid } from './task-handlers.ts'
 
+const taskUser = ({ caller: { user, tokenId } }: ApiCall) => (tokenId === undefined ? user : `${user}!${tokenId}`)
+
+/** Rejects the options that no token may use, not even one of root. */
+export function rejectRootOptions({ parameters }: ApiCall): void {
+  const names = ['skiplock', 'nocheck'].filter((name) => name in parameters)
+  const errors = Object.fromEntries(names.map((name) => [name, 'Only root may use this option.']))
+  if (names.length > 0) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
+}
+
 export function startTask(call: ApiCall, type: string, id: string, forMs: number, finalStatus = 'OK'): string {
-  const { world, cluster, node, caller } = call
-  const user = caller.tokenId === undefined ? caller.user : `${caller.user}!${caller.tokenId}`
-  const task: Task = addTask(world, cluster, { node: node.name, type, id, user, forMs, finalStatus })
+  const { world, cluster, node } = call
+  const task = addTask(world, cluster, { node: node.name, type, id, user: taskUser(call), forMs, finalStatus })
   return formatUpid(call, task)
 }
 
@@ -33,21 +41,11 @@ export const rebootOrShutDownNode: RouteHandler = ({ world, node, parameters }) 
 export const startGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, delays } = call
-    const view = requireLocalGuest(call, type)
-    const { guest } = view
+    rejectRootOptions(call)
+    const { guest } = requireLocalGuest(call, type)
     if (!node.quorate) throw noQuorumError(delays.lockMs)
     if (guest.template) throw new PveHttpError(500, `you can't start a vm if it's a template`)
-    const taskType = type === 'qemu' ? 'qmstart' : 'vzstart'
-    if (isHaManaged(cluster, guest)) {
-      const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
-      if (service?.state === 'stopped') Object.assign(service, { requestedState: 'started', state: 'started' })
-      return startTask(call, 'hastart', `${guest.vmid}`, 0)
-    }
-    if (guest.running) return startTask(call, taskType, `${guest.vmid}`, 0, `VM ${guest.vmid} already running`)
-    const startError = findGuestStartError(world, cluster, node, guest)
-    if (startError !== undefined) return startTask(call, taskType, `${guest.vmid}`, 0, startError)
-    start(world, cluster, guest)
-    return startTask(call, taskType, `${guest.vmid}`, GUEST_START_MS)
+    return formatUpid(call, requestGuestStart(world, cluster, node, guest, taskUser(call)))
   }
 }
 
@@ -59,21 +57,12 @@ export const stopGuest = (type: 'qemu' | 'lxc', action: 'shutdown' | 'stop'): Ro
   return (call) => {
     const { world, cluster, node, delays } = call
     const { guest } = requireLocalGuest(call, type)
-    const taskType = `${type === 'qemu' ? 'qm' : 'vz'}${action}`
-    if (isHaManaged(cluster, guest)) {
-      if (!node.quorate) throw noQuorumError(delays.lockMs)
-      const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
-      if (service !== undefined) service.requestedState = 'stopped'
-      return startTask(call, 'hastop', `${guest.vmid}`, 0)
-    }
-    if (guest.running && guest.lock !== undefined)
-      return startTask(call, taskType, `${guest.vmid}`, 0, guestLockedMessage(guest))
-    if (!guest.running) return startTask(call, taskType, `${guest.vmid}`, 0, `VM ${guest.vmid} not running`)
+    rejectRootOptions(call)
+    if (isHaManaged(cluster, guest) && !node.quorate) throw noQuorumError(delays.lockMs)
     const { forceStop, timeout } = call.parameters
     const limitMs = forceStop === '1' && timeout !== undefined ? Number(timeout) * 1_000 : Number.POSITIVE_INFINITY
     const forMs = action === 'stop' ? 0 : Math.min(guest.shutdownMs, limitMs)
-    shutDownGuest(world, cluster, guest, forMs)
-    return startTask(call, taskType, `${guest.vmid}`, forMs)
+    return formatUpid(call, requestGuestStop(world, cluster, guest, { action, user: taskUser(call), forMs }))
   }
 }
 
@@ -81,22 +70,21 @@ export const stopGuest = (type: 'qemu' | 'lxc', action: 'shutdown' | 'stop'): Ro
 export const bulkGuestActionHandler = (action: 'startall' | 'stopall'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, caller, parameters, delays } = call
-    if (!hasPrivilege(caller, '/', 'VM.PowerMgmt') && parameters.vms === undefined) {
-      throw new PveHttpError(403, 'Permission check failed (/, VM.PowerMgmt)')
+    const vmids = parameters.vms?.split(/[,; ]+/).map(Number)
+    for (const path of vmids?.map((vmid) => `/vms/${vmid}`) ?? ['/']) {
+      if (!hasPrivilege(caller, path, 'VM.PowerMgmt'))
+        throw new PveHttpError(403, `Permission check failed (${path}, VM.PowerMgmt)`)
     }
+    if (action === 'startall')
+      return formatUpid(
+        call,
+        startAll(world, cluster, node, { vmids, force: isTrue(parameters.force) }, taskUser(call)),
+      )
     if (!node.quorate) throw noQuorumError(delays.lockMs)
-    const vms = parameters.vms?.split(/[,; ]+/)
-    const guests = cluster.guests.filter(
-      (guest) => guest.node === node.name && !guest.template && (vms === undefined || vms.includes(`${guest.vmid}`)),
-    )
-    if (action === 'stopall') {
-      const unlocked = guests.filter(({ running, lock }) => running && lock === undefined)
-      return startTask(call, action, '', Math.max(GUEST_START_MS, shutDownInOrder(world, cluster, unlocked)))
-    }
-    for (const guest of guests) {
-      if (!guest.running && (guest.onboot || vms !== undefined)) start(world, cluster, guest)
-    }
-    return startTask(call, action, '', GUEST_START_MS)
+    const guests = cluster.guests
+      .filter((guest) => guest.node === node.name && guest.running && guest.lock === undefined)
+      .filter((guest) => vmids?.includes(guest.vmid) ?? !isHaManaged(cluster, guest))
+    return formatUpid(call, stopAll(world, cluster, node, guests, taskUser(call)))
   }
 }
 

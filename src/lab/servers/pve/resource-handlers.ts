@@ -4,7 +4,7 @@ import {
   isStorageEnabled,
   storageUsedBytes,
 } from '../../world/cluster/storage.ts'
-import { buildGuestView, buildHaView, buildNodeView } from '../../world/cluster/view.ts'
+import { buildHaView, buildNodeView, buildReportedGuestView } from '../../world/cluster/view.ts'
 import type { ApiCall, RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { buildNodeRow, toFlag } from './cluster-handlers.ts'
@@ -35,7 +35,12 @@ function guestResources(call: ApiCall): object[] {
   const pools = new Map(listVisiblePools(call).flatMap(({ pool, vmids = [] }) => vmids.map((vmid) => [vmid, { pool }])))
   return cluster.guests.flatMap((guest) =>
     hasPrivilege(caller, `/vms/${guest.vmid}`, 'VM.Audit')
-      ? [Object.assign(buildGuestRow(call, buildGuestView(world, node, guest), services), pools.get(guest.vmid))]
+      ? [
+          Object.assign(
+            buildGuestRow(call, buildReportedGuestView(world, cluster, node, guest), services),
+            pools.get(guest.vmid),
+          ),
+        ]
       : [],
   )
 }

@@ -1,5 +1,5 @@
 import { startGuest, stopGuest } from '../../world/cluster/act-on-guest.ts'
-import { guestLockedMessage } from '../../world/cluster/guests.ts'
+import { guestLockedMessage } from '../../world/cluster/guest-options.ts'
 import { isStorageActive } from '../../world/cluster/storage.ts'
 import type { Guest } from '../../world/index.ts'
 import type { ApiCall, RouteHandler } from './api-call.ts'

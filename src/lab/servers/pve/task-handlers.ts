@@ -3,6 +3,7 @@ import { type ApiCall, ResultWithExtraFields, type RouteHandler } from './api-ca
 import { hasPrivilege } from './auth.ts'
 import { runBackupJobs } from './backup-jobs.ts'
 import { PveHttpError } from './http-error.ts'
+import { isTrue } from './parameters.ts'
 
 /** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
 export function formatUpid({ wallClock }: ApiCall, task: Task): string {
@@ -43,17 +44,29 @@ function recentTasks({ cluster }: ApiCall): readonly Task[] {
  * continue to be listed as running.
  */
 export const listClusterTasks: RouteHandler = (call) => {
-  const { node: viewer } = call
   runBackupJobs(call)
   return recentTasks(call).flatMap((task) => {
     if (!isTaskVisible(call, task)) return []
-    const peer = viewer.peers[task.node]
-    const untilMs =
-      task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.leftClusterAtMs ?? 0)
+    const untilMs = tasksKnownUntilMs(call, task.node)
     if (task.startMs > untilMs) return []
     const { pid: _pid, pstart: _pstart, ...row } = buildTaskRow(call, task, untilMs)
     return [{ ...row, saved: '1' }]
   })
+}
+
+/** The other nodes do not learn of the tasks that a node began or ended this shortly before it failed. */
+const TASK_BROADCAST_MS = 3_000
+
+function tasksKnownUntilMs({ cluster, node: viewer }: ApiCall, name: string): number {
+  const node = cluster.nodes.find((candidate) => candidate.name === name)
+  const peer = viewer.peers[name]
+  const untilMs = node === viewer || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.leftClusterAtMs ?? 0)
+  if (node?.lastReport === undefined || node.running || node.leftCleanly) return untilMs
+  return Math.min(untilMs, node.lastReport.atMs - TASK_BROADCAST_MS)
+}
+
+function requireTaskLog({ node }: ApiCall): void {
+  if (node.health.isTaskLogUnreadable) throw new PveHttpError(500, 'unable to open file - Input/output error')
 }
 
 function isTaskVisible({ caller }: ApiCall, task: Task): boolean {
@@ -79,11 +92,12 @@ function buildTaskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFIN
 }
 
 export const listNodeTasks: RouteHandler = (call) => {
+  requireTaskLog(call)
   const { cluster, node, parameters, wallClock } = call
   const { source = 'archive', since, until, typefilter, userfilter, vmid, statusfilter } = parameters
   const start = Number(parameters.start ?? 0)
   const limit = Number(parameters.limit ?? 50)
-  const errorsOnly = /^(1|on|yes|true)$/i.test(parameters.errors ?? '')
+  const errorsOnly = isTrue(parameters.errors)
   const rows = [...runBackupJobs(call), ...cluster.tasks].toReversed().filter((task) => {
     const running = task.endMs === undefined
     if (task.node !== node.name || !isTaskVisible(call, task)) return false
@@ -116,6 +130,7 @@ export const getTaskStatus: RouteHandler = (call) => {
 
 /** Returns a task's log. Once the task has ended, the last line gives its exit status. */
 export const getTaskLog: RouteHandler = (call) => {
+  requireTaskLog(call)
   const { cluster, parameters } = call
   const task = [...cluster.tasks, ...runBackupJobs(call)].find(
     (candidate) => formatUpid(call, candidate) === parameters.upid,

@@ -1,11 +1,11 @@
 import { resumeGuest } from '../../world/cluster/act-on-guest.ts'
+import { guestLockedMessage } from '../../world/cluster/guest-options.ts'
 import { getGuestSystem, resetGuest } from '../../world/cluster/guest-system.ts'
-import { guestLockedMessage } from '../../world/cluster/guests.ts'
 import type { RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { guestConfigHandler, requireLocalGuest } from './guest-handlers.ts'
 import { noQuorumError, PveHttpError } from './http-error.ts'
-import { startTask } from './power-handlers.ts'
+import { rejectRootOptions, startTask } from './power-handlers.ts'
 
 // These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. The emulated API can change only one VM option,
 // `watchdog`.
@@ -57,16 +57,11 @@ export const resetVm: RouteHandler = (call) => {
 
 /** Resumes a VM. The task fails if the VM has any lock other than a backup lock. */
 export const resumeVm: RouteHandler = (call) => {
-  const errors = Object.fromEntries(
-    ['skiplock', 'nocheck']
-      .filter((name) => name in call.parameters)
-      .map((name) => [name, 'Only root may use this option.']),
-  )
-  if (Object.keys(errors).length > 0) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
+  rejectRootOptions(call)
   const { guest, status } = requireLocalGuest(call, 'qemu')
   if (status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} not running`)
   const startResumeTask = (endsAs: string) => startTask(call, 'qmresume', `${guest.vmid}`, 0, endsAs)
   if (guest.lock !== undefined && guest.lock !== 'backup') return startResumeTask(guestLockedMessage(guest))
-  const result = resumeGuest(guest)
+  const result = resumeGuest(call.world, call.cluster, guest)
   return startResumeTask(result.ok ? 'OK' : result.sentence)
 }

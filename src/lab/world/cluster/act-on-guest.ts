@@ -2,10 +2,12 @@ import { actionRefused, actionSucceeded, type LabActionResult } from '../actions
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_LOOP_INTERVAL_MS } from './crm.ts'
-import { haltGuest } from './guest-shutdown.ts'
+import { haltGuest, requestGuestStop } from './guest-shutdown.ts'
 import { getGuestSystem, hangGuest } from './guest-system.ts'
 import { canRunGuests, findGuestStartError, GUEST_START_MS } from './guests.ts'
-import { appendJournal } from './journal.ts'
+import { logOomKill } from './memory.ts'
+import { THIN_POOL } from './node-health.ts'
+import { isStorageActive } from './storage.ts'
 import { addTask, backupLogLines } from './tasks.ts'
 import type { Cluster, Guest } from './types.ts'
 import { findGuest } from './view.ts'
@@ -21,6 +23,8 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
   switch (action.kind) {
     case 'guest-stop':
       return stopGuest(world, cluster, guest)
+    case 'guest-shutdown':
+      return shutDownThroughProxmox(world, cluster, guest, action.user)
     case 'guest-start':
       return startGuest(world, cluster, guest)
     case 'guest-hang':
@@ -31,7 +35,7 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
       getGuestSystem(guest).haltReason = action.state ?? 'io-error'
       return actionSucceeded(`${guest.id} is frozen (${getGuestSystem(guest).haltReason})`)
     case 'guest-resume':
-      return resumeGuest(guest)
+      return resumeGuest(world, cluster, guest)
     case 'guest-oom':
       return simulateOomKill(world, cluster, guest)
     case 'guest-disk-full':
@@ -70,6 +74,14 @@ export function stopGuest(world: World, cluster: Cluster, guest: Guest): LabActi
   return actionSucceeded(`${guest.id} is stopped${isManaged ? '; HA will start it again' : ''}`)
 }
 
+function shutDownThroughProxmox(world: World, cluster: Cluster, guest: Guest, user?: string): LabActionResult {
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  if (!guest.running || !canRunGuests(node)) return actionRefused('not-possible-now', `${guest.id} is not running`)
+  if (guest.lock !== undefined) return actionRefused('not-possible-now', `${guest.id} is locked (${guest.lock})`)
+  requestGuestStop(world, cluster, guest, { action: 'shutdown', user, forMs: guest.shutdownMs })
+  return actionSucceeded(`${guest.id} is shutting down`)
+}
+
 export function startGuest(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node)) return actionRefused('not-possible-now', `${guest.node} is down or shutting down`)
@@ -84,25 +96,32 @@ export function startGuest(world: World, cluster: Cluster, guest: Guest): LabAct
  * Resumes a frozen VM. In some run states, QEMU refuses to resume the VM until it has been reset
  * (`runstate_needs_reset`).
  */
-export function resumeGuest(guest: Guest): LabActionResult {
+export function resumeGuest(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
   const system = getGuestSystem(guest)
   if (system.haltReason === 'internal-error' || system.haltReason === 'guest-panicked') {
     const sentence = `VM ${guest.vmid} qmp command 'cont' failed - Resetting the Virtual Machine is required`
     return actionRefused('not-possible-now', sentence)
   }
+  // QEMU repeats the failed write as soon as the VM runs.
+  if (system.haltReason === 'io-error' && !canWriteDisk(world, cluster, guest))
+    return actionSucceeded(`${guest.id} is frozen again, because storage ${guest.storage} still fails`)
   system.haltReason = undefined
   return actionSucceeded(`${guest.id} is running`)
+}
+
+function canWriteDisk(world: World, cluster: Cluster, guest: Guest): boolean {
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  const storage = cluster.storages.find(({ name }) => name === guest.storage)
+  if (node === undefined || storage === undefined) return true
+  const isPoolStopped = storage.type === 'lvmthin' && node.health.stoppedPools.has(THIN_POOL)
+  return !storage.full && !isPoolStopped && isStorageActive(world, storage, node)
 }
 
 function simulateOomKill(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!guest.running || !canRunGuests(node)) return actionRefused('not-possible-now', `${guest.id} is not running`)
-  const [cgroup, task] =
-    guest.type === 'qemu' ? [`/qemu.slice/${guest.vmid}.scope`, 'kvm'] : [`/lxc/${guest.vmid}/ns/init.scope`, 'systemd']
-  const cause = 'constraint=CONSTRAINT_NONE,nodemask=(null),cpuset=/,mems_allowed=0,global_oom'
-  appendJournal(world, cluster, node, 'kernel', `oom-kill:${cause},task_memcg=${cgroup},task=${task},pid=4711,uid=0`)
-  appendJournal(world, cluster, node, 'kernel', `Out of memory: Killed process 4711 (${task}) total-vm:9876543kB`)
+  logOomKill(world, cluster, node, guest)
   return stopGuest(world, cluster, guest)
 }
 

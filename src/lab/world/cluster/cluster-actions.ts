@@ -16,6 +16,8 @@ type LinkAction =
 type GuestAction =
   /** Stops or starts a guest. Stopping simulates a crashed process or a shutdown from inside the guest. */
   | { readonly kind: 'guest-stop' | 'guest-start'; readonly guest: string }
+  /** A person shuts the guest down through Proxmox, which leaves a task. `user` may be a token, such as `a@pve!b`. */
+  | { readonly kind: 'guest-shutdown'; readonly guest: string; readonly user?: string }
   /** The guest's kernel hangs, while Proxmox still reports it as running. */
   | { readonly kind: 'guest-hang'; readonly guest: string }
   /** QEMU stops executing the VM. The default state is `io-error`. */
@@ -84,6 +86,10 @@ export type NodeHealthAction = { readonly host: string } & (
   | { readonly kind: (typeof POOL_ACTIONS)[number]; readonly pool: string }
   | { readonly kind: (typeof SERVICE_ACTIONS)[number]; readonly service: string }
   | { readonly kind: (typeof RESOURCE_ACTIONS | typeof LINK_ACTIONS)[number] }
+  /** The node has no room for another guest, although its API shows free memory. `memory-freed` clears the fault. */
+  | { readonly kind: 'memory-tight' }
+  /** The node's own task list and task logs cannot be read, also after a reboot. */
+  | { readonly kind: 'task-log-fail' | 'task-log-ok' }
   /** The node loses its network connection while its kernel keeps logging. A reboot or `heal` clears the fault. */
   | { readonly kind: 'hang-card' }
 )
@@ -103,6 +109,7 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'qdevice-down': true,
   'qdevice-up': true,
   'guest-stop': true,
+  'guest-shutdown': true,
   'guest-start': true,
   'guest-hang': true,
   'guest-freeze': true,
@@ -135,7 +142,10 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'service-stop': true,
   'service-start': true,
   'memory-full': true,
+  'memory-tight': true,
   'memory-freed': true,
+  'task-log-fail': true,
+  'task-log-ok': true,
   'root-full': true,
   'root-freed': true,
   'link-down': true,

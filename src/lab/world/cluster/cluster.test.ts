@@ -355,11 +355,11 @@ describe('guests, storages and jobs', () => {
     expect(cluster(world).tasks.at(-1)).toMatchObject({ status: 'OK' })
   })
 
-  test('a running task fails when its node goes down', () => {
+  test('a task stays unfinished while its node is down', () => {
     const world = lab()
     does(world, { kind: 'backup-start', guest: '102' })
     does(world, { kind: 'hang', host: 'pve2' })
-    expect(cluster(world).tasks.at(-1)).toMatchObject({ node: 'pve2', status: 'unexpected status' })
+    expect(cluster(world).tasks.at(-1)).toMatchObject({ node: 'pve2', status: undefined })
   })
 
   test('an impossible cluster action is refused with an error code', () => {

@@ -4,12 +4,14 @@ import type { World } from '../types.ts'
 import { logBoot } from './boot-log.ts'
 import { beginBoot } from './journal.ts'
 import { canReceiveMessages, getOrCreatePeer } from './membership.ts'
+import { guestMemoryUsedBytes } from './memory.ts'
 import { createNodeHealth } from './node-health.ts'
 import { countPresentVotes, quorumThreshold } from './quorum.ts'
 import type { ClusterSpec, GuestSpec, NodeSpec } from './spec.ts'
 import type { Cluster, Guest, Node, Service } from './types.ts'
 
 const GIB = 1024 ** 3
+const INITIAL_MEMORY_USAGE = 0.4
 const DEFAULT_KERNEL_VERSION = '6.14.11-4-pve'
 
 /**
@@ -59,6 +61,8 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     replications: [],
     backupJobs: spec.backupJobs ?? [],
     tasks: [],
+    queuedTasks: new Map(),
+    bulkStarts: new Map(),
     taskCount: 0,
     blockedLinks: new Set(),
     ha: createHa(world, spec, nodes, guests),
@@ -81,6 +85,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     cluster.replications.push({ ...job, guest: guest.id, everyMs, ...healthyState })
   }
   for (const node of nodes) {
+    node.ownMemoryBytes = Math.max(GIB, node.memoryBytes * INITIAL_MEMORY_USAGE - guestMemoryUsedBytes(cluster, node))
     if (!node.running) continue
     beginBoot(cluster, node, bootTimeMs)
     logBoot(world, cluster, node, bootTimeMs)
@@ -129,6 +134,7 @@ function createNode(world: World, spec: NodeSpec, index: number, bootTimeMs: num
     cpus: spec.cpus ?? 8,
     bridges: spec.bridges ?? ['vmbr0'],
     memoryBytes: spec.memoryBytes ?? 32 * GIB,
+    ownMemoryBytes: 0,
     host,
     health: createNodeHealth(),
     running,
@@ -180,7 +186,6 @@ function createGuest(world: World, spec: GuestSpec, defaultStorage: string, boot
     running: running && world.hosts.some(({ name, state }) => name === spec.node && state === 'up'),
     sinceMs: bootTimeMs + 60_000,
     startsAtMs: undefined,
-    isAutostarting: false,
     shutdownMs: spec.shutdownMs ?? 0,
     createdMs: bootTimeMs - DAY_MS,
     template: spec.template ?? false,
@@ -197,6 +202,8 @@ function createGuest(world: World, spec: GuestSpec, defaultStorage: string, boot
     memoryBytes: (spec.memoryMiB ?? 512) * 1024 ** 2,
     storage: spec.storage ?? defaultStorage,
     hasPassthrough: spec.hasPassthrough,
+    devices: spec.devices,
+    seed: spec.copyOf === undefined ? undefined : `${type}/${spec.copyOf}`,
     haNodes: spec.haNodes,
     maxRelocate: spec.maxRelocate,
     bridge: spec.bridge ?? 'vmbr0',

@@ -6,9 +6,12 @@ import { appendJournal } from './journal.ts'
 import { AGENT_LOCK_TIMEOUT_MS } from './lrm.ts'
 import { findMigrationError, moveGuest } from './migration.ts'
 import { scheduleStepAt } from './schedule.ts'
+import { guestTask } from './tasks.ts'
 import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './types.ts'
 
 export const CRM_LOOP_INTERVAL_MS = 10_000
+/** The time from disabling a service until it leaves the `error` state. */
+const CLEAR_ERROR_MS = 3_000
 export const FENCE_DELAY_MS = 60_000
 /** The HA manager lock expires this long after it was last renewed, unless the master node releases it first. */
 export const MANAGER_LOCK_TIMEOUT_MS = 120_000
@@ -107,6 +110,11 @@ function completeFencing(world: World, cluster: Cluster, master: Node, node: Nod
 function updateService(world: World, cluster: Cluster, master: Node, service: Service): void {
   const guest = cluster.guests.find(({ id }) => id === service.guest)
   if (guest === undefined || applyRequestedState(world, cluster, master, service, guest)) return
+  if (service.state === 'error' && service.requestedState === 'disabled' && cluster.ha.armed === 'armed') {
+    const clearedAtMs = service.sinceMs + CLEAR_ERROR_MS
+    if (world.nowMs < clearedAtMs) return scheduleStepAt(world, cluster, clearedAtMs)
+    return setServiceState(world, cluster, master, service, 'stopped')
+  }
   if (service.state === 'request_stop' && !guest.running) setServiceState(world, cluster, master, service, 'stopped')
   if (service.state === 'recovery' || service.state === 'migrate') {
     const doneAtMs = service.sinceMs + CRM_LOOP_INTERVAL_MS
@@ -182,8 +190,7 @@ function applyRequestedState(world: World, cluster: Cluster, master: Node, servi
     requestedState === 'ignored' || requestedState === 'started'
       ? state === requestedState
       : state !== 'started' && state !== 'ignored'
-  const canTransition =
-    state === 'started' || state === 'stopped' || state === 'ignored' || requestedState === 'ignored'
+  const canTransition = ['started', 'stopped', 'disabled', 'ignored'].includes(state) || requestedState === 'ignored'
   if (cluster.ha.armed !== 'armed' || isInRequestedState || !canTransition) return false
   const nextLoopAtMs = Math.ceil(world.nowMs / CRM_LOOP_INTERVAL_MS) * CRM_LOOP_INTERVAL_MS
   if (world.nowMs < nextLoopAtMs) {
@@ -191,6 +198,8 @@ function applyRequestedState(world: World, cluster: Cluster, master: Node, servi
     return true
   }
   if (requestedState === 'stopped' || requestedState === 'disabled') {
+    if (guest.running)
+      cluster.queuedTasks.set({ ...guestTask(guest, 'shutdown'), forMs: guest.shutdownMs }, world.nowMs)
     shutDownGuest(world, cluster, guest)
     setServiceState(world, cluster, master, service, guest.running ? 'request_stop' : 'stopped')
   } else setServiceState(world, cluster, master, service, requestedState)

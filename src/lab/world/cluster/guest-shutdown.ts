@@ -1,13 +1,19 @@
 import type { World } from '../types.ts'
-import { parseStartupOrder } from './guests.ts'
+import { guestLockedMessage, parseStartupOrder } from './guest-options.ts'
+import { findManagingService, requestHaState } from './ha-requests.ts'
 import { scheduleStepAt } from './schedule.ts'
-import type { Cluster, Guest } from './types.ts'
+import { addTask, guestTask } from './tasks.ts'
+import type { Cluster, Guest, Node, Task } from './types.ts'
+
+/** In a node's shutdown, HA's tasks follow this long after the end of `stopall`. */
+const HA_STOP_DELAY_MS = 1_000
 
 /** Stops a guest immediately, and cancels a start or a shutdown that is under way. */
 export function haltGuest(world: World, guest: Guest): void {
   if (guest.running) guest.sinceMs = world.nowMs
   guest.running = false
   guest.startsAtMs = undefined
+  guest.startTask = undefined
   guest.stopsAtMs = undefined
 }
 
@@ -18,15 +24,41 @@ export function shutDownGuest(world: World, cluster: Cluster, guest: Guest, forM
   scheduleStepAt(world, cluster, guest.stopsAtMs)
 }
 
-/** Shuts guests down in the reverse of their `startup` order, as `stopall` does. Returns how many milliseconds it takes. */
-export function shutDownInOrder(world: World, cluster: Cluster, guests: readonly Guest[]): number {
+type StopRequest = { readonly action: 'shutdown' | 'stop'; readonly user?: string; readonly forMs: number }
+
+/** Stops a guest as the API does. A failure is reported only in the returned task. */
+export function requestGuestStop(
+  world: World,
+  cluster: Cluster,
+  guest: Guest,
+  { action, user, forMs }: StopRequest,
+): Task {
+  const service = findManagingService(cluster, guest)
+  if (service !== undefined) return requestHaState(world, cluster, service, 'stopped', user)
+  const request = { ...guestTask(guest, action), user }
+  const fail = (finalStatus: string) => addTask(world, cluster, { ...request, forMs: 0, finalStatus })
+  if (!guest.running) return fail(`VM ${guest.vmid} not running`)
+  if (guest.lock !== undefined) return fail(guestLockedMessage(guest))
+  shutDownGuest(world, cluster, guest, forMs)
+  return addTask(world, cluster, { ...request, forMs })
+}
+
+/** Runs a `stopall` task, which shuts guests down in the reverse of their `startup` order, each with a task of its own. */
+export function stopAll(world: World, cluster: Cluster, node: Node, guests: readonly Guest[], user?: string): Task {
   const groups = [...Map.groupBy(guests, parseStartupOrder)].toSorted(([a], [b]) => b - a)
+  const haGuests = guests.filter((guest) => guest.running && findManagingService(cluster, guest) !== undefined)
   let waitMs = 0
   for (const [, group] of groups) {
-    for (const guest of group) shutDownGuest(world, cluster, guest, waitMs + guest.shutdownMs)
+    for (const guest of group) {
+      const request = { ...guestTask(guest, 'shutdown'), user, forMs: guest.shutdownMs }
+      if (guest.running && !haGuests.includes(guest)) cluster.queuedTasks.set(request, world.nowMs + waitMs)
+      shutDownGuest(world, cluster, guest, waitMs + guest.shutdownMs)
+    }
     waitMs = Math.max(waitMs, ...group.map(({ stopsAtMs = world.nowMs }) => stopsAtMs - world.nowMs))
   }
-  return waitMs
+  for (const guest of haGuests)
+    cluster.queuedTasks.set({ ...guestTask(guest, 'shutdown'), forMs: 0 }, world.nowMs + waitMs + HA_STOP_DELAY_MS)
+  return addTask(world, cluster, { node: node.name, type: 'stopall', id: '', user, forMs: waitMs })
 }
 
 /** Stops the guests whose shutdown has finished. */

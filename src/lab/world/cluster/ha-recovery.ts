@@ -94,6 +94,18 @@ export function selectRecoveryNode(cluster: Cluster, guest: Guest, tried: readon
     )[0]
 }
 
+const LOCKS_REMOVED_IN_RECOVERY = [
+  'backup',
+  'mounted',
+  'migrate',
+  'clone',
+  'rollback',
+  'snapshot',
+  'snapshot-delete',
+  'suspending',
+  'suspended',
+]
+
 /**
  * Moves a guest's configuration from its fenced node to `target`. A local disk stays on the old node unless it is
  * replicated to `target`.
@@ -103,8 +115,9 @@ export function moveFencedGuest(cluster: Cluster, service: Service, guest: Guest
   const job = cluster.replications.find((candidate) => candidate.guest === guest.id && candidate.target === target.name)
   if (job !== undefined && storage?.type === 'zfspool') Object.assign(job, { target: guest.node })
   else if (storage?.shared !== true) guest.diskNode ??= guest.node
+  if (LOCKS_REMOVED_IN_RECOVERY.includes(guest.lock ?? '')) guest.lock = undefined
   guest.deviceNode ??= guest.node
-  Object.assign(guest, { node: target.name, running: false, startsAtMs: undefined })
+  Object.assign(guest, { node: target.name, running: false, startsAtMs: undefined, startTask: undefined })
   Object.assign(service, { node: target.name, target: undefined, failedNodes: [] })
 }
 

@@ -1,12 +1,13 @@
 import type { HostState } from '../machines.ts'
 import type { World } from '../types.ts'
 import { logBoot, logShutdownEnd, logShutdownStart } from './boot-log.ts'
-import { haltGuest, shutDownInOrder } from './guest-shutdown.ts'
+import { haltGuest, stopAll } from './guest-shutdown.ts'
 import { fireTimerForTest, startTimer } from './hardware-timer.ts'
 import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'
 import { clearFaultsAtBoot } from './node-health.ts'
 import { scheduleStepAt } from './schedule.ts'
+import { endInterruptedTasks } from './tasks.ts'
 import type { BootEndReason, Cluster, Node } from './types.ts'
 
 /** The minimum time between the start of a node's kernel and the start of its daemons. */
@@ -18,6 +19,8 @@ const MIN_BOOT_MS = 10_000
 const SERVICE_SHUTDOWN_MS = 15_000
 /** How long pveproxy waits for quorum in `pvecm updatecerts` before it opens its port, as measured on Proxmox VE 9.2. */
 const QUORUM_WAIT_MS = 80_000
+/** The time from the start of a node's daemons until pvestatd has reported its guests. */
+const FIRST_REPORT_DELAY_MS = 15_000
 
 /** Updates each node to reflect its host's boots, clean shutdowns and crashes. */
 export function syncNodesWithHosts(world: World, cluster: Cluster): void {
@@ -59,7 +62,7 @@ function applyHostState(
     case 'hung':
     case 'wedged':
       // This call has no effect if the host hung while booting, because the Proxmox services were not running yet.
-      return stopResponding(world, node, newState)
+      return stopResponding(world, cluster, node, newState)
     case 'booting':
     case 'standby':
     case 'off':
@@ -75,6 +78,10 @@ function startNode(world: World, cluster: Cluster, node: Node): void {
   if (fireTimerForTest(world, node)) return
   startTimer(world, cluster, node)
   clearFaultsAtBoot(node)
+  endInterruptedTasks(world, cluster, node)
+  // Only the other nodes can have kept this node's last report.
+  if (cluster.nodes.some(({ running, bootedMs }) => running && bootedMs < (node.lastReport?.atMs ?? 0)))
+    node.firstReportAtMs = world.nowMs + FIRST_REPORT_DELAY_MS
   node.bootedMs = startMs
   node.leftCleanly = false
   node.watchdogMuxStopped = false
@@ -109,15 +116,17 @@ function markRunning(world: World, node: Node): void {
 }
 
 /** Marks a hung node as not running. Its guests freeze with it, and nothing is written to the journal. */
-function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): void {
+function stopResponding(world: World, cluster: Cluster, node: Node, state: 'hung' | 'wedged'): void {
   node.stopping = undefined
   if (!node.running) return
-  markNotRunning(world, node)
+  markNotRunning(world, cluster, node)
   // The kernel is still running, but user space no longer feeds the HA watchdog, so the watchdog will reset the node.
   if (state === 'wedged' && node.lrm.state === 'active') node.lrm.keepAliveStoppedAtMs ??= world.nowMs
 }
 
-function markNotRunning(world: World, node: Node): void {
+function markNotRunning(world: World, cluster: Cluster, node: Node): void {
+  const guests = cluster.guests.filter((guest) => guest.node === node.name && guest.running)
+  node.lastReport = { atMs: world.nowMs, guests: new Map(guests.map(({ id, sinceMs }) => [id, sinceMs])) }
   if (node.quorate) node.lrm.timestampMs = world.nowMs
   if (node.lrm.state === 'active' && node.quorate) node.lrm.lockMs = world.nowMs
   node.running = false
@@ -144,7 +153,7 @@ function beginNodeShutdown(world: World, cluster: Cluster, node: Node): void {
     cluster.ha.services.filter(({ state }) => state === 'migrate').map(({ guest }) => guest),
   )
   const guests = cluster.guests.filter((guest) => guest.node === node.name && !migratingGuestIds.has(guest.id))
-  node.host.guestShutdownMs = shutDownInOrder(world, cluster, guests)
+  node.host.guestShutdownMs = stopAll(world, cluster, node, guests).endsAtMs - world.nowMs
 }
 
 /** Migrates the node's HA services to another node, if one is available. */
@@ -166,7 +175,7 @@ function leaveCluster(world: World, cluster: Cluster, node: Node): void {
   closeWatchdog(world, cluster, node)
   node.stopping = undefined
   node.leftCleanly = true
-  markNotRunning(world, node)
+  markNotRunning(world, cluster, node)
   cluster.changed = true
 }
 
@@ -181,7 +190,7 @@ function handleHostDown(world: World, cluster: Cluster, node: Node, previousStat
     endBoot(world, node, !isClean)
     node.lastBootEndReason = isClean ? cleanEndReason : 'abrupt'
   }
-  if (node.running) markNotRunning(world, node)
+  if (node.running) markNotRunning(world, cluster, node)
   node.stopping = undefined
   if (!isClean) node.leftCleanly = false
   const { lrm } = node

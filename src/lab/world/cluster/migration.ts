@@ -65,13 +65,15 @@ export function stepMigrations(world: World, cluster: Cluster): void {
   for (const guest of cluster.guests) {
     if (guest.migration === undefined) continue
     const { task, target } = guest.migration
-    if (task.endMs === undefined && world.nowMs < task.endsAtMs) {
+    const isInterrupted = !cluster.nodes.some(({ name, running }) => name === task.node && running)
+    if (isInterrupted) task.finalStatus = 'migration aborted'
+    if (!isInterrupted && world.nowMs < task.endsAtMs) {
       scheduleStepAt(world, cluster, task.endsAtMs)
       continue
     }
     guest.migration = undefined
     cluster.changed = true
-    if (task.endMs !== undefined) continue
+    if (isInterrupted) continue
     task.endMs = world.nowMs
     endMigration(task, findMigrationError(world, cluster, guest, target))
     guest.lock = undefined

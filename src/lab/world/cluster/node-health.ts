@@ -2,6 +2,7 @@ import { actionRefused, actionSucceeded, type LabActionResult } from '../actions
 import type { World } from '../types.ts'
 import type { NodeHealthAction } from './cluster-actions.ts'
 import { appendJournal } from './journal.ts'
+import { guestMemoryUsedBytes } from './memory.ts'
 import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Disk, Node, NodeHealth } from './types.ts'
 
@@ -63,6 +64,7 @@ export function clearFaultsAtBoot({ health, host }: Node): void {
   health.stoppedPools.clear()
   health.stoppedServices.clear()
   health.memoryFull = false
+  health.guestMemoryLimitBytes = undefined
 }
 
 export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, action: NodeHealthAction): LabActionResult {
@@ -83,7 +85,15 @@ export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, acti
     case 'memory-full':
     case 'memory-freed':
       health.memoryFull = action.kind === 'memory-full'
+      health.guestMemoryLimitBytes = health.memoryFull ? guestMemoryUsedBytes(cluster, node) : undefined
       return actionSucceeded(`the memory of ${name} is ${health.memoryFull ? '98 % used' : 'back to normal'}`)
+    case 'memory-tight':
+      health.guestMemoryLimitBytes = guestMemoryUsedBytes(cluster, node)
+      return actionSucceeded(`${name} has no memory for another guest`)
+    case 'task-log-fail':
+    case 'task-log-ok':
+      health.isTaskLogUnreadable = action.kind === 'task-log-fail'
+      return actionSucceeded(`the task log of ${name} ${health.isTaskLogUnreadable ? 'cannot' : 'can'} be read`)
     case 'root-full':
     case 'root-freed':
       health.isRootDiskFull = action.kind === 'root-full'

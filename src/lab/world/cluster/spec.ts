@@ -29,6 +29,10 @@ export type GuestSpec = {
   readonly storage?: string
   /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */
   readonly hasPassthrough?: boolean
+  /** Further devices in Proxmox's format, such as `{ hostpci0: '0000:02:00.0', usb0: 'host=1a86:55d4' }`. */
+  readonly devices?: Readonly<Record<string, string>>
+  /** The VMID of a guest whose MAC address and UUID this guest shares, as after a restore under a new VMID. */
+  readonly copyOf?: number
   /**
    * If set, HA may run the guest only on these nodes. Since Proxmox VE 9, the API reports this as a strict node
    * affinity rule. Earlier releases report a restricted HA group.

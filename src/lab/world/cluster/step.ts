@@ -10,6 +10,7 @@ import { stepMigrations } from './migration.ts'
 import { stepNodeHealth } from './node-health.ts'
 import { updateQuorum } from './quorum.ts'
 import { updateReplications } from './replications.ts'
+import { stepBulkStarts } from './start-all.ts'
 import { stepTasks } from './tasks.ts'
 import type { Cluster } from './types.ts'
 
@@ -35,6 +36,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
     stepLrms(world, cluster)
     stepCrm(world, cluster)
     stepMigrations(world, cluster)
+    stepBulkStarts(world, cluster)
     stepGuests(world, cluster)
     stepGuestSystems(world, cluster)
     stepNodeHealth(world, cluster)

@@ -1,18 +1,12 @@
 import type { World } from '../types.ts'
 import { scheduleStepAt } from './schedule.ts'
-import type { Cluster, Guest, Task } from './types.ts'
+import type { Cluster, Guest, Node, Task, TaskRequest } from './types.ts'
 
 const MAX_TASKS = 200
 
-export type TaskRequest = {
-  readonly node: string
-  readonly type: string
-  readonly id: string
-  readonly user?: string
-  readonly forMs: number
-  /** The task's exit status, by default `OK`. */
-  readonly finalStatus?: string
-  readonly lines?: readonly string[]
+/** Returns the node, type and ID of a guest's task, such as `qmstart` or `vzshutdown`. */
+export function guestTask({ node, type, vmid }: Guest, action: 'start' | 'shutdown' | 'stop') {
+  return { node, type: `${type === 'qemu' ? 'qm' : 'vz'}${action}`, id: `${vmid}` }
 }
 
 export function addTask(world: World, cluster: Cluster, request: TaskRequest): Task {
@@ -34,18 +28,32 @@ export function addTask(world: World, cluster: Cluster, request: TaskRequest): T
   }
   cluster.tasks.push(task)
   if (cluster.tasks.length > MAX_TASKS) cluster.tasks.shift()
-  if (!hasEnded) scheduleStepAt(world, cluster, task.endsAtMs)
+  if (!hasEnded && Number.isFinite(task.endsAtMs)) scheduleStepAt(world, cluster, task.endsAtMs)
   return task
 }
 
-/** Ends the tasks that have finished or whose node has gone down. */
+/** Begins and ends the tasks that are due. The tasks of a node that is down stay unfinished. */
 export function stepTasks(world: World, cluster: Cluster): void {
+  const isRunning = (node: string) => cluster.nodes.some(({ name, running }) => name === node && running)
+  for (const [request, atMs] of cluster.queuedTasks) {
+    if (!isRunning(request.node)) cluster.queuedTasks.delete(request)
+    else if (world.nowMs < atMs) scheduleStepAt(world, cluster, atMs)
+    else {
+      cluster.queuedTasks.delete(request)
+      addTask(world, cluster, request)
+    }
+  }
   for (const task of cluster.tasks) {
-    if (task.endMs !== undefined) continue
-    const node = cluster.nodes.find(({ name }) => name === task.node)
-    if (node?.running !== true) finishTask(world, cluster, task, 'unexpected status')
-    else if (world.nowMs >= task.endsAtMs) finishTask(world, cluster, task, task.finalStatus)
-    else scheduleStepAt(world, cluster, task.endsAtMs)
+    if (task.endMs !== undefined || !isRunning(task.node)) continue
+    if (world.nowMs >= task.endsAtMs) finishTask(world, cluster, task, task.finalStatus)
+    else if (Number.isFinite(task.endsAtMs)) scheduleStepAt(world, cluster, task.endsAtMs)
+  }
+}
+
+/** Ends the tasks of a node's previous boot. Proxmox dates their end at the moment when it finds their process gone. */
+export function endInterruptedTasks(world: World, cluster: Cluster, node: Node): void {
+  for (const task of cluster.tasks) {
+    if (task.node === node.name && task.endMs === undefined) finishTask(world, cluster, task, 'unexpected status')
   }
 }
 

@@ -108,6 +108,9 @@ export type NodeHealth = {
   readonly stoppedPools: Set<string>
   readonly stoppedServices: Set<string>
   memoryFull?: boolean
+  /** If a start makes the guests use more memory than this, the kernel kills one of them. */
+  guestMemoryLimitBytes?: number
+  isTaskLogUnreadable?: boolean
   isRootDiskFull?: boolean
   secondLinkUp: boolean
   /** When the second link next changes its state, if it is flapping. */
@@ -136,6 +139,12 @@ export type Node = {
   readonly cpus: number
   readonly bridges: readonly string[]
   readonly memoryBytes: number
+  /** The memory that the node uses apart from its guests. */
+  ownMemoryBytes: number
+  /** When the node last stopped responding, and the guests that were running then, with their start times. */
+  lastReport?: { readonly atMs: number; readonly guests: ReadonlyMap<string, number> }
+  /** After a boot, `/cluster/resources` shows `lastReport` until this time. */
+  firstReportAtMs?: number
   readonly host: Host
   readonly health: NodeHealth
   /** Whether corosync and the Proxmox daemons are running. */
@@ -195,8 +204,8 @@ export type Guest = {
   /** The time at which the guest will have shut down. Undefined if it is not shutting down. */
   stopsAtMs?: number
   readonly shutdownMs: number
-  /** Whether the guest is being started automatically because its node has booted. */
-  isAutostarting: boolean
+  /** The task that requested the start under way: a `startall`, or the guest's own start task. */
+  startTask?: Task
   readonly createdMs: number
   /** Gives a guest that reuses an ID its own UUID and MAC address, as Proxmox does. A restored guest keeps it. */
   readonly seed?: string
@@ -219,6 +228,7 @@ export type Guest = {
   readonly memoryBytes: number
   readonly storage: string
   readonly hasPassthrough?: boolean
+  devices?: Readonly<Record<string, string>>
   readonly haNodes?: readonly string[]
   readonly maxRelocate?: number
   readonly bridge: string
@@ -312,11 +322,26 @@ export type Task = {
   endMs: number | undefined
   status: string | undefined
   /** The scheduled end time and exit status of the task. */
-  readonly endsAtMs: number
-  readonly finalStatus: string
+  endsAtMs: number
+  finalStatus: string
   /** The task's log, without the final status line. */
   readonly lines: string[]
 }
+
+export type TaskRequest = {
+  readonly node: string
+  readonly type: string
+  readonly id: string
+  readonly user?: string
+  /** The task's duration, which is infinite if it is not known yet. */
+  readonly forMs: number
+  /** The task's exit status, by default `OK`. */
+  readonly finalStatus?: string
+  readonly lines?: readonly string[]
+}
+
+/** The parameters of `startall`. Without `force`, it starts only guests that have `onboot` set. */
+export type BulkStart = { readonly vmids?: readonly number[]; readonly force?: boolean }
 
 /**
  * A replication job. Its past runs are not stored, but are computed from how long the job has been healthy or failing.
@@ -354,6 +379,10 @@ export type Cluster = {
   /** `miss` makes the scheduler skip every job. `omit` makes backups leave out the first guest of each node. */
   backupFault?: 'miss' | 'omit'
   readonly tasks: Task[]
+  /** The tasks that begin later, with their start times. */
+  readonly queuedTasks: Map<TaskRequest, number>
+  /** The `startall` tasks that are waiting for quorum. */
+  readonly bulkStarts: Map<Task, BulkStart>
   taskCount: number
   /** The corosync links that are cut. An entry `a>b` means that messages from node a do not reach node b. */
   readonly blockedLinks: Set<string>

@@ -68,6 +68,20 @@ export function buildGuestView(world: World, viewer: Node, guest: Guest): GuestV
   }
 }
 
+/**
+ * Returns a guest as `/cluster/resources` shows it. After a crash, that is the node's last report, until the report
+ * expires or the node has booted and sent a new one.
+ */
+export function buildReportedGuestView(world: World, cluster: Cluster, viewer: Node, guest: Guest): GuestView {
+  const view = buildGuestView(world, viewer, guest)
+  if (view.status !== 'stopped') return view
+  const { lastReport, running, firstReportAtMs = 0 } = cluster.nodes.find(({ name }) => name === view.node) ?? {}
+  const sinceMs = lastReport?.guests.get(guest.id)
+  if (lastReport === undefined || sinceMs === undefined || (running && world.nowMs >= firstReportAtMs)) return view
+  if (world.nowMs - lastReport.atMs > GUEST_STATUS_TTL_MS) return { ...view, status: 'unknown' }
+  return { ...view, guest: { ...guest, sinceMs, system: undefined }, status: 'running', asOfMs: lastReport.atMs }
+}
+
 export function buildHaView(world: World, cluster: Cluster, viewer: Node): HaView {
   if (viewer.frozenSnapshot !== undefined) return viewer.frozenSnapshot
   const { services, master, nodeStates } = cluster.ha

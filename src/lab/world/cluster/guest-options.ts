@@ -1,0 +1,20 @@
+import type { Guest } from './types.ts'
+
+function parseStartupField({ startup = '' }: Guest, field: 'order' | 'up'): number | undefined {
+  const value = new RegExp(`(?:^|,)${field}=(\\d+)`).exec(startup)?.[1]
+  return value === undefined ? undefined : Number(value)
+}
+
+export const parseStartupOrder = (guest: Guest) => parseStartupField(guest, 'order') ?? Number.MAX_SAFE_INTEGER
+export const parseStartupDelayS = (guest: Guest) => parseStartupField(guest, 'up') ?? 0
+
+export function listPciDevices({ devices = {} }: Guest): string[] {
+  return Object.entries(devices).flatMap(([key, value]) => (key.startsWith('hostpci') ? value.split(',', 1) : []))
+}
+
+export const guestLabel = ({ type, vmid }: Guest) => `${type === 'lxc' ? 'CT' : 'VM'} ${vmid}`
+
+/** Returns the error of a task that fails because the guest is locked (`check_lock` in PVE/AbstractConfig.pm). */
+export function guestLockedMessage({ type, lock }: Guest): string {
+  return `${type === 'qemu' ? 'VM' : 'CT'} is locked (${lock})`
+}
