@@ -17,6 +17,7 @@ export type LocalMachine = {
  */
 const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
+  'restarts-accepted': [proposeGuestRestarts],
   'first-hosts': [proposeGateway],
   'first-channel': [proposeWeeklyReport],
   'first-ups': [proposeStayingUp],
@@ -35,6 +36,11 @@ export function proposeSettings(draft: ConfigurationDraft, occasion: Occasion, m
 /** A guest can migrate, so the configuration records its ID. The watchdog tracks its node at run time. */
 function proposeOwnGuest(draft: ConfigurationDraft, { vmid }: LocalMachine): void {
   if (vmid !== undefined) draft.set(['runsIn'], vmid)
+}
+
+function proposeGuestRestarts(draft: ConfigurationDraft): void {
+  if (draft.get(['proxmox']) !== undefined && draft.get(['guests', 'restart']) === undefined)
+    draft.set(['guests', 'restart'], true)
 }
 
 /**

@@ -98,6 +98,14 @@ export const proxmoxSchema = z
   .describe('Proxmox clusters to monitor through their API, including membership, guests, storage and backups.')
 
 export const guestsSchema = section({
+  restart: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Bring back guests that were running before a failure: after a node crash, a blackout, a failed start at boot, a ' +
+        'storage outage or an out-of-memory kill. A guest that a person stopped stays off. Requires VM.PowerMgmt, and ' +
+        'Sys.Console if HA is in use.',
+    ),
   startMissed: z
     .boolean()
     .default(false)
