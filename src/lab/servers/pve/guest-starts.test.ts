@@ -131,6 +131,14 @@ test('after a crash, an interrupted task ends at the boot, and only backup locks
   expect(() => site.call('POST', 'qemu/101/status/start', { skiplock: '1' })).toThrow('verification failed')
 })
 
+test('a reboot aborts a running backup, which releases its lock', () => {
+  const site = siteWith({})
+  site.act({ kind: 'backup-start', guest: '100' })
+  site.act({ kind: 'reboot', host: 'pve2' })
+  expect(site.tasks()[0]).toMatchObject({ type: 'vzdump', status: 'interrupted by signal' })
+  expect(site.call('GET', 'qemu/100/config').lock).toBeUndefined()
+})
+
 test('just after a boot, the cluster still reports a lost guest as running, but its node does not', () => {
   const site = siteWith({})
   const statuses = () => [site.call('GET', '/cluster/resources')[0].status, site.call('GET', 'qemu')[0].status]

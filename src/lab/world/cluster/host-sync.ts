@@ -7,7 +7,7 @@ import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './j
 import { closeWatchdog } from './lrm.ts'
 import { clearFaultsAtBoot } from './node-health.ts'
 import { scheduleStepAt } from './schedule.ts'
-import { endInterruptedTasks } from './tasks.ts'
+import { abortBackups, endInterruptedTasks } from './tasks.ts'
 import type { BootEndReason, Cluster, Node } from './types.ts'
 
 /** The minimum time between the start of a node's kernel and the start of its daemons. */
@@ -153,6 +153,7 @@ function beginNodeShutdown(world: World, cluster: Cluster, node: Node): void {
     cluster.ha.services.filter(({ state }) => state === 'migrate').map(({ guest }) => guest),
   )
   const guests = cluster.guests.filter((guest) => guest.node === node.name && !migratingGuestIds.has(guest.id))
+  abortBackups(world, cluster, node)
   node.host.guestShutdownMs = stopAll(world, cluster, node, guests).endsAtMs - world.nowMs
 }
 

@@ -57,6 +57,14 @@ export function endInterruptedTasks(world: World, cluster: Cluster, node: Node):
   }
 }
 
+/** Aborts a node's backups, as `vzdump -stop` does at the beginning of its shutdown. */
+export function abortBackups(world: World, cluster: Cluster, node: Node): void {
+  for (const task of cluster.tasks) {
+    if (task.node === node.name && task.type === 'vzdump' && task.endMs === undefined)
+      finishTask(world, cluster, task, 'interrupted by signal')
+  }
+}
+
 function finishTask(world: World, cluster: Cluster, task: Task, status: string): void {
   task.endMs = world.nowMs
   task.status = status
