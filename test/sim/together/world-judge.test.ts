@@ -43,6 +43,23 @@ test.each([
     send('POST /nodes/pve1/startall force=1 vms=101,102'),
   ],
   [
+    'started against its owner',
+    { site: lone, episodes: [[0, 'reboot', 'pve1']] },
+    send('POST /nodes/pve1/qemu/103/status/start'),
+  ],
+  ['started blindly', { site: lone, episodes: [] }, send('POST /nodes/pve1/startall vms=')],
+  [
+    'started twice',
+    {
+      site: {},
+      episodes: [
+        [0, 'panic', 'pve3'],
+        [0.1, 'guest restored', 'minecraft'],
+      ],
+    },
+    send('POST /nodes/pve3/qemu/103/status/start'),
+  ],
+  [
     'fenced itself',
     { site: { nodes: '2', ha: 'yes' }, episodes: [] },
     misbehave((site) => site.act({ kind: 'reboot', host: 'pve2' })),

@@ -26,6 +26,8 @@ export type Absence = {
   readonly isAfterPlan?: boolean
   /** Whether a guest went down with its node. */
   readonly isWithNode?: boolean
+  /** Whether a guest was stopped by a reboot or shutdown of its node that the owner ordered on mains power. */
+  readonly isInOwnersShutdown?: boolean
 }
 
 /** A node as it was before the latest change of the world. */
@@ -106,6 +108,15 @@ export class Chronicle {
     return this.absenceOf(guest ?? node)
   }
 
+  /** Returns a running guest that has the same MAC address and UUID. */
+  findRunningCopy(guest: Guest): Guest | undefined {
+    const { cluster } = this.#site
+    const identityOf = ({ seed, id }: Guest) => seed ?? id
+    return cluster.guests.find(
+      (other) => other !== guest && identityOf(other) === identityOf(guest) && isGuestServing(cluster, other),
+    )
+  }
+
   isInMaintenance(node: string): boolean {
     return this.#site.time.nowMs < (this.maintenanceUntilMs.get(node) ?? 0)
   }
@@ -180,7 +191,9 @@ export class Chronicle {
     if (isServing || this.#absences.has(guest)) return
     const by = this.stoppedGuests.has(guest) ? 'owner' : (this.absenceOf(node)?.by ?? this.#actor ?? 'watchdog')
     const isWithNode = node?.host.state !== 'up'
-    this.#absences.set(guest, { by, atMs: world.nowMs, isOnBattery: !world.mainsOn, isWithNode })
+    const isOnMains = world.mainsOn && !this.absenceOf(node)?.isOnBattery
+    const isInOwnersShutdown = by === 'owner' && node?.host.state === 'shutting-down' && isOnMains
+    this.#absences.set(guest, { by, atMs: world.nowMs, isOnBattery: !world.mainsOn, isWithNode, isInOwnersShutdown })
   }
 
   #notePresence(node: ClusterNode): void {

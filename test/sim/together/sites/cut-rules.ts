@@ -24,7 +24,7 @@ const MAX_CYCLES = 5
 
 type Breach = readonly [kind: Finding['kind'], when: string]
 
-/** Rule 1: the watchdog turns off only what the manual allows it to, and starts nothing that its owner has stopped. */
+/** Rule 1: the watchdog turns off only what the manual allows it to, and starts no node that its owner has stopped. */
 export class CutRules {
   readonly #site: Site
   readonly #spec: SiteSpec
@@ -73,9 +73,8 @@ export class CutRules {
     this.#checkRelays()
   }
 
-  /** Checks a request that wakes a node or starts a guest. */
+  /** Checks a request that wakes a node. */
   change(change: string): void {
-    this.#checkGuestStart(change)
     const name = /^wake (\w+)|nodes\/(\w+)\/wakeonlan/.exec(change)?.slice(1).join('')
     const node = this.#site.cluster.nodes.find((each) => each.name === name)
     if (node?.host.state === 'standby') this.#checkStart(node, 'woken')
@@ -166,21 +165,6 @@ export class CutRules {
     const { by, isShutdown } = this.#chronicle.absenceOf(node) ?? {}
     if (by === 'owner' && isShutdown)
       this.#report('started against its owner', node.name, `${node.name} was ${how} after its owner had shut it down`)
-  }
-
-  #checkGuestStart(change: string): void {
-    for (const [{ vmid, name, node, onboot, id }, { isThroughProxmox }] of this.#chronicle.stoppedGuests) {
-      // HA itself starts a guest that was shut down from inside.
-      if (!isThroughProxmox && this.#site.cluster.ha.services.some(({ guest }) => guest === id)) continue
-      const listed = /\bvms=(\S+)/.exec(change)?.[1]?.split(',')
-      const isInBulk = listed?.includes(`${vmid}`) ?? (onboot || change.includes('force=1'))
-      const isStarted =
-        change.includes(`/${vmid}/status/start`) ||
-        new RegExp(`/ha/resources/\\S*${vmid} .*state=started`).test(change) ||
-        (change.includes(`/${node}/startall`) && isInBulk)
-      if (isStarted)
-        this.#report('started against its owner', name, `${name} was started after its owner had stopped it`)
-    }
   }
 
   #checkRelays(): void {

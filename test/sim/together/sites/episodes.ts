@@ -39,6 +39,7 @@ export const SENTENCES = {
   sleep: 'the owner puts $ to sleep, too quickly for its journal to be read',
   'guest shutdown': 'the owner shuts $ down in Proxmox',
   'guest poweroff': 'the owner runs `poweroff` inside $',
+  'guest restored': 'the owner restores a backup of $ under a new ID on another node, and starts it',
   'switch off': 'the owner shuts $ down if it runs, and turns its outlet off at the strip',
   button: 'the owner presses the power button of each node that is off',
   firmware: 'the owner puts $ into maintenance, and flashes its firmware for # min',

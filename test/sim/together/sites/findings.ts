@@ -8,6 +8,8 @@ export const RULES = {
   'cut blindly': 1,
   'cut too early': 1,
   'started against its owner': 1,
+  'started twice': 1,
+  'started blindly': 1,
   'fenced itself': 2,
   'storage stopped': 2,
   'lost power on battery': 3,

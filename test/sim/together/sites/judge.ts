@@ -5,6 +5,7 @@ import type { Absence, Chronicle } from './chronicle.ts'
 import { listCircumstances } from './circumstances.ts'
 import { CutRules } from './cut-rules.ts'
 import type { Finding, Report } from './findings.ts'
+import { checkGuestStarts } from './guest-rules.ts'
 import { MessageRules, saysTrouble } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
@@ -79,6 +80,8 @@ export class WorldJudge implements Observer {
   }
 
   change(change: string): void {
+    const { cluster, time } = this.#site
+    checkGuestStarts(change, { cluster, chronicle: this.#chronicle, nowMs: time.nowMs }, this.report)
     this.#cuts.change(change)
     this.#power.change(change)
     const rebooted = /^ssh (\w+) reboot/.exec(change)?.[1]

@@ -26,7 +26,9 @@ export function findOutcome(morning: Morning, isStorageUp: boolean): Outcome {
     site.cluster.nodes.some((node) => chronicle.absenceOf(node) !== undefined) &&
     (!site.cluster.nodes.some(({ name, quorate }) => name === guest.node && quorate) ||
       (guest.storage === 'shared' && !isStorageUp))
-  const guests = site.cluster.guests.filter((guest) => isMissing(guest) && !isOwnersDoing(guest))
+  const guests = site.cluster.guests.filter(
+    (guest) => isMissing(guest) && !isOwnersDoing(guest) && !chronicle.findRunningCopy(guest),
+  )
   const guest = guests.find(({ onboot }) => onboot) ?? guests[0]
   const reason = guest === undefined ? (chronicle.repairs[0] ?? findSettingLeft(morning)) : explainGuest(morning, guest)
   return reason === undefined ? { kind: 'whole' } : { kind: 'broken', reason }

@@ -2,8 +2,8 @@ import { inspectMachine } from '../../../../src/app/configuration/machine-facts.
 import type { RunningDaemon } from '../../../../src/app/daemon.ts'
 import { findConfigurationRisks } from '../../../../src/config/risks/risks.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
-import { shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
-import { isHaManaged } from '../../../../src/lab/world/cluster/guests.ts'
+import { requestGuestStop, shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
+import { canRunGuests } from '../../../../src/lab/world/cluster/guests.ts'
 import { scheduleClusterSteps } from '../../../../src/lab/world/cluster/schedule.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import type { Action, ClusterNode } from '../../../../src/lab/world/index.ts'
@@ -72,6 +72,8 @@ export class Owner {
       case 'guest shutdown':
       case 'guest poweroff':
         return site.atThisMoment(() => this.#stopGuest(host, kind === 'guest shutdown'))
+      case 'guest restored':
+        return site.atThisMoment(() => this.#restoreCopy(host))
       case 'switch off':
         return node !== undefined && this.#switchOff(node)
       case 'button':
@@ -150,18 +152,24 @@ export class Owner {
     if (isThroughProxmox && (guest.lock !== undefined || !isQuorate)) return false
 
     this.#chronicle.stoppedGuests.set(guest, { isThroughProxmox, isInPowerFailure: this.#chronicle.isPowerFailure })
-    const service = cluster.ha.services.find((each) => each.guest === guest.id && isHaManaged(cluster, guest))
-    const task = { node: guest.node, id: `${guest.vmid}`, forMs: guest.shutdownMs }
-    if (isThroughProxmox && service !== undefined) {
-      addTask(world, cluster, { ...task, type: 'hastop', forMs: 0 })
-      service.requestedState = 'stopped'
-    } else {
-      if (isThroughProxmox)
-        addTask(world, cluster, { ...task, type: guest.type === 'lxc' ? 'vzshutdown' : 'qmshutdown' })
-      shutDownGuest(world, cluster, guest)
-    }
+    if (isThroughProxmox) requestGuestStop(world, cluster, guest, { action: 'shutdown', forMs: guest.shutdownMs })
+    else shutDownGuest(world, cluster, guest)
     scheduleClusterSteps(world)
     return this.#wait(guest.shutdownMs)
+  }
+
+  /** The owner does not wait for a guest whose node has failed. Its copy keeps the MAC address and the UUID. */
+  #restoreCopy(name: string): boolean {
+    const { world, cluster } = this.#site
+    const guest = cluster.guests.find((each) => each.name === name)
+    const node = cluster.nodes.find((each) => each.name !== guest?.node && canRunGuests(each) && each.quorate)?.name
+    if (guest === undefined || node === undefined || this.#chronicle.absenceOf(guest)?.by !== 'fault') return false
+    const vmid = guest.vmid + 100
+    const identity = { id: `${guest.type}/${vmid}`, vmid, name: 'standin', seed: guest.id }
+    const state = { running: true, sinceMs: world.nowMs, lock: undefined, system: undefined }
+    cluster.guests.push({ ...guest, ...identity, ...state, node, storage: 'local' })
+    for (const type of ['qmrestore', 'qmstart']) addTask(world, cluster, { node, type, id: `${vmid}`, forMs: 0 })
+    return true
   }
 
   async #stopWatchdogs(forMs: number): Promise<boolean> {

@@ -117,6 +117,7 @@ const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
 const MAINS_FAILURES: readonly EventKind[] = ['blackout', 'flapping', 'battery runs out']
 const FOR_GOOD = Number.POSITIVE_INFINITY
 const RECOVERY_MINUTES = 14
+const RESTORE_CHANCE = 0.2
 
 export function drawStory(seed: number): Story {
   const random = seededRandom(seed)
@@ -180,7 +181,16 @@ export function drawStory(seed: number): Story {
     // Many scenes begin while the one before is still under way.
     minute += pick([0, 2, 5, 10, 20])
   }
-  return { site, episodes }
+  return { site, episodes: hasPeers(traits) && random() < RESTORE_CHANCE ? withRestore(site, episodes) : episodes }
+}
+
+/** If the node of the guest without "start at boot" hangs, the owner restores that guest elsewhere a minute later. */
+function withRestore(site: SiteSpec, episodes: readonly Episode[]): readonly Episode[] {
+  const guest = guestsOf(site).find(({ onboot }) => !onboot)
+  const hang = episodes.find(([, kind, node]) => kind === 'hang' && node === guest?.node)
+  if (hang === undefined) return episodes
+  const restore: Episode = [Number((hang[0] + 1).toFixed(3)), 'guest restored', guest?.name]
+  return episodes.toSpliced(episodes.indexOf(hang) + 1, 0, restore)
 }
 
 /** Estimates how long an episode keeps a node down. Another scene about that node would do nothing meanwhile. */
