@@ -14,7 +14,7 @@ export const CHANNEL_COMMANDS = {
 export type ChannelCommand = keyof typeof CHANNEL_COMMANDS
 
 /** A message that was posted or edited in the lab's Discord channel. */
-export type ChannelUpdate = { readonly kind: 'posted' | 'changed'; readonly text: string }
+export type ChannelUpdate = { readonly kind: 'posted' | 'changed'; readonly text: string; readonly body: string }
 
 /**
  * The lab's only notification channel: a Discord emulator on loopback that validates requests as strictly as the real
@@ -59,7 +59,8 @@ export class LabChannel {
         // Skip messages whose headline has not changed, even if other parts were edited.
         if (text === previousText) continue
         this.#headlines.set(id, text)
-        report({ kind: previousText === undefined ? 'posted' : 'changed', text })
+        const body = embeds.flatMap(({ description }) => description ?? []).join('\n')
+        report({ kind: previousText === undefined ? 'posted' : 'changed', text, body })
       }
     })
   }

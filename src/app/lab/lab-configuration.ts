@@ -9,6 +9,7 @@ import {
   LAB_UPSD_USER,
   type Lab,
 } from '../../lab/servers/index.ts'
+import { WATCHDOG_CONTAINER } from '../../lab/world/cluster/home-cluster.ts'
 import type { LabPaths } from './lab-directory.ts'
 import { scaleTimeout } from './pace.ts'
 
@@ -17,6 +18,9 @@ const PROBE_TIMEOUT_MS = 300
 const STRIP_TIMEOUT_MS = 400
 const CHANNEL_TIMEOUT_MS = 2_000
 const NAS_HOST_NAME = 'nas'
+
+/** On a single node, the watchdog runs in a process of its own, which cannot use the lab's simulated SSH. */
+const isSingleNode = ({ world }: Lab) => world.clusters[0]?.standalone === true
 
 /** Returns the watchdog's configuration file for the lab, written as it would be for real hardware. */
 export function renderLabConfiguration(
@@ -32,7 +36,7 @@ export function renderLabConfiguration(
   const lines = [
     '# `proxmox-watchdog lab` rewrites this file at each start. It uses high ports so that it does not need root.',
     'mode: act',
-    'runsIn: none',
+    `runsIn: ${isSingleNode(lab) ? WATCHDOG_CONTAINER.vmid : 'none'}`,
     `stateDirectory: ${paths.state}`,
     `http: { listen: 127.0.0.1, port: ${httpPort}, url: "http://127.0.0.1:${httpPort}" }`,
     'rounds: { interval: 30s, failureThreshold: 3 }',
@@ -130,7 +134,7 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
             '    timeout: 30s',
             // The watchdog never runs ssh in the lab, but a CLI command might. With these settings, ssh has no key and
             // can reach only the lab's addresses.
-            `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
+            ...(isSingleNode(lab) ? [] : [`    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`]),
             '    endpoints:',
             ...nodeHosts.map(({ name, address, httpsPort }) => {
               const { fingerprint256 } = new X509Certificate(lab.proxmox().getCertificate(name))
@@ -158,7 +162,7 @@ function pbsSection(lab: Lab, tokenFile: string | undefined): string[] {
  * minutes.
  */
 function updatesSection(lab: Lab): string[] {
-  return lab.world.clusters.length === 0
+  return lab.world.clusters.length === 0 || isSingleNode(lab)
     ? []
     : ['updates: { localDisks: copy, onHungReboot: cycle, rebootDeadline: 5m }']
 }

@@ -17,6 +17,7 @@ export type ColourFunction = (style: Style | undefined, text: string) => string
  * name instead.
  */
 const MIN_DESCRIPTION_COLUMNS = 30
+const INDENT = ' '.repeat(12)
 
 /** These events are not printed. They still appear in the event history. */
 const HIDDEN_EVENTS = new Set([
@@ -60,6 +61,8 @@ function stripProbeDetails(sentence: string): string {
 export class Narrator {
   /** Whether edits of Discord messages are printed. The guided tour hides them to keep its output short. */
   showMessageEdits = true
+  /** Whether Discord messages are printed in full, instead of only their headlines. */
+  showMessageBodies = false
   readonly #write: (text: string) => void
   readonly #paint: ColourFunction
   readonly #columns: number
@@ -107,9 +110,11 @@ export class Narrator {
   }
 
   /** Prints a message that was posted or edited in the lab's Discord channel. */
-  printChannelMessage(atMs: number, { kind, text }: ChannelUpdate): void {
+  printChannelMessage(atMs: number, { kind, text, body }: ChannelUpdate): void {
     if (kind === 'changed' && !this.showMessageEdits) return
     this.#printLine(atMs, this.#paint('magenta', kind === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
+    if (!this.showMessageBodies) return
+    for (const line of body.split('\n').filter(Boolean)) this.printWithoutTimestamp(`${INDENT}${line}`)
   }
 
   printHeading(text: string): void {
@@ -134,12 +139,11 @@ export class Narrator {
 
   #printLine(atMs: number, mark: string, style: Style | undefined, sentence: string): void {
     const timestamp = formatElapsed(atMs - this.#startMs)
-    const indent = ' '.repeat(12)
-    const description = wrap(sentence, this.#columns - indent.length, '')
+    const description = wrap(sentence, this.#columns - INDENT.length, '')
     const text = description
       .split('\n')
       .map((line) => this.#paint(style, line))
-      .join(`\n${indent}`)
+      .join(`\n${INDENT}`)
     this.#write(`  ${timestamp}  ${mark} ${text}\n`)
   }
 }

@@ -1,7 +1,6 @@
-import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
+import { existsSync, realpathSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { randomSecret } from '../../accounts/secrets.ts'
-import { formatProblems } from '../../config/problem.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import { outletKey } from '../../core/state/features/power.ts'
@@ -18,16 +17,17 @@ import {
 } from '../../lab/servers/index.ts'
 import { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { StripKind } from '../../lab/servers/switches/kinds.ts'
+import { singleNodeLab } from '../../lab/world/cluster/home-cluster.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
 import { addUser } from '../access/manage-accounts.ts'
-import { loadConfiguration } from '../configuration/load.ts'
-import { createLog } from '../log.ts'
-import { type StartedDaemon, startDaemon } from '../start.ts'
+import type { RunningDaemon } from '../daemon.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
 import { LabChannel } from './lab-channel.ts'
 import { getLabOutletRef, renderLabConfiguration } from './lab-configuration.ts'
+import { LabContainer, type PagePort, type WatchdogContext } from './lab-container.ts'
 import { serveLabControl } from './lab-control.ts'
+import { preloadDaemon, startLabDaemon } from './lab-daemon.ts'
 import {
   checkDirectoryOwnership,
   type LabPaths,
@@ -48,6 +48,8 @@ export type LabRunOptions = {
   readonly strip: StripKind
   /** Whether the lab has a Backup Server. */
   readonly pbs?: boolean
+  /** Whether the lab is one node with the watchdog in a container on it. Such a lab has no tour. */
+  readonly singleNode?: boolean
   /** Whether to run the guided tour. Without it, the lab waits for commands from another terminal. */
   readonly tour: boolean
   /** Whether to keep running after the tour, until interrupted. */
@@ -57,7 +59,7 @@ export type LabRunOptions = {
   readonly columns: number
 }
 
-export type LabRunResult = Result<unknown, CodedFailure<'cannot-start' | 'tour-failed'>>
+export type LabRunResult = Result<unknown, CodedFailure<'cannot-start' | 'tour-failed' | 'watchdog-failed'>>
 
 /**
  * Starts the simulated lab on loopback addresses, runs the real watchdog against it, runs the guided tour, and then
@@ -76,16 +78,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
   )
   let removeDirectory = () => {}
   try {
-    // Import these modules before the lab's accelerated clock starts. Otherwise the watchdog would import them lazily
-    // and mistake the resulting delay for a system suspend.
-    await Promise.all([
-      import('../proxmox/cluster-service.ts'),
-      import('../ups/ups-service.ts'),
-      import('../updates/update-service.ts'),
-      import('../../http/serve.ts'),
-      import('../../http/access/authenticated-app.ts'),
-      import('../../accounts/logins.ts'),
-    ])
+    if (options.singleNode !== true) await preloadDaemon()
     const clock = new PacedClock(options.pace ?? (await measureLabSpeed()))
     const openedLab = await openLab(options, clock)
     const { lab, paths, number } = openedLab
@@ -122,7 +115,8 @@ type OpenedLab = { readonly lab: Lab; readonly number: number; readonly paths: L
  * Starts a lab on the first free loopback subnet. Each lab number has its own subnet and directory. If a lab directory
  * belongs to another user, this function prints a warning and tries the next number.
  */
-async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
+async function openLab({ env, write, strip, pbs, singleNode }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
+  const spec = singleNode === true ? singleNodeLab() : homeLabWithUps()
   let lastError = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
@@ -134,8 +128,8 @@ async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedCl
     try {
       const lab = await startLab({
         ...strip.options,
-        spec: homeLabWithUps(),
-        ...(pbs === true && { spec: withBackupServer(homeLabWithUps()), backupServerPort: 8007 }),
+        spec,
+        ...(pbs === true && { spec: withBackupServer(spec), backupServerPort: 8007 }),
         timeScale: clock.pace,
         network: getLabSubnet(number),
         // The nodes and the watchdog share the same accelerated clock.
@@ -187,28 +181,21 @@ async function runWatchdogInLab(
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
   const nodes = new SimulatedNodes(lab)
   nodes.epochMs = Date.now() - lab.nowMs()
-  const started = await startDaemon({
-    // The lab ignores environment variables, because they may describe real machines.
-    load: () =>
-      loadConfiguration({ file: paths.configuration, text: readFileSync(paths.configuration, 'utf8'), env: {} }),
-    clock,
-    nodeAccess: nodes,
-    log: createLog('silent'),
-    onFatal: () => interruptController.abort(),
-  })
-  if (!started.ok) {
-    const problems = started.problems === undefined ? '' : formatProblems(started.problems)
-    return {
-      ok: false,
-      code: 'cannot-start',
-      sentence: `The lab cannot start: ${problems}${started.messages.join(' ')}`,
-    }
+  let fatalError: string | undefined
+  const onFatal = (sentence: string) => {
+    fatalError = sentence
+    interruptController.abort()
   }
+  const context = { lab, clock, narrator, file: paths.configuration, onFatal }
+  const started = await (options.singleNode === true ? startInContainer(context) : startInThisProcess(context, nodes))
+  if (!started.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${started.sentence}` }
   const control = await serveLabControl(lab, channel, nodes, paths.socket)
   channel.onChannelUpdate((update) => narrator.printChannelMessage(clock.now().monoMs, update))
-  started.daemon.subscribe((event: Event) => narrator.narrate(event))
+  started.daemon?.subscribe((event: Event) => narrator.narrate(event))
   try {
     const outcome = await runTourAndWait(session, started, narrator, options, interruptController.signal)
+    if (fatalError !== undefined)
+      return { ok: false, code: 'watchdog-failed', sentence: `The lab has stopped: ${fatalError}` }
     if (outcome === 'failed')
       return { ok: false, code: 'tour-failed', sentence: 'The tour did not finish as expected.' }
     return { ok: true }
@@ -218,24 +205,47 @@ async function runWatchdogInLab(
   }
 }
 
+type LabWatchdog = {
+  /** Undefined if the watchdog runs in another process. */
+  readonly daemon?: RunningDaemon
+  readonly tcp: () => PagePort
+  readonly stop: (signal: AbortSignal) => Promise<void>
+}
+
+async function startInThisProcess(
+  { file, clock, onFatal }: WatchdogContext,
+  nodes: SimulatedNodes,
+): Promise<Result<LabWatchdog>> {
+  const started = await startLabDaemon(file, { clock, nodeAccess: nodes, onFatal })
+  return started.ok ? { ...started, tcp: () => started.http.tcp() } : started
+}
+
+async function startInContainer(context: WatchdogContext): Promise<Result<LabWatchdog>> {
+  context.narrator.showMessageBodies = true
+  const container = new LabContainer(context)
+  const started = await container.start()
+  return started.ok ? { ok: true, tcp: () => started.tcp, stop: () => container.stop() } : started
+}
+
 async function runTourAndWait(
   session: LabSession,
-  started: StartedDaemon,
+  started: LabWatchdog,
   narrator: Narrator,
   options: LabRunOptions,
   signal: AbortSignal,
 ): Promise<TourOutcome> {
   const { lab, clock, number } = session
   printIntroduction(session, started, narrator, options.strip)
-  const outcome = options.tour ? await runTour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
+  const { daemon } = started
+  const outcome =
+    options.tour && daemon !== undefined ? await runTour({ lab, daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return outcome
   if (options.tour) printStatusPageLogin(session, started, narrator)
   narrator.printHeading('The lab will keep running until you press Ctrl-C. From another terminal, try:')
   const program = findProgramName(options.env.PATH)
   const labFlag = number === 1 ? '' : ` --lab ${number}`
-  narrator.printColumns(
-    SUGGESTED_COMMANDS.map(([command, description]) => [`${program}${labFlag} ${command}`, description]),
-  )
+  const commands = options.singleNode === true ? SINGLE_NODE_COMMANDS : SUGGESTED_COMMANDS
+  narrator.printColumns(commands.map(([command, description]) => [`${program}${labFlag} ${command}`, description]))
   await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
   return outcome
 }
@@ -264,9 +274,16 @@ const SUGGESTED_COMMANDS = [
   ['lab discord down', 'break Discord; alerts are queued until you run lab discord up'],
   ['alerts list', 'show alerts and who was notified'],
 ] as const
+const SINGLE_NODE_COMMANDS = [
+  ['guests', 'list the guests; pihole, nextcloud and minecraft have no "Start at boot"'],
+  ['lab guest minecraft shutdown', 'shut a guest down as its owner would'],
+  ['lab crash pve1', 'crash the node, and the watchdog with it; compare lab reboot pve1'],
+  ['lab mains off', 'start a blackout; after lab mains on, the NAS is too late for jellyfin'],
+  ['lab boot-time nas 600', 'make the NAS even later'],
+] as const
 
-function printStatusPageLogin({ password }: LabSession, started: StartedDaemon, narrator: Narrator): void {
-  const tcp = started.http.tcp()
+function printStatusPageLogin({ password }: LabSession, started: LabWatchdog, narrator: Narrator): void {
+  const tcp = started.tcp()
   if (!tcp.ok) return
   narrator.printHeading('Watch the lab in a browser')
   narrator.printColumns([
@@ -275,10 +292,10 @@ function printStatusPageLogin({ password }: LabSession, started: StartedDaemon, 
   ])
 }
 
-function printIntroduction(session: LabSession, started: StartedDaemon, narrator: Narrator, strip: StripKind): void {
+function printIntroduction(session: LabSession, started: LabWatchdog, narrator: Narrator, strip: StripKind): void {
   const { lab, channel, clock } = session
   const { hosts, gateway, upses, upsd } = lab.state()
-  const tcp = started.http.tcp()
+  const tcp = started.tcp()
   narrator.groupInitialHostUpEvents(hosts.map(({ name }) => name))
   narrator.printHeading('The real watchdog is running against a simulated lab')
   narrator.printWithoutTimestamp(

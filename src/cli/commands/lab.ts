@@ -7,6 +7,7 @@ type LabRunOptions = {
   readonly strip?: string
   readonly pace?: string
   readonly pbs?: boolean
+  readonly singleNode?: boolean
   readonly tour: boolean
   readonly stay?: boolean
 }
@@ -21,6 +22,7 @@ const HOST_FAULT_DESCRIPTIONS = {
   rejoin: 'reconnect a node to the cluster network',
   heal: 'make a host healthy again',
   shutdown: 'shut a host down cleanly',
+  reboot: 'reboot a host cleanly',
   'stay-off': 'set a host’s firmware to stay off when power returns; repeat to undo',
   'swap-plug': 'swap a host’s power cable with its neighbour’s; repeat to undo',
   'press-power-button': 'start a host that is off',
@@ -42,6 +44,7 @@ export function labCommand(cli: Cli): Command {
     )
     .option('--strip <kind>', 'the kind of power device, such as shelly or tasmota (default: kasa)')
     .option('--pbs', 'add a Proxmox Backup Server')
+    .option('--single-node', 'simulate one node with the watchdog in a container on it; there is no tour')
     .option('--no-tour', 'skip the tour and wait for commands from another terminal')
     .option('--stay', 'keep running after the tour until interrupted (the default on a terminal)')
     .addHelpText(
@@ -49,8 +52,9 @@ export function labCommand(cli: Cli): Command {
       '\nSeveral labs can run at once; --lab 2 selects the second one.\n\nExamples:\n  proxmox-watchdog lab                      the tour\n  proxmox-watchdog lab --no-tour --pace 10\n  proxmox-watchdog lab hang pve2            from another terminal\n  proxmox-watchdog lab strip offline',
     )
     .action(async (options: LabRunOptions) => {
-      const stay = options.stay ?? (!options.tour || cli.terminal.canPrompt)
-      cli.setExitStatus(await startLabRun(cli, { ...options, stay }))
+      const tour = options.tour && options.singleNode !== true
+      const stay = options.stay ?? (!tour || cli.terminal.canPrompt)
+      cli.setExitStatus(await startLabRun(cli, { ...options, tour, stay }))
     })
   for (const [kind, description] of Object.entries(HOST_FAULT_DESCRIPTIONS)) {
     lab.addCommand(
@@ -63,6 +67,8 @@ export function labCommand(cli: Cli): Command {
     )
   }
   const commandFactories = [
+    crashCommand,
+    bootTimeCommand,
     mainsCommand,
     batteryCommand,
     upsCommand,
@@ -86,6 +92,25 @@ export function labCommand(cli: Cli): Command {
   ]
   for (const command of commandFactories) lab.addCommand(command(cli))
   return lab
+}
+
+function crashCommand(cli: Cli): Command {
+  return new Command('crash')
+    .description('make a host’s kernel panic and reboot')
+    .argument('<host>', '', lowerCaseName)
+    .action(async (host: string) =>
+      cli.setExitStatus(await sendToLab(cli, { kind: 'panic', host, rebootsAfterMs: 10_000 })),
+    )
+}
+
+function bootTimeCommand(cli: Cli): Command {
+  return new Command('boot-time')
+    .description('set how long a host takes to boot, for example to make the NAS late')
+    .argument('<host>', '', lowerCaseName)
+    .addArgument(new Argument('<seconds>').argParser(createIntegerParser(10, 3600)))
+    .action(async (host: string, seconds: number) =>
+      cli.setExitStatus(await sendToLab(cli, { kind: 'set-boot-time', host, bootMs: seconds * 1000 })),
+    )
 }
 
 function stripCommand(cli: Cli): Command {
@@ -245,13 +270,29 @@ function linkCommand(cli: Cli): Command {
     )
 }
 
-const GUEST_FAULTS = ['stop', 'start', 'hang', 'freeze', 'pause', 'resume', 'oom', 'disk-full', 'disk-freed'] as const
+const GUEST_FAULTS = [
+  'stop',
+  'shutdown',
+  'start',
+  'hang',
+  'freeze',
+  'pause',
+  'resume',
+  'oom',
+  'disk-full',
+  'disk-freed',
+] as const
 
 function guestCommand(cli: Cli): Command {
   return new Command('guest')
     .description('stop, start, hang, freeze or resume a guest, kill it for lack of memory, or fill its disk')
     .argument('<guest>', 'the name or ID of the guest', lowerCaseName)
-    .addArgument(new Argument('<how>', '`freeze` simulates an I/O error').choices(GUEST_FAULTS))
+    .addArgument(
+      new Argument(
+        '<how>',
+        '`shutdown` leaves a task in Proxmox and `stop` does not; `freeze` simulates an I/O error',
+      ).choices(GUEST_FAULTS),
+    )
     .action(async (guest: string, action: (typeof GUEST_FAULTS)[number]) => {
       if (action !== 'freeze' && action !== 'pause')
         return cli.setExitStatus(await sendToLab(cli, { kind: `guest-${action}`, guest }))
@@ -327,6 +368,7 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
     pace,
     strip,
     pbs: options.pbs,
+    singleNode: options.singleNode,
     tour: options.tour,
     stay: options.stay === true,
     write: (text) => terminal.raw(text),

@@ -62,6 +62,7 @@ function injectHostFailure(
   setHostState(world, host, action.kind === 'wedge' ? 'wedged' : 'hung')
   if (action.kind === 'panic' && action.rebootsAfterMs !== undefined) {
     enqueue(world, world.nowMs + action.rebootsAfterMs, { kind: 'panic-reboot', host, epoch: host.epoch })
+    return actionSucceeded(`${host.name} has crashed, and reboots in ${action.rebootsAfterMs / 1000} s`)
   }
   return actionSucceeded(`${host.name} is ${host.state}`)
 }

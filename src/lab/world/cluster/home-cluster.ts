@@ -1,6 +1,6 @@
 import { homeLab } from '../home-lab.ts'
 import type { WorldSpec } from '../spec.ts'
-import type { ClusterSpec } from './spec.ts'
+import type { ClusterSpec, GuestSpec } from './spec.ts'
 
 /** Returns a typical home cluster with four nodes, a QDevice, a few guests and shared storage on the NAS. */
 export function homeClusterSpec(): ClusterSpec {
@@ -51,4 +51,33 @@ export function homeLabWithCluster(): WorldSpec {
 /** Returns the home lab with its cluster and a UPS whose battery lasts about half an hour. */
 export function homeLabWithUps(): WorldSpec {
   return { ...homeLabWithCluster(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
+}
+
+/** The container in which the watchdog runs on the single node. */
+export const WATCHDOG_CONTAINER = { vmid: 110, name: 'watchdog', type: 'lxc', tags: ['proxmox-watchdog'] } as const
+
+/** Returns a home lab with one node, a NAS that boots more slowly than the node, and no UPS. */
+export function singleNodeLab(): WorldSpec {
+  const { hosts, strips } = homeLab()
+  const guests: Omit<GuestSpec, 'node'>[] = [
+    { vmid: 100, name: 'hass', onboot: true, agent: true },
+    { vmid: 101, name: 'pihole', type: 'lxc' },
+    { vmid: 102, name: 'jellyfin', onboot: true, storage: 'nas' },
+    { vmid: 103, name: 'nextcloud' },
+    { vmid: 104, name: 'minecraft' },
+    { ...WATCHDOG_CONTAINER, onboot: true, startup: 'order=1', shutdownMs: 15_000 },
+  ]
+  return {
+    strips,
+    hosts: hosts.filter(({ name }) => name === 'pve1' || name === 'nas'),
+    clusters: [
+      {
+        name: 'main',
+        standalone: true,
+        storages: homeClusterSpec().storages,
+        guests: guests.map((guest) => ({ ...guest, node: 'pve1' })),
+        backupJobs: [{ id: 'backup-nightly', schedule: '02:00', storage: 'nas' }],
+      },
+    ],
+  }
 }
