@@ -52,11 +52,20 @@ const all = (code: string, ...purposes: ActionPurpose[]): Expected =>
   Object.fromEntries(purposes.map((purpose) => [purpose, code]))
 const allBut = (code: string, ...free: ActionPurpose[]) => all(code, ...PURPOSES.filter((one) => !free.includes(one)))
 
-const GUESTS = ['guest-recovery', 'missed-start'] as const
+const GUESTS = ['guest-recovery', 'missed-start', 'guest-repair'] as const
 const STEPS = ['update', 'update-take-out', 'load-test'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
 const PAUSED = all('paused', ...CYCLES, 'switch-ups', ...STEPS, 'proof-order', ...GUESTS, 'patching')
-const DRY_RUN = allBut('dry-run', 'switch-operator', 'load-test', 'guest-order', 'disarm', 'arm-ha', 'order')
+const DRY_RUN = allBut(
+  'dry-run',
+  'switch-operator',
+  'load-test',
+  'guest-order',
+  'disarm',
+  'arm-ha',
+  'ha-enable',
+  'order',
+)
 const POWER_FAILURE = {
   ...all('ups-on-battery', ...STEPS, 'update-undo'),
   ...all('power-failure', ...GUESTS, 'guest-order', 'patching', 'proof-order', 'load-test', 'drain'),
@@ -76,6 +85,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
       'power-stage',
       'power-failure',
       'missed-start',
+      'ha-enable',
       'guest-order',
       'patching',
       'arm-ha',
@@ -131,7 +141,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'guests are being patched',
     healthySiteState,
-    all('guest-patching', 'guest-recovery', 'guest-order', 'update-take-out'),
+    all('guest-patching', 'guest-recovery', 'guest-repair', 'guest-order', 'update-take-out'),
     { ...PVE2, patching: true },
   ],
   ['mains has only just failed', () => ({ ...onBattery(healthySiteState()), powerOutages: {} }), ON_BATTERY],

@@ -47,6 +47,11 @@ describe.skipIf(reason)('import directions', () => {
     expect(wrong).toEqual([])
   })
 
+  test('only the starter builds an action that starts a guest', () => {
+    const others = sources.filter((path) => path !== 'src/core/guests/start/starter.ts')
+    expect(places(others, /(?<!readonly )do: '(?:start-guest|clear-backup-lock|request-ha-state)'/)).toEqual([])
+  })
+
   test('only presence reads the evidence that it stores about a host', () => {
     const readers = sources.filter((path) => !/^src\/(?:core\/(?:power\/presence|state|support)|store)\//.test(path))
     expect(places(readers, /\b(?:standbySince|startingSince|isSilenceWatched)\b/)).toEqual([])

@@ -11,7 +11,7 @@ import { largeViews } from '../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
-import { createTestRunner } from '../../test/support/engine/runner.ts'
+
 import type { BenchModule, BenchRow } from '../row.ts'
 import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
 import { UPDATE_PLAN_BENCHMARK } from './update-plan.ts'
@@ -40,20 +40,21 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
     ...GUEST_SCALE,
     name: 'evaluating the cluster and its alerts',
     prepare: (guests) => {
-      const { policy } = new FakeDaemon().current
+      const state = new FakeDaemon().current
+      const { policy } = state
       const clock = { pace: 1, now: () => NOON, sleep: async () => {} }
       const deps = {
         clock,
-        actions: createTestRunner({ clock, watches: () => [] }),
+        state: () => state,
         dispatch: () => {},
         feeds: () => EMPTY_CLUSTER_FEEDS,
         alerts: () => ({}),
         listClusterHosts: () => policy.hosts,
         ownAddresses: () => [],
-        isGuestStartBlocked: () => false,
+        toHoldTarget: () => ({}),
       }
       const cluster = new WatchedCluster(
-        { watch: createFakeCluster(guests), pollMs: 15_000, startMissed: true },
+        { watch: createFakeCluster(guests), pollMs: 15_000, isLeader: true },
         deps,
         () => {},
       )

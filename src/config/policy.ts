@@ -23,12 +23,15 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
   const rescueHosts = new Set(
     rescue?.enabled || configuration.nodes?.networkCards.reset ? configuration.nodes?.hosts : [],
   )
+  // The section `guests` is the same for every cluster.
+  const { restart = false, startMissed = false } = configuration.proxmox[0] ?? {}
   return exactTypeChecker<Policy>()({
     mode: configuration.mode,
     ...rounds,
     ...recovery,
     deviceCheckMs: configuration.deviceCheckMs,
     disabledAlerts: configuration.alerting.alerts.disable,
+    ...((restart || startMissed) && { guests: { restart, startMissed } }),
     ups: configuration.ups?.policy,
     updates: configuration.updates,
     hosts: configuration.hosts.map((host) => ({

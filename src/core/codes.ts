@@ -328,14 +328,19 @@ export const EVENT_CODES = {
   'guest-recovery-failed': ['warning', 'An attempt to reset a hung VM failed or could not be confirmed.'],
   'guest-order': ['info', 'An operator requested that a guest be started or resumed.'],
   'guest-order-failed': ['warning', 'An operator’s request to start or resume a guest failed.'],
-  'guest-started': ['info', 'The watchdog started a guest that had not started when its node booted.'],
+  'guest-starting': ['info', 'The watchdog is starting or resuming a guest that was lost in a failure.'],
+  'guest-would-start': ['info', 'A guest that was lost in a failure would be started or resumed in act mode.'],
+  'guest-started': [
+    'info',
+    'The watchdog started or resumed a guest that was lost in a failure or did not start at boot.',
+  ],
   'guest-not-started': [
     'warning',
-    'A guest did not start when its node booted. The watchdog will not start it, because it may not have been set to start at boot.',
+    'The watchdog will not start a guest that was lost in a failure or did not start at boot. The event message gives the reason.',
   ],
   'guest-start-failed': [
     'warning',
-    'A guest did not start when its node booted, and the watchdog could not start it either.',
+    'The watchdog failed to start a guest that was lost in a failure or did not start at boot.',
   ],
 } as const satisfies Record<string, readonly [Severity, string]>
 

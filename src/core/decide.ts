@@ -7,6 +7,7 @@ import {
 } from './evidence/observe.ts'
 import { forgetUnconfigured } from './forget.ts'
 import { formatCount } from './format.ts'
+import { stepGuestRepairs } from './guests/start/repairs.ts'
 import { advanceOperations } from './operations/advance.ts'
 import { applyProbesToOperations } from './operations/mapping.ts'
 import { handleCommandResult } from './operations/results.ts'
@@ -50,6 +51,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   stepUpdates?.(draft, input)
   expireRequests(draft)
   if (!getRoundState(draft.state).stopping) {
+    stepGuestRepairs(draft, input)
     recoverHosts(draft)
     arbitratePowerRequests(draft)
   }
@@ -119,7 +121,9 @@ export function recordInput(draft: Draft, input: Input): void {
       return prepareToStop(draft)
     // This input only produces alerts.
     case 'observed':
-    // These inputs are handled by the update plan and the power failure plan.
+    // These inputs are handled by the update plan, the power failure plan and the repair of guests.
+    case 'guests-lost':
+    case 'guest-repair-order':
     case 'update-order':
     case 'update-observation':
     case 'timer-read':

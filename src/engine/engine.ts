@@ -1,9 +1,11 @@
 import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { decide } from '../core/decide.ts'
 import { findReaddressedHosts } from '../core/evidence/readdressed-hosts.ts'
+import { needsCommit } from '../core/guests/start/repairs.ts'
 import { hasOutletsToRestore } from '../core/restart.ts'
 import type { Result } from '../core/result.ts'
 import type { ActionResult, PlanAction } from '../core/state/features/cluster-actions.ts'
+import type { RepairAction } from '../core/state/features/guest-repairs.ts'
 import { type Command, type CommandResult, outletKey } from '../core/state/features/power.ts'
 import type { UpdateAction, UpdateOrder } from '../core/state/features/updates.ts'
 import { getRoundState } from '../core/state/initial.ts'
@@ -226,6 +228,9 @@ export class Engine {
       case 'update-action':
         void this.#runAction(effect.action, committed || effect.kind === 'action')
         return
+      case 'repair-action':
+        void this.#runAction(effect.action, committed || !needsCommit(effect.action))
+        return
       case 'wake-on-lan':
         void this.#wakeOnLan(effect.host, effect)
         return
@@ -318,7 +323,7 @@ export class Engine {
    * Runs an action. An update's action must have been committed to disk, because the watchdog would otherwise not know
    * after a restart that it had been started. The power failure plan cannot wait for the disk, and runs from memory.
    */
-  async #runAction(action: PlanAction | UpdateAction, mayRun: boolean): Promise<void> {
+  async #runAction(action: PlanAction | UpdateAction | RepairAction, mayRun: boolean): Promise<void> {
     const isInTerm = this.#createTermCheck()
     const result: ActionResult = !mayRun
       ? failedActionResult('store-unavailable', 'Could not write to the state database, so the action was not started.')
@@ -326,7 +331,7 @@ export class Engine {
     if (isInTerm()) this.dispatch({ kind: 'action-result', action: action.id, result })
   }
 
-  async #run(action: PlanAction | UpdateAction): Promise<ActionResult> {
+  async #run(action: PlanAction | UpdateAction | RepairAction): Promise<ActionResult> {
     const { actions, leadership } = this.#deps
     const permit = leadership && (await leadership.permit())
     if (permit?.ok === false) return failedActionResult(permit.code, permit.sentence)

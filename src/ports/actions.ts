@@ -1,6 +1,7 @@
 import type { HoldTarget } from '../core/actions/hold-rules.ts'
 import type { ActionPurpose } from '../core/actions/holds.ts'
 import type { ActionResult, ClusterAction, PlanAction } from '../core/state/features/cluster-actions.ts'
+import type { RepairAction } from '../core/state/features/guest-repairs.ts'
 import type { WatchdogDevice } from '../core/state/features/guests.ts'
 import type { HostAction } from '../core/state/features/update-host.ts'
 import type { UpdateAction } from '../core/state/features/updates.ts'
@@ -57,10 +58,10 @@ export type Action = {
  */
 export interface Actions {
   /**
-   * Runs an action for the power failure plan or for a rolling update. The engine persists the action before calling
-   * this method.
+   * Runs an action for the power failure plan, a rolling update or the repair of a guest. The engine persists the action
+   * before calling this method.
    */
-  run(action: PlanAction | UpdateAction): Promise<ActionResult>
+  run(action: PlanAction | UpdateAction | RepairAction): Promise<ActionResult>
   /**
    * Runs an action on behalf of one of the daemon's services, such as guest patching. The caller must first persist any
    * state that it would need after a daemon restart.

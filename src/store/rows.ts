@@ -354,6 +354,16 @@ const dependencyMapRowSchema = z.looseObject({
   hostAddresses: z.record(z.string(), stringListSchema),
 })
 
+const guestRepairRowSchema = z.looseObject({
+  cluster: z.string(),
+  guest: z.string(),
+  name: z.string(),
+  node: z.string(),
+  loss: z.looseObject({ cause: z.string(), atS: z.number() }).optional(),
+  attempt: z.looseObject({ attempts: z.number() }),
+  history: z.array(z.looseObject({ at: timestampSchema })).readonly(),
+})
+
 const metaRowSchema = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
@@ -383,6 +393,7 @@ export const ROW_SCHEMAS = {
   updateRuns: updateRunRowSchema,
   disarms: disarmRowSchema,
   guestRecords: guestRowSchema,
+  guestRepairs: guestRepairRowSchema,
   dependencies: dependencyMapRowSchema,
   meta: metaRowSchema,
 } as const

@@ -65,6 +65,7 @@ function siteWith(situation: Situation, state = healthySiteState()) {
     state: () => state,
     dispatch: (input: Input) => input.kind === 'noted' && log.push(input.sentence),
     perform: (action) => runner.perform(action),
+    getGuestRuns: () => undefined,
     toHoldTarget: ({ node }) => ({ node, host: node }),
   })
   const daemon = Object.assign(new FakeDaemon(state), { watched: [watch], guestOrderService: () => orders })

@@ -1,6 +1,5 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { toCheckSettings } from '../../config/thresholds.ts'
-import { listActiveHolds } from '../../core/actions/holds.ts'
 import { listSettingOwners } from '../../core/actions/shared-settings.ts'
 import { listOptionalFeatures } from '../../core/audit/access/features.ts'
 import { audit } from '../../core/audit/audit.ts'
@@ -81,6 +80,7 @@ export class ClusterService {
     this.#guests = new GuestService({
       ...deps,
       configuration: () => this.#configuration,
+      getGuestRuns: (cluster) => this.#monitor?.getCheckInputs(cluster)?.evidence?.guestRuns,
       findHostName: (cluster, node) => this.findHostName(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, journalTails, log })
@@ -216,10 +216,8 @@ export class ClusterService {
           listHosts(({ excuse }) => excuse !== undefined).filter((host) => !isMerelyLeased(state(), host)),
         listHostsLeftOff: () => listHosts(({ excuse }) => excuse === 'left-off'),
         powerFailure: (cluster) => findPowerPlanImpact(state(), cluster),
-        actions: this.#clients.actions,
-        isGuestStartBlocked: (cluster, node) =>
-          listActiveHolds(state(), 'missed-start', { node, host: this.findHostName(cluster, node) }, clock.now())
-            .length > 0,
+        state,
+        toHoldTarget: this.#guests.toHoldTarget,
         evidence: (cluster) => ({
           ...this.#journalFindings.getFacts(cluster),
           ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustRevertSetting }) => mustRevertSetting),
@@ -254,12 +252,11 @@ export class ClusterService {
       if (node !== undefined && disk === undefined) this.#journalFindings.forget({ cluster, node })
       if (guest === undefined || !this.#isLeader()) continue
       this.#guests.getMonitor(cluster)?.guestStates.remove(guest)
-      const key = guestDurationKey(cluster, guest)
-      if (this.#deps.state().learnedTimes[key] !== undefined)
-        this.#deps.dispatch({
-          kind: 'service-changes',
-          changes: [{ collection: 'learnedTimes', key, value: undefined }],
-        })
+      const removals = [
+        { collection: 'learnedTimes', key: guestDurationKey(cluster, guest), value: undefined } as const,
+        { collection: 'guestRepairs', key: `${cluster}/${guest}`, value: undefined } as const,
+      ].filter(({ collection, key }) => this.#deps.state()[collection][key] !== undefined)
+      if (removals.length > 0) this.#deps.dispatch({ kind: 'service-changes', changes: removals })
     }
     return true
   }
@@ -269,10 +266,10 @@ export class ClusterService {
   }
 
   #monitoredClusters() {
-    return this.#clusters.flatMap(({ settings, features }) => {
+    return this.#clusters.flatMap(({ settings }) => {
       const watch = this.#clients.getWatch(settings.cluster)
       if (watch === undefined) return []
-      return [{ watch, pollMs: settings.pollMs, startMissed: this.#isLeader() && features.includes('start-missed') }]
+      return [{ watch, pollMs: settings.pollMs, isLeader: this.#isLeader() }]
     })
   }
 
@@ -296,7 +293,7 @@ export class ClusterService {
         this.#monitor?.processJournalLines(key.cluster, key.node, lines)
         this.#guests.getMonitor(key.cluster)?.processJournalLines(key.node, lines)
       },
-      onInitialLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines),
+      onInitialLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines, true),
       listEvents: (window) => this.#eventsInWindow(window),
       getExternalEvidence: (host, { untilMs }) => {
         const state = this.#deps.state()

@@ -37,7 +37,9 @@ function listGuestChanges(configured: readonly string[], { state, now }: ForgetC
       !configured.some((cluster) => key.startsWith(`${cluster}/`)) &&
       resets.every((at) => elapsedMs(at, now) >= DAY_MS),
   )
+  const repairs = Object.entries(state.guestRepairs).filter(([, { cluster }]) => !configured.includes(cluster))
   return [
+    ...repairs.map(([key]) => ({ collection: 'guestRepairs', key, value: undefined }) as const),
     ...durationKeys.map((key) => ({ collection: 'learnedTimes', key, value: undefined }) as const),
     ...records.map(([key]) => ({ collection: 'guestRecords', key, value: undefined }) as const),
   ]

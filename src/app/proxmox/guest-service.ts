@@ -1,8 +1,9 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
+import type { GuestRuns } from '../../core/cluster/guest-runs.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
-import type { GuestModel } from '../../core/cluster/model-types.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
@@ -19,6 +20,7 @@ type GuestServiceDeps = Pick<
   ClusterServiceDeps,
   'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients'
 > & {
+  readonly getGuestRuns: (cluster: string) => GuestRuns | undefined
   readonly configuration: () => Configuration
   readonly findHostName: (cluster: string, node: string) => string | undefined
 }
@@ -42,11 +44,7 @@ export class GuestService {
       ...deps,
       watches: () => [...this.#runningMonitors.keys()],
       perform: (action) => deps.clients.actions.perform(action),
-      toHoldTarget: (guest, model) => ({
-        node: guest.node,
-        host: deps.findHostName(model.cluster, guest.node),
-        patching: isPossiblyBeingPatched(deps.patchRuns(), guest, model),
-      }),
+      toHoldTarget: this.toHoldTarget,
     })
     this.#probes = new GuestProbes({
       icmp,
@@ -54,6 +52,17 @@ export class GuestService {
       state: deps.state,
       hosts: () => deps.configuration().hosts,
     })
+  }
+
+  readonly toHoldTarget = (guest: GuestModel, model: ClusterModel): HoldTarget => {
+    const { findHostName, configuration, patchRuns } = this.#deps
+    const knownAddresses = this.getMonitor(model.cluster)?.guestStates.getState(guest.id).record.run.answeredAt ?? []
+    return {
+      node: guest.node,
+      host: findHostName(model.cluster, guest.node),
+      guestHost: findHostForGuest(configuration().hosts, guest, knownAddresses)?.name,
+      patching: isPossiblyBeingPatched(patchRuns(), guest, model),
+    }
   }
 
   async configure(watches: readonly ClusterWatch[]): Promise<void> {
@@ -93,23 +102,14 @@ export class GuestService {
   }
 
   #start(watch: ClusterWatch): void {
-    const { clock, state, configuration, findHostName, patchRuns, clients } = this.#deps
+    const { clock, state, configuration, clients } = this.#deps
     const { cluster, pollMs = DEFAULT_POLL_MS } = watch
     const stopController = new AbortController()
     const { signal } = stopController
     const vms = watch.vms?.(signal)
     if (vms === undefined) return
     const model = () => buildClusterModel(watch.views(), clock.now(), pollMs)
-    const toHoldTarget = (guest: GuestModel): HoldTarget => ({
-      node: guest.node,
-      host: findHostName(cluster, guest.node),
-      guestHost: findHostForGuest(
-        configuration().hosts,
-        guest,
-        monitor.guestStates.getState(guest.id).record.run.answeredAt ?? [],
-      )?.name,
-      patching: isPossiblyBeingPatched(patchRuns(), guest, model()),
-    })
+    const toHoldTarget = (guest: GuestModel) => this.toHoldTarget(guest, model())
     const monitor: GuestMonitor = new GuestMonitor({
       ...this.#deps,
       journal: this.#deps,

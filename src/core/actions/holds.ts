@@ -187,6 +187,17 @@ export const HOLD_RULES_BY_PURPOSE = {
     store: [],
     'dry-run': [dryRunRule('The guest would be started now, but the watchdog is in dry-run mode.')],
   },
+  'guest-repair': {
+    description: 'Bring back a guest that was lost in a failure',
+    ...GUEST_HOLD_RULES,
+    store: [storeUnavailableRule()],
+    work: [...GUEST_HOLD_RULES.work, guestPatchingRule('Guest patching is in progress and may involve this guest.')],
+    'dry-run': [dryRunRule('The guest would be started now, but the watchdog is in dry-run mode.')],
+  },
+  'ha-enable': {
+    description: 'Enable a guest in HA again after disabling it to end its `error` state',
+    ...OPERATOR_HOLD_RULES,
+  },
   'guest-order': {
     description: 'Start or resume a guest at an operator’s request',
     ...OPERATOR_HOLD_RULES,

@@ -175,7 +175,7 @@ function isBootStartTask(task: Task, node: string, startallTask: Task | undefine
   )
 }
 
-export function isStartTask({ type }: Task): boolean {
+function isStartTask({ type }: Task): boolean {
   return type === 'qmstart' || type === 'vzstart'
 }
 

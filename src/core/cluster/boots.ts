@@ -108,7 +108,12 @@ function isSameBoot(previous: NodeBoot, uptimeS: number, bootId: string | undefi
   return uptimeS + UPTIME_TOLERANCE_S >= previous.uptimeS + elapsedMs(previous.at, at) / 1000
 }
 
-function hasFinishedStartingGuests(node: string, uptimeS: number, bootedS: number, { tasks }: ClusterModel): boolean {
+export function hasFinishedStartingGuests(
+  node: string,
+  uptimeS: number,
+  bootedS: number,
+  { tasks }: ClusterModel,
+): boolean {
   const startallTasks = tasks.filter((task) => task.node === node && task.type === 'startall')
   if (startallTasks.some(isRunning)) return false
   return uptimeS >= STARTALL_TIMEOUT_S || startallTasks.some(({ startS }) => startS >= bootedS - UPTIME_TOLERANCE_S)

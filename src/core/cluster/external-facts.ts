@@ -1,5 +1,5 @@
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
-import type { RebootVerdict } from '../reboots/types.ts'
+import type { LastReboots } from '../reboots/types.ts'
 import type { Instant } from '../time.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import type { ClusterHost } from './host-matching.ts'
@@ -11,13 +11,7 @@ import type { ApiFailure } from './types.ts'
 export type ExternalFacts = {
   /** The nodes that are about to be fenced (reset), according to their live journals. */
   readonly imminentFences?: Readonly<Record<string, { readonly at: Instant; readonly sentence: string }>>
-  /**
-   * The last classified reboot of each node. `awayMs` runs from its last sign of life to the start of its kernel.
-   * `noticedAt` is set if this process detected the reboot.
-   */
-  readonly reboots?: Readonly<
-    Record<string, Readonly<{ at: Instant; verdict: RebootVerdict; awayMs?: number; noticedAt?: Instant }>>
-  >
+  readonly reboots?: LastReboots
   /** Whether the watchdog itself has set Ceph's `noout` flag, for an update or a power failure. */
   readonly ownsNoout?: boolean
   /** If a node was off at `wallMs` because of an action by the watchdog, returns a description of that action. */

@@ -64,6 +64,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         configuredAddresses: configEntry?.config.configuredAddresses,
         macs: configEntry?.config.macs,
         uuid: configEntry?.config.uuid,
+        devices: configEntry?.config.devices,
         needs: configEntry?.config.storages,
         usesHostPath: configEntry?.config.usesHostPath,
         startNeeds: configEntry?.config.startNeeds,

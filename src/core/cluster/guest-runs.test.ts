@@ -11,13 +11,18 @@ import {
   timedReading,
 } from '../../../test/support/core/cluster/lab.ts'
 import { evaluateClusterFindings } from '../../../test/support/core/cluster/run-checks.ts'
+import { POLICY } from '../../../test/support/engine/fakes.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../state/initial.ts'
 import { type GuestRuns, isSurelyRunning, updateGuestRuns, wasRunningOn } from './guest-runs.ts'
 import { buildClusterModel } from './model.ts'
 
 const modelAt = (secondsAgo: number, spec: TestClusterSpec) =>
   buildClusterModel(buildClusterViews({ ...spec, now: ago(secondsAgo) }), ago(secondsAgo))
+const state = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
+const update = (runs: GuestRuns, model) =>
+  updateGuestRuns(runs, { state, model, tasks: model.tasks, missedGuestIds: new Set(), oomKills: [] })
 const follow = (...steps: [secondsAgo: number, TestClusterSpec][]) =>
-  steps.reduce((runs: GuestRuns, step) => updateGuestRuns(runs, modelAt(...step)), {})
+  steps.reduce((runs: GuestRuns, step) => update(runs, modelAt(...step)), {})
 const stopped = (vmid: number) => guest(vmid, 'pve3', { status: 'stopped' })
 
 const AFTER_CRASH = follow(
@@ -40,7 +45,7 @@ test('on a node that was already away, a guest may have run unless it is listed 
 })
 
 test('the record of running guests is not replaced while nothing changes', () => {
-  expect(updateGuestRuns(AFTER_CRASH, modelAt(0, { guests: [100, 101, 102].map(stopped) }))).toBe(AFTER_CRASH)
+  expect(update(AFTER_CRASH, modelAt(0, { guests: [100, 101, 102].map(stopped) }))).toBe(AFTER_CRASH)
 })
 
 test('the status of a guest that has just been moved is not believed at once', () => {

@@ -1,36 +1,110 @@
+import { HOUR_S, MINUTE_S } from '../time.ts'
+import { explainStop, type GuestHistory, isLoss, type StopEvidence } from './guest-stops.ts'
+import { findPowerTask, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
+import { getNodeTimes, STATUS_LAG_S } from './node-times.ts'
+import type { Task } from './types.ts'
 
 /**
- * A guest as it was last seen running. Proxmox forgets that, and even its name, soon after its node fails. `upMs` is
- * when it was first seen running there, and is set only while it is. `stoppedMs` is when it was first seen stopped.
+ * The record of a guest: how it was last seen running, and why it has stopped. Proxmox forgets that, and even its name,
+ * soon after its node fails.
+ *
+ * `upMs` is when it was first seen running there, and is set only while it is. `stoppedMs` is when it was first seen stopped.
  */
-export type GuestRun = Pick<GuestModel, 'node' | 'name' | 'onboot'> & {
-  readonly upMs?: number
-  readonly stoppedMs?: number
-}
+export type GuestRun = Pick<GuestModel, 'node' | 'name' | 'onboot'> &
+  GuestHistory & {
+    readonly upMs?: number
+    readonly stoppedMs?: number
+  }
 export type GuestRuns = Readonly<Record<string, GuestRun | undefined>>
 
-/** After a move or a reboot, Proxmox shows the old status of a guest until pvestatd next reports, every ten seconds. */
-const STALE_STATUS_MS = 15_000
+/** `seenS` advances in these steps, for all guests at once. */
+const SEEN_STEP_S = 2 * HOUR_S
+/** Proxmox keeps listing the last status of a guest for up to five minutes. */
+const STATUS_EXPIRY_S = 5 * MINUTE_S
 
 /** Returns `before` itself if nothing has changed. */
-export function updateGuestRuns(before: GuestRuns, { guests, at }: ClusterModel): GuestRuns {
-  const update = (guest: GuestModel): GuestRun | undefined => {
-    const { node, name, running } = guest
+export function updateGuestRuns(before: GuestRuns, evidence: StopEvidence): GuestRuns {
+  const entries = evidence.model.guests.map((guest) => {
     const run = before[guest.id]
-    if (running === true) {
-      const [upMs, onboot] = [run?.node === node ? run.upMs : undefined, guest.onboot ?? run?.onboot]
-      const isSame = upMs !== undefined && run?.name === name && run.onboot === onboot
-      return isSame ? run : { node, name, onboot, upMs: upMs ?? at.wallMs }
-    }
-    // If the node was already away when the record began, any guest that is not listed as stopped may have run.
-    if (run === undefined) return { node, name, stoppedMs: guest.row.status === 'stopped' ? 0 : undefined }
-    if (run.stoppedMs !== undefined) return run
-    if (running === false) return { ...run, upMs: undefined, stoppedMs: at.wallMs }
-    return run.upMs === undefined ? run : { ...run, upMs: undefined }
+    const next = updateRun(guest, run, evidence)
+    return [guest.id, run !== undefined && hasSameFields(run, next) ? run : next] as const
+  })
+  return entries.every(([id, run]) => run === before[id]) ? before : Object.fromEntries(entries)
+}
+
+function hasSameFields<T extends object>(before: T, after: T): boolean {
+  for (const key in after) if (before[key] !== after[key]) return false
+  return true
+}
+
+function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: StopEvidence): GuestRun {
+  const { model, tasks } = evidence
+  const { node, name } = guest
+  const nowMs = model.at.wallMs
+  // If the node was already away when the record began, any guest that is not listed as stopped may have run.
+  const run = before ?? { node, name, stoppedMs: guest.row.status === 'stopped' ? 0 : undefined }
+  if (!isReallyRunning(guest, run, model)) {
+    const history = { ...run, upMs: undefined, task: findLatestTask(guest, run, tasks) }
+    if (guest.running !== false) return history
+    return { ...history, stoppedMs: run.stoppedMs ?? nowMs, stop: explainStop(guest, history, evidence) }
   }
-  if (guests.every((guest) => update(guest) === before[guest.id])) return before
-  return Object.fromEntries(guests.map((guest) => [guest.id, update(guest)]))
+  const isPaused = guest.frozen === 'io-error'
+  const seenS = isPaused ? run.seenS : findSeenTimeS(guest, run, model)
+  const task = findLatestTask(guest, { seenS, task: run.task }, tasks)
+  return {
+    node,
+    name,
+    onboot: guest.onboot ?? run.onboot,
+    upMs: (run.node === node ? run.upMs : undefined) ?? nowMs,
+    stoppedMs: undefined,
+    seenS,
+    task: task?.kind === 'start' ? undefined : task,
+    stop: isPaused ? explainStop(guest, run, evidence) : undefined,
+  }
+}
+
+/** Proxmox also lists a stopped VM as running while it is backed up, and a guest of the last boot just after a boot. */
+function isReallyRunning(guest: GuestModel, run: GuestRun, model: ClusterModel): boolean {
+  if (guest.running !== true || guest.frozen === 'prelaunch') return false
+  if (guest.lock === 'backup' && run.stoppedMs !== undefined) return false
+  const { nowS, bootedS = 0 } = getNodeTimes(model, guest.node)
+  const uptimeS = nowS - bootedS
+  return uptimeS > STATUS_EXPIRY_S || guest.row.uptimeS <= uptimeS + STATUS_LAG_S
+}
+
+/** Returns a time at which the guest was certainly running. It changes only if that makes a difference. */
+function findSeenTimeS(guest: GuestModel, run: GuestRun, model: ClusterModel): number {
+  const { nowS, bootedS = 0 } = getNodeTimes(model, guest.node)
+  const readS = nowS - guest.ageMs / 1000
+  const latestS = Math.max(readS - STATUS_LAG_S, bootedS + STATUS_LAG_S)
+  const { seenS, task } = run
+  if (seenS === undefined || run.stoppedMs !== undefined || run.node !== guest.node) return latestS
+  if (!isSurelyRunning(guest, { [guest.id]: run }, model.at.wallMs)) return seenS
+  // A shutdown can fail, and a backup in stop mode starts the guest again without a task.
+  const hasOutlivedStop = task?.endS !== undefined && readS - task.endS > STATUS_EXPIRY_S
+  if (seenS < bootedS || hasOutlivedStop) return latestS
+  const stepS = Math.floor((model.at.wallMs / 1000 - STATUS_EXPIRY_S) / SEEN_STEP_S) * SEEN_STEP_S
+  const nodeStepS = stepS + nowS - model.at.wallMs / 1000
+  return nodeStepS > seenS + MINUTE_S ? nodeStepS : seenS
+}
+
+function findLatestTask({ vmid }: GuestModel, history: GuestHistory, tasks: readonly Task[]): PowerTask | undefined {
+  const { task: known, seenS = 0 } = history
+  const listed = findPowerTask(tasks, vmid)
+  const isNews =
+    listed !== undefined &&
+    (known === undefined ||
+      listed.startS > known.startS ||
+      (listed.startS === known.startS && known.endS === undefined && listed.endS !== undefined))
+  const task = isNews ? listed : known
+  return task !== undefined && (task.endS ?? task.startS + HOUR_S) >= seenS ? task : undefined
+}
+
+/** Returns the failure that has stopped or paused a guest, if there was one. Such a guest should be running. */
+export function findLoss(runs: GuestRuns | undefined, { id, template }: GuestModel) {
+  const stop = runs?.[id]?.stop
+  return !template && isLoss(stop) ? stop : undefined
 }
 
 /** Fills in what Proxmox cannot say about a guest whose node is away. */
@@ -51,5 +125,5 @@ export function isSurelyRunning(
   nowMs: number,
 ): boolean {
   const upMs = runs === undefined ? 0 : (runs[id]?.upMs ?? nowMs)
-  return running === true && (nowMs < upMs || nowMs - ageMs - upMs >= STALE_STATUS_MS)
+  return running === true && (nowMs < upMs || nowMs - ageMs - upMs >= STATUS_LAG_S * 1000)
 }

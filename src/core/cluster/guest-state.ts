@@ -1,5 +1,7 @@
+import type { StartStatus } from '../state/features/guest-repairs.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
+import { findMissingStorage } from './storage-problems.ts'
 import type { ReplicationStatus } from './types.ts'
 
 /**
@@ -29,6 +31,17 @@ export function shouldRun(guest: GuestModel): boolean | undefined {
   if (guest.ha === undefined) return guest.row.haState === 'started' ? true : undefined
   const { requestState, state } = guest.ha
   return requestState === undefined ? state === 'started' : requestState === 'started'
+}
+
+export function toStartStatus(guest: GuestModel, model: ClusterModel): StartStatus {
+  return {
+    node: guest.node,
+    ha: isManagedByHa(guest),
+    haState: guest.ha?.state,
+    lock: guest.lock,
+    isPaused: guest.frozen !== undefined,
+    missingStorage: findMissingStorage(guest, model),
+  }
 }
 
 /**

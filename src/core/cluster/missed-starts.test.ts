@@ -13,16 +13,14 @@ import {
   task,
   timedReading,
 } from '../../../test/support/core/cluster/lab.ts'
+import { POLICY } from '../../../test/support/engine/fakes.ts'
+import { decide } from '../decide.ts'
+import { isClusterKnown, observeGuest } from '../guests/start/lost-guests.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../state/initial.ts'
 import { addMs } from '../time.ts'
 import { type BootsByNode, updateBootRecords } from './boots.ts'
-import {
-  confirmGuestStart,
-  describeLateStart,
-  type PreStartReading,
-  planNextGuestStart,
-  type StartAttemptsByNode,
-  scheduleRetry,
-} from './missed-starts.ts'
+import { updateGuestRuns } from './guest-runs.ts'
+import { confirmMissedStart, listMissedGuestIds, type PreStartReading } from './missed-starts.ts'
 import { buildClusterModel } from './model.ts'
 import type { Task, TaskLog } from './types.ts'
 
@@ -39,49 +37,48 @@ const missed: TestClusterSpec = {
   specs: booted(400),
 }
 
-function step(spec: TestClusterSpec, state: StartAttemptsByNode = {}, boots: BootsByNode = {}, now = NOW) {
-  const model = buildClusterModel(buildClusterViews({ ...spec, now }), now)
-  const after = updateBootRecords(boots, model)
-  return { ...planNextGuestStart(state, model, after), boots: after }
+const FIRST = {
+  core: initialState(EMPTY_SNAPSHOT, { ...POLICY, guests: { startMissed: true, restart: false } }, NOW),
+  runs: {},
 }
 
-const started = (spec: TestClusterSpec, ...more: Parameters<typeof step> extends [unknown, ...infer R] ? R : never) =>
-  step(spec, ...more).start?.guest.id
+/** Passes a poll to the core, and answers the start that it sends, if any, with `outcome`. */
+function step(spec: TestClusterSpec, state = FIRST, before: BootsByNode = {}, now = NOW, outcome = 'done') {
+  const model = buildClusterModel(buildClusterViews({ ...spec, now }), now)
+  const boots = updateBootRecords(before, model)
+  const missedGuestIds = listMissedGuestIds(boots, model)
+  const evidence = { state: state.core, model, boots, tasks: model.tasks, missedGuestIds, oomKills: [] }
+  const runs = updateGuestRuns(state.runs, evidence)
+  const guests = (isClusterKnown(model) ? model.guests : []).map((each) => ({
+    ...observeGuest(each, { ...evidence, runs }, { config: spec.configs?.[each.id], tasks: model.tasks }),
+    isConfirmed: true,
+  }))
+  const decision = decide(state.core, { kind: 'guests-lost', lost: { cluster: 'home', guests, oomKills: [] } }, now)
+  const action = decision.effects.find(({ kind }) => kind === 'repair-action')?.action
+  const answer = { kind: 'action-result', action: action?.id ?? '', result: { outcome, code: outcome, sentence: '' } }
+  return { guest: action?.request.guest, state: { core: decide(decision.state, answer, now).state, runs }, boots }
+}
+
+const started = (...parameters: Parameters<typeof step>) => step(...parameters).guest
 
 describe('guests that did not start at boot', () => {
   it('missed guests are started once each, in start order and after their delays', () => {
     const first = step(missed)
-    expect(first.start && describeLateStart(first.start)).toBe(
-      'g102 (102) did not start when pve1 booted, although it is set to start at boot. The watchdog has started it.',
-    )
-    const waiting = step(missed, first.state, first.boots)
-    expect(waiting.start).toBeUndefined()
-    expect(waiting.waitUntil).toEqual(addMs(NOW, 30_000))
+    expect(first.guest).toBe('qemu/102')
+    expect(started(missed, first.state, first.boots, addMs(NOW, 29_000))).toBeUndefined()
     const then = addMs(NOW, 30_000)
     const second = step(missed, first.state, first.boots, then)
-    expect(second.start?.guest.id).toBe('qemu/101')
+    expect(second.guest).toBe('qemu/101')
     const third = step(missed, second.state, second.boots, then)
-    expect(third.start?.guest.id).toBe('qemu/103')
-    const last = step(missed, third.state, third.boots, then)
-    expect([last.start, last.waitUntil]).toEqual([undefined, undefined])
+    expect(third.guest).toBe('qemu/103')
+    expect(started(missed, third.state, third.boots, then)).toBeUndefined()
   })
 
-  it('a missed guest is started again after another boot', () => {
-    const first = step(missed)
-    const rebooted = {
-      ...missed,
-      specs: { pve1: { view: { own: timedReading(nodeStatus({ uptimeS: 350, bootId: 'boot-2' })) } } },
-    }
-    expect(started(rebooted, first.state, first.boots, addMs(NOW, 1000))).toBe('qemu/102')
-  })
-
-  it('a new boot is detected by the uptime if there is no boot ID', () => {
+  it('a missed guest is started again after another boot, which the uptime shows', () => {
     const then = addMs(NOW, 2_000_000)
     const own = (uptimeS: number, now = NOW): TestClusterSpec => {
-      return {
-        ...missed,
-        specs: { pve1: { view: { own: timedReading(nodeStatus({ uptimeS, bootId: undefined }), 5, now) } } },
-      }
+      const status = nodeStatus({ uptimeS, bootId: undefined, clockS: undefined })
+      return { ...missed, specs: { pve1: { view: { own: timedReading(status, 5, now) } } } }
     }
     const first = step(own(400))
     expect(started(own(2400, then), first.state, first.boots, then)).toBe('qemu/101')
@@ -130,6 +127,7 @@ describe('guests that did not start at boot', () => {
   })
   it.each<[string, TestClusterSpec]>([
     ['that is locked', alone({ lock: 'backup' })],
+    ['that is being started', alone({}, { tasks: [task('qmstart', 'pve1', '103')] })],
     ['that runs', alone({ status: 'running' })],
     ['whose state is not known', alone({ status: 'unknown' })],
     ['that is silenced', alone({ tags: ['no-alert'] })],
@@ -262,17 +260,13 @@ describe('evidence from the startall task', () => {
 
   const last = (each: TestClusterSpec, look: Partial<PreStartReading> = {}) => {
     const model = buildClusterModel(buildClusterViews(each), NOW)
-    const { start } = step(each)
-    return start && confirmGuestStart(start, { config: buildGuestConfig(), ...look }, model)
+    return confirmMissedStart(model.guests[0], step(each).boots.pve1, { config: buildGuestConfig(), ...look }, model)
   }
 
   it('a missed guest is checked once more right before it is started', () => {
     expect(last(spec([failed]), { tasks: [failed] })).toEqual({ kind: 'missed' })
     expect(last(spec([failed]))).toEqual({ kind: 'missed' })
     expect(last(spec([failed]), { config: buildGuestConfig({ onboot: false }) })).toMatchObject({ kind: 'unwanted' })
-    expect(last(spec([failed]), { config: buildGuestConfig({ lock: 'backup' }) })).toEqual({ kind: 'locked' })
-    const starting = { ...ended('qmstart', '103'), endS: undefined, status: undefined }
-    expect(last(spec([failed]), { tasks: [failed, starting] })).toEqual({ kind: 'locked' })
     expect(last(spec([failed]), { tasks: [failed, ended('qmstop', '103')] })).toMatchObject({ kind: 'unwanted' })
   })
 
@@ -282,16 +276,14 @@ describe('evidence from the startall task', () => {
     ['is retried after a user has failed too', [ended('qmstart', '103', { status: 'timeout' })], true],
     ['is not retried after a user has started the guest', [ended('qmstart', '103')], false],
   ])('a start that the watchdog failed at %s', (_, since, isRetried) => {
-    const first = step(spec([failed]))
-    const { state } = scheduleRetry(first.state, first.start!, NOW)!
+    const first = step(spec([failed]), FIRST, {}, NOW, 'failed')
+    const { state } = first
     const tasks = [failed, ended('qmstart', '103', { status: 'no API', by: 'watchdog@pve!x' }), ...since]
     expect(started(spec(tasks), state, first.boots, addMs(NOW, 59_000))).toBeUndefined()
     const due = addMs(NOW, 60_000)
     expect(started(spec(tasks), state, first.boots, due)).toBe(isRetried ? 'qemu/103' : undefined)
     // The user's task may appear only in the list that is read right before the start.
-    const { start } = step(spec(tasks.slice(0, 2)), state, first.boots, due)
-    const model = buildClusterModel(buildClusterViews(spec(tasks.slice(0, 2))), NOW)
-    const { kind } = confirmGuestStart(start!, { config: buildGuestConfig(), tasks }, model)
+    const { kind } = last(spec(tasks.slice(0, 2)), { tasks })
     expect(kind).toBe(isRetried ? 'missed' : 'unwanted')
   })
 

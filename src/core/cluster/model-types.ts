@@ -154,6 +154,7 @@ export type GuestModel = {
   readonly configuredAddresses?: readonly string[]
   readonly macs?: readonly string[]
   readonly uuid?: string
+  readonly devices?: readonly string[]
   /** The storages that the guest needs. Undefined if they are unknown. */
   readonly needs?: readonly string[]
   /** Set if the guest uses a directory or file of its node, which may be on any storage. */

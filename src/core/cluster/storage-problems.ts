@@ -1,6 +1,7 @@
 import { formatList } from '../format.ts'
+import { memoizeByIdentity } from '../state/memoize.ts'
 import { isUninterruptible } from './critical-tasks.ts'
-import type { ClusterModel, StorageModel } from './model-types.ts'
+import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
 
 /**
@@ -103,4 +104,40 @@ export function storesGuestDisks({ content }: StorageModel): boolean {
 function isInactiveEverywhere(nodeStorages: readonly StorageModel[]): boolean {
   const storagesWithStatus = nodeStorages.filter(({ active }) => active !== undefined)
   return storagesWithStatus.length > 0 && storagesWithStatus.every(({ active }) => active === false)
+}
+
+/** Writes can already fail at this usage, because ext4 and ZFS reserve up to 5 % of the space. */
+const STORAGE_FULL_RATIO = 0.95
+
+const groupByNode = memoizeByIdentity((storages: readonly StorageModel[]) => Map.groupBy(storages, ({ node }) => node))
+
+function listNeededStorages({ node, needs = [] }: GuestModel, { storages }: ClusterModel): readonly StorageModel[] {
+  return (groupByNode(storages).get(node) ?? []).filter(({ storage }) => needs.includes(storage))
+}
+
+/** Returns a storage of the guest that is known to be inactive. */
+export function findMissingStorage(guest: GuestModel, model: ClusterModel): string | undefined {
+  return listNeededStorages(guest, model).find(({ active }) => active === false)?.storage
+}
+
+/**
+ * Describes a storage of the guest that is not known to be active. If the guest's storages are unknown, every storage of
+ * its node that can hold disks counts.
+ */
+export function describeInactiveStorage({ node, needs = [] }: GuestModel, model: ClusterModel): string | undefined {
+  const nodeStorages = groupByNode(model.storages).get(node) ?? []
+  const required = needs.length > 0 ? needs : nodeStorages.filter(storesGuestDisks).map(({ storage }) => storage)
+  if (required.length === 0) return `No storage information is available for ${node}.`
+  const inactive = required.find((name) => !nodeStorages.some(({ storage, active }) => storage === name && active))
+  return inactive && `Storage ${inactive} is not active on ${node}.`
+}
+
+export function describeFullStorage(guest: GuestModel, model: ClusterModel): string | undefined {
+  const full = listNeededStorages(guest, model).find(
+    ({ usedBytes, totalBytes }) => totalBytes > 0 && usedBytes / totalBytes >= STORAGE_FULL_RATIO,
+  )
+  return (
+    full &&
+    `Storage ${full.storage} on ${guest.node} is ${Math.floor((100 * full.usedBytes) / full.totalBytes)} % full.`
+  )
 }

@@ -386,6 +386,8 @@ export type GuestConfig = {
   readonly configuredAddresses?: readonly string[]
   /** The MAC addresses of the guest's network cards, in lower case. */
   readonly macs?: readonly string[]
+  /** The passed-through devices that only one guest can use at a time, such as `hostpci 01:00.0`. */
+  readonly devices?: readonly string[]
   /** The UUID that a VM's firmware reports (`smbios1`), in lower case. */
   readonly uuid?: string
   /** The creation time in seconds. Proxmox does not record it for containers. */

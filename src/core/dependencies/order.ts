@@ -85,3 +85,19 @@ export const rankGuests = memoizeByIdentity((map: DependencyMap): ReadonlyMap<st
   for (const service of map.services) raise(service, service.kind === 'watchdog' ? 0 : 1, [])
   return ranks
 })
+
+/**
+ * Groups guests, and returns the groups in shutdown order. A guest that provides a service follows those that need it.
+ * Otherwise, as in Proxmox, guests without an `order` setting come first, followed by the others in descending order.
+ * Guests are started in the reverse order.
+ */
+export function groupByShutdownOrder<
+  G extends { readonly cluster: string; readonly guest: string; readonly order?: number },
+>(dependencies: DependencyMap, guests: readonly G[]): readonly (readonly G[])[] {
+  const ranks = rankGuests(dependencies)
+  const sortedGroups = (items: readonly G[], getKey: (guest: G) => number) =>
+    [...Map.groupBy(items, getKey)].sort(([a], [b]) => a - b).map(([, group]) => group)
+  return sortedGroups(guests, ({ cluster, guest }) => ranks.get(`${cluster}/${guest}`) ?? 0).flatMap((group) =>
+    sortedGroups(group, ({ order = Number.POSITIVE_INFINITY }) => -order),
+  )
+}

@@ -1,5 +1,7 @@
+import type { GuestRuns } from '../cluster/guest-runs.ts'
 import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { describeFullStorage } from '../cluster/storage-problems.ts'
 import type { Hold } from '../codes.ts'
 import { formatGuestName } from '../format.ts'
 import { findGuestStorageProblem } from './recover.ts'
@@ -9,37 +11,44 @@ export type GuestOrder = 'start' | 'resume'
 
 /** The states from which QEMU can resume a VM. After `internal-error` or `guest-panicked`, the VM must be reset. */
 const RESUMABLE_STATES = ['io-error', 'paused']
-/**
- * The usage ratio at which a storage is considered full. Writes can already fail at this level, because ext4 and ZFS
- * reserve up to 5 % of the space.
- */
-const STORAGE_FULL_RATIO = 0.95
 
 /**
  * Returns the operator command (start or resume) that applies to a guest in its current state, or undefined if neither
  * does. `checkGuestOrder` may still refuse the command.
  */
-export function findApplicableGuestOrder(guest: GuestModel): GuestOrder | undefined {
-  if (guest.running === false) return shouldRun(guest) === true && !isManagedByHa(guest) ? 'start' : undefined
+export function findApplicableGuestOrder(guest: GuestModel, runs: GuestRuns | undefined): GuestOrder | undefined {
+  if (guest.running === false) return isStartOffered(guest, runs) ? 'start' : undefined
   return guest.type === 'qemu' && RESUMABLE_STATES.includes(guest.frozen ?? '') ? 'resume' : undefined
+}
+
+/** The watchdog does not manage guests, so it offers to start only those that their owner may be missing. */
+function isStartOffered(guest: GuestModel, runs: GuestRuns | undefined): boolean {
+  if (isManagedByHa(guest)) return guest.ha?.state === 'error' && shouldRun(guest) === true
+  const { stoppedMs = 0, stop } = runs?.[guest.id] ?? {}
+  return shouldRun(guest) === true || (!guest.template && stoppedMs > 0 && stop?.cause !== 'person')
 }
 
 /**
  * Returns the reason to refuse an operator command, based on the state of the guest and its cluster. Returns undefined
  * if the command is safe to run.
  */
-export function checkGuestOrder(order: GuestOrder, guest: GuestModel, model: ClusterModel): Hold | undefined {
+export function checkGuestOrder(
+  order: GuestOrder,
+  guest: GuestModel,
+  model: ClusterModel,
+  runs: GuestRuns | undefined,
+): Hold | undefined {
   const name = formatGuestName(guest)
   if (!model.trusted || guest.running === undefined || model.sections.tasks?.fresh !== true)
     return { code: 'cluster-unknown', sentence: `No node with quorum has recently reported the state of ${name}.` }
-  if (findApplicableGuestOrder(guest) !== order)
+  if (findApplicableGuestOrder(guest, runs) !== order)
     return { code: 'wrong-state', sentence: describeWrongState(order, guest) }
   // A VM is also paused during a migration or a snapshot. Resuming it at that point could leave two instances running
   // on the same disk.
   if (guest.lock !== undefined) return { code: 'locked', sentence: `${name} is locked (${guest.lock}).` }
   if (guest.task !== undefined)
     return { code: 'task', sentence: `A ${guest.task.type} task is running for ${name}. Wait for it to finish.` }
-  const storageProblem = findGuestStorageProblem(guest, model) ?? checkStorageFull(guest, model)
+  const storageProblem = findGuestStorageProblem(guest, model) ?? describeFullStorage(guest, model)
   return storageProblem === undefined
     ? undefined
     : { code: 'storage', sentence: `${storageProblem} Repair the storage first.` }
@@ -58,18 +67,4 @@ function describeWrongState(order: GuestOrder, guest: GuestModel): string {
   return isManagedByHa(guest)
     ? `${name} is managed by HA and can only be started through HA. Check its HA state in Proxmox.`
     : `${name} is not set to start at boot, so it may be stopped on purpose. Start it in Proxmox.`
-}
-
-function checkStorageFull({ node, needs }: GuestModel, { storages }: ClusterModel): string | undefined {
-  const fullStorage = storages.find(
-    (storage) =>
-      storage.node === node &&
-      needs?.includes(storage.storage) &&
-      storage.totalBytes > 0 &&
-      storage.usedBytes / storage.totalBytes >= STORAGE_FULL_RATIO,
-  )
-  return (
-    fullStorage &&
-    `Storage ${fullStorage.storage} on ${node} is ${Math.floor((100 * fullStorage.usedBytes) / fullStorage.totalBytes)} % full.`
-  )
 }

@@ -2,7 +2,7 @@ import type { HoldTarget } from '../actions/hold-rules.ts'
 import { listActiveHolds } from '../actions/holds.ts'
 import { isManagedByHa } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import { findBlockingCephProblem, storesGuestDisks } from '../cluster/storage-problems.ts'
+import { describeInactiveStorage, findBlockingCephProblem } from '../cluster/storage-problems.ts'
 import type { Hold } from '../codes.ts'
 import { formatCount, formatDurationText, formatGuestName, formatShortList } from '../format.ts'
 import {
@@ -81,18 +81,10 @@ export function findClusterResetBlocker(guest: GuestModel, model: ClusterModel, 
 }
 
 /** Describes a problem with the guest's storage, such as an inactive storage. Returns undefined if there is none. */
-export function findGuestStorageProblem(
-  { node, needs = [] }: GuestModel,
-  { storages, ceph }: ClusterModel,
-): string | undefined {
-  const nodeStorages = storages.filter((candidate) => candidate.node === node)
-  const requiredStorages =
-    needs.length > 0 ? needs : nodeStorages.filter(storesGuestDisks).map(({ storage }) => storage)
-  if (requiredStorages.length === 0) return `No storage information is available for ${node}.`
-  const inactive = requiredStorages.find(
-    (name) => !nodeStorages.some(({ storage, active }) => storage === name && active === true),
-  )
-  if (inactive !== undefined) return `Storage ${inactive} is not active on ${node}.`
+export function findGuestStorageProblem(guest: GuestModel, model: ClusterModel): string | undefined {
+  const { ceph } = model
+  const inactive = describeInactiveStorage(guest, model)
+  if (inactive !== undefined) return inactive
   if (ceph?.value.checks.some((check) => check.startsWith('SLOW_OPS'))) return 'Ceph has slow operations.'
   return ceph === undefined ? undefined : findBlockingCephProblem(ceph.value)
 }

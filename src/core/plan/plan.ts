@@ -80,6 +80,8 @@ function describeEffect(effect: Effect): string {
       return describeAction(effect.action)
     case 'update-action':
       return `${effect.action.work.do} for the update of ${effect.action.host}`
+    case 'repair-action':
+      return `${effect.action.request.do} on ${effect.action.request.node}, to bring a lost guest back`
     case 'answer':
       return `answer: ${effect.sentence}`
   }

@@ -24,7 +24,18 @@ import {
  * Determines why a node rebooted. If the evidence fits several causes, the result is `abrupt-undetermined` rather than
  * a guess. The result then lists the additional evidence that would identify the cause.
  */
-export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
+export function classifyReboot(evidence: RebootEvidence): RebootVerdict {
+  const verdict = findVerdict(evidence)
+  const wasOnBattery = [evidence.previous, evidence.copy].some((boot) =>
+    boot?.lines.some((line) => UPS_SHUTDOWN.test(line)),
+  )
+  return wasOnBattery ? { ...verdict, wasOnBattery } : verdict
+}
+
+/** upsmon logs this before it runs its shutdown command (`doshutdown` in NUT's clients/upsmon.c). */
+const UPS_SHUTDOWN = /: Executing automatic power-fail shutdown$/
+
+function findVerdict(rawEvidence: RebootEvidence): RebootVerdict {
   if (rawEvidence.external.timer === 'test')
     return buildVerdict(rawEvidence, { cause: 'timer-test', confidence: 'certain', lines: [] })
   const tail = mergeBootLogTail(rawEvidence)

@@ -1,4 +1,5 @@
 import type { PlannedCycle } from '../state/features/power.ts'
+import type { Instant } from '../time.ts'
 
 /**
  * The possible causes of a reboot, with their descriptions. The keys must not change, because they appear in labels and
@@ -61,9 +62,19 @@ export type RebootVerdict = {
    * The cause of an earlier failure, if the logs show that the node was already down or unreachable before the reset.
    */
   readonly before?: RebootCause
+  /** Set if upsmon shut the node down. */
+  readonly wasOnBattery?: true
   /** For `own-cycle`, why power was cut if it was not to recover the node. */
   readonly plannedAs?: PlannedCycle
 }
+
+/**
+ * The last classified reboot of each node. `awayMs` runs from its last sign of life to the start of its kernel.
+ * `noticedAt` is set if this process detected the reboot.
+ */
+export type LastReboots = Readonly<
+  Record<string, Readonly<{ at: Instant; verdict: RebootVerdict; awayMs?: number; noticedAt?: Instant }>>
+>
 
 /** The journal lines of one boot, oldest first. */
 export type BootRecord = {

@@ -48,6 +48,8 @@ export type Policy = {
   readonly devices: readonly DevicePolicy[]
   /** The names of the built-in alerts that are disabled. */
   readonly disabledAlerts?: readonly string[]
+  /** Which lost guests are brought back. Undefined if none is. */
+  readonly guests?: { readonly restart: boolean; readonly startMissed: boolean }
   /** The UPS configuration, or undefined if no UPS is configured. */
   readonly ups?: UpsPolicy
   /** The configuration of rolling updates, or undefined if they are disabled. */

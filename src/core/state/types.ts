@@ -7,6 +7,7 @@ import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DependencyMap } from './features/dependencies.ts'
 import type { DisarmRow } from './features/disarm.ts'
 import type { CleanStop, Evidence, HostStop, Verdict } from './features/evidence.ts'
+import type { GuestRepair, LossCause, LostGuests, RepairAction } from './features/guest-repairs.ts'
 import type { GuestRecord } from './features/guests.ts'
 import type { HardwareTimer } from './features/hardware-timer.ts'
 import type { InheritedPowerOn, MultiInstanceStatus } from './features/pair.ts'
@@ -210,6 +211,8 @@ const DURABLE_COLLECTIONS = {
   disarms: emptyCollection<DisarmRow>(),
   /** The reset history of each VM, keyed by `CLUSTER/qemu/VMID`. It is used to enforce the reset limits. */
   guestRecords: emptyCollection<GuestRecord>(),
+  /** The attempts to bring lost guests back, keyed by `CLUSTER/TYPE/VMID`. */
+  guestRepairs: emptyCollection<GuestRepair>(),
   dependencies: emptyCollection<DependencyMap>(),
   meta: emptyCollection<Meta>(),
 }
@@ -463,7 +466,7 @@ export type Change = {
 /** A state change that comes from a service outside the core. The core only stores and reads these rows. */
 export type ServiceChange = Extract<
   Change,
-  { readonly collection: 'disarms' | 'guestRecords' | 'dependencies' | 'learnedTimes' | 'meta' }
+  { readonly collection: 'disarms' | 'guestRecords' | 'guestRepairs' | 'dependencies' | 'learnedTimes' | 'meta' }
 >
 
 /** An event for the history. It is stored in the same transaction as the state changes. */
@@ -489,11 +492,13 @@ export type EventFacts = {
   readonly action?: string
   /** The guest that the event is about, such as `main/qemu/100`. */
   readonly guest?: string
+  /** Why the guest had to be brought back. */
+  readonly loss?: LossCause
   /** Why power was cut, unless it was to recover a host that had failed. */
   readonly plannedAs?: PlannedCycle
   /** The configured mode, at a start or a reload. */
   readonly mode?: Policy['mode']
-  /** The names of what dry-run mode has kept the watchdog from shutting down or resetting. */
+  /** The names of what dry-run mode has kept the watchdog from shutting down, resetting or starting. */
   readonly spared?: readonly string[]
   /** The name of the UPS that was replaced. */
   readonly ups?: string
@@ -550,6 +555,9 @@ export type Input =
   | { readonly kind: 'logins-tested'; readonly failures: Readonly<Record<string, string>> }
   | { readonly kind: 'power-site'; readonly site: PowerPlanCluster }
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
+  | { readonly kind: 'guests-lost'; readonly lost: LostGuests }
+  /** A person's order to start a guest that HA has given up on. */
+  | ({ readonly kind: 'guest-repair-order' } & Pick<GuestRepair, 'cluster' | 'guest' | 'name' | 'node'>)
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
   | { readonly kind: 'rescue-read'; readonly host: string; readonly isMissing: boolean }
   | { readonly kind: 'timer-read'; readonly host: string; readonly timer: HardwareTimer }
@@ -642,6 +650,7 @@ export type Effect =
    * A cluster action. It is sent only after the state changes are committed, and results in an `action-result` input.
    */
   | { readonly kind: 'action'; readonly action: PlanAction }
+  | { readonly kind: 'repair-action'; readonly action: RepairAction }
   | { readonly kind: 'update-action'; readonly action: UpdateAction }
   | ({ readonly kind: 'wake-on-lan'; readonly host: string } & WakeOnLan)
   | { readonly kind: 'breadcrumb-remove'; readonly operation: string }

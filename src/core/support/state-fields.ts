@@ -75,6 +75,8 @@ const PLAN_GUEST = {
   lock: GUEST_LOCK,
   name: 'guest',
   storages: 'storage',
+  missingStorage: 'storage',
+  stoppedByTaskAt: 'keep',
 } as const
 
 /** An update recognizes the action that it has sent by these fields. */
@@ -85,7 +87,7 @@ export const ACTION_KEY = {
 }
 
 export const EVENT_FACTS: Rule<EventFacts> = {
-  ...keep('plannedAs', 'mode'),
+  ...keep('plannedAs', 'mode', 'loss'),
   ...codes('action'),
   ...keys('guest', 'ups'),
   ...text('basis'),
@@ -141,6 +143,7 @@ const POLICY: Rule<Policy> = {
   ...keep('maxCyclesPerOutage', 'maxCyclesPerDay', 'clearAfterHealthyMs', 'cycleSpacingMs', 'onWedged'),
   ...keep('acceptSelfCut', 'heldAlertAfterMs', 'standbyWatts', 'stormCanaryAfterMs', 'deviceCheckMs'),
   ...keep('offLeavesWithinMs'),
+  guests: keep('restart', 'startMissed'),
   disabledAlerts: 'alert',
   hosts: {
     ...keep('runsHere', 'mayBeOff', 'rescueWaitMs', 'offHoldMs', 'bootGraceMs', 'onWedged'),
@@ -407,6 +410,15 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     lines: 'omit',
     run: { ...keep('paused', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
   },
+  guestRepairs: {
+    ...keep('lastAction', 'startedAt', 'mustEnable', 'isEnabling', 'wouldStart', 'orderedAt'),
+    ...keys('cluster', 'guest', 'node'),
+    name: 'guest',
+    loss: keep('cause', 'atS'),
+    attempt: ATTEMPT,
+    history: { ...keep('at', 'cause', 'lostS'), ...keys('node') },
+    hold: HOLD,
+  },
   dependencies: {
     ...keep('key'),
     ...keys('unmatchedRunsIn'),
@@ -541,6 +553,26 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
   'logins-tested': { ...keep('kind'), failures: ['text'] },
   'power-site': { ...keep('kind'), site: ROWS.powerSites },
   'action-result': { ...keep('kind'), ...codes('action'), result: { ...CODED, ...keep('outcome') } },
+  'guests-lost': {
+    ...keep('kind'),
+    lost: {
+      ...keys('cluster'),
+      oomKills: { ...keep('at'), ...keys('guest', 'node') },
+      guests: {
+        ...keep('ha', 'isPaused', 'order', 'upMs', 'running', 'patching', 'isConfirmed'),
+        ...keys('guest', 'node', 'host', 'guestHost'),
+        name: 'guest',
+        lock: GUEST_LOCK,
+        missingStorage: 'storage',
+        haState: codeIf(/^(?:started|stopped|disabled|error)$/),
+        haRequest: HA_SERVICES.request,
+        loss: keep('cause', 'atS', 'isOld', 'hadStorageFault', 'nodeFailedAt', 'wasBlackout'),
+        obstacle: HOLD,
+        objection: HOLD,
+      },
+    },
+  },
+  'guest-repair-order': { ...keep('kind'), ...keys('cluster', 'guest', 'node'), name: 'guest' },
   'update-order': 'omit',
   'update-observation': 'omit',
   'rescue-read': { ...keep('kind', 'isMissing'), ...keys('host') },

@@ -1,5 +1,5 @@
 import type { Hold } from '../codes.ts'
-import { rankGuests } from '../dependencies/order.ts'
+import { groupByShutdownOrder, rankGuests } from '../dependencies/order.ts'
 import { formatGuestName, formatList, stripFinalPeriod } from '../format.ts'
 import {
   acceptsGuests,
@@ -10,7 +10,6 @@ import {
 import { isNodeAllowed } from '../placement/ha-rules.ts'
 import type { GuestForUpdate, MigrationConstraints, NodeForUpdate } from '../state/features/update-observation.ts'
 import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
-import { groupByShutdownOrder } from '../ups/guests/progress.ts'
 import { guestsOnNode, runningGuestsOnNode } from './cluster-state.ts'
 import type { HostContext } from './host-context.ts'
 import { findVolumeMigrationBlocker } from './volumes.ts'

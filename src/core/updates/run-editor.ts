@@ -5,7 +5,7 @@ import { currentHost, hasUpdateStopped } from '../queries/active-update.ts'
 import { getRunDisplayName } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs, processUptimeMs } from '../state/elapsed.ts'
-import { type ActionResult, describeAction } from '../state/features/cluster-actions.ts'
+import { type ActionAttempt, type ActionResult, describeAction } from '../state/features/cluster-actions.ts'
 import type { OutletTestProgress } from '../state/features/proofs.ts'
 import type {
   GuestMove,
@@ -228,14 +228,9 @@ export class UpdateRunEditor {
     const { draft, run } = this
     const { host, cluster } = this.host
     const what = describeUpdateAction(work, this.host)
-    const subject = work.do === 'migrate-guest' ? `${work.guest} from ${work.node}` : undefined
-    const last = run.lastAction
-    const isRetry = subject === undefined ? this.isLastAction(work) : last?.subject === subject
-    const previousAttempt = last !== undefined && isRetry ? last : INITIAL_ATTEMPT
+    const previousAttempt = this.findAttempt(work)
     if (!mayRetry(draft, previousAttempt)) return undefined
-    if (previousAttempt.attempts >= MAX_ATTEMPTS) {
-      return `Could not ${withGuestTitles(last?.what ?? what, this.host.guests)}: ${stripFinalPeriod(previousAttempt.lastError ?? 'the request was accepted but had no effect')}.`
-    }
+    if (previousAttempt.attempts >= MAX_ATTEMPTS) return this.describeFailure(work)
     const limitMs = this.#actionTimeoutMs(work)
     const attempt = startActionAttempt(draft, previousAttempt, limitMs, (id) => ({
       kind: 'update-action',
@@ -246,7 +241,7 @@ export class UpdateRunEditor {
       id: attempt.actionId,
       key: getActionKey(work, this.host),
       what,
-      subject,
+      subject: getRetrySubject(work),
       epoch: getMeta(draft.state).epoch,
       at: draft.now,
     }
@@ -255,6 +250,20 @@ export class UpdateRunEditor {
     const attemptSuffix = attempt.attempts > 1 ? ` (attempt ${attempt.attempts})` : ''
     this.reportProgress(withGuestTitles(what, this.host.guests) + attemptSuffix, work)
     return undefined
+  }
+
+  /** Returns the attempts that have been made to carry out `work`. */
+  findAttempt(work: UpdateActionPayload): ActionAttempt {
+    const subject = getRetrySubject(work)
+    const last = this.run.lastAction
+    const isRetry = subject === undefined ? this.isLastAction(work) : last?.subject === subject
+    return last !== undefined && isRetry ? last : INITIAL_ATTEMPT
+  }
+
+  /** Describes the last action, whose attempts are used up. */
+  describeFailure(work: UpdateActionPayload): string {
+    const { what = describeUpdateAction(work, this.host), lastError } = this.run.lastAction ?? {}
+    return `Could not ${withGuestTitles(what, this.host.guests)}: ${stripFinalPeriod(lastError ?? 'the request was accepted but had no effect')}.`
   }
 
   /** Sends an action with retries, and stops the update once the attempts are used up. */
@@ -267,6 +276,11 @@ export class UpdateRunEditor {
     if (work.do === 'migrate-guest') return this.policy.migrationDeadlineMs
     return ACTION_TIMEOUT_MS + (work.do === 'stop-guest' ? work.timeoutMs : 0)
   }
+}
+
+/** A migration to another target is still a retry. */
+function getRetrySubject(work: UpdateActionPayload): string | undefined {
+  return work.do === 'migrate-guest' ? `${work.guest} from ${work.node}` : undefined
 }
 
 /** Returns the last action, updated with its result or its timeout. */

@@ -1,8 +1,11 @@
 import { oldestMajorVersion } from '../audit/access/features.ts'
 import { findMissingPrivileges, type Permissions } from '../audit/access/privileges.ts'
 import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts'
+import { findPowerTask } from '../cluster/guest-tasks.ts'
 import { detectHaTransition } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { getNodeTimes } from '../cluster/node-times.ts'
+import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
 import type {
@@ -11,6 +14,7 @@ import type {
   PowerPlanHaState,
   PowerPlanNode,
 } from '../state/features/ups-observation.ts'
+import { addMs, type Instant } from '../time.ts'
 
 /**
  * Extracts the data for the power failure plan from a cluster model. `findHostName` maps a node to its configured host
@@ -37,7 +41,7 @@ export function toPowerPlanCluster(
         votes: model.votes?.find((entry) => entry.node === node.name)?.votes ?? 1,
       }
     }),
-    guests: model.guests.filter(({ template }) => !template).map(toPowerPlanGuest),
+    guests: model.guests.filter(({ template }) => !template).map((guest) => toPowerPlanGuest(guest, model)),
     ha: toPowerPlanHaState(model, lacks),
     lacks,
     ...(margin === undefined
@@ -83,7 +87,7 @@ function listMissingPlanPrivileges(
   })
 }
 
-function toPowerPlanGuest(guest: GuestModel): PowerPlanGuest {
+function toPowerPlanGuest(guest: GuestModel, model: ClusterModel): PowerPlanGuest {
   const { id, name, node, running, tags, onboot, order, upS, downS, lock } = guest
   return {
     guest: id,
@@ -94,12 +98,20 @@ function toPowerPlanGuest(guest: GuestModel): PowerPlanGuest {
     onboot: onboot === true,
     order,
     storages: guest.needs,
+    missingStorage: running === false ? findMissingStorage(guest, model) : undefined,
+    stoppedByTaskAt: running === false ? findStopTaskTime(guest, model) : undefined,
     ...(upS === undefined ? {} : { upMs: upS * 1_000 }),
     ...(downS === undefined ? {} : { downMs: downS * 1_000 }),
     ha: isManagedByHa(guest),
     locked: lock !== undefined,
     lock,
   }
+}
+
+function findStopTaskTime({ vmid, node }: GuestModel, model: ClusterModel): Instant | undefined {
+  const task = findPowerTask(model.tasks, vmid)
+  const { nowS, bootedS = nowS } = getNodeTimes(model, node)
+  return task?.kind === 'stop' && task.startS > bootedS ? addMs(model.at, (task.startS - nowS) * 1000) : undefined
 }
 
 function listCephProblems({ checks, muted = [] }: CephStatus): readonly string[] {

@@ -11,6 +11,7 @@ import { handleActionResult } from './action-results.ts'
 import { hostLoadPercent, recordBatteryUsage } from './battery/load.ts'
 import { dischargingUpses } from './battery/runtime.ts'
 import { reportUpsProblems } from './battery/units.ts'
+import { releaseGuests } from './guests/start.ts'
 import { recordClusterGuests } from './guests/stop.ts'
 import { endLeases, renewLeases } from './hosts/leases.ts'
 import { trackHostPresence } from './hosts/presence.ts'
@@ -39,6 +40,7 @@ export function stepPowerFailurePlan(draft: Draft, input: Input): void {
   leaveDryRun(edit)
   recordBatteryUsage(edit)
   trackHostPresence(edit)
+  if (input.kind === 'power-site') releaseGuests(edit)
   trackMainsState(edit)
   if (edit.outage.phase === 'on-battery') runStages(edit)
   else if (edit.outage.phase === 'returning') stepRestore(edit)

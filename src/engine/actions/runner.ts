@@ -10,6 +10,7 @@ import type {
   HaRequestedState,
   PlanAction,
 } from '../../core/state/features/cluster-actions.ts'
+import type { RepairAction } from '../../core/state/features/guest-repairs.ts'
 import type { UpdateAction } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
@@ -66,7 +67,8 @@ export class ActionRunner implements Actions {
     this.#deps = deps
   }
 
-  run(action: PlanAction | UpdateAction): Promise<ActionResult> {
+  run(action: PlanAction | UpdateAction | RepairAction): Promise<ActionResult> {
+    if ('purpose' in action) return this.perform(action)
     const { cluster, limitMs } = action
     if (!('work' in action)) {
       return this.perform({

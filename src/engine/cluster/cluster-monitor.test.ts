@@ -3,6 +3,7 @@ import {
   buildClusterViews,
   buildGuestConfig,
   guest,
+  NOW_S,
   nodeStatus,
   storage,
   type TestClusterSpec,
@@ -46,7 +47,12 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
     breadcrumbs: new FakeBreadcrumbs([]),
     prober: new FakeProber(clock),
     queues: new DeviceQueues([new FakeDevice([])], clock),
-    state: initialState(snapshot, policy, clock.now()),
+    state: initialState(
+      snapshot,
+      startMissed ? { ...policy, guests: { startMissed, restart: false } } : policy,
+      clock.now(),
+    ),
+    actions: createTestRunner({ clock, watches: () => [watch] }),
     onEvent: (each) => void events.push(each),
   })
   const watch = new ScriptedWatch(buildClusterViews({ ...spec, now: clock.now() }))
@@ -61,11 +67,11 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
       feeds: () => getClusterFeeds(engine.state),
       alerts: () => engine.state.alerts,
       listClusterHosts: () => [{ name: 'pve1', address: '10.0.0.1' }],
-      isGuestStartBlocked: () => false,
-      actions: createTestRunner({ clock, watches: () => [watch] }),
+      state: () => engine.state,
+      toHoldTarget: ({ node }) => ({ node, host: node }),
       ...parts,
     },
-    [{ watch, startMissed }],
+    [{ watch, isLeader: true }],
   )
   engine.start([])
   left.push(
@@ -240,7 +246,9 @@ describe('guests that did not start at boot', () => {
     storages: [storage('pve1', 'local')],
   }
   const booted = (clock: ManualClock) => (): TestClusterSpec => {
-    const own = timedReading(nodeStatus({ uptimeS: 400, bootId: 'boot-2' }), 5, clock.now())
+    const passedS = clock.now().monoMs / 1000
+    const status = nodeStatus({ uptimeS: 400 + passedS, clockS: NOW_S + passedS, bootId: 'boot-2' })
+    const own = timedReading(status, 5, clock.now())
     return { ...missed, specs: { pve1: { view: { own } } } }
   }
 
@@ -256,17 +264,17 @@ describe('guests that did not start at boot', () => {
   })
 
   it('a missed guest waits while its node is held, even if the hold begins during the check', async () => {
-    let asked = 0
-    let isReleased = false
-    const isGuestStartBlocked = () => {
-      asked += 1
-      return asked > 1 && !isReleased
+    const { monitor, live, watch, clock, engine } = setUp({ startMissed: true })
+    const inspect = watch.inspectGuest.bind(watch)
+    watch.inspectGuest = async (...request) => {
+      watch.inspectGuest = inspect
+      await engine.order({ order: 'pause', target: '*', by: 'anna', reason: '' })
+      return inspect(...request)
     }
-    const { monitor, live, watch, clock } = setUp({ startMissed: true, parts: { isGuestStartBlocked } })
     monitor.start()
     await live(booted(clock), 120)
     expect(watch.started).toEqual([])
-    isReleased = true
+    await engine.order({ order: 'resume', target: '*', by: 'anna' })
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
   })
@@ -308,7 +316,7 @@ describe('guests that did not start at boot', () => {
     const { monitor, live, watch, clock } = setUp({ startMissed: true })
     monitor.start()
     await live(booted(clock), 10)
-    await monitor.reconfigure([{ watch, startMissed: true }])
+    await monitor.reconfigure([{ watch, isLeader: true }])
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
   })

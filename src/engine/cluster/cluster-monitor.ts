@@ -111,8 +111,8 @@ export class ClusterMonitor implements CheckDataProvider {
   }
 
   /** Passes new journal lines of a node to the checks. */
-  processJournalLines(cluster: string, node: string, lines: readonly string[]): void {
-    this.#clusters.find(({ name }) => name === cluster)?.processJournalLines(node, lines)
+  processJournalLines(cluster: string, node: string, lines: readonly string[], isBacklog = false): void {
+    this.#clusters.find(({ name }) => name === cluster)?.processJournalLines(node, lines, isBacklog)
   }
 
   #sharedInputs() {

@@ -1,3 +1,4 @@
+import type { HoldTarget } from '../../core/actions/hold-rules.ts'
 import type { AlertRecord } from '../../core/alert-catalog/built-in-types.ts'
 import type { Labels } from '../../core/alert-catalog/types.ts'
 import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
@@ -5,9 +6,9 @@ import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { ClusterHost } from '../../core/cluster/host-matching.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { DependencyCluster } from '../../core/dependencies/detect.ts'
-import type { ClusterFeeds, Input } from '../../core/state/types.ts'
-import type { Actions } from '../../ports/actions.ts'
+import type { ClusterFeeds, Input, State } from '../../core/state/types.ts'
 import type { ReadingStore } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -17,8 +18,7 @@ export type MonitoredCluster = {
   readonly watch: ClusterWatch
   /** The configured poll interval, which determines when polled data is considered stale. */
   readonly pollMs?: number
-  /** Whether to start guests that failed to start when their node booted. */
-  readonly startMissed: boolean
+  readonly isLeader: boolean
 }
 
 export type ClusterMonitorDeps = {
@@ -51,12 +51,8 @@ export type ClusterMonitorDeps = {
   readonly listHostsLeftOff?: () => readonly string[]
   /** Returns what the power failure plan has taken out of service in a cluster, or undefined if it is not running. */
   readonly powerFailure?: (cluster: string) => ExternalFacts['powerFailure']
-  /**
-   * Reports whether starting guests on this node is blocked by dry-run, a pause, maintenance, an update or a power
-   * failure.
-   */
-  readonly isGuestStartBlocked: (cluster: string, node: string) => boolean
-  readonly actions: Pick<Actions, 'perform'>
+  readonly state: () => State
+  readonly toHoldTarget: (guest: GuestModel, model: ClusterModel) => HoldTarget
   /**
    * Returns the facts extracted from the journals of a cluster's nodes. Alert conditions that depend on a missing fact
    * are skipped.

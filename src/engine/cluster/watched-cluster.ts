@@ -8,6 +8,7 @@ import {
   toAlertObservations,
 } from '../../core/checks/frame/evaluate.ts'
 import { applyJournalLines, readingKey } from '../../core/checks/frame/reading.ts'
+import { listWitnessedOomKills } from '../../core/checks/guests/oom-kills.ts'
 import { getLatestDiskList } from '../../core/checks/storage/disk-list.ts'
 import type { BootsByNode } from '../../core/cluster/boots.ts'
 import { updateBootRecords } from '../../core/cluster/boots.ts'
@@ -19,7 +20,6 @@ import {
   updateCleanStopIndicators,
   withStoppedGuests,
 } from '../../core/cluster/clean-stops.ts'
-import { type GuestRuns, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
 import { listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
 import { createIdentities, type Identities, listFormerHosts, updateIdentities } from '../../core/cluster/identities.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
@@ -31,7 +31,7 @@ import type { ClusterPeerStatus } from '../../core/state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
 import type { ReadingStore } from '../../ports/check-source.ts'
 import type { ClusterMonitorDeps, MonitoredCluster } from './deps.ts'
-import { GuestAutostartRetrier } from './missed-guests.ts'
+import { GuestRecorder } from './guest-recorder.ts'
 import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
 
 export type ClusterEvaluation = {
@@ -51,7 +51,6 @@ const MODEL_CACHE_MS = 1_000
  * evaluation, but the checks are too expensive to run that often.
  */
 const CHECK_INTERVAL_MS = 5_000
-const GUEST_RUNS_KEY = 'guest-runs'
 const IDENTITIES_KEY = 'identities'
 const JOURNALS_KEY = 'journal-values'
 /**
@@ -64,12 +63,11 @@ const IDENTITY_INTERVAL_MS = 30_000
 export class WatchedCluster {
   readonly #deps: ClusterMonitorDeps
   #cluster: MonitoredCluster
-  readonly #missedGuestStarter: GuestAutostartRetrier
+  readonly #guests: GuestRecorder
   readonly #unsubscribe: () => void
   #model: ClusterModel | undefined
   #boots: BootsByNode = {}
   #shutdownIndicators: CleanStopIndicators = {}
-  #guestRuns: GuestRuns
   readonly #store: ReadingStore | undefined
   #occurrenceIds: OccurrenceIds = {}
   #identities: Identities
@@ -87,10 +85,9 @@ export class WatchedCluster {
     this.#cluster = cluster
     this.#deps = deps
     this.#watchedSince = deps.clock.now()
-    this.#missedGuestStarter = new GuestAutostartRetrier(cluster.watch, deps, onChange)
     this.#unsubscribe = cluster.watch.subscribe(onChange)
     this.#store = deps.createReadingStore?.(cluster.watch.cluster)
-    this.#guestRuns = (asRow(this.#store?.load(GUEST_RUNS_KEY)) ?? {}) as GuestRuns
+    this.#guests = new GuestRecorder(cluster.watch, deps, this.#store, onChange)
     this.#storedJournals = asRow(this.#store?.load(JOURNALS_KEY)) ?? {}
     this.#journals = new Map(Object.entries(this.#storedJournals))
     const ignored = deps.listIgnoredSubjects?.().filter((labels) => labels.cluster === this.name) ?? []
@@ -112,8 +109,8 @@ export class WatchedCluster {
     return this.#inputs
   }
 
-  processJournalLines(node: string, lines: readonly string[]): void {
-    applyJournalLines(this.#journals, JOURNAL_READINGS, lines, { node, now: this.#deps.clock.now() })
+  processJournalLines(node: string, lines: readonly string[], isBacklog: boolean): void {
+    applyJournalLines(this.#journals, JOURNAL_READINGS, lines, { node, now: this.#deps.clock.now(), isBacklog })
     this.#saveJournalValues(node)
   }
 
@@ -172,9 +169,11 @@ export class WatchedCluster {
     const journalStops = deps.cleanStops?.(name) ?? {}
     const facts = deps.evidence?.(name)
     const hostsExpectedAway = deps.listHostsOutOfService?.() ?? []
-    const guestRuns = updateGuestRuns(this.#guestRuns, model)
-    if (guestRuns !== this.#guestRuns) this.#store?.save(GUEST_RUNS_KEY, guestRuns)
-    this.#guestRuns = guestRuns
+    const oomKills = listWitnessedOomKills(this.#journals, model)
+    const guestRuns = this.#guests.update(
+      { model, boots: this.#boots, oomKills, reboots: facts?.reboots },
+      this.#cluster.isLeader,
+    )
     const stops = mergeCleanStops(completedCleanStops(this.#shutdownIndicators), journalStops)
     const peers = buildPeerViewFromModel(model, hosts, deps.listOwnNodes?.(name) ?? [], {
       views: this.#cluster.watch.views(),
@@ -208,21 +207,18 @@ export class WatchedCluster {
       journals: this.#journals,
       grantCommand: this.#cluster.watch.checkSource?.grantCommand,
     }
-    const startAt = this.#cluster.startMissed ? this.#missedGuestStarter.step(model, this.#boots) : undefined
     const dueAt = this.#checksDueAt
-    if (dueAt !== undefined && !isReached(dueAt, model.at)) {
-      return { peers, findings: [], wakeAt: startAt !== undefined && isReached(startAt, dueAt) ? startAt : dueAt }
-    }
+    if (dueAt !== undefined && !isReached(dueAt, model.at)) return { peers, findings: [], wakeAt: dueAt }
     this.#checksDueAt = addMs(model.at, CHECK_INTERVAL_MS)
     const checkResults = runChecks('cluster', CHECKS.cluster, createClusterContext(model, this.#inputs))
     const { findings, occurrenceIds } = toAlertObservations(checkResults, this.#occurrenceIds, coolingDown)
     this.#occurrenceIds = occurrenceIds
-    return { peers, findings, wakeAt: startAt }
+    return { peers, findings, wakeAt: undefined }
   }
 
   async close(): Promise<void> {
     this.#unsubscribe()
-    await Promise.all([this.#missedGuestStarter.close(), this.#poller?.close()])
+    await Promise.all([this.#guests.close(), this.#poller?.close()])
   }
 
   /** Notes which guests, disks and nodes have gone or have new names, and discards what was stored about them. */
@@ -237,7 +233,7 @@ export class WatchedCluster {
     if (model.members !== undefined) this.#members = identities.nodes
     if (changes.length > 0 && this.#deps.applySubjectChanges?.(changes) === false) return
     for (const { guest, node, disk } of changes.map(({ from }) => from)) {
-      if (guest !== undefined) this.#guestRuns = { ...this.#guestRuns, [guest]: undefined }
+      if (guest !== undefined) this.#guests.forget(guest)
       if (node === undefined || disk !== undefined) continue
       this.#poller?.forgetNode(node)
       for (const reading of JOURNAL_READINGS) this.#journals.delete(readingKey(reading, node))

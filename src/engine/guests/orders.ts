@@ -1,11 +1,19 @@
+import { INITIAL_ATTEMPT } from '../../core/actions/attempt.ts'
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
 import { listActiveHolds } from '../../core/actions/holds.ts'
-import { hasPrivilegesOnGuest } from '../../core/audit/access/privileges.ts'
+import { hasPrivilegesOnGuest, type Permissions } from '../../core/audit/access/privileges.ts'
+import { getGrantedPrivileges } from '../../core/cluster/granted-privileges.ts'
+import { toHaServiceId } from '../../core/cluster/guest-models.ts'
+import type { GuestRuns } from '../../core/cluster/guest-runs.ts'
+import { toStartStatus } from '../../core/cluster/guest-state.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { checkGuestOrder, type GuestOrder } from '../../core/guests/orders.ts'
+import { planGuestStart } from '../../core/guests/start/starter.ts'
+import { Draft } from '../../core/state/draft.ts'
+import type { StartAction } from '../../core/state/features/guest-repairs.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -18,11 +26,13 @@ export type GuestOrderDeps = {
   readonly state: () => State
   readonly dispatch: (input: Input) => void
   readonly watches: () => readonly Pick<ClusterWatch, 'cluster' | 'pollMs' | 'views' | 'refresh' | 'permissions'>[]
+  readonly getGuestRuns: (cluster: string) => GuestRuns | undefined
   readonly perform: Actions['perform']
   readonly toHoldTarget: (guest: GuestModel, model: ClusterModel) => HoldTarget
 }
 
-type OrderCheckResult = { readonly hold: Hold } | { readonly hold?: undefined; guest: GuestModel; target: HoldTarget }
+type CheckedOrder = { readonly guest: GuestModel; readonly target: HoldTarget; readonly request: StartAction }
+type OrderCheckResult = { readonly hold: Hold } | ({ readonly hold?: undefined } & CheckedOrder)
 
 /**
  * The timeout for starting or resuming a guest. It must be shorter than the three minutes that the web UI waits for a
@@ -50,7 +60,7 @@ export class GuestOrderService implements GuestOrders {
     try {
       const checked = await this.#check(order, request)
       if (checked.hold !== undefined) return { ok: false, code: checked.hold.code, sentence: checked.hold.sentence }
-      return await this.#send(order, request, checked.guest, checked.target)
+      return await this.#send(order, request, checked)
     } finally {
       this.#busyGuests.delete(key)
     }
@@ -59,16 +69,22 @@ export class GuestOrderService implements GuestOrders {
   async #send(
     order: GuestOrder,
     { cluster, by }: GuestOrderRequest & { readonly by: string },
-    guest: GuestModel,
-    target: HoldTarget,
+    { guest, target, request }: CheckedOrder,
   ): Promise<OrderResponse> {
     const { dispatch, perform } = this.#deps
-    const { id, node, vmid } = guest
+    const { id, node } = guest
     const [name, pastTense] = [`${formatGuestName(guest)} on ${node}`, order === 'start' ? 'started' : 'resumed']
     const facts = { guest: `${cluster}/${id}` }
     dispatch({ kind: 'noted', code: 'guest-order', sentence: `${by} asked to ${order} ${name}.`, facts })
-    const request =
-      order === 'start' ? ({ do: 'start-guest', guest: id, node } as const) : ({ do: 'resume-vm', node, vmid } as const)
+    if (request.do === 'request-ha-state') {
+      // This takes two requests. The core stores its progress, so that a restart does not leave the guest disabled.
+      dispatch({ kind: 'guest-repair-order', cluster, guest: id, name: guest.name, node })
+      return {
+        ok: true,
+        code: 'starting',
+        sentence: `HA will be asked to start ${name} again, which takes about a minute.`,
+      }
+    }
     const result = await perform({ purpose: 'guest-order', cluster, request, target, limitMs: ORDER_TIMEOUT_MS })
     if (result.outcome === 'done') return { ok: true, code: pastTense, sentence: `${name} has been ${pastTense}.` }
     const failureText =
@@ -91,13 +107,39 @@ export class GuestOrderService implements GuestOrders {
     if (guest === undefined)
       return { hold: { code: 'no-such-target', sentence: `Cluster ${cluster} has no guest ${id}.` } }
     const target = { cluster, ...toHoldTarget(guest, model) }
-    const hold = listActiveHolds(state(), 'guest-order', target, clock.now())[0] ?? checkGuestOrder(order, guest, model)
+    const hold =
+      listActiveHolds(state(), 'guest-order', target, clock.now())[0] ??
+      checkGuestOrder(order, guest, model, this.#deps.getGuestRuns(cluster))
     if (hold !== undefined) return { hold }
-    // Starting or resuming a guest requires VM.PowerMgmt. Reuse the check for the `start-missed` feature, which needs
-    // the same privilege.
-    if (!permissions.ok || hasPrivilegesOnGuest('start-missed', guest.vmid, permissions.value)) return { guest, target }
-    const command = `${guest.type === 'qemu' ? 'qm' : 'pct'} ${order} ${guest.vmid}`
-    const sentence = `The watchdog’s API token lacks the privilege VM.PowerMgmt on /vms/${guest.vmid}. Grant it, or run \`${command}\` on ${guest.node}.`
-    return { hold: { code: 'token-lacks', sentence } }
+    const start = {
+      cluster,
+      guest: id,
+      node: guest.node,
+      status: toStartStatus(guest, model),
+      attempt: INITIAL_ATTEMPT,
+    }
+    const step = planGuestStart(new Draft(state(), clock.now()), 'order', start)
+    if (step.kind !== 'send')
+      return { hold: { code: 'wrong-state', sentence: `${formatGuestName(guest)} cannot be started now.` } }
+    const sentence = permissions.ok ? describeMissingPrivilege(order, guest, permissions.value) : undefined
+    return sentence === undefined
+      ? { guest, target, request: step.action }
+      : { hold: { code: 'token-lacks', sentence } }
   }
+}
+
+function describeMissingPrivilege(order: GuestOrder, guest: GuestModel, permissions: Permissions): string | undefined {
+  const describe = (privilege: string, command: string) =>
+    `The watchdog’s API token lacks the privilege ${privilege}. Grant it, or run ${command} on ${guest.node}.`
+  if (guest.ha?.state === 'error') {
+    if (getGrantedPrivileges('/', permissions).includes('Sys.Console')) return undefined
+    const command = `ha-manager set ${toHaServiceId(guest)} --state`
+    return describe('Sys.Console on /', `\`${command} disabled\` and, once HA shows that, \`${command} started\``)
+  }
+  // The feature `start-missed` needs the same privilege.
+  if (hasPrivilegesOnGuest('start-missed', guest.vmid, permissions)) return undefined
+  return describe(
+    `VM.PowerMgmt on /vms/${guest.vmid}`,
+    `\`${guest.type === 'qemu' ? 'qm' : 'pct'} ${order} ${guest.vmid}\``,
+  )
 }

@@ -9,7 +9,7 @@ import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { buildBackupsView } from '../views/backups.ts'
 import { listCheckResults } from '../views/checks.ts'
-import { currentClusters, findClusterByName } from '../views/cluster-models.ts'
+import { currentClusters, findClusterByName, getGuestRuns } from '../views/cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
@@ -52,7 +52,8 @@ function collectGuestFindings(daemon: Daemon): GuestFindings {
   return { failingGuestKeys: new Set(failing), lastBackupTimes: new Map(lastBackups) }
 }
 
-function buildGuestRows({ cluster }: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
+function buildGuestRows(model: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
+  const { cluster } = model
   return guests.map((guest) => {
     const { id, vmid, name, node, row } = guest
     return {
@@ -67,16 +68,16 @@ function buildGuestRows({ cluster }: ClusterModel, guests: readonly GuestModel[]
       memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
       ha: guest.ha?.state,
       lastBackup: findings.lastBackupTimes.get(`${cluster}/${id}`),
-      action: getGuestAction(guest, cluster),
+      action: getGuestAction(guest, model),
     }
   })
 }
 
 /** Returns the action that the page offers for a guest, if any. */
-export function getGuestAction(guest: GuestModel, cluster: string): GuestAction | undefined {
-  return mapDefined(findApplicableGuestOrder(guest), (order) => ({
+export function getGuestAction(guest: GuestModel, model: ClusterModel): GuestAction | undefined {
+  return mapDefined(findApplicableGuestOrder(guest, getGuestRuns(model)), (order) => ({
     order: `${order}-guest`,
-    cluster,
+    cluster: model.cluster,
     guest: guest.id,
     name: formatGuestName(guest),
   }))

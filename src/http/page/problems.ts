@@ -64,9 +64,9 @@ function findRemedy(problem: Problem, status: Status, models: readonly ClusterMo
   const { cluster = '', host } = problem
   const request = findProblemRequest(problem, status.requests)
   if (request !== undefined) return getReleaseAction(request)
-  const guest =
-    problem.guest && models.find((model) => model.cluster === cluster)?.guests.find(({ id }) => id === problem.guest)
-  if (guest) return getGuestAction(guest, cluster)
+  const model = models.find((candidate) => candidate.cluster === cluster)
+  const guest = model?.guests.find(({ id }) => id === problem.guest)
+  if (model && guest) return getGuestAction(guest, model)
   const isLockedOut = problem.kind === 'host' && status.hosts.some(({ name, lockout }) => name === host && lockout)
   return isLockedOut && host !== undefined ? { order: 'clear-lockout', host } : undefined
 }

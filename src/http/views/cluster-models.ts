@@ -1,6 +1,7 @@
 import { CHECKS } from '../../core/checks/catalog.ts'
 import { type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
 import { runChecks, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
+import type { GuestRuns } from '../../core/cluster/guest-runs.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
@@ -38,6 +39,11 @@ export const runClusterChecks = memoizeByIdentity(
 export function findClusterByName(daemon: Daemon, name: string): WatchedClusterModel | undefined {
   const clusters = currentClusters(daemon)
   return clusters.find(({ model }) => model.cluster === name) ?? clusters.find(({ model }) => model.ownName === name)
+}
+
+/** Returns the record of the guests of a model from `currentClusters`. */
+export function getGuestRuns(model: ClusterModel): GuestRuns | undefined {
+  return checkInputsByModel.get(model)?.evidence?.guestRuns
 }
 
 function getCachedModel(watch: ClusterWatch, now: Instant, daemon: Daemon): ClusterModel {

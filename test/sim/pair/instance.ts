@@ -95,7 +95,8 @@ export class Instance {
       journal: this.#journal(),
       actions: {
         run: (action) => {
-          this.#site.sent(this, 'work' in action ? action.work.do : action.do, '')
+          const work = 'work' in action ? action.work : 'request' in action ? action.request : action
+          this.#site.sent(this, work.do, '')
           return clock.arrive(DEVICE_MS, () => ({ outcome: 'done', code: 'done', sentence: 'Done.' }))
         },
       },

@@ -162,7 +162,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a locked guest keeps those after it down',
-    edits: edit('ups/guests/start.ts', " && guest.heldUp !== 'start'", ''),
+    edits: edit('ups/guests/start.ts', "hasLostTurn: progress.heldUp === 'start'", 'hasLostTurn: false'),
     first: 'a guest that is locked by a backup',
   },
   {

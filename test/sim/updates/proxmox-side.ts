@@ -213,5 +213,7 @@ function requestOf(action: ClusterAction): Request {
       return ['POST', `/nodes/${action.node}/wakeonlan`]
     case 'replicate':
       return ['POST', `/nodes/${action.node}/replication/${action.job}/schedule_now`]
+    default:
+      throw new Error(`An update must not send ${action.do}.`)
   }
 }

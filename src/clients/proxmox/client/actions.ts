@@ -44,6 +44,12 @@ export async function performAction(
     case 'start-guest':
     case 'stop-guest':
       return startOrStopGuest(cluster, action, signal)
+    case 'clear-backup-lock':
+      return clearBackupLock(cluster, action, signal)
+    case 'request-ha-state': {
+      const sid = action.guest.replace('qemu/', 'vm:').replace('lxc/', 'ct:')
+      return send([put('/cluster/ha/resources/{sid}', { sid, state: action.state })])
+    }
     case 'migrate-guest':
       return migrateGuest(cluster, action, signal)
     // The shutdown request is sent to the node's own endpoint first, because that works without quorum.
@@ -85,6 +91,23 @@ function buildHaRequests(action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>): re
   return [post('/cluster/ha/status/disarm-ha', { 'resource-mode': action.mode ?? 'ignore' })]
 }
 
+const GUEST_ID_PATTERN = /^(qemu|lxc)\/([1-9]\d{2,8})$/
+
+const invalidGuestFailure = (guest: string) =>
+  failure('not-found', `${guest} is not a guest ID such as qemu/100 or lxc/101.`)
+
+/** No token may unlock a guest, but `startall` does. With an empty `vms`, it would start guests that are meant to be off. */
+async function clearBackupLock(
+  cluster: ClusterClient,
+  { guest, node }: ClusterActionByKind<'clear-backup-lock'>,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const vms = GUEST_ID_PATTERN.exec(guest)?.[2]
+  if (vms === undefined) return invalidGuestFailure(guest)
+  const task = await sendWriteRequest(cluster, node, post('/nodes/{node}/startall', { node, vms }), signal)
+  return task.ok ? waitForTask(cluster, String(task.value), GUEST_START_TIMEOUT_MS, signal) : task
+}
+
 /** Starts or stops a guest and waits for the task. Starting a guest that is already running makes the task fail. */
 async function startOrStopGuest(
   cluster: ClusterClient,
@@ -92,8 +115,8 @@ async function startOrStopGuest(
   signal?: AbortSignal,
 ): Promise<ClusterActionOutcome> {
   const { guest, node } = action
-  const [, type, vmid] = /^(qemu|lxc)\/([1-9]\d{2,8})$/.exec(guest) ?? []
-  if (type === undefined) return failure('not-found', `${guest} is not a guest ID such as qemu/100 or lxc/101.`)
+  const [, type, vmid] = GUEST_ID_PATTERN.exec(guest) ?? []
+  if (type === undefined) return invalidGuestFailure(guest)
   const sendCommand: GuestCommandSender = (verb, extraParams) => {
     const request = post(`/nodes/{node}/${type}/{vmid}/status/${verb}`, { node, vmid: Number(vmid), ...extraParams })
     return sendWriteRequest(cluster, node, request, signal)

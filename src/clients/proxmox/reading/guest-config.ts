@@ -29,6 +29,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     storages: listConfiguredStorages(config),
     ...(usesHostPath(config) && { usesHostPath: true }),
     startNeeds: parseGuestRequirements(config),
+    ...optional('devices', listExclusiveDevices(config)),
     ...optional('name', maybeText(config.name ?? config.hostname)),
     ...optional('uuid', maybeText(parsePropertyString(asText(config.smbios1), 'uuid').uuid)?.toLowerCase()),
     ...optional('order', maybeNumber(startup.order)),
@@ -120,4 +121,27 @@ function listIpAddresses(iface: Row): readonly unknown[] {
 function normalizeAddresses(values: readonly unknown[]): readonly string[] {
   const addresses = values.map((value) => asText(value).split('/')[0]?.toLowerCase() ?? '')
   return [...new Set(addresses)].filter((address) => isIP(address) !== 0 && !/^(?:127\.0\.|::1$|fe80:)/.test(address))
+}
+
+/**
+ * Returns the PCI devices, USB devices and whole disks that are passed through to a VM, or undefined if it has none.
+ * Mediated devices and SPICE ports can be shared. A PCI address without a function stands for all eight.
+ */
+function listExclusiveDevices(config: Row): readonly string[] | undefined {
+  const devices = Object.entries(config).flatMap(([key, value]) => {
+    if (DISK_KEY_PATTERN.test(key)) return /^(?:file=)?(\/dev\/[^,]+)/.exec(asText(value))?.[1] ?? []
+    const kind = /^(hostpci|usb)\d+$/.exec(key)?.[1]
+    if (kind === undefined) return []
+    const { host = '', mapping, mdev } = parsePropertyString(asText(value), 'host')
+    if (mdev !== undefined || host === 'spice') return []
+    if (mapping !== undefined || kind === 'usb') return `${kind} ${mapping ?? host.toLowerCase()}`
+    return host.split(';').flatMap((address) => {
+      const [slot, only] = address
+        .toLowerCase()
+        .replace(/^0000:/, '')
+        .split('.')
+      return [...(only ?? '01234567')].map((pciFunction) => `${kind} ${slot}.${pciFunction}`)
+    })
+  })
+  return devices.length === 0 ? undefined : devices
 }

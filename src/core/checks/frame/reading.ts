@@ -185,12 +185,11 @@ export type JournalReading<T = unknown> = {
    * Applies one journal line to the previous value and returns the new value, which must not grow without bound. `now`
    * is when the line was received.
    */
-  update(
-    before: T | undefined,
-    line: JournalLine,
-    context: { readonly node: string; readonly now: Instant },
-  ): T | undefined
+  update(before: T | undefined, line: JournalLine, context: JournalContext): T | undefined
 }
+
+/** `isBacklog` is set for the lines that were logged before the watchdog began to follow the journal. */
+type JournalContext = { readonly node: string; readonly now: Instant; readonly isBacklog?: boolean }
 
 /**
  * Passes a node's new journal lines to each `JournalReading`, and stores the updated values under their `readingKey`.
@@ -199,7 +198,7 @@ export function applyJournalLines(
   values: Map<string, unknown>,
   readings: readonly JournalReading[],
   lines: readonly string[],
-  context: { readonly node: string; readonly now: Instant },
+  context: JournalContext,
 ): void {
   for (const reading of readings) {
     const key = readingKey(reading, context.node)

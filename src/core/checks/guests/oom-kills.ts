@@ -1,10 +1,10 @@
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
-import type { GuestModel } from '../../cluster/model-types.ts'
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
 import { formatGuestName } from '../../format.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
-import type { JournalReading } from '../frame/reading.ts'
+import { type JournalReading, readingKey } from '../frame/reading.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import { keepFiringUntil } from '../nodes/persistent-faults.ts'
 
@@ -20,6 +20,8 @@ type OomKill = {
   readonly isFatal: boolean
   readonly at: Instant
   readonly loggedAtMs: number
+  /** Set if the line was already in the journal when the watchdog began to read it, so that `at` is too late. */
+  readonly isBacklog?: boolean
 }
 
 const MAX_KILLS = 50
@@ -44,14 +46,14 @@ const VICTIM_CGROUP_PATTERN = /task_memcg=\/(?:qemu\.slice\/(\d+)\.scope|lxc\/(\
 const oomKillsReading: JournalReading<readonly OomKill[]> = {
   name: 'oom-kills',
   linePattern: /oom-kill:/,
-  update(before = [], { identifier, pid, message, timeMs }, { now }) {
+  update(before = [], { identifier, pid, message, timeMs }, { now, isBacklog }) {
     const [, vm, container, group = ''] =
       (identifier === 'kernel' && pid === undefined && VICTIM_CGROUP_PATTERN.exec(message)) || []
     if (vm === undefined && container === undefined) return before
     const guest = vm === undefined ? `lxc/${container}` : `qemu/${vm}`
     if (before.some((kill) => kill.guest === guest && kill.loggedAtMs === timeMs)) return before
     const isFatal = vm !== undefined || group === '/ns/init.scope'
-    const kill = { guest, isGlobal: message.includes('global_oom'), isFatal, at: now, loggedAtMs: timeMs }
+    const kill = { guest, isGlobal: message.includes('global_oom'), isFatal, at: now, loggedAtMs: timeMs, isBacklog }
     // Replace the guest's earlier entries, so that a container with frequent kills does not push other guests off the
     // list.
     return [...before.filter((entry) => entry.guest !== guest || (entry.isFatal && !isFatal)), kill].slice(-MAX_KILLS)
@@ -62,6 +64,14 @@ function listOomKills(context: ClusterContext): (OomKill & { readonly node: stri
   return context.model.nodes.flatMap(({ name }) =>
     (context.journal(oomKillsReading, name) ?? []).map((kill) => ({ ...kill, node: name })),
   )
+}
+
+/** Returns the kills whose time is known, as evidence for the record of guests. */
+export function listWitnessedOomKills(journals: ReadonlyMap<string, unknown>, { nodes }: ClusterModel) {
+  return nodes.flatMap(({ name: node }) => {
+    const kills = (journals.get(readingKey(oomKillsReading, node)) ?? []) as readonly OomKill[]
+    return kills.flatMap(({ guest, at, isBacklog }) => (isBacklog ? [] : { guest, node, at }))
+  })
 }
 
 function findRecentKills(context: ClusterContext): Finding[] {

@@ -31,6 +31,15 @@ export type ClusterAction =
     }
   /** Starts a guest. The action completes when the guest is reported as running or the start task has succeeded. */
   | { readonly do: 'start-guest'; readonly node: string; readonly guest: string }
+  /** Runs `startall` for one guest. That removes stale backup locks, and starts the guest if it has `onboot`. */
+  | { readonly do: 'clear-backup-lock'; readonly node: string; readonly guest: string }
+  /** Sets the state that is requested from HA for a guest. The action completes when Proxmox has accepted it. */
+  | {
+      readonly do: 'request-ha-state'
+      readonly node: string
+      readonly guest: string
+      readonly state: 'disabled' | 'started'
+    }
   /**
    * Migrates a guest. A VM is migrated live. A container is shut down within `timeoutMs` and restarted on the target
    * node. The action completes when the Proxmox task succeeds. For an HA guest, the task succeeds as soon as HA accepts
@@ -76,9 +85,12 @@ export type CephFlag = 'pause' | 'nodown' | 'nobackfill' | 'norebalance' | 'nore
 export type ClusterActionByKind<Kind extends ClusterAction['do']> = Extract<ClusterAction, { readonly do: Kind }>
 
 /**
- * A cluster action that the power failure plan can use. The plan never migrates guests, so `migrate-guest` is excluded.
+ * A cluster action that the power failure plan can use. The plan neither migrates nor repairs guests.
  */
-export type PowerPlanClusterAction = Exclude<ClusterAction, ClusterActionByKind<'migrate-guest'>> & {
+export type PowerPlanClusterAction = Exclude<
+  ClusterAction,
+  ClusterActionByKind<'migrate-guest' | 'clear-backup-lock' | 'request-ha-state'>
+> & {
   readonly cluster: string
 }
 
@@ -115,6 +127,10 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
       return `shut down ${action.guest} on ${action.node}, and force it off after ${formatDurationText(action.timeoutMs)}`
     case 'start-guest':
       return `start ${action.guest} on ${action.node}`
+    case 'clear-backup-lock':
+      return `remove the stale backup lock of ${action.guest}`
+    case 'request-ha-state':
+      return `set ${action.guest} to ${action.state} in HA`
     case 'migrate-guest':
       return `migrate ${action.guest} from ${action.node} to ${action.target}`
     case 'shutdown-node':

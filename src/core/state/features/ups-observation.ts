@@ -128,6 +128,10 @@ export type PowerPlanGuest = {
   readonly order?: number
   /** The storages that hold the guest's disks, if its configuration has been read. */
   readonly storages?: readonly string[]
+  /** One of `storages` that is known to be inactive. */
+  readonly missingStorage?: string
+  /** When a task stopped the guest, if that was since its node booted and was not part of a `stopall`. */
+  readonly stoppedByTaskAt?: Instant
   readonly upMs?: number
   readonly downMs?: number
   /**

@@ -1,3 +1,4 @@
+import { buildStartAction } from '../../guests/start/starter.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import type { ClusterActionByKind } from '../../state/features/cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from '../../state/features/update-host.ts'
@@ -85,7 +86,7 @@ export class HostSimulator {
       }
       if (step === 'starting-guests' && (found.ha || found.node !== this.#node)) return []
       if (found.node !== this.#node) return [{ do: 'migrate-guest', ...guestFields, target: this.#node }]
-      return found.running ? [] : [{ do: 'start-guest', node: found.node, guest }]
+      return found.running ? [] : [buildStartAction(found.node, guest)]
     })
   }
 

@@ -1,4 +1,5 @@
 import { listSettingOwners, type SharedSetting } from '../../actions/shared-settings.ts'
+import { buildStartAction, planGuestStart } from '../../guests/start/starter.ts'
 import type { GuestForUpdate } from '../../state/features/update-observation.ts'
 import type { GuestMove } from '../../state/features/updates.ts'
 import { cephBlockers } from '../checks.ts'
@@ -48,7 +49,7 @@ export function restoreGuestStates(editor: UpdateRunEditor, context: HostContext
   if (startRecoveryTestIfDue(editor, context)) return
   if (!stopGuestsStartedByReboot(editor, context)) return
   if (context.clusterState.ha.busy === undefined) recordReturnedGuests(editor, context)
-  for (const move of listUnrestoredGuests(editor)) {
+  for (const move of listUnrestoredGuests(editor, context)) {
     const guest = findPlacedGuest(context, move)
     if (guest?.node === context.node.node && !guest.ha && !restoreGuest(editor, context, move, guest)) return
   }
@@ -128,7 +129,7 @@ export function returnGuests(editor: UpdateRunEditor, context: HostContext): voi
   const { clusterState } = context
   if (!stopGuestsStartedByReboot(editor, context)) return
   if (clusterState.ha.busy === undefined) recordReturnedGuests(editor, context)
-  for (const move of listUnrestoredGuests(editor)) {
+  for (const move of listUnrestoredGuests(editor, context)) {
     const guest = findPlacedGuest(context, move)
     if (guest?.ha && clusterState.ha.busy !== undefined) return editor.wait('ha-transition', clusterState.ha.busy)
     if (guest?.ha && clusterState.ha.disarmed)
@@ -156,9 +157,11 @@ function mustRevertSetting({ draft, host }: UpdateRunEditor, setting: SharedSett
   return listSettingOwners(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
 }
 
-/** Returns the guests that are not back yet, in the order in which Proxmox would start them. */
-function listUnrestoredGuests({ host }: UpdateRunEditor): readonly GuestMove[] {
-  return host.guests.filter(({ step }) => step === 'leaving' || step === 'away').toReversed()
+/** Returns the guests that are not back yet, in start order. Those that have to wait for a storage come last. */
+function listUnrestoredGuests({ host }: UpdateRunEditor, context: HostContext): readonly GuestMove[] {
+  const rank = (move: GuestMove) => (findPlacedGuest(context, move)?.missingStorage === undefined ? 0 : 1)
+  const moves = host.guests.filter(({ step }) => step === 'leaving' || step === 'away')
+  return moves.toReversed().sort((a, b) => rank(a) - rank(b))
 }
 
 /**
@@ -185,8 +188,14 @@ function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: Guest
 function startGuestAgain(editor: UpdateRunEditor, move: GuestMove, guest: GuestForUpdate): boolean {
   // A container that has just been migrated is listed as stopped for a moment.
   if (move.target !== undefined && editor.isAwaitingActionEffect()) return false
-  const failure = editor.trySendAction({ do: 'start-guest', node: guest.node, guest: guest.guest })
-  return failure !== undefined && giveUpOnGuest(editor, move, failure + describeLastTaskFailure(guest))
+  const action = buildStartAction(guest.node, guest.guest)
+  const request = { ...guest, cluster: editor.host.cluster, status: guest, attempt: editor.findAttempt(action) }
+  const step = planGuestStart(editor.draft, 'update', request)
+  if (step.kind === 'send') editor.send(action)
+  if (step.kind === 'blocked')
+    editor.waitWithoutDeadline(step.hold.code, `${guest.name} cannot be started: ${step.hold.sentence}.`)
+  if (step.kind !== 'give-up') return false
+  return giveUpOnGuest(editor, move, editor.describeFailure(action) + describeLastTaskFailure(guest))
 }
 
 function migrateBack(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: GuestForUpdate): boolean {

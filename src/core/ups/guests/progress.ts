@@ -1,6 +1,4 @@
-import { rankGuests } from '../../dependencies/order.ts'
 import { formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
-import type { DependencyMap } from '../../state/features/dependencies.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection } from '../../state/memoize.ts'
@@ -49,22 +47,6 @@ const runningGuestsByHost = memoizeByCollection(
     return found
   },
 )
-
-/**
- * Groups guests, and returns the groups in shutdown order. A guest that provides a service follows those that need it.
- * Otherwise, as in Proxmox, guests without an `order` setting come first, followed by the others in descending order.
- * Guests are started in the reverse order.
- */
-export function groupByShutdownOrder<
-  G extends { readonly cluster: string; readonly guest: string; readonly order?: number },
->(dependencies: DependencyMap, guests: readonly G[]): readonly (readonly G[])[] {
-  const ranks = rankGuests(dependencies)
-  const sortedGroups = (items: readonly G[], getKey: (guest: G) => number) =>
-    [...Map.groupBy(items, getKey)].sort(([a], [b]) => a - b).map(([, group]) => group)
-  return sortedGroups(guests, (guest) => ranks.get(guestKey(guest)) ?? 0).flatMap((group) =>
-    sortedGroups(group, ({ order = Number.POSITIVE_INFINITY }) => -order),
-  )
-}
 
 /**
  * Records that a lock or a failed task is blocking a guest's shutdown or start. Emits an event the first time.

@@ -1,92 +1,127 @@
-import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
-import { getDependencies } from '../../dependencies/queries.ts'
+import { INITIAL_ATTEMPT, isInFlight, sendPowerPlanAction } from '../../actions/attempt.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
-import { isIdle } from '../../queries/plan-progress.ts'
+import { describeBlockingLock, planGuestStarts, type StartRequest } from '../../guests/start/starter.ts'
+import { findPresence, getBootTime } from '../../power/presence/presence.ts'
+import { isGuestPending, isIdle } from '../../queries/plan-progress.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { describeGuestLock, groupByShutdownOrder, guestKey, recordGuestBlocked } from './progress.ts'
+import { guestKey, recordGuestBlocked } from './progress.ts'
 
 const START_ACTION_TIMEOUT_MS = 2 * 60_000
 /** How long to wait for Proxmox (at boot) or HA (once re-armed) to start a guest before the watchdog starts it. */
 const AUTOSTART_WAIT_MS = 3 * 60_000
 const GUEST_START_DEADLINE_MS = 30 * 60_000
+/** After this time, the status of a guest is no longer the one from before a stop or a boot. */
+const STATUS_DELAY_MS = 30_000
 
-/**
- * Starts the guests that ran before the power failure, in order. Returns true once each is running or has timed out.
- */
+/** Hands the guests that ran before the power failure to the starter. Returns true once each is running or has timed out. */
 export function startGuests(editor: OutageEditor): boolean {
-  const groups = [...groupByShutdownOrder(getDependencies(editor.state), Object.values(editor.outage.guests))].reverse()
-  let areEarlierGuestsReady = true
-  let areAllDone = true
-  for (const group of groups) {
-    for (const { cluster, guest } of group) {
-      const key = guestKey({ cluster, guest })
-      stepGuest(editor, key, areEarlierGuestsReady)
-      const step = editor.outage.guests[key]?.step
-      const isDone = step === 'running' || step === 'given-up'
-      if (!isDone) areAllDone = false
-      if (!isDone && isWorthWaitingFor(editor, editor.outage.guests[key])) areEarlierGuestsReady = false
-    }
-    if (areEarlierGuestsReady && !hasStartupDelayPassed(editor, group)) areEarlierGuestsReady = false
+  for (const guest of Object.values(editor.outage.guests)) if (isGuestPending(guest)) trackGuest(editor, guest)
+  const guests = Object.values(editor.outage.guests)
+  const requests = guests.flatMap((guest) => toStartRequest(editor, guest) ?? [])
+  for (const [{ progress, attempt }, step] of planGuestStarts(editor.draft, 'power-failure', requests)) {
+    if (step.kind === 'blocked') recordGuestBlocked(editor, guestKey(progress), step.hold.sentence)
+    if (step.kind !== 'send' || step.action.do !== 'start-guest') continue
+    const action = { ...step.action, cluster: progress.cluster }
+    editor.setGuest(guestKey(progress), {
+      ...progress,
+      step: 'starting',
+      attempt: sendPowerPlanAction(editor.draft, attempt, action, START_ACTION_TIMEOUT_MS),
+    })
   }
-  return areAllDone
+  return !guests.some(isGuestPending)
 }
 
-/** A guest that is blocked, or whose node has not come back, must not keep the later guests down. */
-function isWorthWaitingFor(editor: OutageEditor, guest: GuestProgress | undefined): boolean {
-  return guest !== undefined && guest.heldUp !== 'start' && nodeUpSince(editor, guest) !== undefined
+/** A guest whose node has not come back gets no request, so that it does not keep the later guests down. */
+function toStartRequest(
+  editor: OutageEditor,
+  progress: GuestProgress,
+): (StartRequest & { readonly progress: GuestProgress }) | undefined {
+  const { step, attempt, startedAt } = progress
+  if (!isGuestPending(progress)) return startedAt && { ...progress, progress }
+  const upSince = nodeUpSince(editor, progress)
+  if (upSince === undefined) return undefined
+  const status = findFreshStatus(editor, progress, upSince)
+  const isLeftToProxmox =
+    startsAutomatically(editor, progress) && !editor.draft.hasReached(addMs(upSince, AUTOSTART_WAIT_MS))
+  return {
+    ...progress,
+    progress,
+    startedAt: undefined,
+    status: status && { ...status, ha: progress.ha },
+    // Until the first start, the attempts are those of the shutdown.
+    attempt: step === 'starting' ? attempt : INITIAL_ATTEMPT,
+    isHeld: isLeftToProxmox || isInFlight(editor.draft, attempt),
+    hasLostTurn: progress.heldUp === 'start',
+  }
 }
 
-/** Reports whether the `up=` delay of every guest in the group has passed. */
-function hasStartupDelayPassed(editor: OutageEditor, group: readonly GuestProgress[]): boolean {
-  return group.every((guest) => {
-    const { startedAt, upMs } = editor.outage.guests[guestKey(guest)] ?? guest
-    return upMs === 0 || startedAt === undefined || editor.draft.hasReached(addMs(startedAt, upMs))
-  })
-}
-
-function stepGuest(editor: OutageEditor, key: string, mayStart: boolean): void {
-  const guest = editor.outage.guests[key]
-  if (guest === undefined || guest.step === 'running' || guest.step === 'given-up') return
+/** Records that a guest has moved, is running or has timed out. */
+function trackGuest(editor: OutageEditor, guest: GuestProgress): void {
   // A stop command that is still in flight may yet take effect.
   if (guest.step === 'stopping' && isInFlight(editor.draft, guest.attempt)) return
-  const clusterStatus = editor.getClusterState(guest.cluster)
-  const guestStatus = clusterStatus && indexGuestsById(clusterStatus.guests).get(guest.guest)
-  if (clusterStatus?.trusted === true && guestStatus !== undefined && guestStatus.node !== guest.node) {
+  const key = guestKey(guest)
+  const { node = guest.node } = findTrustedStatus(editor, guest) ?? {}
+  if (node !== guest.node) {
     // HA has recovered the guest from a node that did not come back, or a person has moved it.
-    const host = clusterStatus.nodes.find(({ node }) => node === guestStatus.node)?.host
-    editor.setGuest(key, { ...guest, node: guestStatus.node, host })
-    return stepGuest(editor, key, mayStart)
+    const host = editor.getClusterState(guest.cluster)?.nodes.find((candidate) => candidate.node === node)?.host
+    editor.setGuest(key, { ...guest, node, host })
+    return trackGuest(editor, { ...guest, node, host })
   }
   const upSince = nodeUpSince(editor, guest)
-  // The cluster status is stale if it was read before the guest's node came up.
-  const isFresh = clusterStatus?.trusted === true && upSince !== undefined && elapsedMs(upSince, clusterStatus.at) > 0
-  if (isFresh && guestStatus?.running === true)
-    return editor.setGuest(key, { ...guest, step: 'running', startedAt: editor.now })
   if (upSince === undefined) return
-  const waitedMs = elapsedMs(upSince, editor.now)
-  if (waitedMs >= GUEST_START_DEADLINE_MS) return giveUpStartingGuest(editor, key, guest)
-  editor.draft.scheduleWakeIn(GUEST_START_DEADLINE_MS - waitedMs)
-  if (!isFresh || guestStatus === undefined || !mayStart) return
-  const lockReason = describeBlockingLock(guest, guestStatus)
-  if (lockReason !== undefined) return recordGuestBlocked(editor, key, lockReason)
-  if (startsAutomatically(editor, guest) && waitedMs < AUTOSTART_WAIT_MS)
-    return editor.draft.scheduleWakeIn(AUTOSTART_WAIT_MS - waitedMs)
-  requestGuestStart(editor, key, guest, guestStatus)
+  if (findFreshStatus(editor, guest, upSince)?.running === true) return recordRunning(editor, guest)
+  if (editor.draft.hasReached(addMs(upSince, GUEST_START_DEADLINE_MS))) giveUpStartingGuest(editor, key, guest)
 }
 
-/**
- * Returns a message if a lock prevents the guest from starting. Hibernated guests and HA guests can start despite a
- * lock. If the shutdown interrupted a backup, the backup's lock remains until root removes it.
- */
-function describeBlockingLock({ ha, guest }: GuestProgress, guestStatus: PowerPlanGuest): string | undefined {
-  if (ha || guestStatus.lock === 'suspended') return undefined
-  const [type, id] = guest.split('/')
-  const lockReason = describeGuestLock(guestStatus)
-  return lockReason && `${lockReason}; if no task is using it, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${id}`
+function recordRunning(editor: OutageEditor, guest: GuestProgress): void {
+  editor.setGuest(guestKey(guest), { ...guest, step: 'running', startedAt: editor.now })
+}
+
+/** Ends the plan's claim on the guests that a person has stopped, or that are back before the plan has started them. */
+export function releaseGuests(editor: OutageEditor): void {
+  for (const [key, guest] of Object.entries(editor.outage.guests)) {
+    if (wasStoppedByPerson(editor, guest)) {
+      const { [key]: _released, ...guests } = editor.outage.guests
+      editor.set({ guests })
+    } else if (isBackEarly(editor, guest)) recordRunning(editor, guest)
+  }
+}
+
+/** On a low battery, and while its node shuts down, a task that stops a guest may be that of upsmon's script. */
+function wasStoppedByPerson(editor: OutageEditor, guest: GuestProgress): boolean {
+  const { state, outage } = editor
+  const stoppedAt = findTrustedStatus(editor, guest)?.stoppedByTaskAt
+  if (stoppedAt === undefined || guest.ha || outage.urgent !== undefined) return false
+  if (findPresence(state, guest.host ?? '')?.stop !== undefined) return false
+  const { step, stopAskedAt, startedAt = outage.startedAt } = guest
+  const isUntouched = step === 'running' || ((step === 'to-stop' || step === 'left') && stopAskedAt === undefined)
+  return isUntouched && elapsedMs(startedAt, stoppedAt) > -STATUS_DELAY_MS
+}
+
+function isBackEarly(editor: OutageEditor, guest: GuestProgress): boolean {
+  const { step, host = '', stoppedAt } = guest
+  if (editor.outage.mainsBackAt === undefined || (step !== 'stopped' && step !== 'left')) return false
+  const { shutdownAt, offAt } = editor.outage.hosts[host] ?? {}
+  const bootedAt = getBootTime(editor.state, host)?.at
+  const downAt = shutdownAt ?? offAt
+  const hasBooted = downAt !== undefined && bootedAt !== undefined && elapsedMs(downAt, bootedAt) > 0
+  const since = stoppedAt ?? (hasBooted ? bootedAt : undefined)
+  return since !== undefined && findFreshStatus(editor, guest, addMs(since, STATUS_DELAY_MS))?.running === true
+}
+
+function findTrustedStatus(editor: OutageEditor, { cluster, guest }: GuestProgress): PowerPlanGuest | undefined {
+  const clusterStatus = editor.getClusterState(cluster)
+  return clusterStatus?.trusted === true ? indexGuestsById(clusterStatus.guests).get(guest) : undefined
+}
+
+/** Returns a guest's status if a node with quorum has reported it after `since`. */
+function findFreshStatus(editor: OutageEditor, guest: GuestProgress, since: Instant): PowerPlanGuest | undefined {
+  const readAt = editor.getClusterState(guest.cluster)?.at
+  return readAt !== undefined && elapsedMs(since, readAt) > 0 ? findTrustedStatus(editor, guest) : undefined
 }
 
 const indexGuestsById = memoizeByIdentity(
@@ -120,23 +155,10 @@ function startsAutomatically(editor: OutageEditor, guest: GuestProgress): boolea
   return guest.ha || (guest.onboot && hasHostRestarted)
 }
 
-function requestGuestStart(editor: OutageEditor, key: string, guest: GuestProgress, guestStatus: PowerPlanGuest): void {
-  if (!mayRetry(editor.draft, guest.attempt)) return
-  // Reset the attempt counter on the first start, because it still holds the shutdown attempts. A guest may not be
-  // listed as running right after a start command. The `mayRetry` check above prevents resending the command too soon.
-  const previousAttempt = guest.step === 'starting' ? guest.attempt : INITIAL_ATTEMPT
-  const action = { do: 'start-guest', cluster: guest.cluster, node: guestStatus.node, guest: guest.guest } as const
-  editor.setGuest(key, {
-    ...guest,
-    step: 'starting',
-    attempt: sendPowerPlanAction(editor.draft, previousAttempt, action, START_ACTION_TIMEOUT_MS),
-  })
-}
-
 function giveUpStartingGuest(editor: OutageEditor, key: string, guest: GuestProgress): void {
   editor.setGuest(key, { ...guest, step: 'given-up' })
   const guestStatus = indexGuestsById(editor.getClusterState(guest.cluster)?.guests ?? []).get(guest.guest)
-  const error = (guestStatus && describeBlockingLock(guest, guestStatus)) ?? guest.attempt.lastError
+  const error = (guestStatus && describeBlockingLock(guest.guest, guestStatus)) ?? guest.attempt.lastError
   const errorSuffix = error === undefined ? '' : `: ${stripFinalPeriod(error)}`
   editor.report(
     'power-guest-not-back',

@@ -1,5 +1,5 @@
 import { INITIAL_ATTEMPT, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
-import { stopsWithNode } from '../../dependencies/order.ts'
+import { groupByShutdownOrder, stopsWithNode } from '../../dependencies/order.ts'
 import { getDependencies } from '../../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
 import { getBootTime } from '../../power/presence/presence.ts'
@@ -18,13 +18,7 @@ import {
   recordDuration,
 } from '../timing/measured-durations.ts'
 import { listAlertGuests } from './alert-guests.ts'
-import {
-  describeGuestLock,
-  groupByShutdownOrder,
-  guestKey,
-  recordGuestBlocked,
-  runningGuestsOfHost,
-} from './progress.ts'
+import { describeGuestLock, guestKey, recordGuestBlocked, runningGuestsOfHost } from './progress.ts'
 import { type HostedGuest, listStorageUsers, listStrandedGuests, listUsersToStopBefore } from './users.ts'
 
 /** The time allowed for a forced stop, after the guest's own shutdown timeout. */

@@ -245,7 +245,7 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
   borrow('the flags of Ceph stay set', onBattery({}, hasCeph)),
   {
     name: 'guests are not started again',
-    edits: edit('ups/guests/start.ts', '  let areAllDone = true\n', '  let areAllDone = true\n  return true\n'),
+    edits: edit('ups/guests/start.ts', '  const requests = guests', '  return true\n  const requests = guests'),
     mayMatter: onBattery({ firmware: 'powers on' }),
   },
   {

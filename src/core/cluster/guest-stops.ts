@@ -1,0 +1,223 @@
+import { activeUpdateRun, currentHost } from '../queries/active-update.ts'
+import { isGuestPending } from '../queries/plan-progress.ts'
+import { activePowerOutage } from '../queries/supply.ts'
+import type { LastReboots, RebootCause } from '../reboots/types.ts'
+import { LOSS_CAUSES, type LossCause, type LostGuests } from '../state/features/guest-repairs.ts'
+import type { State } from '../state/types.ts'
+import { elapsedMs, type Instant, MINUTE_S } from '../time.ts'
+import { isManagedByHa } from './guest-state.ts'
+import { findFailedStart, listBulkStops, type PowerTask } from './guest-tasks.ts'
+import type { ClusterModel, GuestModel } from './model-types.ts'
+import { getNodeTimes } from './node-times.ts'
+import { describeFullStorage, findMissingStorage } from './storage-problems.ts'
+import { isTaskSuccessful } from './tasks.ts'
+import type { Task } from './types.ts'
+
+// This file works out who or what has stopped a guest. Its times are in seconds on the clock of the guest's node.
+
+export type GuestStop = {
+  /**
+   * - `node-stop`: somebody rebooted or shut down its node.
+   * - `ha`: HA manages the guest and has not given up on it.
+   * - `unknown`: it stopped on a running node without a task, as it does after `poweroff` from inside.
+   */
+  readonly cause: LossCause | 'person' | 'node-stop' | 'update' | 'ha' | 'unknown'
+  readonly atS: number
+  /** The Proxmox user, if the cause is `person`. */
+  readonly user?: string
+  /** The task of the last start that has failed since, and Proxmox's error. */
+  readonly failure?: { readonly upid: string; readonly error: string }
+  readonly hadStorageFault?: true
+}
+
+export type StopEvidence = {
+  readonly state: State
+  readonly model: ClusterModel
+  /** The cluster's tasks, and those that were read from a node's own log. */
+  readonly tasks: readonly Task[]
+  /** The errors of failed tasks together with the reason from their logs, by task ID. */
+  readonly taskErrors?: ReadonlyMap<string, string>
+  /** The IDs of the guests that should have started when their node booted, but did not. */
+  readonly missedGuestIds: ReadonlySet<string>
+  readonly oomKills: LostGuests['oomKills']
+  readonly reboots?: LastReboots
+}
+
+/** The parts of a guest's record that explain a stop. */
+export type GuestHistory = {
+  /** A time at which the guest was running. To save writes, it can be about two hours behind. */
+  readonly seenS?: number
+  /** The latest start or stop since `seenS`. A node that crashes can lose a task that its peers have already listed. */
+  readonly task?: PowerTask
+  /** Undefined while the guest runs, and until it is seen stopped. */
+  readonly stop?: GuestStop
+}
+
+/** Two readings of the same event differ by less than this. */
+export const SAME_EVENT_S = 20
+/** A change shows in the list of guests, the list of tasks and the journal within this time. */
+const POLL_DELAY_S = MINUTE_S
+const NODE_SHUTDOWN_S = 15 * MINUTE_S
+const CLEAN_REBOOTS: readonly RebootCause[] = ['clean-reboot', 'clean-shutdown', 'update']
+/** The errors of `activate_storage` and of the NFS, CIFS and RBD plugins (pve-storage). */
+const STORAGE_ERROR = /storage '[^']*' is not online|(?:unable to|could not) activate storage|mount error|rados_connect/
+
+export function isLoss(stop: GuestStop | undefined): stop is GuestStop & { readonly cause: LossCause } {
+  return LOSS_CAUSES.some((cause) => cause === stop?.cause)
+}
+
+/** Explains why a guest is stopped, or is paused on an I/O error. */
+export function explainStop(guest: GuestModel, history: GuestHistory, evidence: StopEvidence): GuestStop {
+  const before = history.stop
+  const found = findCause(guest, history, evidence)
+  const isSame = found.cause === before?.cause && Math.abs(found.atS - before.atS) < SAME_EVENT_S
+  const stop = isSame ? before : found
+  if (!isLoss(stop) && stop.cause !== 'ha') return stop
+  const failure = findFailure(guest, history, evidence) ?? stop.failure
+  const { model } = evidence
+  const hasStorageFault = (findMissingStorage(guest, model) ?? describeFullStorage(guest, model)) !== undefined
+  // A fault that begins after HA has given up cannot be the reason why it did.
+  const isTooLate = isSame && stop.cause === 'ha-error'
+  const hadStorageFault =
+    before?.hadStorageFault || (hasStorageFault && !isTooLate) || STORAGE_ERROR.test(failure?.error ?? '') || undefined
+  const isUnchanged = failure === stop.failure && hadStorageFault === stop.hadStorageFault
+  return isUnchanged ? stop : { ...stop, failure, hadStorageFault }
+}
+
+function findFailure({ vmid }: GuestModel, { seenS = 0, stop }: GuestHistory, { tasks, taskErrors }: StopEvidence) {
+  const task = findFailedStart(tasks, vmid)
+  if (task === undefined || task.startS < seenS) return undefined
+  const known = stop?.failure?.upid === task.upid ? stop.failure : undefined
+  const error = taskErrors?.get(task.upid) ?? known?.error ?? task.status ?? ''
+  return error === known?.error ? known : { upid: task.upid, error }
+}
+
+function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvidence): GuestStop {
+  const { stop, task } = history
+  const { nowS, bootedS } = getNodeTimes(evidence.model, guest.node)
+  const lasting = (cause: GuestStop['cause']): GuestStop => (stop?.cause === cause ? stop : { cause, atS: nowS })
+  if (guest.frozen === 'io-error') return lasting('io-error')
+  if (isManagedByHa(guest)) return lasting(findHaCause(guest, stop, evidence))
+  const feature = findStoppingFeature(guest, evidence)
+  if (feature !== undefined) return { cause: feature, atS: Math.max(lasting(feature).atS, task?.startS ?? 0) }
+  if (evidence.missedGuestIds.has(guest.id) && bootedS !== undefined) return { cause: 'boot-start', atS: bootedS }
+  if (task !== undefined && task.kind !== 'start' && !isAccountedFor(task, stop)) {
+    return task.kind === 'stop'
+      ? { cause: 'person', atS: task.startS, user: task.user }
+      : explainNodeStop(guest, task.startS, evidence)
+  }
+  return findCauseWithoutTask(guest, history, evidence)
+}
+
+function findHaCause({ id, ha }: GuestModel, stop: GuestStop | undefined, evidence: StopEvidence): GuestStop['cause'] {
+  const repair = evidence.state.guestRepairs[`${evidence.model.cluster}/${id}`]
+  if (repair?.mustEnable) return 'ha-error'
+  if ((ha?.requestState ?? 'started') !== 'started') return 'person'
+  return ha?.state === 'error' || stop?.cause === 'ha-error' ? 'ha-error' : 'ha'
+}
+
+/** Returns the feature that has stopped the guest, and has yet to start it again. */
+function findStoppingFeature({ id }: GuestModel, { state, model }: StopEvidence) {
+  const progress = activePowerOutage(state)?.guests[`${model.cluster}/${id}`]
+  if (progress?.stopAskedAt !== undefined && isGuestPending(progress)) return 'power-failure'
+  const run = activeUpdateRun(state)
+  const host = run && currentHost(run)
+  const move = host?.cluster === model.cluster ? host.guests.find(({ guest }) => guest === id) : undefined
+  return move?.step === 'leaving' || move?.step === 'away' ? 'update' : undefined
+}
+
+/** Reports whether a stop task was the watchdog's own, or came before a boot that should have started the guest. */
+function isAccountedFor({ startS }: PowerTask, stop: GuestStop | undefined): boolean {
+  const outranksTask = stop?.cause === 'power-failure' || stop?.cause === 'update' || stop?.cause === 'boot-start'
+  return outranksTask && startS <= stop.atS + SAME_EVENT_S
+}
+
+function findCauseWithoutTask(guest: GuestModel, history: GuestHistory, evidence: StopEvidence): GuestStop {
+  const { seenS, task, stop } = history
+  const { nowS, bootedS = 0 } = getNodeTimes(evidence.model, guest.node)
+  const startedS = task?.kind === 'start' ? (task.endS ?? task.startS) : undefined
+  const hasRunSince = startedS !== undefined && stop !== undefined && startedS > stop.atS
+  // A paused VM and a guest that HA has let go of need a new explanation.
+  const isOutdated = hasRunSince || stop?.cause === 'io-error' || stop?.cause === 'ha' || stop?.cause === 'ha-error'
+  const current: GuestStop = stop === undefined || isOutdated ? { cause: 'unknown', atS: nowS } : stop
+  if (current.cause === 'boot-start' && guest.onboot === false) return { cause: 'person', atS: nowS }
+  if (current.cause === 'node-stop') return explainNodeStop(guest, current.atS, evidence)
+  const aliveS = startedS ?? seenS
+  if (aliveS === undefined || (current.cause !== 'unknown' && current.cause !== 'node-failure')) return current
+
+  const wasStoppedBeforeBoot = current.cause === 'unknown' && current.atS < bootedS
+  if (aliveS < bootedS && !wasStoppedBeforeBoot) return explainBoot(guest, aliveS, bootedS, evidence)
+  const killedS = evidence.oomKills
+    .filter((kill) => kill.guest === guest.id)
+    .map(({ at }) => toNodeTimeS(evidence.model, guest.node, at))
+    .find((atS) => atS > aliveS && Math.abs(atS - current.atS) < POLL_DELAY_S)
+  if (killedS !== undefined) return { cause: 'oom', atS: killedS }
+  // A guest that has just been started is still listed as stopped.
+  return hasRunSince && nowS - startedS < POLL_DELAY_S ? stop : current
+}
+
+/** Explains the stop of a guest that was running before its node booted, and that has no stop task. */
+function explainBoot(guest: GuestModel, aliveS: number, bootedS: number, evidence: StopEvidence): GuestStop {
+  const unfinishedStop = listBulkStops(evidence.tasks, guest.node).find(
+    (task) => (task.endS ?? bootedS) >= aliveS && !isTaskSuccessful(task),
+  )
+  if (unfinishedStop !== undefined) return explainNodeStop(guest, unfinishedStop.startS, evidence)
+  const reboot = findLastReboot(guest.node, evidence)
+  return reboot !== undefined && CLEAN_REBOOTS.includes(reboot.verdict.cause)
+    ? explainNodeStop(guest, reboot.lastLifeS, evidence)
+    : { cause: 'node-failure', atS: bootedS }
+}
+
+/** A node that shuts down on battery does so because of the power failure, whether the plan or upsmon has asked it to. */
+function explainNodeStop({ node }: GuestModel, atS: number, evidence: StopEvidence): GuestStop {
+  const { state, model } = evidence
+  const outage = activePowerOutage(state)
+  const isDuringOutage =
+    outage !== undefined &&
+    atS >= toNodeTimeS(model, node, outage.startedAt) &&
+    atS <= toNodeTimeS(model, node, outage.mainsBackAt ?? model.at)
+  const reboot = findLastReboot(node, evidence)
+  const isInJournal = reboot?.verdict.wasOnBattery === true && Math.abs(reboot.lastLifeS - atS) < NODE_SHUTDOWN_S
+  return { cause: isDuringOutage || isInJournal ? 'power-failure' : 'node-stop', atS }
+}
+
+/** Returns the verdict on the reboot that began a node's current boot, once there is one. */
+export function findLastReboot(node: string, { model, reboots }: Pick<StopEvidence, 'model' | 'reboots'>) {
+  const reboot = reboots?.[node]
+  const { bootedS } = getNodeTimes(model, node)
+  if (reboot === undefined || bootedS === undefined) return undefined
+  if (Math.abs(toNodeTimeS(model, node, reboot.at) - bootedS) > SAME_EVENT_S) return undefined
+  return { verdict: reboot.verdict, lastLifeS: bootedS - (reboot.awayMs ?? 0) / 1000 }
+}
+
+function toNodeTimeS(model: ClusterModel, node: string, at: Instant): number {
+  return getNodeTimes(model, node).nowS - elapsedMs(at, model.at) / 1000
+}
+
+/** Returns a clause that follows the guest's name, such as `went down with pve1`. */
+export function describeStop({ cause, user }: Pick<GuestStop, 'cause' | 'user'>, node: string): string {
+  switch (cause) {
+    case 'node-failure':
+      return `went down with ${node}`
+    case 'power-failure':
+      return 'was shut down in a power failure'
+    case 'boot-start':
+      return `did not start when ${node} booted`
+    case 'ha-error':
+      return 'could not be started by HA'
+    case 'oom':
+      return 'was killed because memory ran out'
+    case 'io-error':
+      return 'was paused by an I/O error'
+    case 'person':
+      return user === undefined ? 'was stopped on purpose' : `was stopped by ${user}`
+    case 'node-stop':
+      return `was shut down with ${node}`
+    case 'update':
+      return `was shut down for planned work on ${node}`
+    case 'ha':
+      return 'is waiting for HA to start it'
+    case 'unknown':
+      return 'was shut down from inside, or has crashed'
+  }
+}

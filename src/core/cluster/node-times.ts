@@ -1,0 +1,30 @@
+import { memoizeByIdentity } from '../state/memoize.ts'
+import { elapsedMs } from '../time.ts'
+import type { ClusterModel, NodeModel } from './model-types.ts'
+
+/** Times in seconds on a node's own clock, which also dates its tasks. The watchdog's clock may be wrong after a blackout. */
+export type NodeTimes = { readonly nowS: number; readonly bootedS?: number }
+
+/** pvestatd reports every ten seconds, so a status or an uptime in the list of resources can be this old. */
+export const STATUS_LAG_S = 15
+
+export function getNodeTimes(model: ClusterModel, node: string): NodeTimes {
+  return indexNodeTimes(model).get(node) ?? { nowS: model.at.wallMs / 1000 }
+}
+
+const indexNodeTimes = memoizeByIdentity(
+  (model: ClusterModel) => new Map(model.nodes.map((node) => [node.name, readNodeTimes(model, node)])),
+)
+
+function readNodeTimes({ at, sections }: ClusterModel, { own, resourceRow }: NodeModel): NodeTimes {
+  const ownAgeS = own === undefined ? 0 : elapsedMs(own.at, at) / 1000
+  const nowS = own?.value.clockS === undefined ? at.wallMs / 1000 : own.value.clockS + ownAgeS
+  const rowAgeS = (sections.resources?.ageMs ?? 0) / 1000
+  const ownBootS = own && nowS - ownAgeS - own.value.uptimeS
+  // The node's own status is exact, but is polled less often. A lower uptime in a newer list shows a later boot.
+  const isRowOfLaterBoot =
+    resourceRow !== undefined &&
+    resourceRow.uptimeS > 0 &&
+    (own === undefined || (rowAgeS < ownAgeS && resourceRow.uptimeS < ownAgeS))
+  return { nowS, bootedS: isRowOfLaterBoot ? nowS - rowAgeS - resourceRow.uptimeS : ownBootS }
+}

@@ -1,0 +1,174 @@
+import { type BootsByNode, hasFinishedStartingGuests } from '../../cluster/boots.ts'
+import { findLoss, type GuestRuns } from '../../cluster/guest-runs.ts'
+import { isManagedByHa, isSilenced, toStartStatus } from '../../cluster/guest-state.ts'
+import { findLastReboot, type StopEvidence } from '../../cluster/guest-stops.ts'
+import { confirmMissedStart, type PreStartReading } from '../../cluster/missed-starts.ts'
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
+import { describeFullStorage, describeInactiveStorage } from '../../cluster/storage-problems.ts'
+import { findGuestTask, isRunning } from '../../cluster/tasks.ts'
+import type { Hold } from '../../codes.ts'
+import { formatGuestName } from '../../format.ts'
+import type { GuestLoss, ObservedGuest } from '../../state/features/guest-repairs.ts'
+import { addMs, DAY_S, MINUTE_S } from '../../time.ts'
+import { findGuestStorageProblem, isExcludedFromRecovery } from '../recover.ts'
+
+// This file reduces the state of a cluster to the few facts that the repair of a guest rests on.
+
+export type RepairEvidence = StopEvidence & { readonly runs: GuestRuns; readonly boots: BootsByNode }
+
+/** Nodes that boot within this time of each other have failed for a common reason. */
+const COMMON_BOOT_S = 3 * MINUTE_S
+/** A container's limit says little about what it needs in order to start. */
+const CONTAINER_ROOM_BYTES = 2 ** 30
+
+/** Reports whether the cluster has quorum and no split brain, and whether its guests, HA and tasks are known. */
+export function isClusterKnown({ trusted, viewComparison, sections }: ClusterModel): boolean {
+  return (
+    trusted &&
+    viewComparison.splitBrainMessage === undefined &&
+    [sections.resources, sections.ha, sections.tasks].every((section) => section?.fresh === true)
+  )
+}
+
+/** `reading` is the latest reading of the guest's configuration and its node's task log, which may be incomplete. */
+export function observeGuest(
+  guest: GuestModel,
+  evidence: RepairEvidence,
+  reading: Partial<PreStartReading> | undefined,
+): Omit<ObservedGuest, 'isConfirmed'> {
+  const loss = describeLoss(guest, evidence)
+  return {
+    ...toStartStatus(guest, evidence.model),
+    guest: guest.id,
+    name: guest.name,
+    order: guest.order,
+    upMs: (guest.upS ?? 0) * 1000,
+    running: guest.running,
+    haRequest: guest.ha?.requestState,
+    loss,
+    obstacle: loss && (findObstacle(guest, loss, evidence) ?? findDoubt(guest, loss, evidence, reading)),
+    objection: loss && findObjection(guest, loss, evidence, reading),
+  }
+}
+
+function describeLoss(guest: GuestModel, evidence: RepairEvidence): GuestLoss | undefined {
+  const { model, runs } = evidence
+  const stop = findLoss(runs, guest)
+  if (stop === undefined) return undefined
+  const { cause, atS } = stop
+  const { nowS, bootedS = nowS } = getNodeTimes(model, guest.node)
+  const isExactlyDated = cause === 'boot-start' || cause === 'oom'
+  const sinceS = isExactlyDated ? atS : (runs[guest.id]?.seenS ?? 0)
+  const loss = { cause, atS, isOld: nowS - sinceS > DAY_S, hadStorageFault: stop.hadStorageFault === true }
+  if (cause !== 'node-failure' && cause !== 'boot-start') return loss
+  const reboot = findLastReboot(guest.node, evidence)
+  const hasBootedWithOthers = model.nodes.some(
+    ({ name }) => name !== guest.node && Math.abs((getNodeTimes(model, name).bootedS ?? 0) - bootedS) < COMMON_BOOT_S,
+  )
+  return {
+    ...loss,
+    nodeFailedAt: addMs(model.at, ((reboot?.lastLifeS ?? bootedS) - nowS) * 1000),
+    wasBlackout: hasBootedWithOthers || reboot?.verdict.cause === 'power-loss',
+  }
+}
+
+/** Reports whether a node has finished starting the guests that have "Start at boot". */
+export function isNodeReady(node: string, model: ClusterModel): boolean {
+  const { nowS, bootedS } = getNodeTimes(model, node)
+  return bootedS !== undefined && hasFinishedStartingGuests(node, nowS - bootedS, bootedS, model)
+}
+
+function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEvidence): Hold | undefined {
+  const { model, runs, tasks } = evidence
+  const { node } = guest
+  const nodeModel = model.nodes.find(({ name }) => name === node)
+  if (guest.running === undefined || nodeModel?.stopping !== undefined || !isNodeReady(node, model))
+    return { code: 'node-not-ready', sentence: `${node} is not ready yet.` }
+  if (nodeModel?.inMaintenance) return { code: 'maintenance', sentence: `${node} is in maintenance.` }
+  // The backup of other guests can take all night, and this guest is locked while it has its turn.
+  const runningTasks = tasks.filter((task) => isRunning(task) && (task.type !== 'vzdump' || guest.lock !== undefined))
+  const task = findGuestTask(runningTasks, guest.vmid, node)
+  if (task !== undefined) return { code: 'task', sentence: `A ${task.type} task is running.` }
+  const lastTask = runs[guest.id]?.task
+  const isStarting =
+    loss.cause === 'ha-error'
+      ? guest.ha?.state !== 'error'
+      : lastTask?.kind === 'start' && (lastTask.endS ?? 0) > loss.atS
+  if (isStarting) return { code: 'starting', sentence: 'It is being started.' }
+  if (guest.onboot === undefined && nodeModel?.viewQuality === 'fresh')
+    return { code: 'unread', sentence: 'Its configuration has not been read yet.' }
+  // A guest may have all of its disks passed through, as a NAS that serves the other storages does.
+  const storage = guest.needs?.length === 0 ? undefined : describeInactiveStorage(guest, model)
+  if (storage !== undefined) return { code: 'storage', sentence: storage }
+  const fault =
+    loss.cause === 'io-error' ? (findGuestStorageProblem(guest, model) ?? describeFullStorage(guest, model)) : undefined
+  return fault === undefined ? undefined : { code: 'storage', sentence: fault }
+}
+
+function findDoubt(
+  guest: GuestModel,
+  { cause }: GuestLoss,
+  { model, boots }: RepairEvidence,
+  reading: Partial<PreStartReading> | undefined,
+): Hold | undefined {
+  if (reading === undefined) return undefined
+  const { config, tasks } = reading
+  if (config === undefined) return { code: 'unsure', sentence: 'Its configuration could not be read.', lasting: true }
+  if (cause !== 'boot-start') return undefined
+  if (isSilenced(guest)) return { code: 'tag', sentence: 'A tag says that it is meant to be off.', lasting: true }
+  const boot = boots[guest.node]
+  const verdict = boot && confirmMissedStart(guest, boot, { config, tasks }, model)
+  if (verdict === undefined || verdict.kind === 'unread')
+    return { code: 'unread', sentence: 'The log of the boot has not been read yet.' }
+  if (verdict.kind === 'missed') return undefined
+  return { code: 'unsure', sentence: `It may be meant to be off: ${verdict.reason}.`, lasting: true }
+}
+
+function findObjection(
+  guest: GuestModel,
+  { cause }: GuestLoss,
+  evidence: RepairEvidence,
+  reading: Partial<PreStartReading> | undefined,
+): Hold | undefined {
+  const { lock, node } = guest
+  if (isExcludedFromRecovery(guest))
+    return { code: 'tag', sentence: 'It has the tag no-recover or maintenance.', lasting: true }
+  const isStaleBackupLock = lock === 'backup' && guest.running === false && !isManagedByHa(guest)
+  if (lock !== undefined && !isStaleBackupLock)
+    return { code: 'locked', sentence: `It is locked (${lock}).`, lasting: true }
+  if (reading !== undefined && reading.tasks === undefined) {
+    const sentence = `The task log of ${node} cannot be read, so somebody may have stopped it on purpose.`
+    return { code: 'unsure', sentence, lasting: true }
+  }
+  return findRival(guest, evidence) ?? (cause === 'oom' ? checkRoom(guest, evidence.model) : undefined)
+}
+
+/** Looks for a guest that may be running, and that is a copy of `guest` or uses one of its devices. */
+function findRival(guest: GuestModel, { model, runs }: RepairEvidence): Hold | undefined {
+  const overlap = (a: readonly string[] = [], b: readonly string[] = []) => a.some((item) => b.includes(item))
+  for (const other of model.guests) {
+    const { stop, task, stoppedMs } = runs[other.id] ?? {}
+    const isJustStarted = task?.kind === 'start' && (task.endS ?? 0) > (stop?.atS ?? Infinity)
+    if (other.id === guest.id || !((other.running ?? stoppedMs === undefined) || isJustStarted)) continue
+    if (overlap(guest.macs, other.macs) || (guest.uuid !== undefined && guest.uuid === other.uuid)) {
+      const sentence = `${formatGuestName(other)} is running with the same MAC address or UUID.`
+      return { code: 'copy', sentence, lasting: true }
+    }
+    if (other.node === guest.node && overlap(guest.devices, other.devices)) {
+      const sentence = `${formatGuestName(other)} is using a device that is passed through to both.`
+      return { code: 'device', sentence, lasting: true }
+    }
+    const isUnread = other.running === true && other.onboot === undefined
+    if (isUnread && model.nodes.some(({ name, viewQuality }) => name === other.node && viewQuality === 'fresh'))
+      return { code: 'unread', sentence: 'The configurations of the other guests have not all been read yet.' }
+  }
+  return undefined
+}
+
+function checkRoom({ node, type, row }: GuestModel, { nodes }: ClusterModel): Hold | undefined {
+  const { memoryBytes = 0, memoryMaxBytes = 0 } = nodes.find(({ name }) => name === node)?.resourceRow ?? {}
+  const neededBytes = type === 'lxc' ? Math.min(row.memoryMaxBytes, CONTAINER_ROOM_BYTES) : row.memoryMaxBytes
+  if (memoryMaxBytes - memoryBytes >= neededBytes) return undefined
+  return { code: 'memory', sentence: `${node} does not have enough free memory for it.` }
+}

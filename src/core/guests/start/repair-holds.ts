@@ -1,0 +1,120 @@
+import { listActiveHolds } from '../../actions/holds.ts'
+import type { Hold } from '../../codes.ts'
+import { runsWatchdog } from '../../dependencies/queries.ts'
+import { formatCount, formatDurationText } from '../../format.ts'
+import type { Draft } from '../../state/draft.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
+import type {
+  GuestLoss,
+  GuestRepair,
+  LostGuests,
+  ObservedGuest,
+  RepairPurpose,
+} from '../../state/features/guest-repairs.ts'
+import { getMeta } from '../../state/initial.ts'
+import type { Policy } from '../../state/policy.ts'
+import { DAY_MS, elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
+
+// This file has the reasons not to bring a lost guest back.
+
+/** A failure within this time after a start may have been caused by that start. */
+const SOON_MS = 15 * MINUTE_MS
+/** Mains can fail again and again in a storm, which is not the guest's fault. */
+const MAX_DAILY_REPAIRS_WITH_NODE = 10
+const MAX_DAILY_REPAIRS = 3
+const REPEAT_PAUSE_MS = 5 * MINUTE_MS
+
+/** Returns the setting or the order that permits a repair, as the purpose of its actions. */
+export function findRepairPurpose(
+  { guests }: Policy,
+  { cause }: Pick<GuestLoss, 'cause'>,
+  repair?: GuestRepair,
+): RepairPurpose | undefined {
+  if (repair?.orderedAt !== undefined) return 'guest-order'
+  if (cause === 'boot-start' && guests?.startMissed) return 'missed-start'
+  return guests?.restart ? 'guest-repair' : undefined
+}
+
+export type RepairCase = {
+  readonly observed: ObservedGuest
+  readonly loss: GuestLoss
+  readonly repair: GuestRepair
+  readonly purpose: RepairPurpose
+}
+
+/** Returns the first reason not to repair a guest. Dry-run is the reason only if there is no other. */
+export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
+  const { observed, purpose } = repairCase
+  const { node, host, guestHost, patching, obstacle, lock } = observed
+  const [hold] = listActiveHolds(
+    draft.state,
+    purpose,
+    { cluster: lost.cluster, node, host, guestHost, patching },
+    draft.now,
+  )
+  if (hold !== undefined && hold.code !== 'dry-run') return hold
+  if (obstacle !== undefined) return obstacle
+  if (purpose === 'guest-repair') return findRestartHold(draft, repairCase, lost) ?? hold
+  return lock === undefined ? hold : { code: 'locked', sentence: `It is locked (${lock}).` }
+}
+
+function findRestartHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
+  const { observed, loss } = repairCase
+  if (observed.objection !== undefined) return observed.objection
+  if (loss.isOld) return { code: 'too-old', sentence: 'It has not been seen running for a day.', lasting: true }
+  if ((loss.cause === 'ha-error' || loss.cause === 'io-error') && !loss.hadStorageFault) {
+    const sentence = 'Its storage was not seen to fail and recover, so the cause may still be there.'
+    return { code: 'cause-unknown', sentence, lasting: true }
+  }
+  return checkCrashLoop(draft, repairCase) ?? checkKills(draft, repairCase, lost) ?? checkBudget(draft, repairCase)
+}
+
+/** Returns the repairs of the last day, without the current one. */
+export function listEarlierRepairs({ state, now }: Draft, { history, loss }: GuestRepair): GuestRepair['history'] {
+  return history.filter(({ at, lostS }) => lostS !== loss?.atS && elapsedSinceMs(state, at, now) < DAY_MS)
+}
+
+function checkCrashLoop(draft: Draft, { observed, loss, repair }: RepairCase): Hold | undefined {
+  const { node, host } = observed
+  const last = listEarlierRepairs(draft, repair).at(-1)
+  if (loss.nodeFailedAt === undefined || last?.node !== node || loss.wasBlackout) return undefined
+  if (elapsedMs(last.at, loss.nodeFailedAt) > SOON_MS) return undefined
+  const hasOwnMachineRebooted = getMeta(draft.state).rebootedAt !== undefined && last.at.bootId !== draft.now.bootId
+  if (hasOwnMachineRebooted && host !== undefined && runsWatchdog(draft.state, host) === 'no') return undefined
+  const sentence = `${node} failed again within ${formatDurationText(SOON_MS)} after the watchdog had started it, so it may be what crashes the node.`
+  return { code: 'crash-loop', sentence, lasting: true }
+}
+
+/** Stops guests that do not fit on their node together from being killed and started in turn. */
+function checkKills(draft: Draft, { observed, loss, repair }: RepairCase, lost: LostGuests): Hold | undefined {
+  if (loss.cause !== 'oom') return undefined
+  // A restart of the watchdog forgets the kills, but not this conclusion.
+  if (repair.hold?.code === 'kills-others') return repair.hold
+  const { node } = observed
+  const wasOtherKilled = (started: string, at: Instant) =>
+    lost.oomKills.some((kill) => {
+      const afterMs = elapsedMs(at, kill.at)
+      return kill.node === node && kill.guest !== started && afterMs > 0 && afterMs < SOON_MS
+    })
+  const hasKilledOthers = Object.values(draft.state.guestRepairs).some(
+    ({ cluster, guest, history }) =>
+      cluster === lost.cluster &&
+      history.some((start) => start.cause === 'oom' && start.node === node && wasOtherKilled(guest, start.at)),
+  )
+  if (!hasKilledOthers) return undefined
+  const sentence = `After the watchdog had started one killed guest, ${node} killed another, so they do not all fit into its memory.`
+  return { code: 'kills-others', sentence, lasting: true }
+}
+
+function checkBudget(draft: Draft, { loss, repair }: RepairCase): Hold | undefined {
+  const earlier = listEarlierRepairs(draft, repair).filter(({ cause }) => cause === loss.cause)
+  const isOwnFault = loss.cause === 'oom' || loss.cause === 'io-error'
+  if (earlier.length >= (isOwnFault ? MAX_DAILY_REPAIRS : MAX_DAILY_REPAIRS_WITH_NODE)) {
+    const sentence = `It has been brought back ${formatCount(earlier.length, 'time')} within a day.`
+    return { code: 'daily-budget', sentence, lasting: true }
+  }
+  const last = earlier.at(-1)
+  const pauseMs = isOwnFault ? earlier.length * REPEAT_PAUSE_MS : 0
+  if (last === undefined || elapsedSinceMs(draft.state, last.at, draft.now) >= pauseMs) return undefined
+  return { code: 'backoff', sentence: `It was brought back less than ${formatDurationText(pauseMs)} ago.` }
+}

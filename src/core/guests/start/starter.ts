@@ -1,0 +1,135 @@
+import { isInFlight, mayRetry } from '../../actions/attempt.ts'
+import type { Hold } from '../../codes.ts'
+import { groupByShutdownOrder } from '../../dependencies/order.ts'
+import { getDependencies } from '../../dependencies/queries.ts'
+import type { Draft } from '../../state/draft.ts'
+import type { ActionAttempt } from '../../state/features/cluster-actions.ts'
+import type { StartAction, StartStatus } from '../../state/features/guest-repairs.ts'
+import { addMs, type Instant, MINUTE_MS } from '../../time.ts'
+
+// This file decides when and how a guest is started, for every feature. A caller says which guests should run and why,
+// applies its own holds, and stores each attempt in its row before the action is sent.
+
+export type StartReason = 'power-failure' | 'update' | 'repair' | 'order'
+
+type StartRules = {
+  readonly maxAttempts: number
+  /** If false, a start is tried despite an inactive storage, because a hook script may be what activates it. */
+  readonly needsStorage: boolean
+  /** Whether a stale backup lock, HA's `error` state and a pause may be ended. */
+  readonly mayUnblock: boolean
+  /** Whether a guest's `up=` delay applies to the next guest on its node, or to the next group on all nodes. */
+  readonly delays: 'node' | 'group'
+}
+
+const RULES: Readonly<Record<StartReason, StartRules>> = {
+  // The plan has a deadline instead of a number of attempts.
+  'power-failure': { maxAttempts: Infinity, needsStorage: false, mayUnblock: false, delays: 'group' },
+  update: { maxAttempts: 3, needsStorage: false, mayUnblock: false, delays: 'node' },
+  repair: { maxAttempts: 6, needsStorage: true, mayUnblock: true, delays: 'node' },
+  order: { maxAttempts: 1, needsStorage: true, mayUnblock: true, delays: 'node' },
+}
+
+/** How long a retry waits for an inactive storage, if it may be tried without it. */
+const STORAGE_PATIENCE_MS = 2 * MINUTE_MS
+
+export type StartRequest = {
+  readonly cluster: string
+  readonly guest: string
+  readonly node: string
+  readonly order?: number
+  readonly upMs?: number
+  readonly attempt: ActionAttempt
+  /** Undefined without a recent status from a node with quorum. */
+  readonly status?: StartStatus
+  /** Set once the guest has started. Only its delay still matters then. */
+  readonly startedAt?: Instant
+  /** Whether the caller holds the guest back for now. It keeps its turn. */
+  readonly isHeld?: boolean
+  /** Whether the guest has been blocked or has failed to start. Later guests do not wait for it. */
+  readonly hasLostTurn?: boolean
+}
+
+export type StartStep =
+  | { readonly kind: 'send'; readonly action: StartAction }
+  | { readonly kind: 'blocked'; readonly hold: Hold }
+  | { readonly kind: 'wait' }
+  | { readonly kind: 'give-up' }
+
+/**
+ * Returns the next step for each guest whose turn has come. Guests start one at a time: first those that others depend
+ * on, and otherwise in Proxmox's start order.
+ */
+export function planGuestStarts<Request extends StartRequest>(
+  draft: Draft,
+  reason: StartReason,
+  requests: readonly Request[],
+): ReadonlyMap<Request, StartStep> {
+  const steps = new Map<Request, StartStep>()
+  const delayedNodes = new Set<string>()
+  const { delays } = RULES[reason]
+  for (const group of groupByShutdownOrder(getDependencies(draft.state), requests).toReversed()) {
+    for (const request of group) {
+      const { startedAt, upMs = 0, node } = request
+      if (startedAt !== undefined) {
+        if (upMs > 0 && !draft.hasReached(addMs(startedAt, upMs))) delayedNodes.add(node)
+        continue
+      }
+      if (delays === 'node' && delayedNodes.has(node)) continue
+      const step = planGuestStart(draft, reason, request)
+      steps.set(request, step)
+      if ((step.kind === 'send' || step.kind === 'wait') && !request.hasLostTurn) return steps
+    }
+    if (delays === 'group' && delayedNodes.size > 0) break
+  }
+  return steps
+}
+
+/** Returns the next step for a guest that has no other guest to wait for. */
+export function planGuestStart(draft: Draft, reason: StartReason, request: StartRequest): StartStep {
+  const { guest, status, attempt } = request
+  const rules = RULES[reason]
+  if (status === undefined || isInFlight(draft, attempt)) return { kind: 'wait' }
+  const action = chooseAction(rules, guest, status)
+  const lockText = action.do === 'clear-backup-lock' ? undefined : describeBlockingLock(guest, status)
+  if (lockText !== undefined) return { kind: 'blocked', hold: { code: 'locked', sentence: lockText } }
+  if (request.isHeld || !mayRetry(draft, attempt)) return { kind: 'wait' }
+  if (!hasAttemptsLeft(reason, attempt)) return { kind: 'give-up' }
+  if (status.missingStorage !== undefined && mustWaitForStorage(draft, rules, attempt)) {
+    const sentence = `storage ${status.missingStorage} is not active on ${status.node}`
+    return { kind: 'blocked', hold: { code: 'storage', sentence } }
+  }
+  return { kind: 'send', action }
+}
+
+export function hasAttemptsLeft(reason: StartReason, { attempts }: ActionAttempt): boolean {
+  return attempts < RULES[reason].maxAttempts
+}
+
+function mustWaitForStorage(draft: Draft, { needsStorage }: StartRules, { askedAt }: ActionAttempt): boolean {
+  return needsStorage || (askedAt !== undefined && !draft.hasReached(addMs(askedAt, STORAGE_PATIENCE_MS)))
+}
+
+function chooseAction({ mayUnblock }: StartRules, guest: string, status: StartStatus): StartAction {
+  const { node, haState, isPaused, lock } = status
+  if (!mayUnblock) return buildStartAction(node, guest)
+  // HA accepts only `disabled` for a guest in `error`. `buildEnableAction` follows once HA shows that state.
+  if (haState === 'error') return { do: 'request-ha-state', node, guest, state: 'disabled' }
+  if (isPaused) return { do: 'resume-vm', node, vmid: Number(guest.split('/')[1]) }
+  return lock === 'backup' ? { do: 'clear-backup-lock', node, guest } : buildStartAction(node, guest)
+}
+
+export function buildStartAction(node: string, guest: string) {
+  return { do: 'start-guest', node, guest } as const
+}
+
+export function buildEnableAction(node: string, guest: string): StartAction {
+  return { do: 'request-ha-state', node, guest, state: 'started' }
+}
+
+/** Describes a lock that prevents a start. Hibernated guests and HA guests can start despite a lock. */
+export function describeBlockingLock(guest: string, { ha, lock }: StartStatus): string | undefined {
+  if (ha || lock === undefined || lock === 'suspended') return undefined
+  const [type, vmid] = guest.split('/')
+  return `it is locked (${lock}); if no task is using it, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${vmid}`
+}

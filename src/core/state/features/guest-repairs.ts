@@ -1,0 +1,104 @@
+import type { Hold } from '../../codes.ts'
+import type { Instant } from '../../time.ts'
+import type { ActionAttempt, ClusterActionByKind } from './cluster-actions.ts'
+
+/** The failures after which a guest should be running, but is not. */
+export const LOSS_CAUSES = ['node-failure', 'power-failure', 'boot-start', 'ha-error', 'oom', 'io-error'] as const
+export type LossCause = (typeof LOSS_CAUSES)[number]
+
+/** The facts about a guest that decide whether and how it can be started. They come from a node with quorum. */
+export type StartStatus = {
+  readonly node: string
+  /** Whether HA manages the guest. */
+  readonly ha: boolean
+  readonly haState?: string
+  readonly lock?: string
+  readonly isPaused?: boolean
+  /** A storage that the guest needs, and that is known to be inactive. */
+  readonly missingStorage?: string
+}
+
+export type StartAction =
+  | ClusterActionByKind<'start-guest' | 'clear-backup-lock' | 'request-ha-state'>
+  | { readonly do: 'resume-vm'; readonly node: string; readonly vmid: number }
+
+export type GuestLoss = {
+  readonly cause: LossCause
+  /** The time of the loss in seconds on the node's clock. It tells one loss of a guest from the next. */
+  readonly atS: number
+  /** Whether the guest was last seen running more than a day ago. */
+  readonly isOld: boolean
+  /** Whether a storage of the guest was away or full when it was lost. */
+  readonly hadStorageFault: boolean
+  /** If the guest was lost at a boot, the node's last sign of life before that boot. */
+  readonly nodeFailedAt?: Instant
+  readonly wasBlackout?: boolean
+}
+
+/** A guest that is lost, or whose repair has not ended yet. */
+export type ObservedGuest = StartStatus & {
+  readonly guest: string
+  readonly name: string
+  /** The configured hosts that are the guest's node and the guest itself. */
+  readonly host?: string
+  readonly guestHost?: string
+  readonly order?: number
+  readonly upMs: number
+  readonly running?: boolean
+  readonly haRequest?: string
+  readonly patching?: boolean
+  readonly loss?: GuestLoss
+  /** The reason why the guest cannot be started now. */
+  readonly obstacle?: Hold
+  /** A further reason, which applies only to `guests.restart`. */
+  readonly objection?: Hold
+  /** Whether the guest's configuration and its node's task log were read just now. */
+  readonly isConfirmed: boolean
+}
+
+export type LostGuests = {
+  readonly cluster: string
+  readonly guests: readonly ObservedGuest[]
+  readonly oomKills: readonly { readonly guest: string; readonly node: string; readonly at: Instant }[]
+}
+
+/** The attempts to bring one guest back. The row is removed a day after the last of them. */
+export type GuestRepair = {
+  readonly cluster: string
+  readonly guest: string
+  readonly name: string
+  readonly node: string
+  /** The loss that is being repaired. Undefined once it has ended. */
+  readonly loss?: Pick<GuestLoss, 'cause' | 'atS'>
+  readonly attempt: ActionAttempt
+  readonly lastAction?: StartAction['do']
+  /** When Proxmox completed the start. The guest may not be listed as running yet. */
+  readonly startedAt?: Instant
+  /** The last attempt for each loss of the last day, oldest first. */
+  readonly history: readonly {
+    readonly at: Instant
+    readonly node: string
+    readonly cause: LossCause
+    readonly lostS: number
+  }[]
+  /** The reason why nothing is being done. If it is lasting, the guest needs its owner. */
+  readonly hold?: Hold
+  /** Set from before HA is asked to disable the guest until HA has another request for it. */
+  readonly mustEnable?: true
+  /** Set once HA has been asked to start the disabled guest. */
+  readonly isEnabling?: true
+  /** Set once dry-run has reported the repair. */
+  readonly wouldStart?: true
+  /** When a person asked for one more attempt, if it has not been made yet. */
+  readonly orderedAt?: Instant
+}
+
+export type RepairPurpose = 'missed-start' | 'guest-repair' | 'guest-order' | 'ha-enable'
+
+export type RepairAction = {
+  readonly id: string
+  readonly purpose: RepairPurpose
+  readonly cluster: string
+  readonly request: StartAction
+  readonly limitMs: number
+}

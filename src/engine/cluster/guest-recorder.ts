@@ -1,0 +1,145 @@
+import type { BootsByNode } from '../../core/cluster/boots.ts'
+import { findLoss, type GuestRuns, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
+import type { GuestStop, StopEvidence } from '../../core/cluster/guest-stops.ts'
+import { findFailedStart } from '../../core/cluster/guest-tasks.ts'
+import { listMissedGuestIds, type PreStartReading } from '../../core/cluster/missed-starts.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { isClusterKnown, isNodeReady, observeGuest, type RepairEvidence } from '../../core/guests/start/lost-guests.ts'
+import { findGuestToConfirm } from '../../core/guests/start/repairs.ts'
+import { asRow } from '../../core/lenient-parse.ts'
+import type { LostGuests } from '../../core/state/features/guest-repairs.ts'
+import { elapsedMs, HOUR_S, type Instant, MINUTE_MS } from '../../core/time.ts'
+import type { ReadingStore } from '../../ports/check-source.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { ClusterMonitorDeps } from './deps.ts'
+
+type GuestRecorderDeps = Pick<ClusterMonitorDeps, 'clock' | 'dispatch' | 'state' | 'toHoldTarget'>
+
+/** A reading of a lost guest's configuration and of its node's task log. `stop` is the loss that it was made for. */
+type Inspection = Partial<PreStartReading> & {
+  readonly stop: GuestStop
+  readonly at: Instant
+  readonly taskErrors: ReadonlyMap<string, string>
+}
+
+const STORE_KEY = 'guest-runs'
+/** An inspection permits a repair only for this long. */
+const CONFIRMATION_MS = 10_000
+const REINSPECT_MS = MINUTE_MS
+
+/** Keeps the record of one cluster's guests, collects the evidence about lost ones, and passes it to the core. */
+export class GuestRecorder {
+  readonly #deps: GuestRecorderDeps
+  readonly #watch: ClusterWatch
+  readonly #store: ReadingStore | undefined
+  readonly #onChange: () => void
+  readonly #closing = new AbortController()
+  readonly #inspections = new Map<string, Inspection>()
+  /** The inspection that has finished since the last update. */
+  #newInspection: Inspection | undefined
+  #inspecting: Promise<void> | undefined
+  #runs: GuestRuns
+
+  constructor(watch: ClusterWatch, deps: GuestRecorderDeps, store: ReadingStore | undefined, onChange: () => void) {
+    this.#watch = watch
+    this.#deps = deps
+    this.#store = store
+    this.#onChange = onChange
+    this.#runs = (asRow(store?.load(STORE_KEY)) ?? {}) as GuestRuns
+  }
+
+  /** Brings the record up to date, and returns it. Only the leader repairs guests. */
+  update(
+    facts: Pick<StopEvidence, 'model' | 'oomKills' | 'reboots'> & { readonly boots: BootsByNode },
+    isLeader: boolean,
+  ): GuestRuns {
+    const { model, boots } = facts
+    const inspection = this.#newInspection
+    this.#newInspection = undefined
+    const evidence = {
+      ...facts,
+      state: this.#deps.state(),
+      tasks: inspection?.tasks === undefined ? model.tasks : [...inspection.tasks, ...model.tasks],
+      taskErrors: inspection?.taskErrors,
+      missedGuestIds: listMissedGuestIds(boots, model),
+    }
+    const runs = updateGuestRuns(this.#runs, evidence)
+    if (runs !== this.#runs) this.#store?.save(STORE_KEY, runs)
+    this.#runs = runs
+    for (const [id, { stop }] of this.#inspections) if (runs[id]?.stop?.atS !== stop.atS) this.#inspections.delete(id)
+    if (!isLeader || !isClusterKnown(model)) return runs
+    const dueId = this.#reportLostGuests({ ...evidence, runs }, inspection)
+    const next = model.guests.find((guest) => (dueId === undefined ? this.#isUnread(guest, model) : guest.id === dueId))
+    if (next !== undefined && !this.#closing.signal.aborted) {
+      this.#inspecting ??= this.#inspect(next, model).finally(() => {
+        this.#inspecting = undefined
+        this.#onChange()
+      })
+    }
+    return runs
+  }
+
+  /** Discards the record of a guest whose ID now belongs to another. */
+  forget(guest: string): void {
+    this.#runs = { ...this.#runs, [guest]: undefined }
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#inspecting
+  }
+
+  /** Returns the guest that the core would repair if its evidence were fresh. */
+  #reportLostGuests(evidence: RepairEvidence, newInspection: Inspection | undefined): string | undefined {
+    const { model, runs, state, oomKills } = evidence
+    const { cluster } = model
+    const repairs = Object.values(state.guestRepairs).filter((repair) => repair.cluster === cluster)
+    const repairedIds = new Set(repairs.map(({ guest }) => guest))
+    const isLost = (guest: GuestModel) => state.policy.guests !== undefined && findLoss(runs, guest) !== undefined
+    const listed = model.guests.filter((guest) => isLost(guest) || repairedIds.has(guest.id))
+    if (!listed.some(isLost) && repairs.every(({ loss, orderedAt }) => (loss ?? orderedAt) === undefined))
+      return undefined
+    const guests = listed.map((guest) => {
+      const inspection = this.#inspections.get(guest.id)
+      const isNew = inspection !== undefined && inspection === newInspection
+      const config = isNew ? inspection.config : undefined
+      const { lock, macs, uuid, devices } = config ?? guest
+      const { host, guestHost, patching } = this.#deps.toHoldTarget(guest, model)
+      const isConfirmed = isNew && elapsedMs(inspection.at, model.at) < CONFIRMATION_MS
+      return {
+        ...observeGuest({ ...guest, lock, macs, uuid, devices }, evidence, inspection),
+        host,
+        guestHost,
+        patching,
+        isConfirmed,
+      }
+    })
+    const lost: LostGuests = { cluster, guests, oomKills }
+    this.#deps.dispatch({ kind: 'guests-lost', lost })
+    return findGuestToConfirm(this.#deps.state(), lost, this.#deps.clock.now())
+  }
+
+  /** Reports whether a lost guest's evidence is incomplete. Alerts need it too, so it is read without any consent. */
+  #isUnread(guest: GuestModel, model: ClusterModel): boolean {
+    const stop = findLoss(this.#runs, guest)
+    if (stop === undefined || guest.running === undefined || !isNodeReady(guest.node, model)) return false
+    const inspection = this.#inspections.get(guest.id)
+    if (inspection === undefined || inspection.stop.failure?.upid !== stop.failure?.upid) return true
+    return inspection.tasks === undefined && elapsedMs(inspection.at, model.at) >= REINSPECT_MS
+  }
+
+  async #inspect({ id, vmid, node }: GuestModel, model: ClusterModel): Promise<void> {
+    const { signal } = this.#closing
+    const { stop, seenS } = this.#runs[id] ?? {}
+    if (stop === undefined) return
+    const failed = findFailedStart(model.tasks, vmid)
+    const taskErrors = new Map<string, string>()
+    const error = failed && (await this.#watch.explainTask?.(failed.upid, failed.status ?? '', signal))
+    if (failed !== undefined && error !== undefined) taskErrors.set(failed.upid, error)
+    // Proxmox selects tasks by their start, and a guest is still seen running during a slow shutdown.
+    const sinceS = (stop.cause === 'boot-start' ? stop.atS : (seenS ?? stop.atS)) - HOUR_S
+    const reading = await this.#watch.inspectGuest(id, node, Math.floor(sinceS), signal)
+    this.#newInspection = { ...(reading.ok && reading.value), stop, taskErrors, at: this.#deps.clock.now() }
+    this.#inspections.set(id, this.#newInspection)
+  }
+}

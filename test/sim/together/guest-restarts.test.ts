@@ -1,0 +1,263 @@
+import { describe, expect, test } from 'vitest'
+import { isGuestServing } from '../../../src/lab/world/cluster/serving.ts'
+import { MINUTE } from '../setup.ts'
+import { openSite } from './open-faults/known-failure.ts'
+import type { SiteSpec } from './sites/traits.ts'
+
+// On these sites, minecraft (103) runs without "Start at boot", and postgres (101) with it.
+
+const LONE: SiteSpec = { nodes: '1' }
+const NAS: SiteSpec = { nodes: '1', storage: 'nas', nasPower: 'mains' }
+const HA: SiteSpec = { ...NAS, nodes: '3', ha: 'yes' }
+
+async function open(spec: SiteSpec, { guests = undefined, prepare = undefined } = {}) {
+  const { site, wait } = await openSite(spec, (site) => {
+    const { configure } = site.surroundings
+    if (guests !== undefined) site.surroundings.configure = (home) => ({ ...configure(home), guests })
+    prepare?.(site, (name) => site.cluster.guests.find((guest) => guest.name === name))
+  })
+  const act = (kind, fields = {}) => expect(site.act({ kind, ...fields })).toBe(true)
+  const guest = (name) => site.cluster.guests.find((each) => each.name === name)
+  const runs = (name) => isGuestServing(site.cluster, guest(name))
+  const lines = (text) => site.diary.filter((line) => line.includes(text)).map((line) => line.replace(/^\S+ \S+ /, ''))
+  // The world has to advance while no watchdog runs, too.
+  const tick = () => site.atThisMoment(() => site.time.after(5_000, tick))
+  tick()
+  return {
+    ...{ site, wait, act, guest, runs, lines },
+    comesBack: async (name, minutes = 5) => (await wait(0.5)) || wait(minutes, () => runs(name)),
+    crash: (host = 'pve1') => act('panic', { host, rebootsAfterMs: 10_000 }),
+    async blackout(minutes = 0.2) {
+      act('mains-off')
+      await wait(minutes)
+      act('mains-on')
+    },
+    order: (request) => site.ask('an order', (daemon) => daemon.order({ by: 'anna', reason: '', ...request })),
+    pressStart: (id) =>
+      site.ask('start', (daemon) =>
+        daemon.guestOrderService().run('start', { cluster: 'main', guest: id, by: 'anna' }),
+      ),
+  }
+}
+
+describe('a guest that went down with its node', () => {
+  test('a guest without "Start at boot" is started once after a crash that killed the watchdog too', async () => {
+    const night = await open({ ...LONE, watchdog: 'guest' })
+    night.crash()
+    await night.wait(5)
+    expect(night.runs('minecraft')).toBe(true)
+    expect(night.lines('guest-started')).toEqual(['minecraft (103) went down with pve1. The watchdog has started it.'])
+    expect(night.lines('SENT')).toHaveLength(1)
+  })
+
+  test('without consent a lost guest stays down, and the Start button starts it', async () => {
+    const night = await open(LONE, { guests: { startMissed: true } })
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(false)
+    void night.pressStart('qemu/103')
+    expect(await night.comesBack('minecraft', 1)).toBe(true)
+  })
+
+  test.each([
+    ['shut down in Proxmox a second', 'guest-shutdown', 1 / 60],
+    ['powered off from inside half a minute', 'guest-stop', 0.5],
+  ])('a guest that was %s before the crash stays off', async (_, kind, minutes) => {
+    const night = await open({ ...LONE, watchdog: 'guest' })
+    night.act(kind, { guest: 'minecraft' })
+    await night.wait(minutes)
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(false)
+    expect(night.runs('postgres')).toBe(true)
+  })
+
+  test.each([
+    ['has the tag no-recover', (night) => night.act('guest-tags', { guest: 'minecraft', tags: ['no-recover'] })],
+    ['is locked (snapshot)', (night) => night.act('guest-lock', { guest: 'minecraft', lock: 'snapshot' })],
+    ['task log of pve1 cannot be read', (night) => night.act('task-log-fail', { host: 'pve1' })],
+  ])('a lost guest is not started, and the reason says: %s', async (reason, change) => {
+    const night = await open(LONE)
+    change(night)
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(false)
+    expect(night.lines('guest-not-started')).toEqual([expect.stringContaining(reason)])
+  })
+
+  test.each([
+    ['same MAC address', { seed: 'qemu/101' }],
+    ['device that is passed through', { devices: { usb0: 'host=1a86:55d4' } }],
+  ])('a lost guest is not started beside one with the %s', async (reason, fields) => {
+    const prepare = (_, guest) => ['postgres', 'minecraft'].map((name) => Object.assign(guest(name), fields))
+    const night = await open(LONE, { prepare })
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(false)
+    expect(night.lines('guest-not-started')).toEqual([expect.stringContaining(reason)])
+  })
+
+  test.each([
+    [20, true],
+    [25, false],
+  ])('after a blackout of %i hours, whether the guest is started is %s', async (hours, isStarted) => {
+    const night = await open({ ...LONE, watchdog: 'guest' })
+    await night.blackout(hours * 60)
+    expect(await night.comesBack('minecraft')).toBe(isStarted)
+  })
+
+  test('a guest is not started again if its node crashes soon after the first start', async () => {
+    const night = await open({ ...LONE, watchdog: 'guest' })
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(true)
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(false)
+    expect(night.lines('guest-not-started')).toEqual([expect.stringContaining('may be what crashes the node')])
+  })
+
+  test.each<SiteSpec>([LONE, { watchdog: 'guest' }])('a second blackout is no crash loop on %j', async (spec) => {
+    const night = await open(spec)
+    for (const _ of [1, 2]) {
+      await night.blackout()
+      expect(await night.comesBack('minecraft')).toBe(true)
+      await night.wait(1)
+    }
+  })
+
+  test('a pause holds the start back, and a stale backup lock is cleared for that guest alone', async () => {
+    const night = await open(LONE)
+    void night.order({ order: 'pause', target: '*' })
+    night.crash()
+    expect(await night.comesBack('minecraft', 3)).toBe(false)
+    night.act('guest-lock', { guest: 'minecraft', lock: 'backup' })
+    night.act('guest-shutdown', { guest: 'wiki' })
+    void night.order({ order: 'resume', target: '*' })
+    expect(await night.comesBack('minecraft')).toBe(true)
+    expect(night.runs('wiki')).toBe(false)
+  })
+
+  test('dry-run reports the start once, and sends nothing', async () => {
+    const night = await open(LONE, { prepare: (site) => (site.watchdog.configuredMode = 'dry-run') })
+    night.crash()
+    await night.wait(4)
+    night.site.kill(1_000)
+    await night.wait(2)
+    expect(night.lines('guest-would-start')).toEqual([expect.stringContaining('minecraft')])
+    expect(night.lines('SENT')).toEqual([])
+  })
+
+  test('failed starts quote Proxmox, and end after six attempts although the watchdog restarts', async () => {
+    const night = await open(LONE)
+    Object.assign(night.guest('minecraft'), { hasPassthrough: true, deviceNode: 'nowhere' })
+    night.crash()
+    await night.wait(12)
+    night.site.kill(1_000)
+    await night.wait(30)
+    const failures = night.lines('guest-start-failed')
+    expect(failures.map((line) => /in (\d+) min\.$/.exec(line)?.[1])).toEqual(['1', '2', '4', '8', '16', undefined])
+    expect(failures[0]).toContain('PCI device')
+    expect(night.lines('SENT')).toHaveLength(6)
+  })
+})
+
+describe('a late storage', () => {
+  test('startMissed starts only the guests with "Start at boot", once their storage is there', async () => {
+    const night = await open(NAS, { guests: { startMissed: true } })
+    await night.blackout()
+    await night.wait(6)
+    expect(['webshop', 'postgres', 'minecraft'].filter(night.runs)).toEqual(['webshop', 'postgres'])
+    expect(night.lines('guest-start-failed')).toEqual([])
+  })
+
+  test('lost guests start in their order, and after the delay of the one before', async () => {
+    const night = await open(NAS, { prepare: (_, guest) => (guest('minecraft').startup = 'order=1,up=90') })
+    await night.blackout()
+    expect(await night.comesBack('webshop', 8)).toBe(true)
+    expect(night.guest('webshop').sinceMs - night.guest('minecraft').sinceMs).toBeGreaterThan(90_000)
+    expect(night.runs('minecraft')).toBe(true)
+  })
+
+  test('a guest in HA’s error state is enabled again, although the watchdog restarts in dry-run in between', async () => {
+    const night = await open(HA)
+    const [service] = night.site.cluster.ha.services
+    await night.blackout()
+    expect(await night.wait(8, () => service.requestedState === 'disabled')).toBe(true)
+    night.site.watchdog.configuredMode = 'dry-run'
+    night.site.kill(MINUTE)
+    expect(await night.comesBack('webshop')).toBe(true)
+    expect(service.state).toBe('started')
+  })
+
+  test('an HA error without a storage fault is left to the Start button', async () => {
+    const night = await open(HA)
+    Object.assign(night.guest('webshop'), { hasPassthrough: true, deviceNode: 'nowhere' })
+    night.act('guest-stop', { guest: 'webshop' })
+    await night.wait(3)
+    expect(night.lines('SENT')).toEqual([])
+    night.guest('webshop').deviceNode = 'pve1'
+    void night.pressStart('qemu/100')
+    expect(await night.comesBack('webshop', 2)).toBe(true)
+  })
+
+  test('a VM that is paused on an I/O error is resumed only once its storage has failed and recovered', async () => {
+    const night = await open(NAS)
+    night.act('guest-freeze', { guest: 'postgres', state: 'io-error' })
+    await night.wait(3)
+    night.act('reboot', { host: 'nas' })
+    await night.wait(2)
+    expect(night.lines('SENT')).toEqual([])
+    await night.wait(4)
+    expect(night.lines('guest-started')).toEqual([
+      'postgres (101) was paused by an I/O error. The watchdog has resumed it.',
+    ])
+  })
+})
+
+describe('a guest that was killed for memory', () => {
+  test('a killed guest waits until its node has room', async () => {
+    const night = await open(LONE, { prepare: (_, guest) => (guest('postgres').memoryBytes = 8 * 2 ** 30) })
+    night.act('guest-oom', { guest: 'postgres' })
+    night.act('memory-full', { host: 'pve1' })
+    expect(await night.comesBack('postgres', 3)).toBe(false)
+    night.act('memory-freed', { host: 'pve1' })
+    expect(await night.comesBack('postgres', 1)).toBe(true)
+  })
+
+  test('the watchdog stops trying if its start gets another guest killed', async () => {
+    const night = await open(LONE)
+    night.act('guest-oom', { guest: 'postgres' })
+    night.act('memory-tight', { host: 'pve1' })
+    await night.wait(4)
+    night.site.kill(1_000)
+    await night.wait(4)
+    expect(night.lines('SENT')).toHaveLength(1)
+    expect(night.lines('guest-not-started')).toEqual([expect.stringContaining('do not all fit')])
+  })
+
+  test('a guest that is killed again and again is started three times a day', async () => {
+    const night = await open(LONE)
+    for (const isStarted of [true, true, true, false]) {
+      night.act('guest-oom', { guest: 'postgres' })
+      expect(await night.comesBack('postgres', 17)).toBe(isStarted)
+      await night.wait(1)
+    }
+  })
+
+  test('an earlier kill in the journal does not explain a poweroff while the watchdog was stopped', async () => {
+    const night = await open(LONE)
+    night.act('guest-oom', { guest: 'postgres' })
+    await night.wait(7)
+    night.site.kill(10_000)
+    night.act('guest-stop', { guest: 'postgres' })
+    expect(await night.comesBack('postgres')).toBe(false)
+  })
+})
+
+test('a guest that its owner stops on battery stays off, although its node is then shut down', async () => {
+  const night = await open({ upses: 'one' })
+  night.act('mains-off')
+  await night.wait(1)
+  night.act('guest-shutdown', { guest: 'minecraft' })
+  await night.wait(1)
+  night.act('shutdown', { host: 'pve3' })
+  await night.wait(2.5)
+  night.act('mains-on')
+  expect(await night.comesBack('postgres', 15)).toBe(true)
+  expect(await night.comesBack('minecraft')).toBe(false)
+})
