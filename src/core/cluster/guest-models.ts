@@ -55,6 +55,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         ha: service && { state: service.state, requestState: service.requestState },
         onboot: configEntry?.config.onboot,
         ostype: configEntry?.config.ostype,
+        isApplication: configEntry?.config.isApplication,
         order: configEntry?.config.order,
         upS: configEntry?.config.upS,
         downS: configEntry?.config.downS,

@@ -145,6 +145,7 @@ export type GuestModel = {
   readonly ha?: { readonly state: string; readonly requestState?: string }
   readonly onboot?: boolean
   readonly ostype?: string
+  readonly isApplication?: boolean
   readonly order?: number
   readonly upS?: number
   readonly downS?: number

@@ -368,6 +368,8 @@ export type GuestConfig = {
   readonly onboot: boolean
   /** The OS type, such as `alpine` for a container or `win11` for a VM. */
   readonly ostype?: string
+  /** True for a container that runs one program instead of an init system, as most OCI images do. */
+  readonly isApplication?: boolean
   readonly order?: number
   readonly upS?: number
   readonly downS?: number

@@ -1,6 +1,7 @@
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { isWatchdogGuest } from '../dependencies/queries.ts'
 import { DOCKER_BRIDGE_ADDRESS } from '../dependencies/subnets.ts'
+import { optional } from '../lenient-parse.ts'
 import type { DependencyMap } from '../state/features/dependencies.ts'
 import type { PatchRun } from './run.ts'
 
@@ -57,12 +58,15 @@ export function buildInventory(
           proxmox_vmid: guest.vmid,
           proxmox_kind: guest.type,
           proxmox_tags: guest.tags.map(sanitizeName),
-          ...(UNPATCHABLE_OS_TYPE.test(guest.ostype ?? '')
-            ? { proxmox_unpatchable: `its operating system is ${guest.ostype}` }
-            : {}),
+          ...optional('proxmox_unpatchable', findUnpatchableReason(guest)),
         },
       }
     })
+}
+
+function findUnpatchableReason({ isApplication, ostype = '' }: GuestModel): string | undefined {
+  if (isApplication) return 'it is an application container, which is updated by replacing its image'
+  return UNPATCHABLE_OS_TYPE.test(ostype) ? `its operating system is ${ostype}` : undefined
 }
 
 /**

@@ -23,6 +23,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
   return {
     onboot: asBoolean(config.onboot),
     ...(typeof config.ostype === 'string' && { ostype: config.ostype }),
+    ...(runsApplication(config) && { isApplication: true }),
     agent: asBoolean(parsePropertyString(asText(config.agent), 'enabled').enabled),
     addresses: listConfiguredAddresses(config),
     macs: listConfiguredMacs(config),
@@ -41,6 +42,14 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     // Proxmox allows the watchdog model to be given without `model=`, so add the key if it is missing.
     ...optional('watchdog', watchdog === undefined || /(?:^|,)model=/.test(watchdog) ? watchdog : `model=${watchdog}`),
   }
+}
+
+/** Proxmox copies an OCI image's command to `entrypoint`. A container that boots a whole system names its init there. */
+function runsApplication(config: Row): boolean {
+  const entrypoint = maybeText(config.entrypoint)
+  return (
+    entrypoint !== undefined && !/^(?:\/usr)?\/(?:sbin\/init|(?:lib\/systemd|bin)\/systemd)(?:\s|$)/.test(entrypoint)
+  )
 }
 
 const DISK_KEY_PATTERN = /^(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+$|^rootfs$/
