@@ -91,7 +91,9 @@ export class OptionalServices {
 
   /** Imports the services that the configuration needs, and returns a function that starts or reconfigures them. */
   async prepare(configuration: Configuration): Promise<() => Promise<void>> {
-    if (configuration.images !== undefined) {
+    const imageSettings =
+      configuration.images && (await import('./images/docker-hosts.ts')).resolveImageSettings(configuration)
+    if (imageSettings !== undefined) {
       const { ImageService } = await import('./images/image-service.ts')
       this.images ??= new ImageService(this.#deps)
     }
@@ -118,7 +120,7 @@ export class OptionalServices {
       this.unprotectedHosts = unprotectedHosts
       unprotectedHosts?.reviewIfDue()
       this.#reports ??= reports?.sendWeeklyReports(this.#deps, () => this.#configuration, this.#stopping.signal)
-      await this.images?.configure(configuration.images)
+      await this.images?.configure(imageSettings)
     }
   }
 

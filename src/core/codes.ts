@@ -85,7 +85,7 @@ export const EVENT_CODES = {
     'critical',
     'The watchdog missed three scheduled host checks and is exiting so that it can be restarted.',
   ],
-  'image-missing': ['warning', 'A file refers to a container image that does not exist in its registry.'],
+  'image-missing': ['warning', 'A file or a running container refers to an image that does not exist in its registry.'],
   'image-update': ['info', 'A container image has a newer version or digest.'],
   'image-check-incomplete': [
     'warning',

@@ -89,6 +89,8 @@ export class StrictRegistry {
       ([name, content]) => name === `${repository}:${version}` || digestOf(content) === version,
     )?.[1]
     if (manifest === undefined || !headers.accept?.includes('application/vnd.oci.image.index.v1+json')) return [404]
-    return [200, this.namesDigests ? { 'docker-content-digest': digestOf(manifest) } : {}, manifest]
+    const type = `application/vnd.oci.image.${manifest.includes('"manifests"') ? 'index' : 'manifest'}.v1+json`
+    const digestHeader = this.namesDigests && { 'docker-content-digest': digestOf(manifest) }
+    return [200, { 'content-type': type, ...digestHeader }, manifest]
   }
 }

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, writeFileSync } 
 import { createServer } from 'node:net'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
+import { until } from '../e2e/site/until.ts'
 import { peer } from '../peers/find-peer.ts'
 
 const TOOLS = ['podman', 'buildah', 'skopeo', 'docker-registry', 'conmon', 'runc'] as const
@@ -93,6 +94,20 @@ runc = ["${pathOf('runc')}"]
     const { code, out, err } = await this.try(tool, ...args)
     if (code !== 0) throw new Error(`${tool} ${args.join(' ')} ended with ${code}: ${err || out}`)
     return out.trim()
+  }
+
+  /** Serves Podman's API on a socket in the folder. Returns its URL and a function that stops it. */
+  async serveApi(): Promise<{ readonly url: string; stop(): Promise<void> }> {
+    const socket = join(this.folder, 'api.sock')
+    const url = `unix://${socket}`
+    const server = spawn(pathOf('podman'), ['system', 'service', '--time=0', url], { env: this.#env, stdio: 'ignore' })
+    const ended = new Promise<void>((resolve) => server.once('close', () => resolve()))
+    await until(() => existsSync(socket))
+    const stop = () => {
+      server.kill()
+      return ended
+    }
+    return { url, stop }
   }
 
   /** Starts Debian's registry on loopback. Returns its address and a function that stops it. */

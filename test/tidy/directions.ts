@@ -19,7 +19,8 @@ const LEAVES = [
 ]
 
 /** Importing one of these gives write access to Proxmox or SSH: their types, the runner's constructor, or a client. */
-const WRITE_ACCESS = /^(?:ports\/write-access\.ts|engine\/actions\/|clients\/(?:proxmox|ssh)\/(?!settings\.ts))/
+const WRITE_ACCESS =
+  /^(?:ports\/write-access\.ts|engine\/actions\/|clients\/(?:proxmox|ssh)\/(?!settings\.ts|docker-api\.ts))/
 /** The runner, the clients themselves, their stand-ins, and the one file that connects them in the daemon. */
 const WRITERS = /^(?:engine\/actions\/|clients\/(?:proxmox|ssh)\/|lab\/|app\/proxmox\/clients\.ts$)/
 /** These files serve commands that a person runs outside the daemon. */

@@ -1,10 +1,10 @@
-import type { Configuration } from '../../config/configuration.ts'
 import { collectNewImageNotices, EMPTY_IMAGE_CHECK_HISTORY, type ImageCheckHistory } from '../../core/images/notices.ts'
 import type { ImageCheck } from '../../core/images/types.ts'
 import type { Input } from '../../core/state/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
+import type { ImageCheckSettings } from './docker-hosts.ts'
 import { runImageCheck } from './run-check.ts'
 
 type ImageServiceDeps = {
@@ -17,7 +17,6 @@ type ImageServiceDeps = {
   readonly gate?: LeaderGate
   readonly dispatch: (input: Input) => void
 }
-type ImageCheckSettings = NonNullable<Configuration['images']>
 /** The stored result of an image check. `settings` holds the settings that the check used, serialized as JSON. */
 type StoredImageCheck = ImageCheck & { readonly settings: string; readonly memory: ImageCheckHistory }
 

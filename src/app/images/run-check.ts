@@ -3,20 +3,21 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { CheckRequest } from '../../clients/images/check.ts'
 import { cloneRepository } from '../../clients/images/clone.ts'
-import type { Configuration } from '../../config/configuration.ts'
+import type { RunningContainer } from '../../clients/images/docker.ts'
 import { MissingSecretError, type Revealable } from '../../config/secret.ts'
 import type { ImageReport, ProblemWithLocation } from '../../core/images/types.ts'
 import { runInSubprocess } from '../../io/process/run-in-child.ts'
+import { type ImageCheckSettings, readDockerHost } from './docker-hosts.ts'
 
-export type ImageSettings = Omit<NonNullable<Configuration['images']>, 'everyMs'>
+export type ImageSettings = Omit<ImageCheckSettings, 'everyMs'>
 
 const CHILD_SCRIPT = new URL('./check-process.ts', import.meta.url)
 export const IMAGE_CHECK_TIMEOUT_MS = 30 * 60_000
 const MAX_HEAP_MIB = 512
 
 /**
- * Clones the configured Git repositories, then runs the image check on the clones and on the configured local paths.
- * Failures are included in the report.
+ * Clones the configured Git repositories and lists the running containers, then runs the image check on these and on
+ * the configured local paths. Failures are included in the report.
  */
 export async function runImageCheck(
   settings: ImageSettings,
@@ -40,12 +41,20 @@ export async function runImageCheck(
     if (cloned.ok) sources.push({ path, name: basename(url, '.git') })
     else unread.push({ place: url, why: cloned.sentence })
   }
+  // The hosts are read in this process, which remembers the SSH servers that must not be given another session.
+  const containers: RunningContainer[] = []
+  for (const host of settings.dockerHosts ?? []) {
+    const listed = await readDockerHost(host, signal)
+    if (listed.ok) containers.push(...listed.containers)
+    else unread.push({ place: `Docker host ${host.name}`, why: listed.sentence, dockerHost: host.name })
+  }
   const registries = settings.registries.map(({ username, password, ...access }) => {
     return { ...access, ...resolveLogin({ username, password }, access.registry, unread) }
   })
   const request: CheckRequest = {
     ...options,
     sources,
+    containers,
     registries: [...(options.registries ?? []), ...registries],
     ignore: settings.ignore,
   }

@@ -5,6 +5,7 @@ import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
 import { buildCheckResult } from '../../core/checks/frame/results.ts'
 import { describeForgottenGuests } from '../../core/checks/nodes/unexpected-reboots.ts'
+import { describeUncheckedHosts } from '../../core/images/containers.ts'
 import { DAY_MS } from '../../core/time.ts'
 import { buildWeeklyReport, REPORTED_EVENT_CODES, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
 import { predictHostFailure } from '../../core/what-if/what-if.ts'
@@ -41,7 +42,9 @@ export async function gatherReport(daemon: Daemon, configuration: Configuration)
   const query = { sinceWallMs: now.wallMs - 7 * DAY_MS, limit: MAX_EVENTS_PER_CODE }
   const events = await Promise.all(await mapInSteps(REPORTED_EVENT_CODES, (code) => daemon.events({ ...query, code })))
   const firing = daemon.alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
+  const imageReport = daemon.images?.()?.report
   const caveats = [
+    ...describeUncheckedHosts(configuration.images?.dockerHosts ?? [], imageReport),
     firing.length === MAX_ALERTS && `Only the newest ${MAX_ALERTS} alerts were read.`,
     daemon.pair?.getRefusalReason() !== undefined && 'Only the leader knows all alerts. Ask it for the report.',
   ]
@@ -52,6 +55,7 @@ export async function gatherReport(daemon: Daemon, configuration: Configuration)
     forgottenGuests: contexts.flatMap(describeForgottenGuests),
     backups: backups.flat(),
     nodes: models.flatMap(({ nodes }) => nodes),
+    containers: imageReport?.containers,
     silences: daemon.alerting?.silences(),
     disabledAlerts: configuration.alerting.alerts.disable,
     caveats: caveats.filter((sentence) => sentence !== false),

@@ -47,18 +47,25 @@ export function createApiCaller(endpoint: TrustedEndpoint, auth: ProxmoxAuth): A
 }
 
 /** Reads a list from each configured cluster. `rows` is missing if none of its nodes returns the list. */
-export function queryClusters({ proxmox }: Configuration, path: string) {
+export function queryClusters({ proxmox }: Pick<Configuration, 'proxmox'>, path: string) {
   return Promise.all(
-    proxmox.map(async ({ cluster, endpoints, auth, tls }): Promise<{ cluster: string; rows?: readonly Row[] }> => {
-      for (const endpoint of endpoints) {
-        const response = await createApiCaller(
-          { url: endpoint.url, tls: endpoint.tls ?? tls },
-          auth,
-        )({ method: 'GET', path })
-        if (response.ok) return { cluster, rows: asRows(response.data) }
-      }
-      return { cluster }
-    }),
+    proxmox.map(
+      async ({
+        cluster,
+        endpoints,
+        auth,
+        tls,
+      }): Promise<{ cluster: string; data?: unknown; rows?: readonly Row[] }> => {
+        for (const endpoint of endpoints) {
+          const response = await createApiCaller(
+            { url: endpoint.url, tls: endpoint.tls ?? tls },
+            auth,
+          )({ method: 'GET', path })
+          if (response.ok) return { cluster, data: response.data, rows: asRows(response.data) }
+        }
+        return { cluster }
+      },
+    ),
   )
 }
 

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
 import { collectRepeatedOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
@@ -19,7 +20,7 @@ function collectHostOption(host: string, previous?: readonly string[]): string[]
 }
 
 export function imagesCommand(cli: Cli): Command {
-  const images = new Command('images').description('check the container images that your files refer to')
+  const images = new Command('images').description('check the images of your files and running containers')
   images
     .command('check')
     .description(
@@ -27,7 +28,7 @@ export function imagesCommand(cli: Cli): Command {
     )
     .argument(
       '[path...]',
-      'files and folders to search; by default the current folder, or the paths under `images:` if --config is given',
+      'files and folders to search; by default the current folder, or the sources under `images:` if --config is given',
     )
     .option('--updates', 'also look for newer versions and digests')
     .option('--ignore <pattern>', 'skip these images or files; * matches any text (repeatable)', collectRepeatedOption)
@@ -36,7 +37,7 @@ export function imagesCommand(cli: Cli): Command {
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      "\nExamples:\n  proxmox-watchdog images check kubernetes/ compose.yaml\n  proxmox-watchdog images check --updates --ignore 'registry.lan/*'",
+      "\nExamples:\n  proxmox-watchdog images check kubernetes/ compose.yaml\n  proxmox-watchdog images check --updates --ignore 'registry.lan/*'\n  sudo proxmox-watchdog images check --config /etc/proxmox-watchdog/config.yaml",
     )
     .action(async (paths: string[], options: Options) => cli.setExitStatus(await runImageCheck(cli, paths, options)))
   return images
@@ -51,7 +52,7 @@ async function runImageCheck(cli: Cli, paths: readonly string[], options: Option
   const { readDockerCredentials } = await import('../../clients/images/docker-logins.ts')
   const { interruptSignal } = await import('../interruption.ts')
   const { settings = { paths: ['.'], repositories: [], registries: [], ignore: [] } } = configured
-  const sources = paths.length === 0 ? settings : { ...settings, paths, repositories: [] }
+  const sources = paths.length === 0 ? settings : { ...settings, paths, repositories: [], dockerHosts: [] }
   const plainHttpRegistries = (options.plainHttp ?? []).map((registry) => ({ registry, url: `http://${registry}` }))
   const signal = interruptSignal()
   const report = await runCheck(
@@ -60,8 +61,8 @@ async function runImageCheck(cli: Cli, paths: readonly string[], options: Option
     signal,
   )
   if (signal.aborted) return 'interrupted'
-  const { images, skipped, unread } = report
-  if (options.json === true) cli.terminal.out(JSON.stringify({ images, skipped, unread }, null, 2))
+  const { images, containers = [], skipped, unread } = report
+  if (options.json === true) cli.terminal.out(JSON.stringify({ images, containers, skipped, unread }, null, 2))
   else {
     const { renderImages } = await import('../render/images.ts')
     const { createCanvas } = await import('../text/canvas.ts')
@@ -80,5 +81,7 @@ async function loadImageSettings(cli: Cli) {
   const { loadCliConfiguration } = await import('../configuration.ts')
   const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded
-  return { ok: true, settings: loaded.configuration.images } as const
+  const { resolveImageSettings } = await import('../../app/images/docker-hosts.ts')
+  const stateDirectory = resolve(cli.globalOptions().stateDirectory ?? loaded.configuration.stateDirectory)
+  return { ok: true, settings: resolveImageSettings({ ...loaded.configuration, stateDirectory }) } as const
 }

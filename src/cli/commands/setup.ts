@@ -106,6 +106,8 @@ export function setupCommand(cli: Cli): Command {
     .option('--limit <key>', 'the limit to change, such as storageFull')
     .option('--for <subject>', 'what it applies to, such as guest=104 or node=pve1,storage=local; all by default')
     .option('--value <value>', 'the new limit, or `default` to remove yours')
+    .optionsGroup('Docker (only for `setup docker`):')
+    .option('--docker-hosts <name=url,...>', 'the Docker hosts to add, with addresses as in DOCKER_HOST')
     .addHelpText('after', EPILOGUE)
   return setup.action(async (step: SetupStep | 'act' | undefined, options: SetupOptions) => {
     const { runSetup } = await import('../setup/run.ts')

@@ -1,6 +1,16 @@
 import type { DeviceOptions } from '../discover-device.ts'
 
-export const SETUP_STEPS = ['proxmox', 'notifications', 'power', 'ups', 'updates', 'pbs', 'page', 'thresholds'] as const
+export const SETUP_STEPS = [
+  'proxmox',
+  'notifications',
+  'power',
+  'ups',
+  'updates',
+  'pbs',
+  'page',
+  'thresholds',
+  'docker',
+] as const
 export type SetupStep = (typeof SETUP_STEPS)[number]
 
 /** The flags of `setup`. Each answers one question. */
@@ -64,6 +74,8 @@ export type SetupOptions = DeviceOptions & {
   readonly limit?: string
   readonly for?: string
   readonly value?: string
+
+  readonly dockerHosts?: string
 }
 
 /** Maps each optional setup step to the command-line options that enable it. */

@@ -12,6 +12,7 @@ import { type ExitStatus, exitCode } from '../exit-codes.ts'
 import { turnOffDryRun } from './act-mode.ts'
 import { listUnwatchedStorages, setUpBackupServer } from './backup-server.ts'
 import { Dialogue, type Prompts, SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
+import { setUpDocker } from './docker.ts'
 import { type FinishOptions, finishSetup } from './finish.ts'
 import { removeChannel, setUpNotifications } from './notifications.ts'
 import { OPTIONS_BY_OPTIONAL_STEP, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
@@ -45,7 +46,10 @@ const STEP_DEFINITIONS: Readonly<
   ],
   page: ['Web page', setUpWebUi],
   thresholds: ['Thresholds', setUpThresholds],
+  docker: ['Docker hosts', setUpDocker],
 }
+
+const STEPS_ON_REQUEST: readonly SetupStep[] = ['thresholds', 'docker']
 
 /** The action of `--remove` in each step that accepts it. These steps also accept `--replace`. */
 const REMOVERS: Readonly<Partial<Record<SetupStep | 'act', (session: SetupSession, name: string) => void>>> = {
@@ -122,7 +126,7 @@ export async function runSetup(
   process.on('exit', discard)
   try {
     const steps = SETUP_STEPS.filter(
-      (step) => (onlyStep ? step === onlyStep : step !== 'thresholds') && !skippedSteps.includes(step),
+      (step) => (onlyStep ? step === onlyStep : !STEPS_ON_REQUEST.includes(step)) && !skippedSteps.includes(step),
     )
     return await runWizard(
       new SetupSession(cli, options, dialogue, installation, surroundings),

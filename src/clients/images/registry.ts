@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { formatDurationText } from '../../core/format.ts'
 import { parseJsonObject } from '../../core/json.ts'
+import { asRow, asRows, asText } from '../../core/lenient-parse.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import { HOUR_MS } from '../../core/time.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
@@ -41,6 +42,10 @@ export const MAX_TAG_PAGES = 200
 const DEFAULT_RETRY_DELAY_MS = 2_000
 const DEFAULT_RATE_LIMIT_PAUSE_MS = HOUR_MS
 
+/** One image of a multi-platform index. `platform` is like `linux/arm`, without the variant. */
+export type IndexEntry = { readonly digest: string; readonly platform: string }
+type IndexResult = Result<{ entries: readonly IndexEntry[] }>
+
 type RegistryResponse = HttpResponse | Failure
 type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }
 
@@ -51,6 +56,8 @@ type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; rea
 export class RegistryClient {
   readonly #registrySettings: RegistryAccess
   readonly #authorizations = new Map<string, string>()
+  /** The results of `index`, keyed by `REPOSITORY@DIGEST`. */
+  readonly #indexes = new Map<string, IndexResult>()
   #origin: string
   /** The failure that stopped all further requests to this registry. */
   #fatalFailure: Failure | undefined
@@ -99,6 +106,8 @@ export class RegistryClient {
     if (response.status !== 200) return this.#httpFailure(response)
     if (getHeader(response, 'content-type').includes('html')) return this.#failure('responded with a web page')
     const digest = getHeader(response, 'docker-content-digest')
+    if (/\.manifest\.v\d\+json/.test(getHeader(response, 'content-type')))
+      this.#indexes.set(`${repository}@${digest}`, { ok: true, entries: [] })
     return { ok: true, exists: true, digest: DIGEST_PATTERN.test(digest) ? digest : undefined }
   }
 
@@ -115,6 +124,29 @@ export class RegistryClient {
     if (!response.ok) return response
     if (response.status !== 200) return this.#httpFailure(response)
     return { ok: true, digest: `sha256:${createHash('sha256').update(response.text).digest('hex')}` }
+  }
+
+  /**
+   * Lists the images of a multi-platform index. The list is empty if the digest is unknown or names a single image. A
+   * registry may count the download as a pull, so it is skipped if an earlier response has answered the question.
+   */
+  async index(repository: string, digest: string): Promise<IndexResult> {
+    const key = `${repository}@${digest}`
+    const result = this.#indexes.get(key) ?? (await this.#downloadIndex(repository, digest))
+    this.#indexes.set(key, result)
+    return result
+  }
+
+  async #downloadIndex(repository: string, digest: string): Promise<IndexResult> {
+    const url = this.#url(`${repository}/manifests/${digest}`)
+    const response = await this.#request({ method: 'GET', url, repository })
+    if (!response.ok) return response
+    if (response.status !== 200 && response.status !== 404) return this.#httpFailure(response)
+    const entries = (asRows(parseJsonObject(response.text)?.manifests) ?? []).map((entry) => {
+      const { os, architecture } = asRow(entry.platform) ?? {}
+      return { digest: asText(entry.digest), platform: `${asText(os)}/${asText(architecture)}` }
+    })
+    return { ok: true, entries: entries.filter((entry) => DIGEST_PATTERN.test(entry.digest)) }
   }
 
   async tags(repository: string): Promise<Result<{ tags: readonly string[] }>> {

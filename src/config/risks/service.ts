@@ -57,9 +57,10 @@ export const missingFileRisk: RiskRule = (configuration, { isMissing }) =>
       remedy: 'Create it, or correct the path.',
     }))
 
-const listSshKeyFiles = ({ proxmox, ups }: Configuration) => [
-  ...new Set([...proxmox.map(({ ssh }) => ssh), ...(ups?.logins ?? [])].flatMap((ssh) => ssh?.keyFile ?? [])),
-]
+const listSshKeyFiles = ({ proxmox, ups, images }: Configuration) => {
+  const logins = [...proxmox.map(({ ssh }) => ssh), ...(ups?.logins ?? []), ...(images?.dockerHosts ?? [])]
+  return [...new Set(logins.flatMap((ssh) => ssh?.keyFile ?? []))]
+}
 
 /** Returns the paths of the files that the configuration refers to, except for secret files. */
 function listNonSecretFiles(configuration: Configuration): string[] {

@@ -1,7 +1,9 @@
 import { z } from 'zod'
+import { DOCKER_URL_FORMS, parseDockerUrl } from '../../core/images/docker-url.ts'
 import { HOUR_MS } from '../../core/time.ts'
 import { tlsSchema } from '../../io/tls/pinning.ts'
-import { duration, secret } from '../values.ts'
+import { duration, entryName, secret } from '../values.ts'
+import { sshConnectionFields } from './proxmox.ts'
 import { section } from './section.ts'
 
 const credentialFields = {
@@ -37,7 +39,27 @@ const registrySchema = section({
   ...credentialFields,
 }).refine(isCompleteLogin, INCOMPLETE_LOGIN_MESSAGE)
 
+const dockerHostSchema = section({
+  name: entryName().describe('The name of the host in messages.'),
+  url: z
+    .string()
+    .refine((url) => parseDockerUrl(url) !== undefined, `expected ${DOCKER_URL_FORMS}`)
+    .describe('The address, as in `DOCKER_HOST`: `unix:///PATH`, `tcp://HOST:PORT` or `ssh://USER@HOST`.'),
+  keyFile: sshConnectionFields.keyFile
+    .optional()
+    .describe('Path to the private key for `ssh://`, without a passphrase.'),
+  forcedCommand: z
+    .boolean()
+    .optional()
+    .describe('Set it to false if the SSH login has a shell, but the server does not report that, as with Dropbear.'),
+}).refine(({ url, keyFile }) => keyFile !== undefined || !/^ssh:/i.test(url), 'an ssh:// URL needs `keyFile`')
+
 export const imagesSchema = section({
+  dockerHosts: z
+    .array(dockerHostSchema)
+    .refine((hosts) => new Set(hosts.map(({ name }) => name)).size === hosts.length, 'each host needs its own name')
+    .optional()
+    .describe('Docker or Podman hosts whose running containers are checked.'),
   paths: z.array(z.string().min(1)).prefault([]).describe('Directories and files to search for image references.'),
   repositories: z
     .array(repositorySchema)
@@ -51,8 +73,8 @@ export const imagesSchema = section({
     .describe('Registries that need a login, a certificate or plain HTTP.'),
 })
   .refine(
-    ({ paths, repositories }) => paths?.length + repositories?.length !== 0,
-    'expected at least one entry under `paths` or `repositories`',
+    ({ paths, repositories, dockerHosts }) => paths?.length + repositories?.length + (dockerHosts?.length ?? 0) !== 0,
+    'expected at least one entry under `dockerHosts`, `paths` or `repositories`',
   )
   .optional()
   .describe('Reports container images that are missing or have an update available (docs/images.md).')

@@ -1,4 +1,5 @@
 import { formatShortList } from '../format.ts'
+import { type AnnouncedDigests, announceOutdatedContainers } from './containers.ts'
 import { type CheckedImage, describeNewerTags, type ImageReport } from './types.ts'
 
 type PreviousImageResult = Pick<CheckedImage, 'image' | 'digest' | 'newerTag' | 'closerTags'> & {
@@ -10,6 +11,7 @@ export type ImageCheckHistory = {
   readonly images: readonly PreviousImageResult[]
   /** The items that could not be checked, each with its number of consecutive failures. */
   readonly failures: readonly (readonly [what: string, times: number])[]
+  readonly announced?: AnnouncedDigests
 }
 
 export const EMPTY_IMAGE_CHECK_HISTORY: ImageCheckHistory = { images: [], failures: [] }
@@ -19,8 +21,8 @@ type ImageNotice = {
   readonly sentence: string
 }
 
-/** The number of consecutive failed checks after which a registry failure is reported. A single failure is ignored. */
-const REGISTRY_FAILURE_THRESHOLD = 2
+/** The number of consecutive failed checks after which a registry or a Docker host is reported. */
+const SERVER_FAILURE_THRESHOLD = 2
 
 /**
  * Returns the findings that have not been reported yet. An image that could not be checked keeps its previous result.
@@ -40,15 +42,16 @@ export function collectNewImageNotices(
     if (failures.get(subject) === threshold)
       notices.push({ code: 'image-check-incomplete', sentence: `${subject} could not be checked. ${why}` })
   }
-  for (const { place, why } of report.unread) recordFailure(place, why, 1)
+  for (const { place, why, dockerHost } of report.unread)
+    recordFailure(place, why, dockerHost === undefined ? 1 : SERVER_FAILURE_THRESHOLD)
   for (const result of report.images) {
     const { image, state, why } = result
     const previous = previousByImage.get(image)
-    if (state !== 'missing' && why !== undefined) recordFailure(image, why, REGISTRY_FAILURE_THRESHOLD)
+    if (state !== 'missing' && why !== undefined) recordFailure(image, why, SERVER_FAILURE_THRESHOLD)
     // Report a failed lookup of newer versions only if the tag is a version number. Tags such as `latest` are tracked
     // by their digest instead.
     else if (result.updatesUnknown !== undefined && /:v?\d[^/]*$/.test(image) && !image.includes('@'))
-      recordFailure(`Updates for ${image}`, result.updatesUnknown, REGISTRY_FAILURE_THRESHOLD)
+      recordFailure(`Updates for ${image}`, result.updatesUnknown, SERVER_FAILURE_THRESHOLD)
     notices.push(...imageChangeNotices(result, previous))
     resultsByImage.set(image, {
       image,
@@ -58,7 +61,9 @@ export function collectNewImageNotices(
       closerTags: result.newerTag === undefined ? previous?.closerTags : result.closerTags,
     })
   }
-  return { notices, history: { images: [...resultsByImage.values()], failures: [...failures] } }
+  const { sentence, announced } = announceOutdatedContainers(report, history.announced)
+  if (sentence !== undefined) notices.push({ code: 'image-update', sentence })
+  return { notices, history: { images: [...resultsByImage.values()], failures: [...failures], announced } }
 }
 
 function imageChangeNotices(result: CheckedImage, previous: PreviousImageResult | undefined): ImageNotice[] {
@@ -70,8 +75,8 @@ function imageChangeNotices(result: CheckedImage, previous: PreviousImageResult 
   const newerTagsText = describeNewerTags(result)
   if (newerTagsText !== undefined && newerTagsText !== describeNewerTags(previous ?? {})) updates.push(newerTagsText)
   // If the tag is not pinned to a digest, the digest of the running image is unknown. The first check therefore records
-  // the registry's digest as a baseline and does not report it as an update.
-  const isBehind = result.isPinOutdated ?? previous?.digest !== undefined
+  // the registry's digest as a baseline and does not report it as an update. Running containers have their own notice.
+  const isBehind = result.hasOutdatedContainer === undefined && (result.isPinOutdated ?? previous?.digest !== undefined)
   if (isBehind && digest !== undefined && digest !== previous?.digest) updates.push(`Its tag now points to ${digest}.`)
   return updates.length === 0
     ? []

@@ -90,7 +90,10 @@ function uniqueInventoryName(cluster: string, { name, type, vmid }: GuestModel):
   return `${sanitizeName(name) || type}_${sanitizeName(cluster)}_${vmid}`
 }
 
-export function hasTag({ tags }: GuestModel, tag: 'canary' | 'docker' | 'no-patch' | 'auto-rollback'): boolean {
+export function hasTag(
+  { tags }: Pick<GuestModel, 'tags'>,
+  tag: 'canary' | 'docker' | 'no-patch' | 'auto-rollback',
+): boolean {
   return tags.some((guestTag) => guestTag.toLowerCase() === tag)
 }
 

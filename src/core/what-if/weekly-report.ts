@@ -8,6 +8,8 @@ import type { buildCheckResult } from '../checks/frame/results.ts'
 import type { NodeModel } from '../cluster/model-types.ts'
 import type { EventCode } from '../codes.ts'
 import { formatCount, formatDurationText, stripFinalPeriod } from '../format.ts'
+import { summarizeContainers } from '../images/containers.ts'
+import type { CheckedContainer } from '../images/types.ts'
 import { getPresence } from '../power/presence/presence.ts'
 import type { Problem } from '../problems/types.ts'
 import { describeSelfReset, findTimerProof } from '../queries/hardware-timer.ts'
@@ -38,6 +40,7 @@ export type WeeklyReportInput = {
   readonly checks: readonly ReturnType<typeof buildCheckResult>[]
   readonly backups: ReturnType<typeof buildBackupReport>['guests']
   readonly nodes: readonly NodeModel[]
+  readonly containers?: readonly CheckedContainer[]
   readonly firing: readonly Incident[]
   /** The current problems, which say which of the firing alerts have one cause. */
   readonly problems: readonly Pick<Problem, 'title' | 'planned' | 'alerts'>[]
@@ -109,7 +112,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     ],
     [describeProofs(state), describeTimers(input), ...describeBatteries(state)],
     outlook?.sentences.slice(needsAttention ? 1 : 0) ?? [],
-    [describeBackups(input), describeUpdates(input.nodes)],
+    [describeBackups(input), describeUpdates(input.nodes), summarizeContainers(input.containers)],
     [`This week: ${describeEvents(input.events)}.`],
   ].flatMap((sentences) => sentences.filter(Boolean).join(' ') || [])
   const verdict =

@@ -509,12 +509,12 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_image_update_available: {
     type: 'gauge',
-    help: 'Whether the image has a newer version, or its tag now points to a different digest than the pinned one; absent if unknown.',
+    help: 'Whether the image has a newer version, or its tag now points to a different digest than the pinned or running one; absent if unknown.',
     labels: ['image'],
   },
   proxmox_watchdog_image_check_unread: {
     type: 'gauge',
-    help: 'Number of files, directories and repositories that could not be read during the last container image check.',
+    help: 'Number of files, directories, repositories and Docker hosts that could not be read during the last container image check.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_image_check_timestamp_seconds: {

@@ -11,6 +11,8 @@ import { type ExchangeError, exchange } from './exchange.ts'
 
 export type HttpCall = {
   readonly url: string
+  /** A Unix socket to connect to instead of the URL's host. It cannot be combined with `canSend`. */
+  readonly socketPath?: string
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'HEAD'
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array
@@ -99,6 +101,7 @@ function createRequest(
   const options: RequestOptions & { rejectUnauthorized?: boolean; secureContext?: unknown } = {
     method: call.method ?? (call.body === undefined ? 'GET' : 'POST'),
     lookup,
+    socketPath: call.socketPath,
     ...(call.canSend === undefined ? { agent: false } : buildAgentlessRequestOptions(url, pin, onTcpSocket)),
     headers: {
       ...(call.body === undefined ? {} : { 'content-length': Buffer.byteLength(call.body) }),

@@ -105,7 +105,7 @@ function parseStorageRow(row: Row): StorageRow {
 }
 
 /** Splits a tag list. Proxmox separates tags with semicolons, but also accepts commas and spaces. */
-function parseTags(value: unknown): readonly string[] {
+export function parseTags(value: unknown): readonly string[] {
   return asText(value)
     .split(/[;,\s]+/)
     .filter((tag) => tag !== '')

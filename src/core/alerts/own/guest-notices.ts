@@ -4,7 +4,7 @@ export const GUEST_NOTICES = {
   ImageMissing: notice({
     severity: 'warning',
     about: 'watchdog',
-    means: 'A file refers to a container image that cannot be pulled.',
+    means: 'A file or a running container refers to an image that cannot be pulled.',
     events: ['image-missing'],
     summary: firstClause,
   }),
