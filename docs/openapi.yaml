@@ -1796,7 +1796,7 @@ paths:
       tags: [ guests ]
       operationId: startGuest
       description: |-
-        Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once the guest is running.
+        Starts a stopped guest that is set to start at boot, or that ran earlier and was not stopped by a person. Responds once the guest is running. For a guest in HA’s error state, responds at once with the code `starting`.
 
         On the HTTP port, the caller must have the operator role.
       security:

@@ -25,7 +25,7 @@ export const GUEST_ORDER_ROUTES = {
     ...COMMON_ROUTE_FIELDS,
     path: '/api/v1/guests/start',
     description:
-      'Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once the guest is running.',
+      'Starts a stopped guest that is set to start at boot, or that ran earlier and was not stopped by a person. Responds once the guest is running. For a guest in HA’s error state, responds at once with the code `starting`.',
   },
   resumeGuest: {
     ...COMMON_ROUTE_FIELDS,

@@ -71,3 +71,20 @@ test('the alert about an unexpected reboot names the guests that nothing will st
     '. g100 (100) will stay down, because "Start at boot" is not set.',
   )
 })
+
+test('a stopped VM that Proxmox lists as running during its backup is not lost when its node crashes', () => {
+  const causeAfter = (fields: object) => {
+    const clock = (uptimeS: number) => ({ own: timedReading(nodeStatus({ uptimeS, clockS: undefined })) })
+    const runs = follow(
+      [900, { guests: [stopped(100)], view: clock(9_000) }],
+      [600, { guests: [guest(100, 'pve3', fields)], view: clock(9_000) }],
+      [0, { guests: [stopped(100)], view: clock(60) }],
+    )
+    return runs['qemu/100']?.stop?.cause
+  }
+  expect([{}, { lock: 'backup' }, { status: 'prelaunch' }].map(causeAfter)).toEqual([
+    'node-failure',
+    'unknown',
+    'unknown',
+  ])
+})

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { appendJournal } from '../../../src/lab/world/cluster/journal.ts'
 import { isGuestServing } from '../../../src/lab/world/cluster/serving.ts'
 import { MINUTE } from '../setup.ts'
 import { openSite } from './open-faults/known-failure.ts'
@@ -99,6 +100,20 @@ describe('a guest that went down with its node', () => {
   ])('after a blackout of %i hours, whether the guest is started is %s', async (hours, isStarted) => {
     const night = await open({ ...LONE, watchdog: 'guest' })
     await night.blackout(hours * 60)
+    expect(await night.comesBack('minecraft')).toBe(isStarted)
+  })
+
+  test.each([
+    ['its owner', false],
+    ['upsmon', true],
+  ])('after a clean shutdown by %s, whether the guest is started is %s', async (by, isStarted) => {
+    const night = await open({ ...LONE, watchdog: 'guest' })
+    const { world, cluster } = night.site
+    if (by === 'upsmon')
+      appendJournal(world, cluster, cluster.nodes[0], 'nut-monitor', 'Executing automatic power-fail shutdown')
+    night.act('shutdown', { host: 'pve1' })
+    await night.wait(5)
+    night.act('press-power-button', { host: 'pve1' })
     expect(await night.comesBack('minecraft')).toBe(isStarted)
   })
 

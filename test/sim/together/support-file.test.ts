@@ -131,3 +131,17 @@ test('support files that are requested together are built one after another, als
   expect(results.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled'])
   expect(steps).toEqual(['begin', 'end', 'begin', 'end'])
 })
+
+test('the repairs of guests keep their evidence, and are replayed from a file without names', async () => {
+  const { site, wait } = await openRecordedSite({ ha: 'yes', storage: 'nas', nasPower: 'mains' })
+  site.act({ kind: 'mains-off' })
+  await wait(0.2)
+  site.act({ kind: 'mains-on' })
+  await wait(7)
+  site.act({ kind: 'guest-oom', guest: 'wiki' })
+  await wait(1)
+  const { leaks, codes, differences, basisOf } = await exportNight(site)
+  expect([leaks, differences]).toEqual([[], []])
+  expect(codes.filter((code) => code === 'guest-starting')).toHaveLength(4)
+  expect(basisOf('guest-starting')?.[0]).toMatch(/^Guest: /)
+})

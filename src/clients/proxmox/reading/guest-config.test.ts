@@ -20,3 +20,15 @@ test('volumes and devices of a guest are not paths that could be on another stor
   }
   expect(readGuestConfig(config)?.usesHostPath).toBeUndefined()
 })
+
+test.each([
+  [{ hostpci0: '0000:01:00,pcie=1' }, { hostpci1: 'host=01:00.1' }, true],
+  [{ hostpci0: '01:00.1' }, { hostpci0: '01:00.2' }, false],
+  [{ hostpci0: '01:00.0,mdev=nvidia-63' }, { hostpci0: '01:00.0,mdev=nvidia-63' }, false],
+  [{ usb0: 'mapping=zigbee' }, { usb1: 'mapping=zigbee,usb3=1' }, true],
+  [{ usb0: 'spice' }, { usb0: 'spice' }, false],
+  [{ scsi1: '/dev/disk/by-id/ata-1,size=1T' }, { sata0: '/dev/disk/by-id/ata-1' }, true],
+])('whether the VMs %j and %j compete for a device is %s', (first, second, isShared) => {
+  const [a, b] = [first, second].map((config) => readGuestConfig(config)?.devices ?? [])
+  expect(a.some((device) => b.includes(device))).toBe(isShared)
+})
