@@ -52,6 +52,12 @@ describe.skipIf(reason)('import directions', () => {
     expect(places(others, /(?<!readonly )do: '(?:start-guest|clear-backup-lock|request-ha-state)'/)).toEqual([])
   })
 
+  test('only core/start chooses a MAC address or wakes a host', () => {
+    // The forecast in core/plan has a model of the site, which receives the packets.
+    const others = sources.filter((path) => /^src\/core\/(?!start\/|state\/|support\/|plan\/)/.test(path))
+    expect(places(others, /do: 'wake'|kind: 'wake-on-lan'|\.wakeOnLan\b|\bwakeable\b|\bwaking:/)).toEqual([])
+  })
+
   test('only presence reads the evidence that it stores about a host', () => {
     const readers = sources.filter((path) => !/^src\/(?:core\/(?:power\/presence|state|support)|store)\//.test(path))
     expect(places(readers, /\b(?:standbySince|startingSince|isSilenceWatched)\b/)).toEqual([])
@@ -87,6 +93,7 @@ describe('the import rules', () => {
     ['src/core/guards/a.ts', '../power/presence/meter.ts'],
     ['src/core/guards/a.ts', '../power/presence/record.ts'],
     ['src/core/decide.ts', './power/presence/signs.ts'],
+    ['src/core/recovery/a.ts', '../start/packets.ts'],
     ['src/core/a.ts', 'zod'],
     ['src/core/a.ts', 'node:fs'],
     ['src/ports/a.ts', '../engine/b.ts'],

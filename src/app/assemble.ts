@@ -1,9 +1,11 @@
+import { sendWakeOnLan } from '../clients/wake-on-lan/magic-packet.ts'
 import { defaultGatewayProbe } from '../config/addresses.ts'
 import type { Configuration, ProbeConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
 import { REFERENCE_PREFIX } from '../core/evidence/own-network.ts'
 import type { Result } from '../core/result.ts'
-import type { Policy, ReferencePolicy, WakeOnLan } from '../core/state/policy.ts'
+import type { WakeOnLan } from '../core/state/features/starts.ts'
+import type { Policy, ReferencePolicy } from '../core/state/policy.ts'
 import { withAddressDoubts } from '../drivers/probes/address-doubts.ts'
 import { RoundProber, type RoundTarget } from '../engine/probe-rounds.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -17,7 +19,7 @@ export type DaemonComponents = {
   readonly policy: Policy
   readonly prober: RoundProber
   readonly devices: readonly PowerDevice[]
-  /** Sends a Wake-on-LAN packet. It is undefined if no host has `wakeOnLan` and no UPS is configured. */
+  /** Sends a Wake-on-LAN packet. */
   readonly wakeOnLan?: (target: WakeOnLan) => Promise<Result>
   readonly configuration: Configuration
 }
@@ -33,7 +35,7 @@ export async function createComponents(configuration: Configuration, clock: Cloc
     policy: isUnchanged ? policy : { ...policy, references: policy.references.map(markAsFallbackReference) },
     prober: new RoundProber({ targets, probes, clock, instanceName: 'here' }),
     devices,
-    wakeOnLan: await loadWakeOnLan(configuration),
+    wakeOnLan: ({ mac, broadcast, port }) => sendWakeOnLan(mac, broadcast, port),
     configuration,
   }
 }
@@ -42,12 +44,6 @@ function createDevices({ powerDevices }: Configuration): Promise<PowerDevice[]> 
   return Promise.all(
     powerDevices.map(({ name, driver, settings }) => lookUpDriver(REGISTRIES.drivers, driver).create(name, settings)),
   )
-}
-
-async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<DaemonComponents['wakeOnLan']> {
-  if (ups === undefined && hosts.every(({ wakeOnLan }) => wakeOnLan === undefined)) return undefined
-  const { sendWakeOnLan } = await import('../clients/wake-on-lan/magic-packet.ts')
-  return ({ mac, broadcast, port }) => sendWakeOnLan(mac, broadcast, port)
 }
 
 /** Creates one probe for each probe type (such as ICMP or TCP) that the targets use. */

@@ -197,6 +197,7 @@ export class RunningDaemon implements Daemon {
         this.hostHistories.record(this.#engine.state, this.probeStats())
         this.archive.record(this.#engine.state, (host) => this.hostHistories.samples(host, 1)[0])
         this.#services.unprotectedHosts?.reviewIfDue()
+        this.#services.macAddresses.readIfDue()
       },
     )
     this.#breadcrumbRecovery = new BreadcrumbRecovery({

@@ -12,6 +12,7 @@ import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import { buildDependencyMap, DependencyTracker } from './dependencies/tracker.ts'
 import type { ImageService } from './images/image-service.ts'
+import { MacAddressReader } from './mac-address-reader.ts'
 import type { ClusterClients, ClusterClientsDeps } from './proxmox/clients.ts'
 import type { ClusterService } from './proxmox/cluster-service.ts'
 import type { ClusterServiceDeps } from './proxmox/deps.ts'
@@ -55,6 +56,7 @@ export class OptionalServices {
   readonly #deps: OptionalServicesDeps
   readonly #dependencies: DependencyTracker
   #configuration: Configuration
+  readonly macAddresses: MacAddressReader
   images: ImageService | undefined
   updates: UpdateLoop | undefined
   unprotectedHosts: UnprotectedHostsWatch | undefined
@@ -68,6 +70,7 @@ export class OptionalServices {
   constructor(deps: OptionalServicesDeps, configuration: Configuration) {
     this.#deps = deps
     this.#dependencies = new DependencyTracker(deps)
+    this.macAddresses = new MacAddressReader({ ...deps, watches: () => this.#clients?.watches() ?? [] })
     this.#configuration = configuration
   }
 

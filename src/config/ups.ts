@@ -65,7 +65,7 @@ function resolvePoweredHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'
   const proxmox = parsed.proxmox.find(({ cluster }) => cluster === host?.cluster)
   const usable = listShutdownMethods(parsed, entry)
   const { ssh, shutdownBy = ssh === undefined ? usable : (['ssh'] as const), ...rest } = entry
-  const canWake = proxmox !== undefined || entry.mac !== undefined
+  const canWake = proxmox !== undefined || (entry.mac ?? host?.wakeOnLan) !== undefined
   const startMethods = [
     'firmware' as const,
     ...(canWake ? (['wake'] as const) : []),
@@ -75,6 +75,7 @@ function resolvePoweredHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'
     ...rest,
     ...(ssh === undefined ? {} : { hasOwnSsh: true }),
     shutdownBy: shutdownBy.filter((method) => usable.includes(method)),
+    ...(entry.startBy === undefined ? {} : { hasOwnStartBy: true }),
     startBy: entry.startBy ?? startMethods,
   }
 }

@@ -21,6 +21,7 @@ import { recordBasis } from './recovery/basis.ts'
 import { recordClusterViews } from './recovery/cluster-views.ts'
 import { recoverHosts } from './recovery/recover.ts'
 import { handleLateBreadcrumbs, prepareToStop, resumeAfterRestart } from './restart.ts'
+import { recordMacAddresses, startHosts } from './start/start.ts'
 import { Draft } from './state/draft.ts'
 import { getClusterFeeds, getRoundState } from './state/initial.ts'
 import type { Decision, Input, State } from './state/types.ts'
@@ -47,6 +48,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   if (input.kind !== 'started') discardEvidenceAfterStall(draft)
   recordInput(draft, input)
   recordPresence(draft, state, input)
+  startHosts(draft)
   if (!getRoundState(draft.state).stopping) stepPowerFailurePlan(draft, input)
   stepUpdates?.(draft, input)
   expireRequests(draft)
@@ -103,6 +105,9 @@ export function recordInput(draft: Draft, input: Input): void {
         loginFailures: input.failures,
         key: 'feeds',
       })
+    case 'macs-read':
+      for (const { host, macs } of input.hosts) recordMacAddresses(draft, host, macs)
+      return
     case 'rescue-read':
       return draft.updateHostRecord(input.host, { lacksNetworkRescue: input.isMissing || undefined })
     case 'service-changes':

@@ -17,8 +17,12 @@ export function forgetUnconfigured(draft: Draft): void {
   if (Object.keys(state.operations).length > 0 || activePowerOutage(state) || activeUpdateRun(state)) return
   const index = getPolicyIndex(state.policy)
   for (const record of Object.values(state.hosts)) {
-    if (index.host(record.host) === undefined && !limitsPowerCycles(draft, record))
-      draft.put('hosts', record.host, undefined)
+    const host = index.host(record.host)
+    const { macs, starts, seenRunning } = record
+    const isGone = host === undefined || (macs !== undefined && macs.address !== host.address)
+    if (host === undefined && !limitsPowerCycles(draft, record)) draft.put('hosts', record.host, undefined)
+    else if (isGone && (macs ?? starts ?? seenRunning) !== undefined)
+      draft.updateHostRecord(record.host, { macs: undefined, starts: undefined, seenRunning: undefined })
   }
   const hostKeys = new Set(state.policy.hosts.flatMap(({ name }) => [bootDurationKey(name), nodeDurationKey(name)]))
   for (const key of Object.keys(state.learnedTimes)) {

@@ -255,10 +255,10 @@ function describeDriverError(device: string, error: unknown): string {
 }
 
 function toTimedOutletReading(
-  { state, watts, onForMs, alias, faults, timer }: OutletReading,
+  { state, watts, onForMs, restorePolicy, alias, faults, timer }: OutletReading,
   at: Instant,
 ): TimedOutletReading {
-  return { state, at, watts, onForMs, alias, faults, timer }
+  return { state, at, watts, onForMs, restorePolicy, alias, faults, timer }
 }
 
 function deviceErrorToResult({ code, sentence, mayHaveTakenEffect }: DeviceError): CommandResult {

@@ -7,9 +7,9 @@ import type { Result } from '../core/result.ts'
 import type { ActionResult, PlanAction } from '../core/state/features/cluster-actions.ts'
 import type { RepairAction } from '../core/state/features/guest-repairs.ts'
 import { type Command, type CommandResult, outletKey } from '../core/state/features/power.ts'
+import type { WakeOnLan } from '../core/state/features/starts.ts'
 import type { UpdateAction, UpdateOrder } from '../core/state/features/updates.ts'
 import { getRoundState } from '../core/state/initial.ts'
-import type { WakeOnLan } from '../core/state/policy.ts'
 import type {
   Effect,
   Event,

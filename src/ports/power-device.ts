@@ -48,6 +48,8 @@ export type OutletReading = {
   readonly watts?: number
   /** How long the outlet has had power without a break. A device that does not count that may report its uptime. */
   readonly onForMs?: number
+  /** The state that the machine takes when it gets power, if its BMC reports that. */
+  readonly restorePolicy?: 'on' | 'off' | 'last'
   readonly alias?: string
   /** The outlet's faults, as detected from the device's status and settings. Undefined if there are none. */
   readonly faults?: readonly ReportedFault[]

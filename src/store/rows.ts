@@ -43,8 +43,18 @@ const hostRowSchema = z.looseObject({
     .looseObject({
       since: timestampSchema,
       purpose: z.enum(['recovery', 'operator']),
+      firstSentAt: timestampSchema.optional(),
       sentAt: timestampSchema.optional(),
     })
+    .optional(),
+  starts: z
+    .record(z.string(), z.looseObject({ at: timestampSchema, failed: z.array(z.string()).readonly() }))
+    .optional(),
+  macs: z
+    .looseObject({ address: z.string(), learned: z.string().optional(), proxmox: z.string().optional() })
+    .optional(),
+  seenRunning: z
+    .looseObject({ bootId: z.string(), lost: z.looseObject({ at: timestampSchema }).optional() })
     .optional(),
   mappingSuspect: timestampedMessageSchema.optional(),
   mappingVerifiedAt: timestampSchema.optional(),

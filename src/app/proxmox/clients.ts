@@ -46,7 +46,7 @@ export class ClusterClients {
       shells: () => this.#shells(),
       hostShell: (host) => this.#hostShells(deps.configuration()).get(host),
       updaters: () => this.#updaters(),
-      sendWakeOnLan: (mac) => sendWakeOnLan(mac),
+      sendWakeOnLan,
     })
   }
 

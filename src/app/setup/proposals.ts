@@ -18,7 +18,7 @@ export type LocalMachine = {
 const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
   'restarts-accepted': [proposeGuestRestarts],
-  'first-hosts': [proposeGateway],
+  'first-hosts': [proposeGateway, proposeWakingAfterBlackout],
   'first-channel': [proposeWeeklyReport],
   'first-ups': [proposeStayingUp],
   'ups-hosts-added': [proposePrimaryHost],
@@ -50,6 +50,11 @@ function proposeGuestRestarts(draft: ConfigurationDraft): void {
 function proposeGateway(draft: ConfigurationDraft, { gateway }: LocalMachine): void {
   const isLab = draft.entries(['hosts']).every((host) => String(host.address).startsWith('127.'))
   if (gateway !== undefined && !isLab) draft.append(['references'], { name: 'gateway', address: gateway })
+}
+
+function proposeWakingAfterBlackout(draft: ConfigurationDraft): void {
+  const path = ['recovery', 'wakeAfterBlackout']
+  if (draft.entries(['hosts']).length > 0 && draft.get(path) === undefined) draft.set(path, true)
 }
 
 function proposeWeeklyReport(draft: ConfigurationDraft): void {

@@ -1,6 +1,6 @@
 import { IN_NO_GUEST } from '../../core/dependencies/detect.ts'
 import { formatTruncatedList } from '../../core/format.ts'
-import { computeRestartMethods } from '../../core/ups/risks.ts'
+import { computeRestartMethods } from '../../core/start/start.ts'
 import { toPolicy } from '../policy.ts'
 import type { RiskRule } from './risk.ts'
 

@@ -62,7 +62,7 @@ export function hostSchema(probes: Registries['probes']) {
     })
       .optional()
       .describe(
-        'Wake-on-LAN settings for a host that does not boot by itself. Used after the watchdog restores power, and by `outlets on`.',
+        'Wake-on-LAN settings for a host that does not boot by itself. Used whenever the watchdog starts the host.',
       ),
     runsHere: z
       .boolean()

@@ -111,6 +111,12 @@ export const recoverySchema = section({
     .describe(
       'Accepts the risk that a watchdog in a guest cuts its own power, if it cannot know which host carries it. It then power-cycles such a host only if it has seen it up since it started, and if a timer in the power device turns the outlet on again. A host that is known to carry the watchdog is still never power-cycled. Default: `false`.',
     ),
+  wakeAfterBlackout: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether to start the hosts that were running until a blackout, by Wake-on-LAN or through their BMC. By default, a host is woken only if its MAC address is set in this file or in Proxmox. `setup` proposes `true`.',
+    ),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')
     .describe('An alert fires if a safety guard blocks the power cycle of a dead host for longer than this.'),

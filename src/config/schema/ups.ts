@@ -97,7 +97,7 @@ const poweredHostSchema = section({
   mac: macAddress()
     .optional()
     .describe(
-      'The MAC address for `wake`. If set, the watchdog sends the Wake-on-LAN packet itself. Otherwise, the packet must be sent by another node that is running.',
+      'The MAC address for `wake`. If set, the watchdog sends the Wake-on-LAN packet itself. Otherwise, it uses the host’s `wakeOnLan`, asks another node, or tries the address that it has learned.',
     ),
 })
 

@@ -39,6 +39,14 @@ export function findSubnet(
   return isComparable ? ROUTED : undefined
 }
 
+/** Returns the broadcast address of a subnet such as `192.168.1.50/24`, or undefined for IPv6, which has none. */
+export function findBroadcastAddress(subnet: string): string | undefined {
+  const [address = '', prefixLength] = subnet.split('/')
+  if (!IPV4_ADDRESS.test(address)) return undefined
+  const octets = toBits(address)?.slice(0, Number(prefixLength)).padEnd(32, '1').match(/.{8}/g)
+  return octets?.map((bits) => Number.parseInt(bits, 2)).join('.')
+}
+
 /** Reports whether an address cannot be on the internet. IPv6 addresses always count as local. */
 export function isLocalAddress(address: string): boolean {
   return /^(?:10|127|192\.168|172\.(?:1[6-9]|2\d|3[01]))\.|:/.test(address)

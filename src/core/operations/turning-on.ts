@@ -4,6 +4,7 @@ import { findHostPolicy, formatOutletSubject } from '../power/arbiter.ts'
 import { hostsOnOutlet } from '../power/outlets.ts'
 import { hasRepliedSince } from '../power/presence/presence.ts'
 import { endRequest } from '../power/requests.ts'
+import { startAfterPowerOn } from '../start/start.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   formatOutletList,
@@ -19,7 +20,6 @@ import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { AUTO_ON_TIMER_MARGIN_MS, backoffMs, issueCommand, updateOperation, updateOutletProgress } from './command.ts'
 import { tryFallbackDevice, uncountUnarmedCycle } from './prechecks.ts'
 import { recordTestPowerCutProgress } from './recovery-test.ts'
-import { startWakeOnLan } from './wake-on-lan.ts'
 
 /**
  * The delay between an ON command and the read that verifies it. The delay is extended if an earlier OFF command could
@@ -195,14 +195,7 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    // A recovery test should send Wake-on-LAN packets just like a real recovery. However, the test is part of an update
-    // run, which holds a lease on the host. The lease would block the packets, so send them as an `operator` request,
-    // which overrides the lease.
-    startWakeOnLan(
-      draft,
-      host,
-      isRecoveryTestPowerCut(operation) && host.wakeOnLan !== undefined ? 'operator' : operation.purpose,
-    )
+    startAfterPowerOn(draft, host, operation)
   }
   if (operation.kind === 'cycle' && wasPowerCut) draft.updateMeta({ lastCycleEndedAt: draft.now })
 }

@@ -1,7 +1,6 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import { formatDurationText, stripFinalPeriod } from '../format.ts'
 import { listPowerCutHolds } from '../guards/evaluate.ts'
-import { resolveWakeOnLan, startWakeOnLan } from '../operations/wake-on-lan.ts'
 import {
   findHostPolicy,
   findTargetOperation,
@@ -12,6 +11,7 @@ import {
 import { findDevicePolicy, findOutletPolicy, hostsOnOutlet, isKeptOffOnRequest } from '../power/outlets.ts'
 import { getPresence } from '../power/presence/presence.ts'
 import { createRequest, endRequest, requestsForTarget } from '../power/requests.ts'
+import { canWakeDirectly, wakeOnRequest } from '../start/start.ts'
 import type { Draft } from '../state/draft.ts'
 import { type DeviceRef, outletKey, type PowerRequest } from '../state/features/power.ts'
 import { getRoundState } from '../state/initial.ts'
@@ -164,14 +164,14 @@ function isPoweredButDown(draft: Draft, host: HostPolicy): boolean {
 }
 
 /**
- * Uses Wake-on-LAN to start a host whose outlets are already on. Refuses the request if Wake-on-LAN is not configured.
+ * Uses Wake-on-LAN to start a host whose outlets are already on. Refuses the request if that is not possible.
  * The alternative would be a power cycle, which the operator must request explicitly.
  */
 function wakePoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
-  if (resolveWakeOnLan(draft.state.policy, host) !== undefined) {
+  if (wakeOnRequest(draft, host)) {
     draft.updateHostRecord(name, { bootGraceUntil: addMs(draft.now, host.bootGraceMs) })
-    return wakeHostOnRequest(draft, order, host)
+    return confirmWaking(draft, order, host)
   }
   const graceUntil = draft.state.hosts[name]?.bootGraceUntil
   const bootingNote =
@@ -182,10 +182,10 @@ function wakePoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): vo
   refuseOperatorRequest(draft, order, 'needs-cycle', sentence, name)
 }
 
-/** Wakes a host that has no power device, or whose power is already on. */
+/** Wakes a host that has no power device. */
 function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
-  if (resolveWakeOnLan(draft.state.policy, host) === undefined) {
+  if (!wakeOnRequest(draft, host)) {
     return refuseOperatorRequest(
       draft,
       order,
@@ -194,11 +194,17 @@ function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): 
       name,
     )
   }
-  startWakeOnLan(draft, host, 'operator')
+  confirmWaking(draft, order, host)
+}
+
+function confirmWaking(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
+  const { name } = host
   draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${stripFinalPeriod(order.reason)}.`, {
     host: name,
   })
-  respondToOperator(draft, true, 'turning-on', `${name} is being started with Wake-on-LAN.`)
+  const needsAdvice = host.levels.length > 0 && !canWakeDirectly(draft.state, host)
+  const advice = needsAdvice ? ` If it stays off, run proxmox-watchdog outlets cycle ${name}.` : ''
+  respondToOperator(draft, true, 'turning-on', `${name} is being started with Wake-on-LAN.${advice}`)
 }
 
 function turnOn(draft: Draft, order: SwitchOrder, target: string): void {

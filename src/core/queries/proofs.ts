@@ -1,5 +1,6 @@
 import { outletKey } from '../state/features/power.ts'
 import type { OutletTestKind, OutletTestProgress, RecoveryProof, RecoveryTimes } from '../state/features/proofs.ts'
+import type { OffCause, StartResult } from '../state/features/starts.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
@@ -34,12 +35,14 @@ function areOutletsProven(state: State, { name }: HostPolicy, outlets: readonly 
  * Returns the host's newest valid recovery proof. A proof records that a power cycle recovered the host. It becomes
  * invalid if:
  * - the host is moved to other outlets,
+ * - the host stayed off after its last cut,
  * - the host's outlet mapping is marked as suspect, or
  * - the power device is replaced.
  */
 export function findLatestRecoveryProof(state: State, host: HostPolicy): RecoveryProof | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
   if (proofs === undefined && mappingVerifiedAt === undefined) return undefined
+  if (findFailedStart(state, host.name, 'cut') !== undefined) return undefined
   // Older versions stored only the time of `outlets verify`.
   const legacyProofs: RecoveryProof[] =
     mappingVerifiedAt === undefined ? [] : [{ at: mappingVerifiedAt, by: 'test', outlets: getPrimaryOutletKeys(host) }]
@@ -70,6 +73,12 @@ export function hasFailedToBootInTest(state: State, name: string): boolean {
     const outcome = hosts.find(({ host }) => host === name)?.proof?.outcome
     return outcome?.code === 'no-boot' && (provedAt === undefined || isReached(provedAt, outcome.at))
   })
+}
+
+/** Returns the last attempt to start a host after a cut or a shutdown, if the host stayed off. */
+export function findFailedStart(state: State, name: string, after: OffCause): StartResult | undefined {
+  const result = state.hosts[name]?.starts?.[after]
+  return result?.startedBy === undefined ? result : undefined
 }
 
 /** Returns the latest measurement of a duration, such as `bootMs`, from the host's tests and recoveries. */

@@ -5,7 +5,6 @@ import { listPowerCutHolds } from '../guards/evaluate.ts'
 import type { UnresponsiveHostLookup } from '../guards/guard.ts'
 import { countCyclesInLastDay } from '../guards/power.ts'
 import { createUnresponsiveHostLookup } from '../guards/storm.ts'
-import { resendWakeOnLan } from '../operations/wake-on-lan.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
 import { createIntentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
 import { findCondition, getPresence, isAlive } from '../power/presence/presence.ts'
@@ -42,7 +41,6 @@ export function recoverHosts(draft: Draft): void {
     const liveState = draft.state.liveHosts[host.name]
     if (liveState === undefined) continue
     advanceMappingVerification(draft, host, liveState)
-    resendWakeOnLan(draft, host, liveState)
     if (isOffOnPurpose(host)) continue
     if (liveState.verdict === 'down' || liveState.verdict === 'wedged')
       handleDeadHost(draft, host, liveState, unresponsive)

@@ -1,6 +1,6 @@
 import { findHostPolicy } from '../power/arbiter.ts'
 import { markMappingSuspect } from '../power/outlets.ts'
-import { getPrimaryOutletKeys } from '../queries/proofs.ts'
+import { findFailedStart, getPrimaryOutletKeys } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletKey } from '../state/features/power.ts'
 import type { RecoveryProof } from '../state/features/proofs.ts'
@@ -78,6 +78,7 @@ export function recordRecoveryProof(draft: Draft, host: string, outage: Outage):
   const { cycledBy: outlets, onAt, noticeMs, relapsedAt, startedAt } = outage
   const lastProof = getHostRecord(draft.state, host).proofs?.at(-1)
   if (outlets === undefined || (lastProof !== undefined && onAt !== undefined && isReached(onAt, lastProof.at))) return
+  if (findFailedStart(draft.state, host, 'cut') !== undefined) return
   const deadMs = measureElapsedMs(draft, relapsedAt ?? startedAt)
   const downMs = deadMs === undefined ? undefined : deadMs + (noticeMs ?? 0)
   const bootMs = measureElapsedMs(draft, onAt)
@@ -125,7 +126,12 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
     // State written by older versions has no `outlets` field. Those versions always tested the host's primary outlets.
     const { outlets = getPrimaryOutletKeys(host), onAt, offAt } = verifying
     const times = { bootMs: measureElapsedMs(draft, onAt), downMs: measureElapsedMs(draft, offAt) }
-    storeRecoveryProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...times })
+    const hasStayedOff = findFailedStart(draft.state, host.name, 'cut') !== undefined
+    storeRecoveryProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...(!hasStayedOff && times) })
+    if (hasStayedOff) {
+      const sentence = `${host.name} went down with its outlet, so the mapping is verified. Recovery is not proved, because the host stayed in standby when its power returned. Set its firmware to power on after AC loss, and run the test again.`
+      return draft.report('mapping-verified', sentence, { ...eventFields, severity: 'warning' })
+    }
     const outcomeText = verifying.stoppedResponding
       ? 'went down and came back when its outlet was power-cycled'
       : 'booted when its outlet was turned on'

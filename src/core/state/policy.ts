@@ -1,4 +1,5 @@
 import type { DeviceRef } from './features/power.ts'
+import type { WakeOnLan } from './features/starts.ts'
 import type { UpdatesPolicy } from './features/updates.ts'
 import type { UpsPolicy } from './ups-policy.ts'
 
@@ -23,6 +24,8 @@ export type Policy = {
   readonly onWedged: 'alert' | 'cycle'
   /** Whether a host that may carry the watchdog may be power-cycled, on the terms of guards/own-host.ts. */
   readonly acceptSelfCut?: boolean
+  /** Whether to start the hosts that a blackout took down. If undefined, only those with a configured address are. */
+  readonly wakeAfterBlackout?: boolean
   /** An alert is raised if a safety guard blocks the recovery of a dead host for longer than this. */
   readonly heldAlertAfterMs: number
   /**
@@ -94,9 +97,6 @@ export type HostPolicy = {
   readonly bootGraceMs: number
   readonly onWedged: 'alert' | 'cycle'
 }
-
-/** The destination of a host's Wake-on-LAN packets. */
-export type WakeOnLan = { readonly mac: string; readonly broadcast: string; readonly port: number }
 
 /**
  * A reference target, such as a gateway or a DNS server. It is probed to check that the watchdog's own network is

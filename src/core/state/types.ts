@@ -22,11 +22,12 @@ import type {
   TimedOutletReading,
 } from './features/power.ts'
 import type { RecoveryProof } from './features/proofs.ts'
+import type { MacAddresses, OffCause, SeenRunning, StartAttempt, StartResult, WakeOnLan } from './features/starts.ts'
 import type { UpdateObservation } from './features/update-observation.ts'
 import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
 import type { LiveUpsState, MeasuredDurations, PowerOutage, StoredUpsState } from './features/ups.ts'
 import type { PowerPlanCluster, UpsReading } from './features/ups-observation.ts'
-import type { Policy, WakeOnLan } from './policy.ts'
+import type { Policy } from './policy.ts'
 
 /** The part of a host's state that is persisted across watchdog restarts. */
 export type HostRecord = {
@@ -53,8 +54,11 @@ export type HostRecord = {
   readonly bootGraceUntil?: Instant
   /** The time of the host's first reply after its outlet was last turned on. */
   readonly backAt?: Instant
-  /** Set while the watchdog is sending Wake-on-LAN packets because the host has not replied since it was turned on. */
-  readonly waking?: { readonly since: Instant; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: Instant }
+  /** Set while the watchdog is starting the host, which has not replied since it was turned on. */
+  readonly waking?: StartAttempt
+  readonly starts?: { readonly [After in OffCause]?: StartResult }
+  readonly macs?: MacAddresses
+  readonly seenRunning?: SeenRunning
   /**
    * The reason why the host's configured outlets are suspected to be wrong. The field is cleared by an operator, or by
    * a power cycle that verifies the outlets.
@@ -559,6 +563,7 @@ export type Input =
   /** A person's order to start a guest that HA has given up on. */
   | ({ readonly kind: 'guest-repair-order' } & Pick<GuestRepair, 'cluster' | 'guest' | 'name' | 'node'>)
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
+  | { readonly kind: 'macs-read'; readonly hosts: readonly { readonly host: string; readonly macs: MacAddresses }[] }
   | { readonly kind: 'rescue-read'; readonly host: string; readonly isMissing: boolean }
   | { readonly kind: 'timer-read'; readonly host: string; readonly timer: HardwareTimer }
   /**

@@ -64,6 +64,8 @@ export type UpsHostPolicy = {
   readonly hasOwnSsh?: boolean
   /** The start methods, which are tried in order until the host responds. */
   readonly startBy: readonly ('firmware' | 'wake' | 'outlet')[]
+  /** True if the owner has set `startBy`, so that no other method may be added. */
+  readonly hasOwnStartBy?: boolean
   /**
    * The MAC address for Wake-on-LAN. If it is not set, a running node of the same cluster is asked to wake the host.
    */

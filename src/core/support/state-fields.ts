@@ -46,7 +46,12 @@ const STAGE = {
   shedTags: 'tag',
   name: STAGE_NAME,
 } as const
-const UPS_HOST = { ...keep('onBatteryWhen', 'shutdownBy', 'hasOwnSsh', 'startBy'), ...keys('host', 'units', 'mac') }
+const UPS_HOST = {
+  ...keep('onBatteryWhen', 'shutdownBy', 'hasOwnSsh', 'startBy', 'hasOwnStartBy'),
+  ...keys('host', 'units', 'mac'),
+}
+const MAC_ADDRESSES = { ...keep('hasWoken'), ...keys('learned', 'proxmox'), address: 'name' } as const
+const START_RESULT = keep('at', 'startedBy', 'failed')
 const ATTEMPT = {
   ...keep('attempts', 'askedAt', 'lostAt', 'taken', 'nextAt'),
   ...codes('actionId'),
@@ -103,7 +108,7 @@ const EVIDENCE: Rule<Evidence> = {
 }
 
 const OUTLET_READING: Rule<TimedOutletReading> = {
-  ...keep('state', 'watts', 'onForMs', 'timer', 'at'),
+  ...keep('state', 'watts', 'onForMs', 'restorePolicy', 'timer', 'at'),
   alias: 'alias',
   faults: { ...keep('kind'), ...text('cause') },
 }
@@ -142,8 +147,8 @@ const POLICY: Rule<Policy> = {
   ...keep('mode', 'intervalMs', 'failureThreshold', 'offHoldMs', 'bootGraceMs', 'startupGraceMs'),
   ...keep('maxCyclesPerOutage', 'maxCyclesPerDay', 'clearAfterHealthyMs', 'cycleSpacingMs', 'onWedged'),
   ...keep('acceptSelfCut', 'heldAlertAfterMs', 'standbyWatts', 'stormCanaryAfterMs', 'deviceCheckMs'),
-  ...keep('offLeavesWithinMs'),
   guests: keep('restart', 'startMissed'),
+  ...keep('wakeAfterBlackout', 'offLeavesWithinMs'),
   disabledAlerts: 'alert',
   hosts: {
     ...keep('runsHere', 'mayBeOff', 'rescueWaitMs', 'offHoldMs', 'bootGraceMs', 'onWedged'),
@@ -236,7 +241,10 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     lockout: NOTE,
     mappingSuspect: NOTE,
     stop: { ...CLEAN_STOP, ...keep('by', 'isReported', 'releasedAt') },
-    waking: keep('since', 'purpose', 'sentAt'),
+    waking: keep('since', 'purpose', 'occasion', 'after', 'begunBy', 'failed', 'firstSentAt', 'sentAt'),
+    starts: { cut: START_RESULT, shutdown: START_RESULT },
+    macs: MAC_ADDRESSES,
+    seenRunning: { bootId: 'id', lost: keep('with', 'at') },
     proofs: { ...RECOVERY_TIMES, ...keep('at', 'by'), ...keys('outlets') },
     timer: TIMER,
     draw: { ...keys('mappingHash'), running: keep('watts', 'at'), off: keep('watts', 'at', 'earlierWatts') },
@@ -575,6 +583,7 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
   'guest-repair-order': { ...keep('kind'), ...keys('cluster', 'guest', 'node'), name: 'guest' },
   'update-order': 'omit',
   'update-observation': 'omit',
+  'macs-read': { ...keep('kind'), hosts: { ...keys('host'), macs: MAC_ADDRESSES } },
   'rescue-read': { ...keep('kind', 'isMissing'), ...keys('host') },
   'timer-read': { ...keep('kind'), ...keys('host'), timer: TIMER },
   store: { ...keep('kind', 'ok'), ...text('sentence') },

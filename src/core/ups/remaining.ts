@@ -12,6 +12,7 @@ import { ROUTED } from '../dependencies/subnets.ts'
 import { formatList } from '../format.ts'
 import { isLoopback } from '../loopback.ts'
 import type { Failure, Result } from '../result.ts'
+import { isKnownToBeWakeable } from '../start/start.ts'
 import type { DependencyMap, Provider, Service } from '../state/features/dependencies.ts'
 import { memoizeByCollection, memoizeByIdentity } from '../state/memoize.ts'
 import type { Policy } from '../state/policy.ts'
@@ -129,15 +130,6 @@ function listNeededServices(state: State): readonly Service[] {
   for (const service of services)
     for (const need of listNeeds(map, service)) if (need.kind !== 'name-server') services.add(need)
   return [...services]
-}
-
-/** A hub may go only if Wake-on-LAN is known to be possible. The restart itself also tries it if that is unknown. */
-function isKnownToBeWakeable({ policy, powerSites }: State, name: string): boolean {
-  const hostPlan = policy.ups?.hosts.find(({ host }) => host === name)
-  const isWakeableNode = Object.values(powerSites).some(({ nodes }) =>
-    nodes.some(({ host, wakeable }) => host === name && wakeable === true),
-  )
-  return hostPlan?.startBy.includes('wake') === true && (hostPlan.mac !== undefined || isWakeableNode)
 }
 
 /** A guest cannot remain if it has a disk on a storage that stops with another host. */

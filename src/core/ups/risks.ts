@@ -8,10 +8,10 @@ import {
 } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
 import { formatDurationText, formatGuestName, formatList, stripFinalPeriod } from '../format.ts'
+import { computeRestartMethods, type RestartMethod, withExperience } from '../start/start.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import type { PowerPlanCluster } from '../state/features/ups-observation.ts'
 import { getClusterFeeds } from '../state/initial.ts'
-import type { HostPolicy } from '../state/policy.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
@@ -39,25 +39,6 @@ export type PlanRiskCode =
   | 'carries-us'
   | 'no-alert-path'
   | 'too-short'
-
-/** The cluster data needed to decide whether each node can be started by Wake-on-LAN. */
-export type WakeOnLanCluster = {
-  readonly nodes: readonly {
-    readonly node: string
-    readonly host?: string
-    readonly online?: boolean
-    /** Whether Proxmox has the node's MAC address, or undefined if that is unknown. */
-    readonly wakeable?: boolean
-  }[]
-}
-
-/**
- * How a host is restarted after the power failure plan has shut it down. If there is no reliable method, `kind` is
- * `nothing` and `sentence` explains why.
- */
-export type RestartMethod =
-  | { readonly kind: 'outlet' | 'packet' | 'node' | 'itself' }
-  | { readonly kind: 'nothing'; readonly sentence: string; readonly remedy: string }
 
 /** Returns the current risks of all clusters, hosts and UPSes. */
 export function listPlanRisks(state: State, configured: UpsPolicy): readonly PlanRisk[] {
@@ -263,96 +244,9 @@ export function findRestartMethods(state: State, configured: UpsPolicy): Readonl
     providers.some(isLost),
   )
   const hosts = state.policy.hosts.map((host) => ({
-    ...host,
+    ...withExperience(state, host),
     runsHere: goesWithWatchdog(host.name),
     levels: host.levels.filter((level) => !level.some(({ device }) => lostHubs.some(({ name }) => name === device))),
   }))
   return computeRestartMethods(withOrderedStages(state, configured), hosts, Object.values(state.powerSites))
-}
-
-const NO_START_METHOD_REMEDY = 'Set the host’s `mac` in `ups.hosts`, or assign it an outlet (`power`).'
-
-/**
- * Returns the restart method of each host that the plan shuts down. Stages restart in reverse order.
- *
- * Proxmox needs a running node and the target's MAC address to send a Wake-on-LAN packet
- * (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm in pve-manager 9.2). If all nodes are off, the watchdog must start
- * the first one directly, for example by sending the packet itself.
- */
-export function computeRestartMethods(
-  policy: UpsPolicy,
-  hosts: readonly HostPolicy[],
-  sites: readonly WakeOnLanCluster[],
-): ReadonlyMap<string, RestartMethod> {
-  const found = new Map<string, RestartMethod>()
-  const findStageIndex = (host: string) => policy.stages.findIndex((stage) => stage.hosts.includes(host))
-  const runsHere = (host: string) => hosts.find(({ name }) => name === host)?.runsHere === true
-  const runningHosts = new Set<string>()
-  for (const { nodes } of sites) {
-    for (const { node, host, online } of nodes) {
-      const staysUp = host === undefined || findStageIndex(host) < 0 || runsHere(host)
-      if (staysUp && online !== false) runningHosts.add(host ?? `node ${node}`)
-    }
-  }
-  for (let stage = policy.stages.length - 1; stage >= 0; stage -= 1) {
-    const stageHosts = policy.hosts.filter(({ host }) => findStageIndex(host) === stage)
-    const independentMethods = stageHosts.map((hostPlan) => ({
-      fed: hostPlan,
-      by: independentStartMethod(hostPlan, hosts, runsHere(hostPlan.host)),
-    }))
-    for (const { fed: hostPlan, by: kind } of independentMethods) {
-      if (kind === undefined) continue
-      found.set(hostPlan.host, { kind })
-      runningHosts.add(hostPlan.host)
-    }
-    const peerWakeMethods = independentMethods
-      .filter(({ by }) => by === undefined)
-      .map(({ fed: hostPlan }) => [hostPlan.host, resolvePeerWakeMethod(hostPlan, sites, runningHosts)] as const)
-    for (const [host, restartMethod] of peerWakeMethods) {
-      found.set(host, restartMethod)
-      if (restartMethod.kind === 'node') runningHosts.add(host)
-    }
-  }
-  return found
-}
-
-function independentStartMethod(
-  { host, startBy, mac }: UpsHostPolicy,
-  hosts: readonly HostPolicy[],
-  isWatchdogHost: boolean,
-): 'itself' | 'packet' | 'outlet' | undefined {
-  if (isWatchdogHost) return 'itself'
-  if (startBy.includes('wake') && mac !== undefined) return 'packet'
-  const hasOutlet = (hosts.find(({ name }) => name === host)?.levels.length ?? 0) > 0
-  return startBy.includes('outlet') && hasOutlet ? 'outlet' : undefined
-}
-
-function resolvePeerWakeMethod(
-  { host, startBy }: UpsHostPolicy,
-  sites: readonly WakeOnLanCluster[],
-  runningHosts: ReadonlySet<string>,
-): RestartMethod {
-  const noMethod = (sentence: string): RestartMethod => ({ kind: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
-  if (!startBy.includes('wake')) {
-    return noMethod(
-      `${host} can only restart automatically if its power is cut and restored. It will stay off if mains returns before the battery is empty.`,
-    )
-  }
-  const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))
-  const hostNode = site?.nodes.find((node) => node.host === host)
-  if (site === undefined || hostNode === undefined) {
-    return noMethod(`${host} cannot be started by Wake-on-LAN: it is not a node of any known Proxmox cluster.`)
-  }
-  if (hostNode.wakeable === false) {
-    return noMethod(
-      `${host} cannot be started by Wake-on-LAN: Proxmox does not know its MAC address (to set it, run \`pvenode config set --wakeonlan ADDRESS\` on ${hostNode.node}).`,
-    )
-  }
-  const hasRunningPeer = site.nodes.some(
-    (node) => node !== hostNode && runningHosts.has(node.host ?? `node ${node.node}`),
-  )
-  if (hasRunningPeer) return { kind: 'node' }
-  return noMethod(
-    `${host} cannot be started by Wake-on-LAN: no other node in its cluster would be running to send the packet.`,
-  )
 }

@@ -11,7 +11,8 @@ import { firstUsableDeviceLevel } from '../power/level.ts'
 import { isAlive, METER_SETTLE_MS } from '../power/presence/presence.ts'
 import { describeSelfReset, getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
-import { findLatestRecoveryProof, hasFailedToBootInTest, lastMeasuredMs } from '../queries/proofs.ts'
+import { findLatestRecoveryProof, lastMeasuredMs } from '../queries/proofs.ts'
+import { predictStartAfterCut } from '../start/start.ts'
 import { Draft } from '../state/draft.ts'
 import type { ServiceKind } from '../state/features/dependencies.ts'
 import type { Evidence, ProbeOutcome } from '../state/features/evidence.ts'
@@ -240,6 +241,14 @@ export function describeRecovery(...[input, failure, outlook]: Parameters<typeof
   return { ...line, severity: hasNoOutlet ? 'ok' : line.severity, sentence, brief }
 }
 
+const START_NOTES = {
+  firmware: '',
+  bmc: ' Its firmware stays off when power returns, so its BMC would start it.',
+  wake: ' Its firmware has stayed off before, so Wake-on-LAN would start it.',
+  'failed-test': ' However, the host did not boot automatically in its last recovery test.',
+  'stayed-off': ' However, the host stayed off after its last power cycle.',
+} as const
+
 function describePowerCycle(
   { state, now }: WhatIfInput,
   failure: SimulatedFailure,
@@ -300,12 +309,9 @@ function describePowerCycle(
   const agoMs = now.wallMs - (proof?.at.wallMs ?? 0)
   const ago = agoMs < 2 * DAY_MS ? formatApproximateDuration(agoMs) : `${Math.floor(agoMs / DAY_MS)} days`
   const cycledText = `the host would be power-cycled via ${formatList(outlets)} (${isProved ? `verified ${ago} ago` : 'never verified'})`
-  if (hasFailedToBootInTest(state, host.name))
-    return buildLine(
-      'warning',
-      `${noticedText}, and ${cycledText}. However, the host did not boot automatically in its last recovery test.`,
-      'may not boot',
-    )
+  const start = predictStartAfterCut(state, host)
+  if (start === 'failed-test' || start === 'stayed-off')
+    return buildLine('warning', `${noticedText}, and ${cycledText}.${START_NOTES[start]}`, 'may not boot')
   if (outcome === 'delayed') {
     const delayReasons = holds.map(({ code }) => GUARD_REASON_CLAUSES[code])
     const reason = formatList([...listDelays(state, failure), ...delayReasons])
@@ -320,7 +326,7 @@ function describePowerCycle(
     : `back within ${formatApproximateDuration(backMs)}`
   return buildLine(
     isProved ? 'ok' : 'info',
-    `${noticedText}, and ${cycledText}. It would be ${recoveryText}.`,
+    `${noticedText}, and ${cycledText}. It would be ${recoveryText}.${START_NOTES[start]}`,
     recoveryText,
   )
 }

@@ -42,7 +42,11 @@ export type ActionRunnerDeps = {
   readonly hostShell?: (host: string) => WritableHostShell | undefined
   readonly updaters?: () => readonly WritableUpdater[]
   /** Sends a Wake-on-LAN packet from this machine. */
-  readonly sendWakeOnLan?: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
+  readonly sendWakeOnLan?: (
+    mac: string,
+    broadcast?: string,
+    port?: number,
+  ) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
   /** Signals shutdown, which cancels any wait for the result of an action. */
   readonly closeSignal?: AbortSignal
 }
@@ -72,7 +76,7 @@ export class ActionRunner implements Actions {
     const { cluster, limitMs } = action
     if (!('work' in action)) {
       return this.perform({
-        purpose: 'power-failure',
+        purpose: action.purpose ?? 'power-failure',
         cluster,
         request: action,
         limitMs,
@@ -186,7 +190,12 @@ export class ActionRunner implements Actions {
     action: ClusterActionByKind<'wake'>,
     signal: AbortSignal,
   ): Promise<ActionResult> {
-    const localResult = action.mac === undefined ? undefined : await this.#deps.sendWakeOnLan?.(action.mac)
+    const send = this.#deps.sendWakeOnLan
+    const localResults = await Promise.all(
+      action.destinations?.map(({ mac, broadcast, port }) => send?.(mac, broadcast, port)) ??
+        (action.mac === undefined ? [] : [send?.(action.mac)]),
+    )
+    const localResult = localResults.find((result) => result?.ok) ?? localResults[0]
     const clusterResult = await watch?.runAction(action, signal)
     if (localResult?.ok === true || clusterResult?.ok === true) return DONE
     if (clusterResult !== undefined) return failureToActionResult(clusterResult)

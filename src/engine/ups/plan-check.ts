@@ -1,11 +1,12 @@
 import { formatDurationText, formatGuestName, formatList } from '../../core/format.ts'
 import { findUpsUnitPolicy, getStatusReading, hasFreshStatus } from '../../core/queries/supply.ts'
+import { canWakeDirectly, isWakeableByProxmox, listDestinations, type RestartMethod } from '../../core/start/start.ts'
 import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../core/state/ups-policy.ts'
 import { UPS_PROBLEMS } from '../../core/ups/battery/units.ts'
 import { runningGuestsOfHost } from '../../core/ups/guests/progress.ts'
-import { findRestartMethods, listPlanRisks, type PlanRisk, type RestartMethod } from '../../core/ups/risks.ts'
+import { findRestartMethods, listPlanRisks, type PlanRisk } from '../../core/ups/risks.ts'
 import { estimateHostShutdown } from '../../core/ups/timing/budget.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -191,19 +192,19 @@ async function checkShutdownMethod(
  */
 function checkStartMethod(
   state: State,
-  { host, mac }: UpsHostPolicy,
+  { host }: UpsHostPolicy,
   method: UpsHostPolicy['startBy'][number],
   restartMethod: RestartMethod | undefined,
 ): PlanCheckResult[] {
-  if (method === 'firmware') return []
+  const policy = state.policy.hosts.find(({ name }) => name === host)
+  if (method === 'firmware' || policy === undefined) return []
   if (method === 'wake') {
     const caveat = 'this can only be tested with a real shutdown'
-    if (mac !== undefined)
+    const mac = listDestinations(state, policy)[0]?.mac
+    if (canWakeDirectly(state, policy))
       return [okResult(host, `The watchdog will start this host by sending a Wake-on-LAN packet to ${mac}; ${caveat}.`)]
     if (restartMethod?.kind !== 'node') return []
-    const nodes = Object.values(state.powerSites).flatMap((site) => site.nodes)
-    const isWakeable = nodes.find((node) => node.host === host)?.wakeable === true
-    if (isWakeable)
+    if (isWakeableByProxmox(state, policy))
       return [okResult(host, `Another node in the cluster will start this host with Wake-on-LAN; ${caveat}.`)]
     return [
       hintResult(
@@ -212,7 +213,7 @@ function checkStartMethod(
       ),
     ]
   }
-  const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
+  const refs = policy.levels[0] ?? []
   return refs.map(({ device, outlet }) => {
     const deviceStatus = state.liveDevices[device]
     if (deviceStatus?.reachable !== true) return failedResult(host, `Its power device ${device} is not responding.`)

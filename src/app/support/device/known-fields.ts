@@ -94,7 +94,7 @@ export const HTTP_FIELDS: Readonly<Record<string, KnownFields>> = {
   },
   redfish: {
     text: [
-      ...under('', 'RedfishVersion Manufacturer Model BiosVersion PowerState error/code'),
+      ...under('', 'RedfishVersion Manufacturer Model BiosVersion PowerState PowerRestorePolicy error/code'),
       'Actions/#ComputerSystem.Reset/ResetType@Redfish.AllowableValues',
       'error/@Message.ExtendedInfo/MessageId',
     ],

@@ -1,5 +1,6 @@
 import { formatDurationText, formatList } from '../../format.ts'
 import type { Instant } from '../../time.ts'
+import type { WakeOnLan } from './starts.ts'
 
 /**
  * An action on a Proxmox cluster. Every action is idempotent, so it can be resent if its result is lost. `guest` is an
@@ -61,7 +62,14 @@ export type ClusterAction =
    * Sends a Wake-on-LAN packet from another node, and also from the watchdog if `mac` is known. The action completes
    * once the packet is sent.
    */
-  | { readonly do: 'wake'; readonly node: string; readonly host: string; readonly mac?: string }
+  | {
+      readonly do: 'wake'
+      readonly node: string
+      readonly host: string
+      readonly mac?: string
+      /** If set, the watchdog sends its own packets to these instead. `mac` is the first of them. */
+      readonly destinations?: readonly WakeOnLan[]
+    }
   /** Requests an immediate run of a replication job. The action completes once Proxmox has queued the run. */
   | { readonly do: 'replicate'; readonly node: string; readonly job: string }
 
@@ -98,7 +106,12 @@ export type PowerPlanClusterAction = Exclude<
  * A cluster action together with its stored ID. If there is no result after `limitMs`, the outcome is treated as
  * `unclear`.
  */
-export type PlanAction = PowerPlanClusterAction & { readonly id: string; readonly limitMs: number }
+export type PlanAction = PowerPlanClusterAction & {
+  readonly id: string
+  readonly limitMs: number
+  /** Selects the holds of an action that is not a step of the power failure plan. */
+  readonly purpose?: `switch-${'recovery' | 'operator' | 'update' | 'ups'}`
+}
 
 /**
  * The result of an action. `failed` means that it definitely had no effect; `unclear` means that it may have had one,

@@ -85,6 +85,7 @@ export type TimedOutletReading = {
   readonly state: 'on' | 'off' | 'unknown'
   readonly watts?: number
   readonly onForMs?: number
+  readonly restorePolicy?: 'on' | 'off' | 'last'
   readonly alias?: string
   readonly faults?: readonly ReportedFault[]
   readonly timer?: OutletTimer

@@ -1,11 +1,12 @@
 import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { updateOperation } from '../../operations/command.ts'
-import { resolveWakeOnLan } from '../../operations/wake-on-lan.ts'
 import { findHostPolicy, findTargetOperation } from '../../power/arbiter.ts'
 import { isKeptOffOnRequest, markMappingSuspect } from '../../power/outlets.ts'
 import { getPresence } from '../../power/presence/presence.ts'
 import { requestsForTarget } from '../../power/requests.ts'
+import { findFailedStart } from '../../queries/proofs.ts'
 import { measureElapsedMs, storeRecoveryProof } from '../../recovery/verification.ts'
+import { buildWakeAction } from '../../start/start.ts'
 import { isRecoveryTestPowerCut, type PowerOperation } from '../../state/features/power.ts'
 import type { RecoveryTestPowerCut } from '../../state/features/proofs.ts'
 import type { HostFacts } from '../../state/features/update-host.ts'
@@ -141,12 +142,7 @@ function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''
     editor.setTestProgress({ wokenAt: now })
     return editor.goToStep('booting')
   }
-  const wakeAction = {
-    do: 'wake',
-    node: cut?.node ?? name,
-    host: name,
-    mac: resolveWakeOnLan(state.policy, host)?.mac,
-  } as const
+  const wakeAction = buildWakeAction(state, host, { node: cut?.node ?? name, host: name })
   if (isOverdue) return editor.stop('no-boot', describeMissingHost(editor, host, hasReplied ? sshError : undefined))
   if (wokenAt === undefined) return editor.waitWithoutDeadline('booting', `${name} is booting.`)
   if (!mayWake || editor.trySendAction(wakeAction) !== undefined)
@@ -185,6 +181,11 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
   const { outlets, wokenAt, times } = editor.proof
   if (wokenAt !== undefined) {
     const sentence = `${host} did not boot within its bootGrace, and came back only after the watchdog tried Wake-on-LAN. ${FIRMWARE_ADVICE} If the host just boots slowly, increase its bootGrace.`
+    return editor.finishTest(false, 'no-boot', sentence)
+  }
+  const stayedOffAt = findFailedStart(draft.state, host, 'cut')?.at
+  if (stayedOffAt !== undefined && isReached((editor.proof.cut as RecoveryTestPowerCut).askedAt, stayedOffAt)) {
+    const sentence = `${host} stayed in standby when its power returned, so a person seems to have started it. ${FIRMWARE_ADVICE}`
     return editor.finishTest(false, 'no-boot', sentence)
   }
   if (times.bootMs === undefined && !hasBootedInTime(editor, observation)) {

@@ -6,6 +6,15 @@ import { findPresence, hasRepliedSince, METER_SETTLE_MS } from '../../power/pres
 import { createRequest, endRequest } from '../../power/requests.ts'
 import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
+import {
+  buildWakeAction,
+  canTryWaking,
+  canWakeDirectly,
+  mayBeWokenByPeer,
+  recordWaking,
+  WAKE_ACTION_TIMEOUT_MS,
+  withLearnedMethods,
+} from '../../start/start.ts'
 import { DEFAULT_STANDBY_WATTS, type PowerRequest } from '../../state/features/power.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { UpsHostPolicy } from '../../state/ups-policy.ts'
@@ -22,7 +31,6 @@ import {
   msUntilUpsesHaveCapacity,
 } from './start-pacing.ts'
 
-const WAKE_ACTION_TIMEOUT_MS = 20_000
 /** The interval at which a Wake-on-LAN packet is resent. */
 const WAKE_RETRY_MS = 60_000
 const MAX_WAKE_ATTEMPTS = 5
@@ -125,6 +133,7 @@ function beginHostStart(editor: OutageEditor, host: HostProgress): void {
   if (!mayStart(editor, host.hostPlan)) return
   editor.setHost(host.host, {
     step: 'starting',
+    hostPlan: withLearnedMethods(editor.state, host.hostPlan),
     since: editor.now,
     startBegunAt: host.startBegunAt ?? editor.now,
     startMethodIndex: 0,
@@ -209,23 +218,22 @@ function startMethodTimeoutMs(
   return Math.min(bootTimeoutMs(editor, host), METER_SETTLE_MS + editor.state.policy.deviceCheckMs)
 }
 
-/**
- * Without `mac`, only another node of the cluster can send the Wake-on-LAN packet. That node has to be up, and Proxmox
- * has to know the address.
- */
-function canBeWoken(editor: OutageEditor, { host, cluster, hostPlan }: HostProgress): boolean {
-  if (hostPlan.mac !== undefined) return true
-  const nodes = editor.getClusterState(cluster)?.nodes ?? []
-  if (nodes.some((node) => node.host === host && node.wakeable === false)) return false
-  const mayBeUp = (name: string) => {
-    const progress = editor.outage.hosts[name]
-    return (progress === undefined || isIdle(progress)) && editor.state.liveHosts[name]?.verdict !== 'down'
-  }
-  return (
-    editor.state.policy.hosts.some(
-      (other) => other.cluster === cluster && other.name !== host && mayBeUp(other.name),
-    ) || nodes.some((node) => node.host === undefined && node.online)
-  )
+/** Reports whether Wake-on-LAN is worth waiting for. An unproved address is, but only if the outlet cannot be used. */
+function canBeWoken(editor: OutageEditor, progress: HostProgress): boolean {
+  const { state } = editor
+  const host = findHostPolicy(state, progress.host)
+  if (host === undefined || canWakeDirectly(state, host) || mayBeWokenByPeer(state, host)) return true
+  if (!canTryWaking(state, host)) return false
+  return findPowerCycleHold(editor, progress) !== undefined || msUntilHubIsUsable(editor, host) === undefined
+}
+
+/** Remembers the result of Wake-on-LAN, if that is all that can have started the host. */
+function recordWakeResult(editor: OutageEditor, progress: HostProgress, hasReplied: boolean): void {
+  const { hostPlan, startMethodIndex = 0, startMethodSince = editor.now, attempt, cycles, lateReported } = progress
+  const host = findHostPolicy(editor.state, progress.host)
+  if (host === undefined || progress.step !== 'starting' || hostPlan.startBy[startMethodIndex] !== 'wake') return
+  if (attempt.attempts === 0 || cycles || lateReported || !hadUninterruptedPower(editor, progress)) return
+  recordWaking(editor.draft, host, hasReplied ? elapsedMs(startMethodSince, editor.now) : undefined)
 }
 
 /**
@@ -286,6 +294,7 @@ function hasHungSinceItsReturn({ state }: OutageEditor, { host, step, offAt }: H
 }
 
 function recordHostBackOnline(editor: OutageEditor, host: HostProgress, news = 'is back online'): void {
+  recordWakeResult(editor, host, true)
   endUpsCycleRequests(editor, host.host)
   const method = host.hostPlan.startBy[host.startMethodIndex ?? 0]
   if (host.startMethodSince !== undefined && (method === 'wake' || method === 'outlet')) {
@@ -302,6 +311,7 @@ function recordHostBackOnline(editor: OutageEditor, host: HostProgress, news = '
 }
 
 function tryNextStartMethod(editor: OutageEditor, host: HostProgress): void {
+  recordWakeResult(editor, host, false)
   endUpsCycleRequests(editor, host.host)
   editor.setHost(host.host, {
     ...(wasCycled(editor, host) ? { cycles: (host.cycles ?? 0) + 1 } : {}),
@@ -350,13 +360,8 @@ function wakeHost(editor: OutageEditor, host: HostProgress): void {
   if (waitMs > 0)
     return mayHaveBeenWoken(editor, host) ? editor.draft.scheduleWakeIn(waitMs) : waitForTurn(editor, host, waitMs)
   const { cluster, node, hostPlan } = host
-  const action = {
-    do: 'wake',
-    cluster,
-    node,
-    host: host.host,
-    mac: hostPlan.mac,
-  } as const
+  const target = { node, host: host.host, mac: hostPlan.mac }
+  const action = { ...buildWakeAction(editor.state, findHostPolicy(editor.state, host.host), target), cluster }
   const attempt = sendPowerPlanAction(editor.draft, host.attempt, action, WAKE_ACTION_TIMEOUT_MS)
   editor.draft.scheduleWakeIn(WAKE_RETRY_MS)
   editor.setHost(host.host, { attempt, ...(mayHaveBeenWoken(editor, host) ? {} : { startMethodSince: editor.now }) })

@@ -26,6 +26,11 @@ const NO_RESET_ACTION_FAILURE = failed('not-supported', 'the system does not sup
 const LOGIN_REJECTED_MESSAGE = 'the device rejected the username and password'
 const MAX_SYSTEMS_IN_MESSAGE = 16
 const MAX_REDIRECTS = 3
+const RESTORE_POLICIES = new Map<string | undefined, OutletReading['restorePolicy']>([
+  ['AlwaysOn', 'on'],
+  ['AlwaysOff', 'off'],
+  ['LastState', 'last'],
+])
 
 /**
  * Links must be absolute paths, not full URLs, so that a response cannot cause the password to be sent to another
@@ -48,6 +53,7 @@ const computerSystemSchema = z.object({
   Model: optionalTextSchema,
   BiosVersion: optionalTextSchema,
   PowerState: optionalTextSchema,
+  PowerRestorePolicy: optionalTextSchema,
   Actions: z.object({ '#ComputerSystem.Reset': resetActionSchema.optional() }).optional(),
 })
 
@@ -98,12 +104,13 @@ class RedfishProtocol implements DeviceProtocol {
     if (this.#resetAction === undefined) return NO_RESET_ACTION_FAILURE
     // The BMC's own ID is preferred, because values from the host's firmware may be missing while the host is off.
     const baseId = root.value.UUID ?? system.UUID ?? system.SerialNumber ?? this.#settings.address
+    const restorePolicy = RESTORE_POLICIES.get(system.PowerRestorePolicy)
     const value = {
       deviceId: `${baseId.toLowerCase()}/${getResourceId(systemPath.value)}`,
       model: [system.Manufacturer, system.Model].filter(Boolean).join(' ') || 'Redfish system',
       firmware: system.BiosVersion,
       transport: 'Redfish',
-      outlets: [{ outlet: '', state: parsePowerState(system.PowerState) }],
+      outlets: [{ outlet: '', state: parsePowerState(system.PowerState), restorePolicy }],
     }
     return { ok: true, value }
   }

@@ -6,7 +6,7 @@ import { resolveName } from '../../../../src/io/dns/address-book.ts'
 import { systemDns } from '../../../../src/io/dns/system.ts'
 import type { Notifier } from '../../../../src/ports/notifier.ts'
 import type { Audience } from '../../problems/audience.ts'
-import { SECRETS } from '../layout.ts'
+import { macOf, SECRETS } from '../layout.ts'
 import type { Site } from '../site.ts'
 import { PUBLIC_ADDRESS } from '../sockets.ts'
 import { SECOND_NAME_SERVER, serviceAddress } from './build.ts'
@@ -25,6 +25,7 @@ export function replaceMachine(site: Site, spec: SiteSpec): void {
   const gatewayInHex = Buffer.from(surroundings.gateway.split('.').map(Number).reverse()).toString('hex')
   sockets.files['/proc/net/route'] = `Iface\tDestination\tGateway\neth0\t00000000\t${gatewayInHex}\n`
   if (spec.watchdog === 'pod') Object.assign(sockets.files, POD_FILES)
+  else sockets.files['/proc/net/arp'] = formatArpTable(site)
   sockets.replace(os, 'networkInterfaces', () => {
     const address = spec.watchdog === 'pod' ? POD_ADDRESS : (sockets.current.home.address ?? '')
     const subnet = { netmask: '255.255.255.0', cidr: `${address}/24` }
@@ -47,6 +48,13 @@ export function replaceMachine(site: Site, spec: SiteSpec): void {
   sockets.replace(Socket.prototype, 'connect', () => {
     throw new Error('The watchdog opened a socket that the simulation does not replace.')
   })
+}
+
+/** The kernel has entries only for the machines in its own subnet. */
+function formatArpTable({ cluster, network }: Site): string {
+  const neighbours = cluster.nodes.filter(({ address }) => !network.isInOtherSubnet(address))
+  const rows = neighbours.map(({ name, address }) => `${address}  0x1  0x2  ${macOf(name)}  *  eth0\n`)
+  return `IP address  HW type  Flags  HW address  Mask  Device\n${rows.join('')}`
 }
 
 /** Lets a message reach the audience only if the channel's name is resolved and the router forwards it. */

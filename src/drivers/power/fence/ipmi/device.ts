@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../../../ports/power-device.ts'
+import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '../../../../ports/power-device.ts'
 import {
   type DeviceCall,
   type DeviceProtocol,
@@ -14,6 +14,12 @@ import { Ipmitool } from './ipmitool.ts'
 
 /** The GUID is requested as raw bytes, because the output of `mc guid` depends on the ipmitool version. */
 const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
+/** The words of `chassis status` (ipmitool, lib/ipmi_chassis.c). */
+const RESTORE_POLICIES = new Map<string | undefined, OutletReading['restorePolicy']>([
+  ['always-on', 'on'],
+  ['always-off', 'off'],
+  ['previous', 'last'],
+])
 
 export function createIpmiDevice(name: string, settings: IpmiSettings): PowerDevice {
   const deviceInfo = {
@@ -46,12 +52,16 @@ class IpmiProtocol implements DeviceProtocol {
     if (!id.ok) return id
     const agent = await this.#checkAgent(signal)
     if (!agent.ok) return agent
-    const status = await this.#ipmitool.run(['chassis', 'power', 'status'], signal)
+    const status = await this.#ipmitool.run(['chassis', 'status'], signal)
     if (!status.ok) return status
-    const state = /^Chassis Power is (\w+)$/m.exec(status.value)?.[1]
+    const state = /^System Power +: (\w+)$/m.exec(status.value)?.[1]
     if (state !== 'on' && state !== 'off') return failed('malformed-answer', 'the BMC did not report a power state')
+    const restorePolicy = RESTORE_POLICIES.get(/^Power Restore Policy +: (\S+)$/m.exec(status.value)?.[1])
     const transport = `IPMI 2.0 with cipher suite ${this.#ipmitool.cipher}`
-    return { ok: true, value: { deviceId: id.value, model: 'BMC', transport, outlets: [{ outlet: '', state }] } }
+    return {
+      ok: true,
+      value: { deviceId: id.value, model: 'BMC', transport, outlets: [{ outlet: '', state, restorePolicy }] },
+    }
   }
 
   switch({ state }: SwitchCommand, { signal }: DeviceCall): Promise<DeviceOutcome<void>> {

@@ -1,0 +1,198 @@
+import { type HoldReason, listActiveHolds } from '../actions/holds.ts'
+import { formatDurationText, formatList } from '../format.ts'
+import { createOperation, findTargetOperation } from '../power/arbiter.ts'
+import { getPresence, METER_SETTLE_MS, type Presence } from '../power/presence/presence.ts'
+import { createRequest } from '../power/requests.ts'
+import type { Draft } from '../state/draft.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
+import { DEFAULT_STANDBY_WATTS, type DeviceRef, outletKey, type PowerOperation } from '../state/features/power.ts'
+import type { OffCause, StartAttempt } from '../state/features/starts.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import type { State } from '../state/types.ts'
+import { addMs, elapsedMs, isReached } from '../time.ts'
+import { listDestinations } from './addresses.ts'
+import { canTryWaking, canWakeDirectly, doesFirmwareStayOff, findBmc, isBmc, isRuledOut } from './means.ts'
+import { sendWakePackets } from './packets.ts'
+import { recordStart, recordWaking } from './results.ts'
+
+// An attempt gives a host that has power every means that cannot harm it: its firmware, its BMC and Wake-on-LAN.
+
+/** Packets are not acknowledged, and a network card needs time to bring its link up after power returns. */
+const RESEND_INTERVAL_MS = 30_000
+/** A reading shows what the firmware did only if it was taken this long after the host got power. */
+const POWER_UP_MS = 20_000
+/** How long one means is given to start a host. */
+const START_WAIT_MS = 90_000
+/** The wait for the firmware takes at most this share of the time that a host has to boot. */
+const MAX_FIRMWARE_SHARE = 0.15
+
+/** Begins an attempt for a host whose outlets an operation has just turned on. */
+export function startAfterPowerOn(draft: Draft, host: HostPolicy, operation: PowerOperation): void {
+  const { purpose, outlets } = operation
+  draft.updateHostRecord(host.name, {
+    waking: {
+      since: draft.now,
+      purpose: purpose === 'operator' ? 'operator' : 'recovery',
+      occasion: purpose === 'ups' || purpose === 'update' ? purpose : undefined,
+      after: findOffCause(draft, host, operation),
+      begunBy: outlets.some(({ ref }) => isBmc(draft.state, ref)) ? 'bmc' : 'firmware',
+    },
+  })
+}
+
+function findOffCause({ state, now }: Draft, host: HostPolicy, operation: PowerOperation): OffCause | undefined {
+  const { kind, purpose, aborted, verifiesMapping } = operation
+  if (aborted !== undefined || (kind === 'on' && state.liveHosts[host.name]?.verdict !== 'down')) return undefined
+  if (verifiesMapping === true) return 'cut'
+  return purpose === 'ups' || getPresence(state, host, now).stop?.kind === 'shut-down' ? 'shutdown' : 'cut'
+}
+
+/** Wakes a host whose power is already on, at an operator's request. Returns false if there is no way to do so. */
+export function wakeOnRequest(draft: Draft, host: HostPolicy): boolean {
+  const { state, now } = draft
+  const { state: current, doubt } = getPresence(state, host, now)
+  // A host that seems to hang needs its outlet, which an address that has never worked must not delay.
+  const isWorthTrying = canTryWaking(state, host) && (doubt !== undefined || host.levels.length === 0)
+  if (!isWorthTrying && !canWakeDirectly(state, host)) return false
+  const after = current === 'off' && doubt === 'shut-down' ? 'shutdown' : undefined
+  draft.updateHostRecord(host.name, { waking: { since: now, purpose: 'operator', after } })
+  return true
+}
+
+/** Applies the next means, until the host replies, its boot grace period expires, or its power is switched again. */
+export function advanceAttempt(draft: Draft, host: HostPolicy, attempt: StartAttempt): void {
+  const { state, now } = draft
+  const { since, purpose } = attempt
+  const lastLifeAt = state.liveHosts[host.name]?.lastLifeAt
+  const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !isReached(lastLifeAt, since))
+  if (hasReplied || elapsedSinceMs(state, since, now) > host.bootGraceMs)
+    return finishAttempt(draft, host, attempt, hasReplied)
+  const { power, stop } = getPresence(state, host, now)
+  const isOwnersWish = purpose !== 'operator' && stop?.kind === 'shut-down' && stop.by === 'owner'
+  if (isOwnersWish || isOffOrBeingSwitched(state, host, attempt))
+    return draft.updateHostRecord(host.name, { waking: undefined })
+  if (state.liveHosts[host.name] === undefined) return
+  if (!isHeld(draft, host, attempt)) {
+    const bmc = findBmcToTurnOn(draft, host, attempt)
+    if (bmc !== undefined) return turnOnThroughBmc(draft, host, attempt, bmc)
+    if (isPacketDue(draft, host, attempt, power)) return wake(draft, host, attempt, power)
+  }
+  recordIfStayedOff(draft, host, attempt, power)
+}
+
+/** A BMC that says "off" shows a person's doing only if it is what turned the host on. */
+function isOffOrBeingSwitched(state: State, { name, levels }: HostPolicy, { begunBy }: StartAttempt): boolean {
+  if (findTargetOperation(state, name) !== undefined) return true
+  return (levels[0] ?? []).some((ref) => {
+    const { lastState, offOnPurpose } = state.outlets[outletKey(ref)] ?? {}
+    return lastState === 'off' && (offOnPurpose !== undefined || begunBy !== 'firmware' || !isBmc(state, ref))
+  })
+}
+
+function getRequestPurpose({ purpose, occasion }: StartAttempt) {
+  return occasion === undefined || occasion === 'blackout' ? purpose : occasion
+}
+
+/** A start has the holds of the power cycle that it stands for, except that it needs no store. */
+function isHeld({ state, now }: Draft, { name }: HostPolicy, attempt: StartAttempt): boolean {
+  const reasons: readonly HoldReason[] = ['pause', 'maintenance', 'work', 'battery', 'dry-run']
+  return listActiveHolds(state, `switch-${getRequestPurpose(attempt)}`, { host: name }, now, reasons).length > 0
+}
+
+/** `startBy` is about power failures, so it does not limit recovery or an operator. */
+function mayUse(state: State, { name }: HostPolicy, { occasion }: StartAttempt, method: 'wake' | 'outlet'): boolean {
+  return (occasion !== 'ups' && occasion !== 'blackout') || !isRuledOut(state, name, method)
+}
+
+function getFirmwareWaitMs(state: State, host: HostPolicy, { begunBy, after, occasion }: StartAttempt): number {
+  if (begunBy === undefined || occasion === 'blackout') return 0
+  if (begunBy === 'firmware' && after !== undefined && doesFirmwareStayOff(state, host, after)) return 0
+  return Math.min(START_WAIT_MS, host.bootGraceMs * MAX_FIRMWARE_SHARE)
+}
+
+/** Returns the host's BMC if it reports that the firmware has left the host off. */
+function findBmcToTurnOn({ state }: Draft, host: HostPolicy, attempt: StartAttempt): DeviceRef | undefined {
+  const bmc = findBmc(state, host)
+  if (bmc === undefined || attempt.begunBy !== 'firmware' || !mayUse(state, host, attempt, 'outlet')) return undefined
+  if (attempt.occasion === 'blackout' && state.policy.wakeAfterBlackout !== true) return undefined
+  if (state.outlets[outletKey(bmc)]?.offOnPurpose ?? state.hosts[host.name]?.mappingSuspect) return undefined
+  const { reachable, identityOk, readings } = state.liveDevices[bmc.device] ?? {}
+  const reading = readings?.[bmc.outlet]
+  if (reachable !== true || identityOk === false || reading?.state !== 'off') return undefined
+  return elapsedMs(attempt.since, reading.at) >= getFirmwareWaitMs(state, host, attempt) ? bmc : undefined
+}
+
+/** The operation begins a new attempt when it ends, in which the BMC is not used again. */
+function turnOnThroughBmc(draft: Draft, host: HostPolicy, attempt: StartAttempt, bmc: DeviceRef): void {
+  const purpose = getRequestPurpose(attempt)
+  const request = createRequest(draft, {
+    target: host.name,
+    purpose,
+    by: purpose,
+    reason: 'it did not start when it got power',
+    goal: 'on',
+    blocks: [],
+    until: { at: addMs(draft.now, host.bootGraceMs) },
+  })
+  const level = host.levels.findIndex((refs) => refs.includes(bmc))
+  createOperation(draft, request, level, [bmc])
+  draft.updateHostRecord(host.name, { waking: undefined })
+}
+
+/** The firmware goes first unless Wake-on-LAN is relied on, so that the result shows which of them starts the host. */
+function isPacketDue(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): boolean {
+  const { state, now } = draft
+  const { since, sentAt } = attempt
+  if (!canTryWaking(state, host) || !mayUse(state, host, attempt, 'wake')) return false
+  if (sentAt === undefined && (canWakeDirectly(state, host) || isStillOff(attempt, power))) return true
+  const waitMs = sentAt === undefined ? getFirmwareWaitMs(state, host, attempt) : RESEND_INTERVAL_MS
+  const remainingMs = waitMs - elapsedSinceMs(state, sentAt ?? since, now)
+  if (remainingMs > 0) draft.scheduleWakeIn(remainingMs)
+  return remainingMs <= 0
+}
+
+/** A slow meter may still show the 0 W of the cut. */
+function isStillOff({ since }: StartAttempt, { shows, watts = 0, at }: Presence['power']): boolean {
+  return shows === 'off' && watts > 0 && at !== undefined && elapsedMs(since, at) >= POWER_UP_MS
+}
+
+function wake(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): void {
+  const { state, now } = draft
+  const { name, bootGraceMs } = host
+  const { begunBy, after } = attempt
+  sendWakePackets(draft, host, `switch-${getRequestPurpose(attempt)}`)
+  draft.scheduleWakeIn(RESEND_INTERVAL_MS)
+  if (attempt.sentAt !== undefined) return draft.updateHostRecord(name, { waking: { ...attempt, sentAt: now } })
+  const wasSkipped = begunBy === 'firmware' && after !== undefined && doesFirmwareStayOff(state, host, after)
+  const failed = begunBy !== undefined && (wasSkipped || isStillOff(attempt, power)) ? [begunBy] : []
+  draft.updateHostRecord(name, { waking: { ...attempt, failed, firstSentAt: now, sentAt: now } })
+  const macs = [...new Set(listDestinations(state, host).map(({ mac }) => mac))]
+  const sentence = `Sending Wake-on-LAN packets to ${name} (${formatList(macs) || 'through another node'}) until it responds, for up to ${formatDurationText(bootGraceMs)}.`
+  draft.report('wake-on-lan-sent', sentence, { host: name })
+}
+
+/** Records that the host has sat in standby after its last means. If it starts later, a person has started it. */
+function recordIfStayedOff(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): void {
+  const { since, after, begunBy, firstSentAt } = attempt
+  const { shows, watts, at } = power
+  if (after === undefined || begunBy === undefined) return
+  if (shows === 'running' || watts === undefined || at === undefined) return
+  // A slow meter may still show the standby of a shutdown, and a server waits in standby while its BMC boots.
+  const isClear = after === 'cut' && isStillOff(attempt, power) && watts <= DEFAULT_STANDBY_WATTS
+  const waitMs = isClear && findBmc(draft.state, host) === undefined ? START_WAIT_MS : METER_SETTLE_MS
+  if (elapsedMs(firstSentAt ?? since, at) < waitMs) return
+  recordStart(draft, host, after, { failed: firstSentAt === undefined ? [begunBy] : [begunBy, 'wake'] })
+  draft.updateHostRecord(host.name, { waking: { ...attempt, after: undefined } })
+}
+
+function finishAttempt(draft: Draft, host: HostPolicy, attempt: StartAttempt, hasReplied: boolean): void {
+  const { state, now } = draft
+  const { since, after, begunBy, firstSentAt, failed = [] } = attempt
+  draft.updateHostRecord(host.name, { waking: undefined })
+  if (after === undefined) return
+  const tookMs = elapsedSinceMs(state, since, now)
+  const isInTime = hasReplied && tookMs <= host.bootGraceMs
+  if (begunBy === undefined) return recordWaking(draft, host, isInTime ? tookMs : undefined)
+  // Silence alone is no result, because the host may have started and hung.
+  if (isInTime) recordStart(draft, host, after, { startedBy: firstSentAt === undefined ? begunBy : 'wake', failed })
+}

@@ -1,0 +1,122 @@
+import { listActiveHolds } from '../actions/holds.ts'
+import { findTargetOperation } from '../power/arbiter.ts'
+import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
+import { getPresence } from '../power/presence/presence.ts'
+import { activePowerOutage, findUpsHostPolicy } from '../queries/supply.ts'
+import type { Draft } from '../state/draft.ts'
+import type { SeenRunning } from '../state/features/starts.ts'
+import { getClusterFeeds, getRoundState } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import type { State } from '../state/types.ts'
+import { addMs, elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { getMacAddresses, listConfiguredDestinations } from './addresses.ts'
+import { canTryWaking, findBmc } from './means.ts'
+
+// A wake-up can go against a person. It therefore needs a host that was seen running until a sign of a blackout.
+
+/** The watchdog runs again within this time of the return of power. */
+const MAX_OWN_BOOT_MS = 10 * MINUTE_MS
+/** The time that a failing poll of a power device may take. */
+const DEVICE_TIMEOUT_MS = 30_000
+
+/** Marks a host while it runs, and begins an attempt to start it if a blackout has taken it down. */
+export function followBlackouts(draft: Draft, host: HostPolicy): void {
+  const { state, now } = draft
+  const { name } = host
+  const { seenRunning: seen, waking } = state.hosts[name] ?? {}
+  const mark = (seenRunning: SeenRunning | undefined) => {
+    if (seenRunning !== seen) draft.updateHostRecord(name, { seenRunning })
+  }
+  if (!isEnabled(state, host) || isExempt(draft, host)) return mark(undefined)
+  const { lastLifeAt, failures, verdict } = state.liveHosts[name] ?? {}
+  const isCurrent = seen?.bootId === now.bootId && seen.lost === undefined
+  if (lastLifeAt !== undefined && failures === 0) return mark(isCurrent ? seen : { bootId: now.bootId })
+  // The mark outlasts the attempt, because the power may fail again before the host has booted.
+  if (seen === undefined || verdict !== 'down' || (isCurrent && waking?.occasion === 'blackout')) return
+
+  if (lastLifeAt !== undefined && seen.lost === undefined) {
+    // The signs are still there after an attempt has failed, and must not begin another.
+    if (elapsedMs(lastLifeAt, now) > getSignWindowMs(state)) return mark(undefined)
+    const lostWith = findCommonLoss(state, host, lastLifeAt)
+    return mark(lostWith === undefined ? seen : { bootId: now.bootId, lost: { with: lostWith, at: lastLifeAt } })
+  }
+  const sign =
+    lastLifeAt === undefined && seen.bootId !== now.bootId ? judgeOwnBoot(draft, host) : judgeLoss(state, host, seen)
+  if (sign === 'none') return mark(undefined)
+  const isOnBattery = listActiveHolds(state, 'switch-recovery', { host: name }, now, ['battery']).length > 0
+  if (sign === 'blackout' && !isOnBattery) startAfterBlackout(draft, host)
+}
+
+function isEnabled(state: State, host: HostPolicy): boolean {
+  const { wakeAfterBlackout } = state.policy
+  if (wakeAfterBlackout === undefined)
+    return listConfiguredDestinations(state, host).length > 0 || getMacAddresses(state, host)?.proxmox !== undefined
+  return wakeAfterBlackout && (findBmc(state, host) !== undefined || canTryWaking(state, host))
+}
+
+/** Reports whether a person or another feature decides about the host. A stopped watchdog would miss its shutdown. */
+function isExempt({ state, now }: Draft, host: HostPolicy): boolean {
+  const outage = activePowerOutage(state)
+  if (outage === undefined ? getRoundState(state).stopping : outage.hosts[host.name] !== undefined) return true
+  if (isManagedElsewhere(state, host) || findTargetOperation(state, host.name) !== undefined) return true
+  return getPresence(state, host, now).stop !== undefined
+}
+
+/** Returns how long after a host's last reply it is declared down and a failure of its outlet has been noticed. */
+function getSignWindowMs({ policy: { failureThreshold, intervalMs, deviceCheckMs } }: State): number {
+  return Math.max(failureThreshold * intervalMs, deviceCheckMs) + intervalMs + DEVICE_TIMEOUT_MS
+}
+
+/** Returns the source of power that failed when the host fell silent, if any did. */
+function findCommonLoss(state: State, host: HostPolicy, lastLifeAt: Instant): 'mains' | 'outlet' | undefined {
+  const isJustAfter = (at: Instant | undefined) => at !== undefined && elapsedMs(lastLifeAt, at) > 0
+  const hasUps = findUpsHostPolicy(state.policy.ups, host.name) !== undefined
+  if (!hasUps && Object.values(state.upsUnits).some(({ since }) => isJustAfter(since))) return 'mains'
+  const hasDeviceFailed = listDevices(state, host).some((device) => !device?.reachable && isJustAfter(device?.since))
+  return hasDeviceFailed || isJustAfter(findPoweredSince(state, host)) ? 'outlet' : undefined
+}
+
+type Sign = 'blackout' | 'undecided' | 'none'
+
+/** A device may only have lost its network, so its outlet must also have begun to count its time on again. */
+function judgeLoss(state: State, host: HostPolicy, { lost }: SeenRunning): Sign {
+  if (lost === undefined) return 'none'
+  if (listDevices(state, host).some((device) => !device?.reachable) && lost.with === 'outlet') return 'undecided'
+  const poweredSince = findPoweredSince(state, host)
+  const hasLostPower = poweredSince === undefined ? lost.with === 'mains' : elapsedMs(lost.at, poweredSince) > 0
+  return hasLostPower ? 'blackout' : 'none'
+}
+
+/** The watchdog's machine went down without warning. That was a blackout, unless an outlet or a node ran through it. */
+function judgeOwnBoot({ state, now }: Draft, host: HostPolicy): Sign {
+  const { startedAt } = getRoundState(state)
+  const poweredSince = findPoweredSince(state, host)
+  const nodeBoots = Object.values(getClusterFeeds(state).peers[host.cluster]?.boots ?? {}).map(({ at }) => at)
+  const starts = [addMs(now, -now.monoMs), ...(poweredSince === undefined ? nodeBoots : [poweredSince])]
+  return starts.every((at) => elapsedMs(at, startedAt) <= MAX_OWN_BOOT_MS) ? 'blackout' : 'none'
+}
+
+function listDevices({ liveDevices }: State, { levels: [primary = []] }: HostPolicy) {
+  return primary.map(({ device }) => liveDevices[device])
+}
+
+/** Returns the time since which one of the host's outlets has had power, if a device that responds counts that. */
+function findPoweredSince({ liveDevices }: State, { levels: [primary = []] }: HostPolicy): Instant | undefined {
+  const times = primary.flatMap(({ device, outlet }) => {
+    const reading = liveDevices[device]?.reachable ? liveDevices[device].readings[outlet] : undefined
+    return reading?.onForMs === undefined ? [] : [addMs(reading.at, -reading.onForMs)]
+  })
+  return times.toSorted((a, b) => elapsedMs(b, a))[0]
+}
+
+function startAfterBlackout(draft: Draft, host: HostPolicy): void {
+  const { state, now } = draft
+  const { state: current, power } = getPresence(state, host, now)
+  // Recovery must not cut the boot that the first packet may begin.
+  const needsGrace = power.shows === 'off' || (power.shows === 'unknown' && current !== 'starting')
+  draft.updateHostRecord(host.name, {
+    seenRunning: { bootId: now.bootId },
+    waking: { since: now, purpose: 'recovery', occasion: 'blackout', begunBy: 'firmware' },
+    ...(needsGrace && { bootGraceUntil: addMs(now, host.bootGraceMs) }),
+  })
+}

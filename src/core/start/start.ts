@@ -1,0 +1,30 @@
+import type { Draft } from '../state/draft.ts'
+import { getRoundState } from '../state/initial.ts'
+import { advanceAttempt } from './attempt.ts'
+import { followBlackouts } from './blackout.ts'
+
+// This folder decides how a host is started. Other code uses it only through this file.
+
+export { getMacAddresses, listDestinations, recordMacAddresses, withoutRouters } from './addresses.ts'
+export { startAfterPowerOn, wakeOnRequest } from './attempt.ts'
+export {
+  canTryWaking,
+  canWakeDirectly,
+  isKnownToBeWakeable,
+  isWakeableByProxmox,
+  mayBeWokenByPeer,
+  withLearnedMethods,
+} from './means.ts'
+export { computeRestartMethods, predictStartAfterCut, type RestartMethod, withExperience } from './outlook.ts'
+export { buildWakeAction, WAKE_ACTION_TIMEOUT_MS } from './packets.ts'
+export { recordWaking } from './results.ts'
+
+/** Advances the start of every host that has power and should be running. */
+export function startHosts(draft: Draft): void {
+  const { stopping } = getRoundState(draft.state)
+  for (const host of draft.state.policy.hosts) {
+    followBlackouts(draft, host)
+    const attempt = draft.state.hosts[host.name]?.waking
+    if (attempt !== undefined && !stopping) advanceAttempt(draft, host, attempt)
+  }
+}
