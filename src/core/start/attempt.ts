@@ -142,13 +142,32 @@ function turnOnThroughBmc(draft: Draft, host: HostPolicy, attempt: StartAttempt,
 /** The firmware goes first unless Wake-on-LAN is relied on, so that the result shows which of them starts the host. */
 function isPacketDue(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): boolean {
   const { state, now } = draft
-  const { since, sentAt } = attempt
+  const { since, sentAt, firstSentAt = now, occasion } = attempt
   if (!canTryWaking(state, host) || !mayUse(state, host, attempt, 'wake')) return false
+  if (elapsedSinceMs(state, firstSentAt, now) > getWakingTimeMs(state, host, attempt)) return false
+  if (sentAt === undefined && occasion === 'ups' && isOtherHostPoweringUp(draft)) return false
   if (sentAt === undefined && (canWakeDirectly(state, host) || isStillOff(attempt, power))) return true
   const waitMs = sentAt === undefined ? getFirmwareWaitMs(state, host, attempt) : RESEND_INTERVAL_MS
   const remainingMs = waitMs - elapsedSinceMs(state, sentAt ?? since, now)
   if (remainingMs > 0) draft.scheduleWakeIn(remainingMs)
   return remainingMs <= 0
+}
+
+/**
+ * An owner who never asked for Wake-on-LAN must be able to turn off a host that hangs in its boot, so its packets end
+ * early. After a blackout they go on, because the network switch may still be booting.
+ */
+function getWakingTimeMs(state: State, host: HostPolicy, { occasion }: StartAttempt): number {
+  const isExtra = occasion !== 'blackout' && !canWakeDirectly(state, host)
+  return isExtra ? Math.min(START_WAIT_MS, host.bootGraceMs) : host.bootGraceMs
+}
+
+/** Hosts that start together could overload their UPS with their inrush current. */
+function isOtherHostPoweringUp(draft: Draft): boolean {
+  return Object.values(draft.state.hosts).some(({ waking }) => {
+    const at = waking?.firstSentAt
+    return at?.bootId === draft.now.bootId && !draft.hasReached(addMs(at, POWER_UP_MS))
+  })
 }
 
 /** A slow meter may still show the 0 W of the cut. */
@@ -158,7 +177,7 @@ function isStillOff({ since }: StartAttempt, { shows, watts = 0, at }: Presence[
 
 function wake(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): void {
   const { state, now } = draft
-  const { name, bootGraceMs } = host
+  const { name } = host
   const { begunBy, after } = attempt
   sendWakePackets(draft, host, `switch-${getRequestPurpose(attempt)}`)
   draft.scheduleWakeIn(RESEND_INTERVAL_MS)
@@ -167,7 +186,7 @@ function wake(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Pres
   const failed = begunBy !== undefined && (wasSkipped || isStillOff(attempt, power)) ? [begunBy] : []
   draft.updateHostRecord(name, { waking: { ...attempt, failed, firstSentAt: now, sentAt: now } })
   const macs = [...new Set(listDestinations(state, host).map(({ mac }) => mac))]
-  const sentence = `Sending Wake-on-LAN packets to ${name} (${formatList(macs) || 'through another node'}) until it responds, for up to ${formatDurationText(bootGraceMs)}.`
+  const sentence = `Sending Wake-on-LAN packets to ${name} (${formatList(macs) || 'through another node'}) until it responds, for up to ${formatDurationText(getWakingTimeMs(state, host, attempt))}.`
   draft.report('wake-on-lan-sent', sentence, { host: name })
 }
 

@@ -27,6 +27,16 @@ describe.skipIf(reason)('the ipmi driver', () => {
     expect(await device.turnOff('', never, 60_000)).toMatchObject({ value: { state: 'off' } })
   })
 
+  test.for([
+    [0, 'off'],
+    [1, 'last'],
+    [2, 'on'],
+    [3, undefined],
+  ] as const)('the restore policy %i is read as %s', async ([bits, restorePolicy]) => {
+    const device = await open({ restorePolicy: bits })
+    expect(await device.read('', never)).toMatchObject({ value: { state: 'on', restorePolicy } })
+  })
+
   test.for(['unused', 'limited', 'ignored'] as const)(
     'a BMC whose suite 3 is %s is read with 17',
     async (cipherMismatchBehavior) => {

@@ -76,6 +76,16 @@ test.for(['ON', 'off'])('the power state %s is recognized regardless of case', a
   expect(await device.read('', never)).toMatchObject({ value: { state: PowerState.toLowerCase() } })
 })
 
+test.for([
+  ['AlwaysOff', 'off'],
+  ['LastState', 'last'],
+  ['AlwaysOn', 'on'],
+  [null, undefined],
+])('the restore policy %s is read as %s', async ([PowerRestorePolicy, restorePolicy]) => {
+  const { device } = await open({ overrides: { PowerRestorePolicy } })
+  expect(await device.read('', never)).toMatchObject({ value: { state: 'on', restorePolicy } })
+})
+
 test.for(['PoweringOff', 'PoweringOn', null])('the power state %s is neither on nor off', async (PowerState) => {
   const { device } = await open({ overrides: { PowerState } })
   expect(await device.read('', never)).toMatchObject({ value: { state: 'unknown' } })

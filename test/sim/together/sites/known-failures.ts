@@ -154,7 +154,10 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   },
   {
     title: 'a spare that stays off after a blackout is not reported',
-    story: { site: { spare: 'yes', outlets: 'none', firmware: 'stays off' }, episodes: [[0.2, 'blackout', '', 2]] },
+    story: {
+      site: { spare: 'yes', outlets: 'none', firmware: 'stays off', wakeOnLan: 'forgotten' },
+      episodes: [[0.2, 'blackout', '', 2]],
+    },
     matches: (finding) => is(finding, 'not reported', 'spare lost power', 'firmware stays off'),
   },
   {

@@ -28,6 +28,8 @@ export class IpmiServer extends SwitchServer implements Bmc {
   cipher: Bmc['cipher'] = 3
   cipherMismatchBehavior: Bmc['cipherMismatchBehavior'] = 'unknown'
   privilege = 3
+  /** Bits 6 and 5 of the first byte of Get Chassis Status. */
+  restorePolicy = 2
   /** The completion code that the BMC returns for the Get System GUID command. */
   guidCompletionCode = COMPLETION_OK
   readonly #sessions = new RmcpSessions(this)
@@ -87,7 +89,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
     const chassis = this.environment.strip.outlets[0] as Outlet
     switch (command) {
       case COMMAND.chassisStatus:
-        return [COMPLETION_OK, Number(chassis.on), 0, 0]
+        return [COMPLETION_OK, Number(chassis.on) | (this.restorePolicy << 5), 0, 0]
       case COMMAND.chassisControl:
         if (argument > 1) return [INVALID_COMMAND]
         this.switchRelay(chassis, argument === 1)
