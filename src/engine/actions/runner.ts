@@ -72,7 +72,7 @@ export class ActionRunner implements Actions {
   }
 
   run(action: PlanAction | UpdateAction | RepairAction): Promise<ActionResult> {
-    if ('purpose' in action) return this.perform(action)
+    if ('request' in action) return this.perform(action)
     const { cluster, limitMs } = action
     if (!('work' in action)) {
       return this.perform({

@@ -155,7 +155,12 @@ describe('the last running node', () => {
     ['is cycled if a meter shows that the plan has not got the other node to start', TWO, 'cycled'],
     ['is held if the plan has tried to start the other node, which has no meter', UNMETERED, 'peers-unknown'],
   ])('%s', async (_, spec, expected) => {
-    const { site, wait, act, outcome } = await watch({ ...spec, upses: 'one', firmware: 'stays off' })
+    const { site, wait, act, outcome } = await watch({
+      ...spec,
+      upses: 'one',
+      firmware: 'stays off',
+      wakeOnLan: 'forgotten',
+    })
     await act({ kind: 'mains-off' }, 9)
     expect(site.cluster.nodes[1]?.host.state).toBe('standby')
     await act({ kind: 'mains-on' })

@@ -94,7 +94,10 @@ describe('if mains power returns before the battery is low', () => {
   })
 
   test('the guests of the watchdog’s node are started even if quorum returns hours later', async () => {
-    const night = await blackout({ nodes: '2', firmware: 'stays off' }, 17, undefined, [90, 'button'])
+    const night = await blackout({ nodes: '2', firmware: 'stays off', wakeOnLan: 'forgotten' }, 17, undefined, [
+      90,
+      'button',
+    ])
     expect(night.stillDown).toEqual([])
   })
 
@@ -181,7 +184,7 @@ describe('the guests that the alerts need', () => {
     const ask = ({ watchdog: { daemon } }: Site) => {
       forecast = JSON.stringify(daemon && forecastOutage(daemon.state(), daemon.now()))
     }
-    const spec: SiteSpec = { router: 'guest', nameServer: 'guest', firmware: 'stays off' }
+    const spec: SiteSpec = { router: 'guest', nameServer: 'guest', firmware: 'stays off', wakeOnLan: 'forgotten' }
     const night = await blackout(spec, 8, atMinute(-0.5, ask), [45, 'button'])
     for (const text of [night.text, forecast]) {
       expect(text).toContain('webshop (100) on pve1 has shut down')

@@ -18,7 +18,13 @@ const ALL_NODES = expect.arrayContaining(['pve1', 'pve2', 'pve3'])
 describe('the return from a power failure', () => {
   test('known failure: the router comes back if mains returns while it stops, and the other nodes stay off', async () => {
     const audience = new Audience()
-    const spec: SiteSpec = { watchdog: 'guest', upses: 'one', router: 'guest', firmware: 'stays off' }
+    const spec: SiteSpec = {
+      watchdog: 'guest',
+      upses: 'one',
+      router: 'guest',
+      firmware: 'stays off',
+      wakeOnLan: 'forgotten',
+    }
     const findRouter = (site: Site) => site.cluster.guests.find(({ name }) => name === 'opnsense')
     const slowRouter = (site: Site) => Object.assign(findRouter(site) ?? {}, { shutdownMs: 100_000 })
     const { site, wait, stateOf } = await openSite(spec, slowRouter, audience)

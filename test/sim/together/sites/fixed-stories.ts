@@ -99,6 +99,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       router: 'guest',
       outlets: 'unmetered',
       firmware: 'stays off',
+      wakeOnLan: 'forgotten',
       bootSeconds: '120',
       on: { router: 'pve2' },
     },
@@ -179,7 +180,14 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a hung node without a meter is not cut when its owner, who was asked to, resets it along with another node': {
-    site: { nodes: '2', qdevice: 'outside', outlets: 'unmetered', firmware: 'stays off', bootSeconds: '120' },
+    site: {
+      nodes: '2',
+      qdevice: 'outside',
+      outlets: 'unmetered',
+      firmware: 'stays off',
+      wakeOnLan: 'forgotten',
+      bootSeconds: '120',
+    },
     episodes: [
       [0, 'firmware', 'pve1', 60],
       [5, 'hang', 'pve2'],
@@ -195,6 +203,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       battery: 'small',
       outlets: 'unmetered',
       firmware: 'stays off',
+      wakeOnLan: 'forgotten',
       bootSeconds: '360',
       timer: 'proved',
     },
@@ -217,6 +226,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       upses: 'one',
       upsSetUp: 'later',
       firmware: 'stays off',
+      wakeOnLan: 'forgotten',
       bootSeconds: '240',
       on: { watchdog: 'pve2', router: 'pve2' },
     },
@@ -263,6 +273,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       upses: 'one',
       outlets: 'unmetered',
       firmware: 'stays off',
+      wakeOnLan: 'forgotten',
       bootSeconds: '120',
       on: { router: 'pve2', nameServer: 'pve2' },
     },
@@ -498,7 +509,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the router keeps running on the node that stays up, so the owner hears of nodes that stay off': {
-    site: { watchdog: 'guest', upses: 'one', router: 'guest', firmware: 'last state' },
+    site: { watchdog: 'guest', upses: 'one', router: 'guest', firmware: 'last state', wakeOnLan: 'forgotten' },
     episodes: [[0, 'blackout', '', 8]],
   },
   'the owner is told of a reboot that hangs after only the peers saw the node leave': {
