@@ -70,6 +70,7 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/power-devices/kasa/recordings.test.ts': { KASA_FIXTURES: join(root, '.cache/python-kasa/tests/fixtures') },
   'test/sim/proofs/every-step.test.ts': { PROOFS_DEEP: '1' },
   'test/sim/together/healthy-month.test.ts': { HEALTHY_DAYS: '30' },
+  'test/sim/together/odd-guests.test.ts': { ODD_GUESTS: 'all' },
   'test/sim/problems/properties.test.ts': { PROBLEM_NIGHTS: '30' },
   'test/sim/together/nights.test.ts': { TOGETHER_NIGHTS: '67' },
   'test/sim/together/sites.test.ts': { SITE_SEEDS: '40001-40300' },

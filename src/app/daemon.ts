@@ -175,6 +175,7 @@ export class RunningDaemon implements Daemon {
         gate: this.pair,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
+        flushAlerts: () => this.#alerts.path.flush(),
         ignoreRules: this.#ignoreRules,
         dispatch: (input) => this.#engine.dispatch(input),
         write: (changes) => this.#engine.write(changes),

@@ -22,7 +22,7 @@ import type { UpdateServiceDeps } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
 type OptionalServicesDeps = Omit<ClusterServiceDeps, 'configuration' | 'patchRuns' | 'clients' | 'dependencies'> &
-  Pick<ClusterClientsDeps, 'nodeAccess'> &
+  Pick<ClusterClientsDeps, 'nodeAccess' | 'flushAlerts'> &
   Pick<UpdateServiceDeps, 'order' | 'firingIncidents'> &
   Pick<ReportScheduleDeps, 'buildReport' | 'sendReport'>
 type ProxmoxServiceApi = Pick<

@@ -262,6 +262,8 @@ describe.skipIf(reason)('a real upsd and a real upsmon', () => {
     await upsd.sayForcedShutdown()
     const live = await heard('FSD')
     expect(live.status).toContain('OL')
+    watch?.acquireLogin('rack', 'pve1')
+    await until(({ loginCount }) => loginCount === 1)
     // A new connection sees the latched flag immediately.
     await watch?.close()
     begin()

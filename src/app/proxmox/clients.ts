@@ -20,7 +20,7 @@ import type {
 } from '../../ports/write-access.ts'
 import { type ConfiguredCluster, KNOWN_HOSTS_FILE } from './configured-clusters.ts'
 
-export type ClusterClientsDeps = Pick<ActionRunnerDeps, 'clock' | 'state' | 'gate' | 'findHostName'> & {
+export type ClusterClientsDeps = Pick<ActionRunnerDeps, 'clock' | 'state' | 'gate' | 'findHostName' | 'flushAlerts'> & {
   readonly nodeAccess?: NodeAccess
   readonly configuration: () => Configuration
 }

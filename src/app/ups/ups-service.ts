@@ -23,6 +23,7 @@ export type UpsServiceDeps = {
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
   readonly hostShell: LoginTesterDeps['hostShell']
+  readonly flushAlerts?: () => Promise<void>
   /** Returns the name of the configured host that corresponds to a node. */
   readonly findHostName: (cluster: string, node: string) => string | undefined
 }
@@ -46,6 +47,7 @@ const EXPIRED_TIMESTAMP: Instant = { wallMs: 0, bootId: '', monoMs: 0 }
 export class UpsService {
   readonly #deps: UpsServiceDeps
   #settingsKey = ''
+  #hasLoggedOut = false
   #watch: UpsWatch | undefined
   #stopController = new AbortController()
   #reportLoop: Promise<void> = Promise.resolve()
@@ -112,8 +114,12 @@ export class UpsService {
   #syncLogins(): void {
     const { state } = this.#deps
     const outage = activePowerOutage(state())
+    const mustLogOut = outage?.loggedOutAt !== undefined
+    // The primary may now shut the watchdog's node down within seconds.
+    if (mustLogOut && !this.#hasLoggedOut) void this.#deps.flushAlerts?.()
+    this.#hasLoggedOut = mustLogOut
     for (const { host, units } of state().policy.ups?.hosts ?? []) {
-      const isDone = outage?.hosts[host]?.step === 'off' || outage?.loggedOutAt !== undefined
+      const isDone = outage?.hosts[host]?.step === 'off' || mustLogOut
       for (const unit of units) {
         if (isDone) this.#watch?.release(unit, host)
         else this.#watch?.acquireLogin(unit, host)

@@ -16,7 +16,7 @@ import { runsWatchdog } from '../../core/dependencies/queries.ts'
 import { formatDurationText, formatList } from '../../core/format.ts'
 import type { State } from '../../core/state/types.ts'
 import { explainOrder, withOrderedStages } from '../../core/ups/order.ts'
-import { findRemaining } from '../../core/ups/remaining.ts'
+import { findRemaining, findStagedUpsdHost } from '../../core/ups/remaining.ts'
 import { estimateStayingHostsMs } from '../../core/ups/timing/budget.ts'
 import { removeFromPlan } from './cluster-nodes.ts'
 import { SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
@@ -87,7 +87,13 @@ async function chooseStayingUp(session: SetupSession, state: State | undefined):
   const path = ['ups', 'stayUp']
   if (dialogue.consumeOption('upsStayUp') === true) return draft.set(path, true)
   if (draft.get(path) !== undefined) return
-  if (!dialogue.canPrompt || !mayStopWithHost(session, state)) return
+  if (!dialogue.canPrompt) return
+  if (!mayStopWithHost(session, state)) {
+    const upsdHost = state && findStagedUpsdHost(withDraftPlan(session, state))
+    if (upsdHost === undefined) return
+    const question = `Only ${upsdHost} can report that mains power is back. Keep it up, without its other guests, until the battery is low?`
+    return draft.set(path, await dialogue.confirm(question, true))
+  }
   dialogue.print(
     'plain',
     'If the plan shuts down the watchdog’s own host and mains power returns before the battery is empty, nothing starts the hosts again. That host can instead shut down only its other guests at its stage.',

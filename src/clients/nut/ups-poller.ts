@@ -57,6 +57,14 @@ export class UpsPoller {
     return reading
   }
 
+  /** Returns the number of clients that are logged in for the UPS, or undefined if upsd does not report it. */
+  async countLogins(): Promise<number | undefined> {
+    const connection = await this.#ensureConnected()
+    if (!connection.ok) return undefined
+    const reply = await connection.value.sendCommand('GET', 'NUMLOGINS', this.unit.upsName)
+    return reply.ok && /^\d+$/.test(reply.value[2] ?? '') ? Number(reply.value[2]) : undefined
+  }
+
   close(): void {
     this.#connection?.close()
     this.#connection = undefined

@@ -109,7 +109,9 @@ class NutWatch implements UpsWatch {
   async #run(poller: UpsPoller, listener: (readings: readonly UpsReading[]) => void): Promise<void> {
     const { signal } = this.#closeController
     while (!signal.aborted) {
-      const reading = await poller.inspect()
+      let reading = await poller.inspect()
+      if (reading.status.includes('FSD') && !signal.aborted)
+        reading = { ...reading, loginCount: await poller.countLogins() }
       if (signal.aborted) return
       listener([this.#withLoginError(reading)])
       await this.#deps.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#wakeController.signal]))

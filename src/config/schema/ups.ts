@@ -160,7 +160,7 @@ export const upsSchema = section(
       .boolean()
       .optional()
       .describe(
-        'If true, the host that runs the watchdog only shuts down its other guests at its stage, and stays up until the battery is low. The watchdog can then start everything again if mains power returns before that. `setup` writes it for new sites. Default: false.',
+        'If true, a host that runs the watchdog or upsd only shuts down its other guests at its stage, and stays up until the battery is low. The watchdog can then start everything again if mains power returns before that. `setup` writes it for new sites. Default: false.',
       ),
     pollMs: duration(200, MINUTE_MS).prefault('1s').describe('How often the UPS status is polled.'),
     debounceMs: duration(0, 10 * MINUTE_MS)
@@ -186,7 +186,7 @@ export const upsSchema = section(
     haDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('2m')
       .describe(
-        'How long to wait for Proxmox high availability (HA) to be disarmed. With pve-ha-manager older than 5.1.3, ten more minutes are allowed for the local resource managers.',
+        'How long to wait for Proxmox high availability (HA) to be disarmed. With pve-ha-manager older than 5.1.3, this does not include the ten minutes that the local resource managers need.',
       ),
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')

@@ -19,7 +19,7 @@ export type HaTransition = {
  * The pve-ha-manager states of a service that is being moved to another node. A service in `error`, `freeze` or
  * `ignored` stays where it is.
  */
-const MOVING_SERVICE_STATES = new Set(['fence', 'recovery', 'migrate', 'relocate'])
+export const MOVING_SERVICE_STATES = new Set(['fence', 'recovery', 'migrate', 'relocate'])
 const FAILOVER_SERVICE_STATES = new Set(['fence', 'recovery'])
 /** The states of a service that HA does not recover from an offline node (PVE/HA/Manager.pm). */
 const RESTING_SERVICE_STATES = new Set(['freeze', 'error', 'ignored', 'disabled'])

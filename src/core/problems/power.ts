@@ -14,6 +14,7 @@ import { getRoundState } from '../state/initial.ts'
 import { listRequests } from '../state/rows.ts'
 import type { StagePolicy } from '../state/ups-policy.ts'
 import { elapsedMs } from '../time.ts'
+import { findUrgentShutdownReason } from '../ups/battery/runtime.ts'
 import { guestKey } from '../ups/guests/progress.ts'
 import { findRemaining } from '../ups/remaining.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
@@ -57,6 +58,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       ...(affectedHosts.length > 0 ? ['shutdown'] : []),
       ...(describeDryRunStages(site, outage) === undefined ? [] : ['would-shut-down']),
       ...(outage.urgent === undefined ? [] : ['urgent']),
+      ...(outage.urgent === undefined && isOwnHostLeaving(site, outage) ? ['own-shutdown'] : []),
       ...(outage.relapses > 0 ? [`relapse-${outage.relapses}`] : []),
     ],
   }
@@ -102,11 +104,26 @@ function describeBattery({ state }: ProblemContext, stored: StoredUpsState): str
   return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery${unitSuffix} ${formatList(facts)}.`
 }
 
+function isOwnHostLeaving({ state }: ProblemContext, outage: PowerOutage): boolean {
+  if (getRoundState(state).pair !== undefined) return false
+  return listHostsInSteps(outage, 'shutting-down').some((host) => runsWatchdog(state, host) === 'yes')
+}
+
 /** Says beforehand that the watchdog will stop too, because it cannot send a message once its own host goes down. */
-function describeOwnShutdown({ state }: ProblemContext, { hosts, dryRun, urgent }: PowerOutage): string | undefined {
+function describeOwnShutdown(site: ProblemContext, outage: PowerOutage): string | undefined {
+  const { state } = site
+  const { hosts, dryRun, urgent } = outage
   const stagedHosts = Object.values(hosts).flatMap(({ host, stage }) => (stage < 0 ? [] : [host]))
   const ownHost = stagedHosts.find((host) => runsWatchdog(state, host) === 'yes')
   if (ownHost === undefined || dryRun || getRoundState(state).pair !== undefined) return undefined
+  const { ups } = state.policy
+  const hostPlan = hosts[ownHost]?.hostPlan
+  const isUrgent = ups && hostPlan && findUrgentShutdownReason(state, ups, outage, hostPlan, site.now) !== undefined
+  const advice = `If ${formatNameList(stagedHosts)} should stay off after mains returns, press the power button.`
+  if (isUrgent)
+    return `The watchdog will stop with ${ownHost}. The site comes back by itself only if the UPS then cuts its output, which a NAS may not order by default. ${advice}`
+  if (isOwnHostLeaving(site, outage))
+    return `The watchdog is stopping with ${ownHost} before the battery is low, so the site will probably not come back by itself. ${advice}`
   if (findRemaining(state) !== undefined && urgent === undefined)
     return `${ownHost} will stay up without its other guests, and the watchdog will start everything again if mains returns before the battery is low. If the hosts stay off after a longer failure, press their power buttons.`
   return `If the watchdog has to stop with ${ownHost}, it cannot start anything again. Should ${formatNameList(stagedHosts)} then stay off after mains returns, press the power button.`
@@ -152,6 +169,8 @@ function describeShutdownProgress(site: ProblemContext, outage: PowerOutage): Pr
     stayingHosts?.has(host) && !outage.hosts[host]?.staysUp && outage.hosts[host]?.step !== 'shutting-down'
       ? `the guests on ${host}`
       : host
+  if (stopping.length > 0 && stopping.every((host) => isWaitingForHa(outage, host)))
+    return { doing: `Keeping ${formatNameList(stopping)} up for quorum until HA releases the node watchdogs` }
   if (stopping.length > 0) return { doing: `Shutting down ${formatNameList(stopping.map(nameTarget))}` }
   const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)
   if (next === undefined) return { doing: 'Waiting for mains power to return' }
@@ -159,6 +178,12 @@ function describeShutdownProgress(site: ProblemContext, outage: PowerOutage): Pr
     ? ({ what: 'starting', atMs: now.wallMs + next.dueInMs } as const)
     : undefined
   return { doing: `The next stage will shut down ${formatStageTargets(next.stage.plan, nameTarget)}`, due }
+}
+
+function isWaitingForHa({ hosts, stages, clusters, urgent }: PowerOutage, name: string): boolean {
+  const host = hosts[name]
+  if (host === undefined || urgent !== undefined || clusters[host.cluster]?.ha !== 'quieting') return false
+  return host.ready === true || (host.step === 'preparing' && stages[host.stage]?.deferred !== undefined)
 }
 
 function formatStageTargets({ shedTags, hosts }: StagePolicy, nameTarget: (host: string) => string): string {

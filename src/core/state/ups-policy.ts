@@ -4,7 +4,7 @@ export type UpsPolicy = {
   readonly hosts: readonly UpsHostPolicy[]
   /** The shutdown stages, in order. All hosts and guests keep running until the first stage is due. */
   readonly stages: readonly StagePolicy[]
-  /** Whether the watchdog's host stays up, without its other guests, until the battery is low. */
+  /** Whether the hosts of the watchdog and of upsd stay up, without their other guests, until the battery is low. */
   readonly stayUp?: boolean
   /** A power failure that is shorter than this is recorded, but does not start the plan. */
   readonly debounceMs: number

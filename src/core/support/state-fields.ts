@@ -74,7 +74,7 @@ const BREADCRUMB = {
   deviceId: 'serial',
 } as const
 const PLAN_GUEST = {
-  ...keep('running', 'onboot', 'order', 'upMs', 'downMs', 'ha', 'locked'),
+  ...keep('running', 'onboot', 'order', 'upMs', 'downMs', 'ha', 'haError', 'locked'),
   ...keys('guest', 'node'),
   tags: 'tag',
   lock: GUEST_LOCK,
@@ -124,7 +124,7 @@ const UPS_READING: Rule<UpsReading> = {
     'lowRuntimeMs',
     'loadPercent',
   ),
-  ...keep('watts', 'nominalWatts', 'inputVolts'),
+  ...keep('watts', 'nominalWatts', 'inputVolts', 'loginCount'),
   ...keys('ups'),
   ...text('alarm', 'testFailed', 'loginRefused', 'sentence'),
   status: UPS_STATUS,
@@ -499,7 +499,13 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     nodes: { ...keep('online', 'votes', 'wakeable'), node: 'host', host: 'host' },
     guests: PLAN_GUEST,
     lastRunning: PLAN_GUEST,
-    ha: { ...keep('quiet', 'disarmed', 'way'), ...keys('holding'), ...text('why', 'busy'), services: HA_SERVICES },
+    ha: {
+      ...keep('quiet', 'disarmed', 'way', 'moving'),
+      ...keys('holding'),
+      failed: keys('sid', 'node'),
+      ...text('why', 'busy'),
+      services: HA_SERVICES,
+    },
     quorum: keep('present', 'needed', 'qdeviceVotes'),
     lacks: { ...keep('for'), ...text('sentence') },
     replication: { ...keep('lastSyncMs', 'failing'), ...keys('job', 'node') },

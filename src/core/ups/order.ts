@@ -12,7 +12,7 @@ import {
   listStrandedGuests,
   listUnorderedUsers,
 } from './guests/users.ts'
-import { findRemaining, isLeftToNode, type Remaining } from './remaining.ts'
+import { findRemaining, findStagedOwnHost, isLeftToNode, type Remaining } from './remaining.ts'
 
 const formatUsers = (users: readonly HostedGuest[]) => formatGuestList(users.map(({ guest }) => guest))
 
@@ -107,14 +107,14 @@ function explainHost(state: State, host: string, stage: string): readonly string
   const storages = formatList([...new Set(users.map(({ storage }) => storage))])
   return [
     isKeptForLast(state, { host }) && `${host} goes last, in stage ${stage}, because it ${reason}.`,
-    remaining?.hosts.has(host) === true && explainStayingUp(remaining, host),
+    remaining?.hosts.has(host) === true && explainStayingUp(state, remaining, host),
     users.length > 0 &&
       `${host} serves the storage ${storages}, which stops in stage ${stage}, after ${formatUsers(users)}.`,
     qdevice !== undefined && `${host} runs ${qdevice}, so it stays up for as long as HA needs that vote.`,
   ].filter((sentence) => sentence !== false)
 }
 
-function explainStayingUp({ guests, alertPath }: Remaining, host: string): string {
+function explainStayingUp(state: State, { guests, alertPath }: Remaining, host: string): string {
   const listNames = (providers: readonly Provider[]) =>
     providers.flatMap((provider) =>
       provider.host === host && provider.guest !== undefined ? [formatGuestName(provider.guest)] : [],
@@ -126,7 +126,8 @@ function explainStayingUp({ guests, alertPath }: Remaining, host: string): strin
       ? ''
       : ` The alerts need ${formatList(alertNames)}, which the plan stops at a low battery, or shortly before if the runtime would not suffice.`
   const guestsText = names.length === 0 ? 'without any guest' : `with only ${formatList(names)}`
-  return `${host} stays up ${guestsText} until the battery is low. Its other guests shut down in that stage, or before quorum is lost.${alertText}`
+  const quorumText = findStagedOwnHost(state) === undefined ? '' : ', or before quorum is lost'
+  return `${host} stays up ${guestsText} until the battery is low. Its other guests shut down in that stage${quorumText}.${alertText}`
 }
 
 function describeOtherRole(state: State, host: string): string {

@@ -22,7 +22,8 @@ import { type AlertPath, assessAlertPath } from './alert-path.ts'
 import { guestKey } from './guests/progress.ts'
 
 // With `ups.stayUp`, the plan leaves the watchdog running until the battery is low, because nothing else would start
-// the hosts if mains power returned before then. This file says what has to remain, and whether that is possible.
+// the hosts if mains power returned before then. It also leaves upsd running, because nothing else would report that
+// return. This file says what has to remain, and whether that is possible.
 
 /** The hosts that stay up, and the guests that keep running on them, by a key such as `main/lxc/105`. */
 export type Remaining = {
@@ -35,6 +36,11 @@ export type Remaining = {
 /** Returns the host that runs the watchdog, if the plan shuts it down. */
 export function findStagedOwnHost(state: State): string | undefined {
   return listStagedHosts(state).find((host) => runsWatchdog(state, host) === 'yes')
+}
+
+/** Returns a host that runs upsd, if the plan shuts it down. */
+export function findStagedUpsdHost(state: State): string | undefined {
+  return listStagedHosts(state).find((host) => runsUpsd(state, host))
 }
 
 /** Returns the hosts that the plan shuts down. */
@@ -68,7 +74,7 @@ export function listAlertGuestKeys(state: State, host: string): readonly string[
 
 /**
  * Returns what would remain with `ups.stayUp`, or why the watchdog could not stay up. Returns undefined if the plan is
- * not known to shut down the watchdog's host.
+ * not known to shut down the host of the watchdog or of upsd.
  */
 export function assessStayingUp(state: State): Result<Remaining> | undefined {
   const cache = assessmentCache(state.powerSites)(getDependencies(state))(state.policy)
@@ -84,8 +90,8 @@ const assessmentCache = memoizeByCollection((_sites: State['powerSites']) =>
 )
 
 function assessSite(state: State): ReturnType<typeof assessStayingUp> {
-  const ownHost = findStagedOwnHost(state)
-  if (ownHost === undefined) return undefined
+  const firstHost = findStagedOwnHost(state) ?? findStagedUpsdHost(state)
+  if (firstHost === undefined) return undefined
   const map = getDependencies(state)
   const stagedHosts = listStagedHosts(state)
   // A guest that the watchdog has never read may be the one that it really runs in, and must not be stopped.
@@ -93,7 +99,7 @@ function assessSite(state: State): ReturnType<typeof assessStayingUp> {
     return cannotStayUp('the watchdog is not sure which guest it runs in', 'Set `runsIn` to the ID of that guest.')
   const isStaged = ({ host = '', guest }: Provider) => stagedHosts.includes(host) && guest?.isStopped !== true
   const providers = listNeededServices(state).flatMap((service) => service.providers.filter(isStaged))
-  const hosts = new Set([ownHost, ...providers.flatMap(({ host }) => host ?? [])])
+  const hosts = new Set([firstHost, ...providers.flatMap(({ host }) => host ?? [])])
   const obstacle =
     providers.map((provider) => findStorageObstacle(state, provider)).find((found) => found !== undefined) ??
     findHaObstacle(state, hosts)

@@ -4,7 +4,14 @@ import type { State } from '../state/types.ts'
 import type { UpsPolicy } from '../state/ups-policy.ts'
 import { computeUpsLoadShares } from './battery/load.ts'
 import { lowMarkRuntimeMs } from './battery/runtime.ts'
-import { assessStayingUp, findRemaining, findStagedOwnHost, listStagedHosts, type Remaining } from './remaining.ts'
+import {
+  assessStayingUp,
+  findRemaining,
+  findStagedOwnHost,
+  findStagedUpsdHost,
+  listStagedHosts,
+  type Remaining,
+} from './remaining.ts'
 import { findRestartMethods, listEssentialRisks } from './risks.ts'
 import { computeBatteryBudget, estimateFinalShutdownMs } from './timing/budget.ts'
 
@@ -59,7 +66,11 @@ export function findEarlyStop(state: State): EarlyStop | undefined {
   const { ups } = state.policy
   const assessment = assessStayingUp(state)
   if (ups === undefined || assessment === undefined) return undefined
-  const consequence = `If mains power returns after ${findStagedOwnHost(state)} has shut down with the watchdog, but before the battery is empty, everything stays off.`
+  const ownHost = findStagedOwnHost(state)
+  const consequence =
+    ownHost === undefined
+      ? `Once ${findStagedUpsdHost(state)} has shut down with upsd, the watchdog cannot see mains power return, and may leave everything off for hours.`
+      : `If mains power returns after ${ownHost} has shut down with the watchdog, but before the battery is empty, everything stays off.`
   if (!assessment.ok) return { sentence: `${consequence} ${assessment.sentence}`, isCuredByStayingUp: false }
   if (ups.stayUp !== true) {
     const sentence = `${consequence} With \`ups.stayUp\`, it stays up until the battery is low.`

@@ -39,6 +39,22 @@ it('HA counts as released once no LRM holds a watchdog, whatever it manages', ()
   expect(haOf({ services: [{ sid: 'vm:100', node: 'pve1', state: 'started' }] })).toMatchObject({ quiet: false })
 })
 
+// These are all the states of `$valid_service_states` in PVE/HA/Manager.pm.
+it.each([
+  ...['stopped', 'request_stop', 'request_start', 'request_start_balance', 'started', 'freeze'].map(
+    (state) => [state, { quiet: false, moving: false, failed: [] }] as const,
+  ),
+  ...['fence', 'recovery', 'migrate', 'relocate'].map(
+    (state) => [state, { quiet: false, moving: true, failed: [] }] as const,
+  ),
+  ['error', { quiet: true, moving: false, failed: [{ sid: 'vm:100', node: 'pve1' }] }] as const,
+])('the plan classifies an HA service in the state %s, whether or not HA can be disarmed', (state, expected) => {
+  const services = [{ sid: 'vm:100', node: 'pve1', state }]
+  expect(haOf({ services })).toMatchObject({ ...expected, way: 'ignore' })
+  expect(haOf({ services, armed: 'armed' })).toMatchObject({ ...expected, way: 'disarm' })
+  expect(haOf({ services, lrms: [holds('pve1')] }).quiet).toBe(false)
+})
+
 it('a frozen HA keeps control of its guests until each of them is ignored', () => {
   const frozen = (state: string) => {
     const services = [{ sid: 'vm:100', node: 'pve1', state, requestState: state === 'ignored' ? state : 'started' }]

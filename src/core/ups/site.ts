@@ -2,7 +2,7 @@ import { oldestMajorVersion } from '../audit/access/features.ts'
 import { findMissingPrivileges, type Permissions } from '../audit/access/privileges.ts'
 import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts'
 import { findPowerTask } from '../cluster/guest-tasks.ts'
-import { detectHaTransition } from '../cluster/ha-transition.ts'
+import { detectHaTransition, MOVING_SERVICE_STATES } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes } from '../cluster/node-times.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
@@ -103,6 +103,7 @@ function toPowerPlanGuest(guest: GuestModel, model: ClusterModel): PowerPlanGues
     ...(upS === undefined ? {} : { upMs: upS * 1_000 }),
     ...(downS === undefined ? {} : { downMs: downS * 1_000 }),
     ha: isManagedByHa(guest),
+    ...(guest.ha?.state === 'error' && { haError: true }),
     locked: lock !== undefined,
     lock,
   }
@@ -140,9 +141,10 @@ function parseCephFlags({ checks }: CephStatus): readonly string[] {
 function toPowerPlanHaState(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
   const ha = model.ha?.value
   if (ha === undefined) return { quiet: false, way: 'none', why: 'the HA status could not be fetched', services: [] }
-  const services = ha.services
-    .filter(({ state, requestState }) => state !== 'ignored' && requestState !== 'ignored')
-    .map(({ sid, requestState }) => ({ sid, request: requestState ?? 'started' }))
+  const managed = ha.services.filter(({ state, requestState }) => state !== 'ignored' && requestState !== 'ignored')
+  const services = managed.map(({ sid, requestState }) => ({ sid, request: requestState ?? 'started' }))
+  // A service in `error` does not wake an idle LRM (`count_active_services` in PVE/HA/Tools.pm).
+  const failed = managed.filter(({ state }) => state === 'error').map(({ sid, node }) => ({ sid, node }))
   const { busy } = detectHaTransition(model)
   const missingPrivilege = lacks?.find((privilege) => privilege.for === 'ha')
   const holding = nodesHoldingWatchdog(model)
@@ -152,12 +154,14 @@ function toPowerPlanHaState(model: ClusterModel, lacks: PowerPlanCluster['lacks'
   // `service_check_ha_state` in PVE/HA/Config.pm).
   const isFrozen = ha.resourceMode === 'freeze'
   return {
-    quiet: holding.length === 0 && ((disarmed && !isFrozen) || services.length === 0),
+    quiet: holding.length === 0 && ((disarmed && !isFrozen) || services.length === failed.length),
     holding,
     disarmed,
     way: missingPrivilege !== undefined ? 'none' : ha.armed === 'unknown' || isFrozen ? 'ignore' : 'disarm',
     why: missingPrivilege?.sentence,
     services,
+    failed,
+    moving: managed.some(({ state }) => MOVING_SERVICE_STATES.has(state)),
     busy,
   }
 }

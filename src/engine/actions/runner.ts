@@ -1,6 +1,7 @@
 import { HOLD_RULES_BY_PURPOSE, listActiveHolds } from '../../core/actions/holds.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { Hold } from '../../core/codes.ts'
+import { runsWatchdog } from '../../core/dependencies/queries.ts'
 import { nodesHoldingWatchdog } from '../../core/node-watchdog/lrm.ts'
 import { activeUpdateRun, getRunPurpose } from '../../core/queries/active-update.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
@@ -47,6 +48,8 @@ export type ActionRunnerDeps = {
     broadcast?: string,
     port?: number,
   ) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
+  /** Sends the waiting notifications. It takes a few seconds at most, and never rejects. */
+  readonly flushAlerts?: () => Promise<void>
   /** Signals shutdown, which cancels any wait for the result of an action. */
   readonly closeSignal?: AbortSignal
 }
@@ -99,6 +102,7 @@ export class ActionRunner implements Actions {
       [cleanup.signal, callerSignal, closeSignal].filter((candidate) => candidate !== undefined),
     )
     try {
+      if (this.#mayStopWatchdog(action)) await this.#deps.flushAlerts?.()
       const hold = await this.#findHold(action)
       if (hold !== undefined) return failedResult(hold.code, hold.sentence)
       const timeout = action.limitMs === undefined ? [] : [clock.sleep(action.limitMs, signal).then(() => TIMED_OUT)]
@@ -108,6 +112,10 @@ export class ActionRunner implements Actions {
     } finally {
       cleanup.abort()
     }
+  }
+
+  #mayStopWatchdog({ request }: Action): boolean {
+    return request.do === 'shutdown-node' && runsWatchdog(this.#deps.state(), request.host) !== 'no'
   }
 
   /**

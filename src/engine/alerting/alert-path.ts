@@ -49,6 +49,9 @@ const MAX_ALERTS_PER_ROW = 50
 const MAX_SHOWN_TIMELINE_ENTRIES = 500
 const MAX_SHOWN_DELIVERIES = 200
 const MAX_RELAY_KEYS = 2_000
+/** `flush` delays a shutdown on battery, so it must be short. */
+const FLUSH_TIMEOUT_MS = 3_000
+const FLUSH_POLL_MS = 250
 
 /**
  * The alert pipeline. It stores incoming alerts, turns them into incidents, routes them, and delivers them to channels,
@@ -197,6 +200,21 @@ export class AlertPath implements Alerting {
   /** Wakes the dispatcher after alerts were added to the inbox. */
   wake(): void {
     this.#dispatcher.wake()
+  }
+
+  /** Sends the waiting messages without their grouping delay, and waits up to `FLUSH_TIMEOUT_MS` for their delivery. */
+  async flush(): Promise<void> {
+    const { clock, store } = this.#deps
+    const { signal } = this.#closing
+    if (!this.#started || signal.aborted) return
+    this.#dispatcher.drainInbox()
+    this.#transactions.run((tx) => tx.rows.clampDueTimes(tx.nowMs, { ...computeDueTimeLimits(tx), groupingDelayMs: 0 }))
+    this.#dispatcher.wake()
+    for (const { channel } of store.queues()) this.#workers.wake(channel, true)
+    for (let waitedMs = 0; waitedMs < FLUSH_TIMEOUT_MS; waitedMs += FLUSH_POLL_MS) {
+      await clock.sleep(FLUSH_POLL_MS, signal)
+      if (signal.aborted || store.queues().every(({ queued }) => queued === 0)) return
+    }
   }
 
   /** Re-evaluates muting after the silences in the store were replaced by those of another instance. */

@@ -6,6 +6,7 @@ import type { State } from '../../core/state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../core/state/ups-policy.ts'
 import { UPS_PROBLEMS } from '../../core/ups/battery/units.ts'
 import { runningGuestsOfHost } from '../../core/ups/guests/progress.ts'
+import { listReleaseBlockers } from '../../core/ups/ha/quorum.ts'
 import { findRestartMethods, listPlanRisks, type PlanRisk } from '../../core/ups/risks.ts'
 import { estimateHostShutdown } from '../../core/ups/timing/budget.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -127,6 +128,12 @@ function checkHa({ cluster, ha }: PowerPlanCluster): PlanCheckResult[] {
     ha.way === 'disarm' ? '' : ' The HA watchdogs stay active for ten minutes after the resources are set to ignored.'
   return [
     okResult(cluster, `${haActionText} before the first node shuts down, and restored afterwards.${watchdogNote}`),
+    ...(ha.way === 'ignore' ? listReleaseBlockers(ha) : []).map(({ sid, node }) =>
+      hintResult(
+        cluster,
+        `${sid} is in the HA state error and cannot be ignored, so ${node} will need quorum for as long as it runs. To save battery, clear the error with ha-manager set ${sid} --state disabled.`,
+      ),
+    ),
   ]
 }
 

@@ -107,8 +107,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'HA that stays armed defers nothing',
     edits: edit(
       'ups/hosts/shutdown.ts',
-      "if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(editor, host, ha)) return",
-      "if ((ha === 'refused' || ha === 'holding') && false) return",
+      "if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(editor, host, ha)) {",
+      "if ((ha === 'refused' || ha === 'holding') && false) {",
     ),
     first: 'HA that cannot release its',
   },

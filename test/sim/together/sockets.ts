@@ -4,6 +4,7 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { DatabaseSync } from 'node:sqlite'
 import { EtcdStore } from '../../../src/clients/etcd/etcd-store.ts'
+import { NutConnection } from '../../../src/clients/nut/connection.ts'
 import { UpsPoller } from '../../../src/clients/nut/ups-poller.ts'
 import { Endpoint } from '../../../src/clients/proxmox/api/endpoint.ts'
 import { https } from '../../../src/drivers/probes/https.ts'
@@ -35,6 +36,8 @@ export class Sockets {
     this.replace(UpsPoller.prototype, 'inspect', function (this: UpsPoller) {
       return wiresOf(this).readUps(this.unit)
     })
+    // Only a site with a primary accepts other connections to upsd.
+    this.replace(NutConnection, 'open', async () => ({ ok: false, code: 'unreachable', sentence: 'No route.' }))
     for (const call of ['grant', 'renew', 'revoke', 'read', 'write'] as const) {
       this.replace(EtcdStore.prototype, call, function (this: object, argument: never) {
         return wiresOf(this).etcd((etcd) => etcd[call](argument))

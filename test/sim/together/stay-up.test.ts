@@ -164,12 +164,12 @@ describe('if the battery gets low', () => {
     expect(night.stillDown).toEqual([])
   })
 
-  test('a node whose guest cannot be stopped shuts down before the low mark', async () => {
-    const lockWebshop = (site: Site) => Object.assign(site.cluster.guests[0] ?? {}, { lock: 'backup' })
-    const story = { site: RECOMMENDED, episodes: [[0, 'blackout', '', 30]] as Episode[] }
-    const text = (await playStory(story, lockWebshop)).diary.join('\n')
-    expect(text).toContain('pve1 has to stop its other guests before the battery is low')
-    expect(text).not.toContain('ups-low-battery')
+  test('a node with a locked guest waits for the low mark, so that the primary turns the UPS off', async () => {
+    const lockWebshop = (site: Site) => site.act({ kind: 'guest-lock', guest: 'webshop', lock: 'backup' })
+    const night = await blackout({ primary: 'upsmon' }, 42, lockWebshop)
+    expect(night.guestsAtLowMark).toEqual(['webshop', 'dogbox'])
+    expect(night.cutWhileRunning).toEqual([])
+    expect(night.stillDown).toEqual([])
   })
 })
 

@@ -7,6 +7,7 @@ import type { ClusterPeerStatus, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { addMs, type Instant } from '../../time.ts'
 import { guestKey } from '../../ups/guests/progress.ts'
+import { listReleaseBlockers } from '../../ups/ha/quorum.ts'
 import {
   bootDurationKey,
   guestDurationKey,
@@ -233,7 +234,9 @@ export class SiteModel {
     }, 0)
     const quorum = site.quorum === undefined ? undefined : { ...site.quorum, present: site.quorum.present + voteDelta }
     const haReleasedAtMs = this.#haReleasedAtMs.get(site.cluster)
-    const isHaReleased = haReleasedAtMs !== undefined && haReleasedAtMs <= nowMs
+    const blockers = site.ha.way === 'ignore' ? listReleaseBlockers(site.ha) : []
+    const isBlocked = nodes.some(({ node, online }) => online && blockers.some((blocker) => blocker.node === node))
+    const isHaReleased = haReleasedAtMs !== undefined && haReleasedAtMs <= nowMs && !isBlocked
     const trusted =
       quorum === undefined ? site.trusted || nodes.every(({ online }) => online) : quorum.present >= quorum.needed
     return {

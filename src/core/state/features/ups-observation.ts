@@ -62,6 +62,8 @@ export type UpsReading = {
    * the UPS off. Without a login, the hosts may lose power before they have shut down.
    */
   readonly loginRefused?: string
+  /** The number of clients that are logged in to upsd, including the primary. It is read only while FSD is set. */
+  readonly loginCount?: number
   /** A message that describes a failed or unusual poll. The message never contains secrets. */
   readonly sentence?: string
 }
@@ -139,6 +141,8 @@ export type PowerPlanGuest = {
    * ignores the guest.
    */
   readonly ha: boolean
+  /** Set if HA has given up on the guest. Proxmox would refuse to start it again. */
+  readonly haError?: true
   readonly locked: boolean
   /** The kind of lock, such as `backup`, `snapshot` or `migrate`. */
   readonly lock?: string
@@ -161,6 +165,10 @@ export type PowerPlanHaState = {
   readonly why?: string
   /** The resources that HA manages, with their requested states. */
   readonly services: readonly { readonly sid: string; readonly request: string }[]
+  /** The resources in the state `error`. Proxmox refuses every request for them except `disabled`. */
+  readonly failed?: readonly { readonly sid: string; readonly node: string }[]
+  /** Whether a resource is being fenced, recovered or migrated. HA cannot be disarmed until that has ended. */
+  readonly moving?: boolean
   /** A description of a fence, recovery or migration that is in progress. */
   readonly busy?: string
 }

@@ -92,7 +92,10 @@ export type PowerOutage = {
     readonly code: 'low-battery' | 'forced-shutdown'
     readonly sentence: string
   }
-  /** The time at which the last hosts were ready to go, and the watchdog stopped holding NUT's primary up for them. */
+  /**
+   * The time at which the last hosts were ready to go, and the watchdog stopped holding NUT's primary up for them. It
+   * moves forward while another client still holds the primary up.
+   */
   readonly loggedOutAt?: Instant
   readonly mainsBackAt?: Instant
   readonly returningAt?: Instant

@@ -221,7 +221,7 @@ function findOwnUrgency(
     const unit = hostPlan.units.find((name) => state.upsUnits[name]?.fsd === 'ordered') ?? ''
     return {
       triggerCode: 'forced-shutdown',
-      sentence: `UPS ${unit} has signalled a forced shutdown and will cut the power`,
+      sentence: `UPS ${unit} has signalled a forced shutdown and may cut the power`,
     }
   }
   if (computeHostBattery(state, policy, outage, hostPlan, now)?.isLow !== true) return undefined

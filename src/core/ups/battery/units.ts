@@ -178,7 +178,7 @@ function reportUpsChanges(
   }
   if (row.fsd === previous?.fsd || row.fsd === 'none') return
   if (row.fsd === 'ordered') {
-    draft.report('ups-forced-shutdown', `UPS ${unit} has signalled a forced shutdown (FSD): its power will be cut.`)
+    draft.report('ups-forced-shutdown', `UPS ${unit} has signalled a forced shutdown (FSD): its power may be cut.`)
   } else {
     draft.report(
       'ups-fsd-latched',

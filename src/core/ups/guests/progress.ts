@@ -77,6 +77,11 @@ export function describeGuestLock({ lock, locked }: PowerPlanGuest): string | un
   return locked ? `it is locked${lock === undefined ? '' : ` (${lock})`}` : undefined
 }
 
+/** Reports whether only the shutdown of its node can stop a guest. That also aborts a backup (pve-guests.service). */
+export function isUnstoppable({ locked, haError }: PowerPlanGuest): boolean {
+  return locked || haError === true
+}
+
 /** Names guests as in `web (100), db (101) and 3 more`. */
 export function formatGuestList(guests: readonly PowerPlanGuest[]): string {
   const names = [...new Set(guests.map(formatGuestName))]

@@ -73,7 +73,10 @@ function trackGuest(editor: OutageEditor, guest: GuestProgress): void {
   }
   const upSince = nodeUpSince(editor, guest)
   if (upSince === undefined) return
-  if (findFreshStatus(editor, guest, upSince)?.running === true) return recordRunning(editor, guest)
+  const status = findFreshStatus(editor, guest, upSince)
+  if (status?.running === true) return recordRunning(editor, guest)
+  // Proxmox would refuse the start. The error has its own alert, and its repair waits until the plan lets go.
+  if (status?.haError) return editor.setGuest(key, { ...guest, step: 'given-up' })
   if (editor.draft.hasReached(addMs(upSince, GUEST_START_DEADLINE_MS))) giveUpStartingGuest(editor, key, guest)
 }
 

@@ -202,6 +202,7 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
   if (guestStatus !== undefined && guestStatus.node !== guest.node)
     return trackMigratedGuest(editor, guest, guestStatus)
   if (isGuestConfirmedStopped(editor, guest)) return recordGuestStopped(editor, guest)
+  if (guestStatus?.haError) return editor.setGuest(guestKey(guest), { ...guest, step: 'left' })
   const { stopAskedAt, attempt } = guest
   if (stopAskedAt !== undefined) {
     const remainingMs = guest.downMs + FORCE_STOP_TIMEOUT_MS - elapsedMs(stopAskedAt, editor.now)

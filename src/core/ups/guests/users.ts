@@ -5,7 +5,7 @@ import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import { countRemainingVotes } from '../ha/quorum.ts'
-import { findRemaining, isLeftToNode } from '../remaining.ts'
+import { findRemaining, findStagedOwnHost, isLeftToNode } from '../remaining.ts'
 import { type RunningGuest, runningGuestsOfHost } from './progress.ts'
 
 export type HostedGuest = RunningGuest & { readonly host?: string }
@@ -71,9 +71,11 @@ export function listUnorderedUsers(state: State, hosts: readonly string[]): read
 
 /**
  * Returns the running guests on the hosts that stay up, if their cluster would lose quorum together with `hosts`.
- * After that, the cluster no longer says which of them are running or have stopped.
+ * After that, the cluster no longer says which of them are running or have stopped. A watchdog that outlasts the hosts
+ * lets them run until their own stage, because it can still hold NUT's primary up for them.
  */
 export function listStrandedGuests(state: State, hosts: readonly string[]): readonly HostedGuest[] {
+  if (findStagedOwnHost(state) === undefined) return []
   const stayingHosts = [...(findRemaining(state)?.hosts ?? [])]
   const leavingHosts = hosts.filter((host) => !stayingHosts.includes(host))
   return stayingHosts.flatMap((host) => {

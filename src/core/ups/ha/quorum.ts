@@ -1,5 +1,5 @@
 import type { HostProgress } from '../../state/features/ups.ts'
-import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
+import type { PowerPlanCluster, PowerPlanHaState } from '../../state/features/ups-observation.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
@@ -18,6 +18,14 @@ export function wouldLoseQuorumWithout(
     leavingHosts.map(({ node }) => node),
   )
   return votes === undefined || votes.remaining < votes.required
+}
+
+/**
+ * Returns the services in `error` that keep their node's watchdog active unless HA is disarmed. They cannot be set to
+ * `ignored`, and an LRM goes idle only without any service (`has_configured_service_on_local_node` in PVE/HA/LRM.pm).
+ */
+export function listReleaseBlockers({ failed = [], holding = [] }: PowerPlanHaState): typeof failed {
+  return failed.filter(({ node }) => holding.includes(node))
 }
 
 /**

@@ -2,7 +2,7 @@ import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../.
 import { decideWhetherToRevert, listSettingOwners } from '../../actions/shared-settings.ts'
 import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
-import type { ActionAttempt } from '../../state/features/cluster-actions.ts'
+import type { ActionAttempt, HaRequestedState } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
@@ -10,6 +10,7 @@ import { elapsedMs, type Instant } from '../../time.ts'
 import { findUrgentShutdownReason } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { HA_RELEASE_MS } from '../timing/budget.ts'
+import { listReleaseBlockers } from './quorum.ts'
 
 const HA_ACTION_TIMEOUT_MS = 60_000
 
@@ -18,7 +19,7 @@ const HA_ACTION_TIMEOUT_MS = 60_000
  * - `wait`: The result is not known yet.
  * - `quiet`: No node will fence itself.
  * - `holding`: HA ignores its services, but the local resource managers (LRMs) keep their watchdogs active for about
- *   ten more minutes.
+ *   ten more minutes. An LRM keeps it for longer while it has a running task or a service in `error`.
  * - `refused`: HA could not be disarmed.
  *
  * With `holding` or `refused`, the remaining nodes reset themselves if they lose quorum.
@@ -56,8 +57,12 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
     return recordHaAlreadyIdle(editor, name)
   if (cluster.ha === 'quieting' && clusterStatus.ha.quiet && wasReadAfterRequest(cluster.haAttempt, clusterStatus))
     return recordHaReleased(editor, name)
-  if (cluster.haFollowedAt !== undefined) return waitForIdleLrms(editor, cluster, cluster.haFollowedAt)
+  if (cluster.haFollowedAt !== undefined) return 'holding'
   if (isHaReleaseOverdue(editor, cluster.haSince)) {
+    if (mayIgnoreMovingServices(editor, cluster, clusterStatus)) {
+      editor.setCluster(name, { ha: 'quieting', haMethod: 'ignore', haSince: editor.now })
+      return requestHaRelease(editor, editor.cluster(name), clusterStatus)
+    }
     return recordReleaseFailed(editor, name, cluster.haAttempt.lastError ?? clusterStatus.ha.busy ?? 'timed out')
   }
   return requestHaRelease(editor, cluster, clusterStatus)
@@ -82,12 +87,30 @@ function isHaActiveAgain({ ha, haSince }: ClusterProgress, clusterStatus: PowerP
  * need not be disarmed if all nodes shut down together.
  */
 function isHaReleaseOverdue(editor: OutageEditor, since: Instant): boolean {
+  const { haDeadlineMs } = editor.policy
+  const limitMs = isAnyShutdownUrgent(editor) ? Math.min(haDeadlineMs, HA_RELEASE_MS) : haDeadlineMs
+  return elapsedMs(since, editor.now) >= limitMs
+}
+
+function isAnyShutdownUrgent(editor: OutageEditor): boolean {
   const { state, policy, outage, now } = editor
-  const isUrgent = editor
+  return editor
     .hosts()
     .some(({ hostPlan }) => findUrgentShutdownReason(state, policy, outage, hostPlan, now) !== undefined)
-  const limitMs = isUrgent ? Math.min(policy.haDeadlineMs, HA_RELEASE_MS) : policy.haDeadlineMs
-  return elapsedMs(since, now) >= limitMs
+}
+
+/**
+ * Reports whether to stop waiting for a service that HA is moving, such as one in `recovery` that no node can take. HA
+ * would defer disarming for it, but drops an ignored service in any state unless it has been asked to disarm (`manage`
+ * in PVE/HA/Manager.pm).
+ */
+function mayIgnoreMovingServices(
+  editor: OutageEditor,
+  cluster: ClusterProgress,
+  { ha, trusted }: PowerPlanCluster,
+): boolean {
+  if (cluster.ha !== 'armed' || cluster.haMethod === 'disarm') return false
+  return trusted && ha.moving === true && ha.way !== 'none' && !isAnyShutdownUrgent(editor)
 }
 
 /**
@@ -98,20 +121,22 @@ function wasReadAfterRequest({ askedAt }: ActionAttempt, { at, trusted }: PowerP
   return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
 }
 
-/**
- * Waits for the HA local resource managers (LRMs) to become idle and release their watchdogs, which cannot be sped up.
- * If an LRM misses the deadline, it is assumed to be busy with other work, and disarming is recorded as failed.
- */
-function waitForIdleLrms(editor: OutageEditor, { cluster }: ClusterProgress, ignoredAt: Instant): HaReleaseState {
-  const remainingMs = LRM_IDLE_MS + editor.policy.haDeadlineMs - elapsedMs(ignoredAt, editor.now)
-  if (remainingMs <= 0)
-    return recordReleaseFailed(
-      editor,
-      cluster,
-      `${formatWatchdogHolders(editor, cluster)} did not release the HA watchdog in time`,
-    )
-  editor.draft.scheduleWakeIn(remainingMs)
-  return 'holding'
+/** Proxmox refuses to change a service in `error`, so the plan leaves it as it is. */
+function omitFailedServices(
+  services: readonly HaRequestedState[],
+  { ha }: PowerPlanCluster,
+): readonly HaRequestedState[] {
+  return services.filter(({ sid }) => !ha.failed?.some((failed) => failed.sid === sid))
+}
+
+/** Says for how long the nodes will keep their watchdogs active, after HA has begun to ignore its services. */
+export function describeHaWait(editor: OutageEditor, name: string): string {
+  const ha = editor.getClusterState(name)?.ha
+  const blockers = (ha === undefined ? [] : listReleaseBlockers(ha)).map(({ sid, node }) => `${sid} on ${node}`)
+  const { haFollowedAt = editor.now } = editor.cluster(name)
+  const remainingMs = LRM_IDLE_MS - elapsedMs(haFollowedAt, editor.now)
+  if (blockers.length > 0) return `as long as the HA error of ${formatList(blockers)} lasts`
+  return remainingMs > 0 ? `up to ${formatDurationText(remainingMs)}` : 'longer than usual'
 }
 
 function formatWatchdogHolders(editor: OutageEditor, cluster: string): string {
@@ -130,7 +155,8 @@ function requestHaRelease(
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
   if (isBusy || !mayRetry(editor.draft, cluster.haAttempt)) return waitForHaRelease(editor, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
-  const services = cluster.haMethod === undefined ? ha.services : cluster.haServices
+  const newServices = ha.services.filter(({ sid }) => !cluster.haServices.some((recorded) => recorded.sid === sid))
+  const services = omitFailedServices([...cluster.haServices, ...newServices], clusterStatus)
   // Once the `ignore` method has been used, keep using it, even if HA has since left `freeze` mode. Services that were
   // set to `ignored` must be restored one by one.
   const way = cluster.haMethod === 'ignore' ? 'ignore' : ha.way
@@ -184,7 +210,7 @@ export function recordServicesIgnored(editor: OutageEditor, name: string): void 
   if (editor.getClusterState(name)?.ha.disarmed === true) return
   editor.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} has stopped managing its resources, but ${formatWatchdogHolders(editor, name)} will keep the HA watchdog active for up to ${formatDurationText(LRM_IDLE_MS)} more. Until then, a node whose shutdown would break quorum will only shut down together with the rest.`,
+    `HA in cluster ${name} has stopped managing its resources, but ${formatWatchdogHolders(editor, name)} will keep the HA watchdog active for ${describeHaWait(editor, name)}. Until then, a node whose shutdown would break quorum will only shut down together with the rest.`,
   )
 }
 
@@ -229,7 +255,8 @@ export function armHa(editor: OutageEditor, name: string): boolean {
     return recordHaArmed(editor, name)
   if (!mayRetry(editor.draft, cluster.haAttempt)) return false
   const previousAttempt = cluster.ha === 'arming' ? cluster.haAttempt : INITIAL_ATTEMPT
-  const { haMethod, haServices: services } = cluster
+  const { haMethod } = cluster
+  const services = omitFailedServices(cluster.haServices, clusterStatus)
   const haAttempt = sendPowerPlanAction(
     editor.draft,
     previousAttempt,

@@ -2,7 +2,6 @@ import { INITIAL_ATTEMPT, mayRetry, sendPowerPlanAction } from '../../actions/at
 import { isKeptForLast } from '../../dependencies/order.ts'
 import { runsWatchdog } from '../../dependencies/queries.ts'
 import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
-import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import { hasRepliedSince, lastReplyAt } from '../../power/presence/presence.ts'
 import { findUpdateInstallingPackages, hasUpdateStopped } from '../../queries/active-update.ts'
 import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
@@ -13,8 +12,8 @@ import { computeHostBattery, findUrgentShutdownReason, findUsableRuntimeMs, mayS
 import { shedAlertGuests } from '../guests/alert-guests.ts'
 import { markGuestsForShutdown, recordClusterGuests, stopGuests } from '../guests/stop.ts'
 import { setNooutFlag } from '../ha/ceph-flags.ts'
-import { wouldLoseQuorumWithout } from '../ha/quorum.ts'
-import { type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
+import { listReleaseBlockers, wouldLoseQuorumWithout } from '../ha/quorum.ts'
+import { describeHaWait, type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { findRemaining, runsUpsd } from '../remaining.ts'
 import { hasNoSpareRuntime, sharesUps } from '../timing/due.ts'
@@ -65,10 +64,19 @@ export function advanceHostShutdown(editor: OutageEditor, name: string): void {
 
 /**
  * Reports whether a host's shutdown may continue. The shutdown is cancelled if mains power returns before the first
- * node of the stage has received its shutdown command.
+ * node of the stage has received its shutdown command, or while the host keeps other nodes from fencing themselves.
  */
 function mayContinueShutdown(editor: OutageEditor, host: HostProgress): boolean {
+  if (!isShutdownWarranted(editor, host) && isNeededForQuorum(editor, host)) return false
   return editor.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(editor, host)
+}
+
+/** Reports whether HA still holds the watchdogs, and quorum depends on hosts that have yet to receive their commands. */
+function isNeededForQuorum(editor: OutageEditor, { cluster }: HostProgress): boolean {
+  if (editor.cluster(cluster).ha !== 'quieting') return false
+  const leavingHosts = editor.hosts().filter((other) => other.cluster === cluster && !isIdle(other))
+  const goneHosts = leavingHosts.filter((other) => other.step === 'shutting-down' || isShutdownOver(other))
+  return wouldLoseQuorumWithout(editor, cluster, leavingHosts) && !wouldLoseQuorumWithout(editor, cluster, goneHosts)
 }
 
 function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
@@ -124,7 +132,10 @@ function prepareHostShutdown(editor: OutageEditor, host: HostProgress): void {
   if (isWaitingForClusterStatus(editor, host)) return
   const ha = releaseHaWatchdogs(editor, host.cluster)
   if (ha === 'wait') return
-  if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(editor, host, ha)) return
+  if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(editor, host, ha)) {
+    if (ha === 'holding') emptyDeferredHost(editor, host)
+    return
+  }
   if (ha === 'quiet' && editor.outage.stages[host.stage]?.deferred !== undefined) {
     editor.setStage(host.stage, { deferred: undefined })
   }
@@ -134,6 +145,13 @@ function prepareHostShutdown(editor: OutageEditor, host: HostProgress): void {
   editor.setHost(host.host, { step: 'stopping-guests', since: editor.now })
   markGuestsForShutdown(editor, host)
   advanceHostShutdown(editor, host.host)
+}
+
+/** Quorum needs only the node. Its guests can stop as soon as HA ignores them. */
+function emptyDeferredHost(editor: OutageEditor, host: HostProgress): void {
+  recordClusterGuests(editor, host.cluster)
+  markGuestsForShutdown(editor, host)
+  stopGuests(editor, host)
 }
 
 /**
@@ -164,7 +182,10 @@ function isDeferredForQuorum(
   ha: Extract<HaReleaseState, 'holding' | 'refused'>,
 ): boolean {
   const remainingHosts = editor.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
-  const leavingHosts = remainingHosts.filter((other) => !isIdle(other))
+  // An armed HA would move the guests of a node that went ahead, so the whole stage waits in that case.
+  const leavingHosts = remainingHosts.filter(
+    (other) => !isIdle(other) && (ha === 'refused' || !mayGoAheadOf(editor, host, other)),
+  )
   if (!wouldLoseQuorumWithout(editor, host.cluster, leavingHosts)) return false
   const areAllShuttingDown = remainingHosts.every((other) => other.step !== 'running' || other.stage < 0)
   if (areAllShuttingDown && (ha === 'refused' || !hasNodeStayingUp(editor, host.cluster))) return false
@@ -175,11 +196,23 @@ function isDeferredForQuorum(
     const sentence =
       ha === 'refused'
         ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} is still armed, and ${quorumRisk}.`
-        : `Stage ${stage.name} will wait until HA releases the node watchdogs in cluster ${host.cluster} (up to ${formatDurationText(msUntilLrmsIdle(editor, host.cluster))}) or the last stage begins, because ${quorumRisk}.`
+        : `Stage ${stage.name} will shut down its guests, and then wait until HA releases the node watchdogs in cluster ${host.cluster} (${describeHaWait(editor, host.cluster)}) or the last stage begins, because ${quorumRisk}.`
     editor.setStage(host.stage, { deferred: sentence })
     editor.report('power-stage-deferred', sentence)
   }
   return true
+}
+
+/**
+ * Reports whether a host may use a spare vote before another host that is waiting too. Within a stage, a node that will
+ * never release its watchdog goes first, because the rest can then do without quorum.
+ */
+function mayGoAheadOf(editor: OutageEditor, host: HostProgress, other: HostProgress): boolean {
+  if (other.host === host.host || other.step !== 'preparing' || isKeptForLast(editor.state, host)) return false
+  if (other.stage !== host.stage) return host.stage < other.stage
+  const ha = editor.getClusterState(host.cluster)?.ha
+  const blockedNodes = (ha === undefined ? [] : listReleaseBlockers(ha)).map(({ node }) => node)
+  return blockedNodes.includes(host.node) || !blockedNodes.includes(other.node)
 }
 
 /**
@@ -215,11 +248,6 @@ export function isQuorumLossImminent(editor: OutageEditor, cluster: string): boo
   return leavingHosts.length > 0 && wouldLoseQuorumWithout(editor, cluster, leavingHosts)
 }
 
-function msUntilLrmsIdle(editor: OutageEditor, name: string): number {
-  const { haFollowedAt } = editor.cluster(name)
-  return Math.max(0, LRM_IDLE_MS - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, editor.now)))
-}
-
 function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
   if (!mayContinueShutdown(editor, host)) return cancelShutdown(editor, host)
   if (isShutdownSuspendedByBlackout(editor, host) || isWaitingForClusterStatus(editor, host)) return
@@ -229,7 +257,10 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
   if (host.ready !== true) editor.setHost(host.host, { ready: true })
   if (mayStayUp(editor, host))
     return isShutdownWarranted(editor, host) ? recordHostStayingUp(editor, host) : cancelShutdown(editor, host)
-  if (isWaitingForHaRelease(editor, host)) return
+  if (isWaitingForHaRelease(editor, host)) {
+    if (!isShutdownWarranted(editor, host)) cancelShutdown(editor, host)
+    return
+  }
   // Other nodes may already rely on this one being ready. It then stops the guests for the alerts itself.
   const mustStayReady = host.ready === true && mustShutDownTogether(editor, host)
   if (!mustStayReady && shedAlertGuests(editor, host)) return advanceHostShutdown(editor, host.host)

@@ -9,7 +9,7 @@ import {
   findUrgentShutdownReason,
   lowMarkRuntimeMs,
 } from '../battery/runtime.ts'
-import { guestKey, runningGuestsOfHost } from '../guests/progress.ts'
+import { guestKey, isUnstoppable, runningGuestsOfHost } from '../guests/progress.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { findRemaining, findStagedOwnHost, isLeftToNode, runsUpsd } from '../remaining.ts'
 import { estimateFinalShutdownMs } from '../timing/budget.ts'
@@ -25,6 +25,10 @@ const FORCED_SHUTDOWN_WAIT_MS = 15_000
  * its power-down flag (`forceshutdown` in clients/upsmon.c). With NUT's defaults, that takes up to 21 seconds.
  */
 const POWER_DOWN_FLAG_WAIT_MS = 30_000
+/** The manual advises this `HOSTSYNC`, after which the primary stops waiting for its secondaries. */
+const HOSTSYNC_MS = 300_000
+/** The wait for the power-down flag starts again at this interval while another client is logged in. */
+const WAIT_RENEWAL_MS = 10_000
 
 /** Reports whether a host whose guests have been stopped may keep running. */
 export function mayStayUp(editor: OutageEditor, host: HostProgress): boolean {
@@ -78,8 +82,8 @@ export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): s
 }
 
 /**
- * Reports whether a host may be running guests that need not remain. The plan cannot stop a guest that is locked, and
- * leaves one that a person has started running for as long as the battery allows.
+ * Reports whether a host may be running guests that need not remain. The plan leaves one that a person has started,
+ * or whose lock has ended, running for as long as the battery allows.
  */
 function mayRunOtherGuests(editor: OutageEditor, progress: HostProgress): boolean {
   const { host, cluster, step, ready, staysUp } = progress
@@ -91,7 +95,10 @@ function mayRunOtherGuests(editor: OutageEditor, progress: HostProgress): boolea
   return (isCluster && !areGuestsKnown) || listOtherGuestKeys(editor, progress).length > 0
 }
 
-/** Returns the guests that are running on a host and need not remain. Without quorum, the plan's record has to do. */
+/**
+ * Returns the guests that are running on a host, need not remain and can be stopped. Without quorum, the plan's record
+ * has to do.
+ */
 function listOtherGuestKeys(editor: OutageEditor, { host, cluster }: HostProgress): readonly string[] {
   const { state, outage } = editor
   const site = editor.getClusterState(cluster)
@@ -104,7 +111,8 @@ function listOtherGuestKeys(editor: OutageEditor, { host, cluster }: HostProgres
         .map(({ guest: { guest } }) => ({ cluster, guest }))
         .filter((guest) => !hasJustStopped(guestKey(guest)))
     : editor.listHostGuests(host).filter(({ step }) => step !== 'stopped')
-  return guests.filter((guest) => !isLeftToNode(state, guest)).map(guestKey)
+  const unstoppableIds = site?.guests.filter(isUnstoppable).map(({ guest }) => guest) ?? []
+  return guests.filter((guest) => !isLeftToNode(state, guest) && !unstoppableIds.includes(guest.guest)).map(guestKey)
 }
 
 /** Lets the plan try again to stop the other guests of a host that has stayed up. If that works, it stays up longer. */
@@ -144,20 +152,38 @@ export function explainNotStayingUp(editor: OutageEditor, name: string): string 
 
 /**
  * Reports whether a host must wait for NUT's primary, which runs on it. upsmon turns the UPS off only after a shutdown
- * that it has begun itself, and without that no firmware would see its power return. That does not matter if the
- * watchdog keeps running. The wait ends early if upsd stops responding, because its machine is then going down.
+ * that it has begun itself, and without that no firmware would see its power return. The wait ends early if upsd stops
+ * responding, because its machine is then going down.
  */
 export function isWaitingForPrimary(editor: OutageEditor, { host }: HostProgress): boolean {
   const { state, outage, now } = editor
-  if (findStagedOwnHost(state) === undefined || !runsUpsd(state, host)) return false
+  const reliesOnPrimary = findStagedOwnHost(state) !== undefined || findRemaining(state) !== undefined
+  if (!reliesOnPrimary || !runsUpsd(state, host)) return false
   if (outage.urgent === undefined && !editor.hosts().some(({ staysUp }) => staysUp)) return false
   if (!Object.values(state.liveUps).some(({ reading }) => reading.hearing === 'heard')) return false
-  const loggedOutAt = outage.loggedOutAt ?? now
-  if (outage.loggedOutAt === undefined) editor.set({ loggedOutAt })
+  let loggedOutAt = outage.loggedOutAt ?? now
+  if (elapsedMs(loggedOutAt, now) >= WAIT_RENEWAL_MS && mayWaitForOtherClients(editor)) loggedOutAt = now
+  if (loggedOutAt !== outage.loggedOutAt) editor.set({ loggedOutAt })
   const { code, at = loggedOutAt } = outage.urgent ?? {}
   const endsAt =
     code === 'forced-shutdown'
       ? addMs(elapsedMs(at, loggedOutAt) > 0 ? loggedOutAt : at, POWER_DOWN_FLAG_WAIT_MS)
       : addMs(at, FORCED_SHUTDOWN_WAIT_MS)
   return !editor.draft.hasReached(endsAt)
+}
+
+/** Reports whether the primary is still waiting for another client, and the last hosts can afford to wait with it. */
+function mayWaitForOtherClients(editor: OutageEditor): boolean {
+  const { state, policy, outage, now } = editor
+  if (outage.urgent?.code !== 'forced-shutdown' || elapsedMs(outage.urgent.at, now) >= HOSTSYNC_MS) return false
+  if (!Object.values(state.liveUps).some(({ reading: { loginCount = 0 } }) => loginCount > 1)) return false
+  const hasSpareRuntime = (host: HostProgress) => {
+    const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
+    const needMs = estimateFinalShutdownMs(state, policy, host.hostPlan, mayRunOtherGuests(editor, host))
+    return battery === undefined || (battery.runtimeMs ?? 0) >= needMs + POWER_DOWN_FLAG_WAIT_MS
+  }
+  return editor
+    .hosts()
+    .filter(({ step }) => step === 'stopping-guests')
+    .every((host) => !mayFenceItself(editor, host) && hasSpareRuntime(host))
 }

@@ -1,11 +1,12 @@
 import { groupByShutdownOrder, isKeptForLast } from '../../dependencies/order.ts'
 import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
 import type { PowerPlanCluster, PowerPlanNode } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection, memoizeByIdentity } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
-import { guestKey, type RunningGuest, runningGuestsOfHost } from '../guests/progress.ts'
+import { guestKey, isUnstoppable, type RunningGuest, runningGuestsOfHost } from '../guests/progress.ts'
 import { countRemainingVotes } from '../ha/quorum.ts'
 import { withOrderedStages } from '../order.ts'
 import { findRemaining, isLeftToNode, listAlertGuestKeys } from '../remaining.ts'
@@ -152,9 +153,11 @@ export function estimateStayingHostsMs(state: State): number | undefined {
 }
 
 /**
- * Estimates how long a host that has stayed up takes to shut down with the guests that remain on it. If it may be
- * running other guests as well, they get the longest time that the plan allows. The guests that are kept for the alerts
- * do not count, because they are stopped beforehand.
+ * Estimates how long a host that has stayed up takes to shut down with the guests that remain on it, including those
+ * that the plan could not stop.
+ *
+ * If it may be running other guests as well, they get the longest time that the plan allows. The guests that are kept
+ * for the alerts do not count, because they are stopped beforehand.
  */
 export function estimateFinalShutdownMs(
   state: State,
@@ -173,7 +176,9 @@ export function estimateFinalShutdownMs(
   const alertKeys = listAlertGuestKeys(state, hostPlan.host)
   const slowGuests = guests.filter((entry) => {
     const place = { cluster: entry.cluster, guest: entry.guest.guest }
-    return isLeftToNode(state, place) && !alertKeys.includes(guestKey(place)) && !isOwnContainer(entry)
+    if (!isLeftToNode(state, place))
+      return isUnstoppable(entry.guest) && activePowerOutage(state)?.guests[guestKey(place)]?.step === 'left'
+    return !alertKeys.includes(guestKey(place)) && !isOwnContainer(entry)
   })
   const { guestsMs, nodeMs } = computeEstimate(state, withStandInDuration(state, policy), hostPlan, slowGuests)
   return (hasOtherGuests ? policy.guestDeadlineMs : guestsMs) + nodeMs

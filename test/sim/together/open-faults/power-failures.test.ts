@@ -45,19 +45,6 @@ describe('the return from a power failure', () => {
     expect(findRouter(site)?.running, FIXED).toBe(false)
   })
 
-  test('known failure: the site comes back although a guest on the watchdog’s node stays locked', async () => {
-    const lockWebshop = (site: Site) => Object.assign(site.cluster.guests[0] ?? {}, { lock: 'backup' })
-    const { diary, stillDown } = await playStory(
-      { site: RECOMMENDED, episodes: [[0, 'blackout', '', 30]] },
-      lockWebshop,
-    )
-    const text = diary.join('\n')
-    expect(text).toMatch(/power-guest-held-up: webshop .* locked/)
-    // Mains returns before the battery is low, so the primary never turns the UPS off.
-    expect(text).not.toContain('has turned its load off')
-    expect(stillDown, FIXED).toEqual(ALL_NODES)
-  })
-
   test('known failure: the site comes back although quorum was lost before HA could be disarmed', async () => {
     const { diary, stillDown } = await playStory({
       site: { ...RECOMMENDED, ha: 'yes', on: { watchdog: 'pve2' } },

@@ -18,9 +18,9 @@ const BOOT_MS = 45_000
 
 type Login = { readonly wires: Wires }
 
-/** Runs NUT's primary on the machine of upsd. `hostSyncMs` replaces the value that the manual recommends. */
-export function startPrimary(site: Site, spec: SiteSpec, hostSyncMs = HOSTSYNC_MS): void {
-  void new Primary(site, serviceAddress(spec, 'upsd'), hostSyncMs).run()
+/** Runs NUT's primary on the machine of upsd. Another client, such as a NAS, stays logged in for `otherClientMs` after FSD. */
+export function startPrimary(site: Site, spec: SiteSpec, otherClientMs = 0): void {
+  void new Primary(site, serviceAddress(spec, 'upsd'), otherClientMs).run()
 }
 
 /**
@@ -30,13 +30,14 @@ export function startPrimary(site: Site, spec: SiteSpec, hostSyncMs = HOSTSYNC_M
 class Primary {
   readonly #site: Site
   readonly #address: string
-  readonly #hostSyncMs: number
+  readonly #otherClientMs: number
+  #otherLogoutAtMs = 0
   readonly #logins = new Set<Login>()
 
-  constructor(site: Site, address: string, hostSyncMs: number) {
+  constructor(site: Site, address: string, otherClientMs: number) {
     this.#site = site
     this.#address = address
-    this.#hostSyncMs = hostSyncMs
+    this.#otherClientMs = otherClientMs
     site.sockets.replace(NutConnection, 'open', async () => this.#connect() as never)
   }
 
@@ -71,13 +72,18 @@ class Primary {
   async #forceShutdown(): Promise<boolean> {
     const site = this.#site
     for (const { name } of site.world.upses) site.act({ kind: 'ups-fsd', ups: name })
-    const endsAtMs = site.time.nowMs + this.#hostSyncMs
-    const hasSecondaries = () => [...this.#logins].some(({ wires }) => wires.isAlive)
-    while (this.#isRunning() && hasSecondaries() && site.time.nowMs < endsAtMs) await site.sleep(1_000)
+    const endsAtMs = site.time.nowMs + HOSTSYNC_MS
+    this.#otherLogoutAtMs = site.time.nowMs + this.#otherClientMs
+    while (this.#isRunning() && this.#countSecondaries() > 0 && site.time.nowMs < endsAtMs) await site.sleep(1_000)
     await site.sleep(FINALDELAY_MS)
     const isRunning = this.#isRunning()
     site.note(`WORLD upsmon ${isRunning ? 'writes its power-down flag' : 'was stopped before its ending'}`)
     return isRunning
+  }
+
+  #countSecondaries(): number {
+    const otherCount = this.#site.time.nowMs < this.#otherLogoutAtMs ? 1 : 0
+    return [...this.#logins].filter(({ wires }) => wires.isAlive).length + otherCount
   }
 
   async #turnUpsesOff(): Promise<void> {
@@ -107,11 +113,11 @@ class Primary {
     const login = { wires: site.sockets.current }
     if (!site.network.reaches(this.#address)) return { ok: false, code: 'unreachable', sentence: 'No route.' }
     const close = () => this.#logins.delete(login)
-    const sendCommand = async (command: string) => {
+    const sendCommand = async (command: string, ...words: string[]) => {
       if (!['LOGIN', 'LOGOUT', 'GET'].includes(command)) site.fault(`the watchdog sent ${command} to upsd`)
       if (command === 'LOGIN') this.#logins.add(login)
       if (command === 'LOGOUT') close()
-      return { ok: true, value: [] }
+      return { ok: true, value: words[0] === 'NUMLOGINS' ? [...words, String(this.#countSecondaries() + 1)] : [] }
     }
     return { ok: true, value: { closed: false, sendCommand, close } }
   }

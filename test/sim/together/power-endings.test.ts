@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest'
+import { Audience } from '../problems/audience.ts'
+import { openSite } from './open-faults/known-failure.ts'
+import { MINUTE_MS } from './site.ts'
+import { playStory } from './sites/night.ts'
+import type { SiteSpec } from './sites/traits.ts'
+import { startPrimary } from './sites/upsmon.ts'
+
+const CABLE_TO_NODE: SiteSpec = { upses: 'one', upsd: 'node', primary: 'upsmon' }
+
+test('a node that runs upsd for a watchdog outside keeps its guests until its stage, and leaves the ending to upsmon', async () => {
+  const night = await playStory({ site: CABLE_TO_NODE, episodes: [[0, 'blackout', '', 42]] })
+  expect(night.diary.join('\n')).toMatch(
+    /Stage last begins.*webshop \S+ on pve1 has shut down.*staying-up: pve1.*writes its power-down flag/s,
+  )
+  expect([night.findings, night.stillDown]).toEqual([[], []])
+})
+
+test.each([
+  ['until another client has logged out', 1, 'writes its power-down flag'],
+  ['no longer than the battery allows', 10, 'was stopped before its ending'],
+])('the primary’s node waits %s', async (_title, clientMinutes, ending) => {
+  const spec: SiteSpec = { ...CABLE_TO_NODE, nodes: '1', watchdog: 'guest' }
+  const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec, clientMinutes * MINUTE_MS))
+  site.act({ kind: 'mains-off' })
+  expect(await wait(30, () => stateOf('pve1') === 'standby')).toBe(true)
+  expect(site.diary.join('\n')).toContain(`upsmon ${ending}`)
+})
+
+test.each<[string, SiteSpec, string]>([
+  ['after a forced shutdown', {}, 'comes back by itself only if the UPS then cuts its output'],
+  ['at its stage', { stayUp: 'no' }, 'will probably not come back by itself'],
+])('before the watchdog stops its own node %s, it says whether the site will come back', async (_title, spec, text) => {
+  const audience = new Audience()
+  const { site, wait } = await openSite({ watchdog: 'guest', upses: 'one', ...spec }, undefined, audience)
+  site.act({ kind: 'mains-off' })
+  await wait(0.5)
+  if (spec.stayUp === undefined) site.act({ kind: 'ups-fsd', ups: 'ups' })
+  expect(await wait(20, () => !site.watchdog.isRunning)).toBe(true)
+  expect(audience.on('slack', 'post').at(-1)?.text).toContain(text)
+})
