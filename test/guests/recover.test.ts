@@ -5,6 +5,10 @@ import { failure } from '../../src/core/result.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import type { PowerRequest } from '../../src/core/state/features/power.ts'
 import type { State } from '../../src/core/state/types.ts'
+import { writeAllowed } from '../../src/core/support/field-rules.ts'
+import { listResetOutcomes } from '../../src/core/support/recorded-decision.ts'
+import { replayDecision } from '../../src/core/support/replay.ts'
+import { chooseInputFields } from '../../src/core/support/state-fields.ts'
 import { addMs, DAY_MS } from '../../src/core/time.ts'
 import { addTask } from '../../src/lab/world/cluster/tasks.ts'
 import { NOON } from '../faces/clock.ts'
@@ -61,6 +65,18 @@ test('a hung VM is reset once after its timeout, and the budget is persisted fir
   expect(site.calls(/reset$/)).toMatchObject([{ path: '/nodes/pve1/qemu/100/status/reset', status: 200 }])
   expect(site.counts()).toEqual({ watchdog: 0, probable: 0, recovery: 1 })
   expect(site.messages('guest-recovering')).toEqual([expect.stringContaining('reset number 1 in the last 24 hours')])
+})
+
+test('the reset of a hung VM names its evidence, and is replayed from the fields of a support file', async () => {
+  const { core, inputs, pass } = await hung()
+  await pass(ENOUGH)
+  const reported = inputs.find((input) => listResetOutcomes(input).length > 0)!
+  expect(reported).toMatchObject({
+    facts: { basis: expect.arrayContaining([expect.stringMatching(/missed \d pings/)]) },
+  })
+  const input = JSON.parse([...writeAllowed(reported, chooseInputFields, () => 'name')].join(''))
+  const { replayed } = replayDecision({ at: core.now, state: core.state, input, outcomes: [] })
+  expect(replayed).toMatchObject([{ code: 'guest-recovering' }])
 })
 
 test.for<[string, string, Happening]>([

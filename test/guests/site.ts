@@ -84,7 +84,8 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     alerts: () => core.state.alerts,
     log: () => {},
     recovery: () => spec.recovery,
-    findGlobalHold: ({ node }) => findGlobalResetBlocker(core.state, { host: node }, core.now),
+    toHoldTarget: ({ node }) => ({ host: node }),
+    findGlobalHold: (target) => findGlobalResetBlocker(core.state, target, core.now),
     probe: async ({ id }) =>
       getGuestSystem(guest(id)).frozen ? { responded: [], unresponsive: [id] } : { responded: [id], unresponsive: [] },
     runsWatchdog: () => false,
@@ -103,6 +104,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     lab,
     core,
     store,
+    inputs,
     parts,
     vms,
     cluster,

@@ -70,6 +70,7 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
     alerts: () => ({}),
     log: () => {},
     recovery: () => undefined,
+    toHoldTarget: () => ({}),
     findGlobalHold: () => undefined,
     probe: () => expect.unreachable(),
     runsWatchdog: () => false,

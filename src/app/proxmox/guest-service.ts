@@ -122,7 +122,8 @@ export class GuestService {
       alerts: () => state().alerts,
       recovery: () => configuration().proxmox.find((entry) => entry.cluster === cluster && entry.recover)?.recovery,
       probe: (guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal),
-      findGlobalHold: (guest) => findGlobalResetBlocker(state(), toHoldTarget(guest), clock.now()),
+      toHoldTarget,
+      findGlobalHold: (target) => findGlobalResetBlocker(state(), target, clock.now()),
       runAction(purpose, guest, change) {
         const request = { ...change, node: guest.node, vmid: guest.vmid }
         return clients.actions.perform({ purpose, cluster, request, target: toHoldTarget(guest) }, signal)

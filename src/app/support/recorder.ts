@@ -1,6 +1,11 @@
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import type { Event, Input, State } from '../../core/state/types.ts'
-import { classifyDecision, listOutcomes, type RecordedDecision } from '../../core/support/recorded-decision.ts'
+import {
+  classifyDecision,
+  listOutcomes,
+  listResetOutcomes,
+  type RecordedDecision,
+} from '../../core/support/recorded-decision.ts'
 import type { Instant } from '../../core/time.ts'
 import type { RecordingFolder, RecordingKind } from '../../store/recordings.ts'
 
@@ -48,7 +53,7 @@ export class Recorder {
 
   /** `state` is the state before the decision. It is never modified, so it needs no copy. */
   recordDecision(state: State, input: Input, at: Instant, events: readonly Event[]): void {
-    const outcomes = listOutcomes(events)
+    const outcomes = [...listResetOutcomes(input), ...listOutcomes(events)]
     if (outcomes.length === 0) return
     const value: RecordedDecision = { at, outcomes, input, state }
     this.#enqueue({ kind: classifyDecision(outcomes), wallMs: at.wallMs, value, weight: state.policy.hosts.length })

@@ -30,8 +30,36 @@ export function recordSample(
   const { sampledAt } = current.observations
   const monitor =
     sampledAt !== undefined && elapsedMs(sampledAt, now) > maxGapMs ? { ...current, observations: {} } : current
-  const { record, observations } = recordPageFaults(recordActivity(monitor, sample, now), sample, now)
+  const { record, observations } = recordPageFaults(
+    recordActivity(recordRunning(monitor, sample, now), sample, now),
+    sample,
+    now,
+  )
   return recordRunState({ record, observations: { ...observations, sample, sampledAt: now } }, sample, now)
+}
+
+function recordRunning(
+  { record, observations }: GuestMonitorState,
+  { state }: VmSample,
+  now: Instant,
+): GuestMonitorState {
+  if (state !== 'running') {
+    const healthySince = state === 'guest-panicked' ? undefined : observations.healthySince
+    return { record, observations: { ...observations, runningSince: undefined, healthySince } }
+  }
+  return {
+    record: record.run.needsResume ? { ...record, run: { ...record.run, needsResume: undefined } } : record,
+    observations: { ...observations, runningSince: observations.runningSince ?? now },
+  }
+}
+
+/** Ends the outage of a VM whose agent cannot show that it is healthy, if it is still active long after it began to run. */
+export function endOutageWithoutAgent(monitor: GuestMonitorState, policy: GuestRecoveryPolicy): GuestMonitorState {
+  const { record, observations } = monitor
+  const { runningSince, lastAliveAt } = observations
+  if (record.run.agentAnswered !== undefined || runningSince === undefined || lastAliveAt === undefined) return monitor
+  if (elapsedMs(runningSince, lastAliveAt) < policy.clearAfterHealthyMs) return monitor
+  return { record: { ...record, outageResets: 0 }, observations }
 }
 
 function recordActivity(
@@ -111,6 +139,15 @@ export function inactiveMs({ observations }: GuestMonitorState, now: Instant): n
  */
 export function isPossiblyHung(monitor: GuestMonitorState, now: Instant): boolean {
   return monitor.record.run.agentAnswered === true && inactiveMs(monitor, now) >= MINUTE_MS
+}
+
+/** Reports whether QEMU has halted the VM because its kernel signalled a panic. */
+export function hasPanicked({ observations }: GuestMonitorState): boolean {
+  return observations.sample?.state === 'guest-panicked'
+}
+
+export function mayNeedReset(monitor: GuestMonitorState, now: Instant): boolean {
+  return hasPanicked(monitor) || isPossiblyHung(monitor, now)
 }
 
 export function isHung(monitor: GuestMonitorState, { afterMs }: GuestRecoveryPolicy, now: Instant): boolean {

@@ -13,7 +13,7 @@ import {
 import { buildClusterModel } from '../cluster/model.ts'
 import { type GuestMonitorState, INITIAL_GUEST_MONITOR_STATE } from '../state/features/guests.ts'
 import { recordAgentPing, recordSample } from './activity.ts'
-import { decideRecovery, findClusterResetBlocker } from './recover.ts'
+import { collectResetEvidence, decideRecovery, findClusterResetBlocker } from './recover.ts'
 
 const policy = {
   afterMs: 300_000,
@@ -38,14 +38,8 @@ function decided(spec: TestClusterSpec, own = still(300, 3), other = INITIAL_GUE
   const guests = [guest(100, 'pve1'), guest(101, 'pve2')]
   const model = buildClusterModel(buildClusterViews({ guests, storages, ...needing('local'), ...spec }), NOW)
   const guestStates = new Map(Object.entries({ 'qemu/100': own, 'qemu/101': other }))
-  const decision = decideRecovery({
-    guest: model.guests[0]!,
-    model,
-    guestStates,
-    policy,
-    globalHold: undefined,
-    now: NOW,
-  })
+  const evidence = collectResetEvidence({ guest: model.guests[0]!, model, guestStates, policy, now: NOW })
+  const decision = decideRecovery(evidence, undefined)
   return decision.action === 'hold' ? decision.hold.code : decision.action
 }
 

@@ -9,11 +9,12 @@ import {
   type GuestMonitorState,
   type GuestRecoveryPolicy,
   INITIAL_GUEST_MONITOR_STATE,
+  type ResetEvidence,
 } from '../state/features/guests.ts'
 import { getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { DAY_MS, elapsedMs, type Instant } from '../time.ts'
-import { inactiveMs, isHung, isPossiblyHung } from './activity.ts'
+import { hasPanicked, inactiveMs, isHung, isPossiblyHung, mayNeedReset } from './activity.ts'
 
 const OPT_OUT_TAGS = ['no-recover', 'maintenance']
 
@@ -23,8 +24,6 @@ export type RecoveryContext = {
   /** The tracking state of all VMs in the cluster, by ID. */
   readonly guestStates: ReadonlyMap<string, GuestMonitorState>
   readonly policy: GuestRecoveryPolicy
-  /** The site-wide condition that blocks all VM resets, if there is one. */
-  readonly globalHold: Hold | undefined
   readonly now: Instant
 }
 
@@ -38,21 +37,25 @@ export function isExcludedFromRecovery({ tags }: GuestModel): boolean {
   return tags.some((tag) => OPT_OUT_TAGS.includes(tag.toLowerCase()))
 }
 
-export function decideRecovery(context: RecoveryContext): RecoveryDecision {
-  const { guest, policy, now } = context
-  const before = context.guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
-  if (!isPossiblyHung(before, now) || isExcludedFromRecovery(guest)) {
-    return { action: 'nothing', monitorState: before }
-  }
+export function collectResetEvidence(context: RecoveryContext): ResetEvidence {
+  const { guest, model, policy, now } = context
+  const monitorState = context.guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
   const stallCause =
-    findClusterResetBlocker(guest, context.model, before.observations.sample?.lock) ??
+    findClusterResetBlocker(guest, model, monitorState.observations.sample?.lock) ??
     findMultipleHungGuestsBlocker(context)
+  return { monitorState, policy, isExcluded: isExcludedFromRecovery(guest), stallCause, now }
+}
+
+/** Decides whether to reset a VM. `globalHold` is the result of `findGlobalResetBlocker`. */
+export function decideRecovery(evidence: ResetEvidence, globalHold: Hold | undefined): RecoveryDecision {
+  const { monitorState: before, stallCause, policy, now } = evidence
+  if (!mayNeedReset(before, now) || evidence.isExcluded) return { action: 'nothing', monitorState: before }
   const monitorState =
     stallCause === undefined
       ? before
       : { ...before, observations: { ...before.observations, inactivityExplainedAt: now } }
-  if (!isHung(monitorState, policy, now)) return { action: 'nothing', monitorState }
-  const hold = stallCause ?? findGuestResetBlocker(monitorState, context) ?? context.globalHold
+  if (!hasPanicked(monitorState) && !isHung(monitorState, policy, now)) return { action: 'nothing', monitorState }
+  const hold = stallCause ?? findGuestResetBlocker(monitorState, evidence) ?? globalHold
   return hold === undefined
     ? { action: 'reset', monitorState: recordRecoveryReset(monitorState, now) }
     : { action: 'hold', monitorState, hold }
@@ -118,12 +121,10 @@ function findMultipleHungGuestsBlocker({ guest, model, guestStates, policy, now 
   }
 }
 
-function findGuestResetBlocker(
-  { record, observations }: GuestMonitorState,
-  { policy, now }: RecoveryContext,
-): Hold | undefined {
+function findGuestResetBlocker(monitorState: GuestMonitorState, { policy, now }: ResetEvidence): Hold | undefined {
+  const { record, observations } = monitorState
   const isWithin = (at: Instant | undefined, ms: number) => at !== undefined && elapsedMs(at, now) < ms
-  if (observations.areProbesDown !== true) {
+  if (observations.areProbesDown !== true && !hasPanicked(monitorState)) {
     const sentence =
       'The hang cannot be confirmed: the VM has never responded to a network probe, or the probes are not working.'
     return { code: 'probes-unknown', sentence }
@@ -149,12 +150,30 @@ function findGuestResetBlocker(
   }
 }
 
-function recordRecoveryReset({ record, observations }: GuestMonitorState, now: Instant): GuestMonitorState {
+function recordRecoveryReset(monitorState: GuestMonitorState, now: Instant): GuestMonitorState {
+  const { record, observations } = monitorState
+  const run = hasPanicked(monitorState) ? { ...record.run, needsResume: true } : record.run
   const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
   return {
-    record: { ...record, resets, outageResets: record.outageResets + 1 },
+    record: { ...record, run, resets, outageResets: record.outageResets + 1 },
     observations: { ...observations, inactiveSince: now, misses: 0, areProbesDown: false, agentLostAt: undefined },
   }
+}
+
+/**
+ * Reports whether to resume a VM that the watchdog has reset after a panic. QEMU leaves a VM that was not running in
+ * `prelaunch` after a reset (`main_loop_should_exit` in system/runstate.c), and Proxmox's `vm_reset` sends no `cont`.
+ * The attempts end with the boot grace period.
+ */
+export function shouldResume(
+  guest: GuestModel,
+  { record, observations: { sample } }: GuestMonitorState,
+  policy: GuestRecoveryPolicy,
+  now: Instant,
+): boolean {
+  const resetAt = record.resets.at(-1)
+  if (record.run.needsResume !== true || resetAt === undefined || isExcludedFromRecovery(guest)) return false
+  return sample?.state === 'prelaunch' && sample.lock === undefined && elapsedMs(resetAt, now) < policy.bootGraceMs
 }
 
 /**

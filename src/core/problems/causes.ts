@@ -66,6 +66,8 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
   const sortRank = ({ alert, cause }: (typeof reported)[number]) =>
     ['host', 'storm', 'storage', 'alert'].indexOf(cause.kind) +
     (findCorrelationRule(alert.name)?.by.length ? 0.5 : 0) +
+    // A panicked VM is both frozen and hung, and only the latter alert says why it is not reset.
+    (alert.name === 'PveGuestFrozen' ? 0.25 : 0) +
     (cause.isGroup ? 1 : 0)
   const groups = Map.groupBy(
     reported.toSorted((a, b) => sortRank(a) - sortRank(b)),
@@ -157,8 +159,10 @@ export function findCause(
 ): Cause | undefined {
   const { by = [], role, showsHostAlive } = findCorrelationRule(name) ?? {}
   // Storage can explain only a VM that was frozen by an I/O error.
-  if (name === 'PveGuestFrozen' && (findAlertGuest(site, labels)?.frozen ?? 'io-error') !== 'io-error') return undefined
+  const excludesStorage =
+    name === 'PveGuestFrozen' && (findAlertGuest(site, labels)?.frozen ?? 'io-error') !== 'io-error'
   for (const selector of by) {
+    if (excludesStorage && (typeof selector === 'string' || selector.same !== 'guest')) continue
     const explains = buildCauseMatcher(site, selector, labels, startsMs)
     const allowedLeadMs = ({ kind }: Cause) => {
       // The start time of a power failure or an update is known exactly, so no margin for detection delay is needed.

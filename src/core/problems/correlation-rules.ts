@@ -131,6 +131,7 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
       { alert: 'PveStorageFull', same: 'storage' },
       { alert: 'PvePoolStopped', same: 'local-pool' },
       { alert: 'PveCephError', same: 'ceph' },
+      { alert: 'ProxmoxGuestHung', same: 'guest' },
     ],
   },
   PveGuestAgentDown: {

@@ -8,7 +8,7 @@ import type { DependencyMap } from './features/dependencies.ts'
 import type { DisarmRow } from './features/disarm.ts'
 import type { CleanStop, Evidence, HostStop, Verdict } from './features/evidence.ts'
 import type { GuestRepair, LossCause, LostGuests, RepairAction } from './features/guest-repairs.ts'
-import type { GuestRecord } from './features/guests.ts'
+import type { GuestRecord, RecordedReset } from './features/guests.ts'
 import type { HardwareTimer } from './features/hardware-timer.ts'
 import type { InheritedPowerOn, MultiInstanceStatus } from './features/pair.ts'
 import type {
@@ -588,6 +588,8 @@ export type Input =
       readonly host?: string
       readonly guest?: string
       readonly facts?: EventFacts
+      /** Set if the event reports a decision about the reset of a VM. */
+      readonly reset?: RecordedReset
       /** Overrides the default severity of the event code. */
       readonly severity?: Severity
     }

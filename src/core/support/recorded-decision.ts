@@ -47,6 +47,20 @@ export function listOutcomes(events: readonly Event[]): Outcome[] {
     .map(({ code, host, guards, sentence }) => ({ code, host, guards, sentence }))
 }
 
+/** Resets of VMs are decided outside of `decide`. The input that reports such a decision carries its outcome. */
+export function listResetOutcomes(input: Input): Outcome[] {
+  if (input.kind !== 'noted' || input.reset === undefined) return []
+  return [toResetOutcome(input.reset.heldBy, input.sentence)]
+}
+
+export function toResetOutcome(heldBy: string | undefined, sentence: string): Outcome {
+  return heldBy === undefined
+    ? { code: 'guest-recovering', sentence }
+    : { code: 'guest-hung', guards: [heldBy], sentence }
+}
+
 export function classifyDecision(outcomes: readonly Outcome[]): DecisionKind {
-  return outcomes.some(({ code }) => RECORDED_EVENTS[code] === 'action') ? 'action' : 'refusal'
+  return outcomes.some(({ code }) => RECORDED_EVENTS[code] === 'action' || code === 'guest-recovering')
+    ? 'action'
+    : 'refusal'
 }

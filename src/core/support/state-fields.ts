@@ -5,6 +5,7 @@ import { isCephHealthCause } from '../cluster/storage-problems.ts'
 import type { ActionAttempt } from '../state/features/cluster-actions.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import type { Evidence } from '../state/features/evidence.ts'
+import type { RecordedReset } from '../state/features/guests.ts'
 import type { TimedOutletReading } from '../state/features/power.ts'
 import type { UpsReading } from '../state/features/ups-observation.ts'
 import type { Policy } from '../state/policy.ts'
@@ -416,7 +417,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     counts: keep('watchdog', 'probable', 'recovery'),
     last: keep('at', 'seenBy', 'unlogged'),
     lines: 'omit',
-    run: { ...keep('paused', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
+    run: { ...keep('paused', 'needsResume', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
   },
   guestRepairs: {
     ...keep('lastAction', 'startedAt', 'mustEnable', 'isEnabling', 'wouldStart', 'orderedAt'),
@@ -538,6 +539,32 @@ const DEVICE_POLL = {
   readings: [OUTLET_READING],
 } as const satisfies Rule<DevicePoll>
 
+const RESET: Rule<RecordedReset> = {
+  ...codes('heldBy'),
+  target: { ...keep('patching'), ...keys('node', 'host', 'guestHost') },
+  evidence: {
+    ...keep('isExcluded', 'now'),
+    stallCause: HOLD,
+    policy: keep('afterMs', 'bootGraceMs', 'maxResetsPerOutage', 'maxResetsPerDay', 'clearAfterHealthyMs'),
+    monitorState: {
+      record: ROWS.guestRecords,
+      observations: {
+        ...keep('sampledAt', 'loggedResetAt', 'lastCheckedAt', 'lastAliveAt', 'inactiveSince', 'misses', 'agentLostAt'),
+        ...keep('areProbesDown', 'healthySince', 'runningSince', 'inactivityExplainedAt'),
+        sample: {
+          ...keep('vmid', 'uptimeS', 'activityBytes', 'faults'),
+          ...keys('process'),
+          state: codeIf(/^(?:running|guest-panicked)$/),
+          lock: GUEST_LOCK,
+        },
+        faults: 'omit',
+        restart: 'omit',
+        boot: 'omit',
+      },
+    },
+  },
+}
+
 /** The inputs of updates are left out, because they list the packages of a host and do not decide about its power. */
 export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Input, { kind: Kind }>> } = {
   started: { ...keep('kind'), ...text('stateLossReason'), breadcrumbs: BREADCRUMB, unreadBreadcrumbs: keep('lastId') },
@@ -593,7 +620,13 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
   'rescue-read': { ...keep('kind', 'isMissing'), ...keys('host') },
   'timer-read': { ...keep('kind'), ...keys('host'), timer: TIMER },
   store: { ...keep('kind', 'ok'), ...text('sentence') },
-  noted: { ...keep('kind', 'code', 'severity'), ...keys('host', 'guest'), ...text('sentence'), facts: EVENT_FACTS },
+  noted: {
+    ...keep('kind', 'code', 'severity'),
+    ...keys('host', 'guest'),
+    ...text('sentence'),
+    facts: EVENT_FACTS,
+    reset: RESET,
+  },
   observed: {
     ...keep('kind', 'name', 'holds'),
     ...keys('subject'),

@@ -1,3 +1,4 @@
+import type { HoldTarget } from '../../core/actions/hold-rules.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import type { ProbeReplies } from '../../core/guests/activity.ts'
@@ -29,7 +30,8 @@ export type GuestMonitorDeps = {
    * any time.
    */
   readonly recovery: () => GuestRecoveryPolicy | undefined
-  readonly findGlobalHold: (guest: GuestModel) => Hold | undefined
+  readonly toHoldTarget: (guest: GuestModel) => HoldTarget
+  readonly findGlobalHold: (target: HoldTarget) => Hold | undefined
   /** Performs an action on a VM, such as a reset. */
   readonly runAction: (
     purpose: 'guest-recovery' | 'order',

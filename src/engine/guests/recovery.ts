@@ -2,10 +2,24 @@ import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts
 import { findGuestTask, isRunning } from '../../core/cluster/tasks.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatDurationText, formatGuestName } from '../../core/format.ts'
-import { inactiveMs, isPossiblyHung, recordAgentPing, recordProbeReplies } from '../../core/guests/activity.ts'
+import {
+  endOutageWithoutAgent,
+  hasPanicked,
+  inactiveMs,
+  mayNeedReset,
+  recordAgentPing,
+  recordProbeReplies,
+} from '../../core/guests/activity.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
-import { decideRecovery, isExcludedFromRecovery, type RecoveryDecision } from '../../core/guests/recover.ts'
-import type { GuestMonitorState } from '../../core/state/features/guests.ts'
+import {
+  collectResetEvidence,
+  decideRecovery,
+  isExcludedFromRecovery,
+  type RecoveryDecision,
+  shouldResume,
+} from '../../core/guests/recover.ts'
+import { describeResetBasis } from '../../core/guests/reset-basis.ts'
+import type { GuestMonitorState, RecordedReset } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import { formatGuestWithNode, type GuestTracker } from './tracker.ts'
@@ -14,12 +28,16 @@ import { formatGuestWithNode, type GuestTracker } from './tracker.ts'
 const FINAL_CHECK_LIMIT_MS = 30_000
 const TASK_LOOKBACK_S = 3_600
 
-/** Resets hung VMs when the core decides to, and raises an alert for those that stay hung. */
+type DecisionWithRecord = RecoveryDecision & { readonly reset: RecordedReset }
+
+/** Resets hung and panicked VMs when the core decides to, and raises an alert for those that stay hung. */
 export class GuestRecovery {
   readonly #deps: GuestMonitorDeps
   readonly #tracks: GuestTracker
   /** The most recently reported reason for not resetting a hung VM, keyed by VM ID. */
   readonly #reportedReasons = new Map<string, { readonly code: string; readonly reportedAt: Instant }>()
+  /** The IDs of the VMs for which a failed resume has been reported since their last reset. */
+  readonly #failedResumes = new Set<string>()
 
   constructor(deps: GuestMonitorDeps, tracks: GuestTracker) {
     this.#deps = deps
@@ -44,36 +62,40 @@ export class GuestRecovery {
 
   async step(): Promise<void> {
     const model = this.#deps.model()
+    const policy = this.#deps.recovery()
     for (const guest of model.guests) {
       const guestState = this.#tracks.getState(guest.id)
       if (guestState.record.run.paused === true) {
         this.#raiseHungAlert(guest, 'watchdog', `${formatGuestWithNode(guest)} hangs. ${pausedVmAdvice(guest.vmid)}`)
-      } else if (isPossiblyHung(guestState, model.at)) {
+      } else if (mayNeedReset(guestState, model.at)) {
         const decision = this.#decide(guest, model)
-        if (decision.action === 'reset') await this.#resetAfterFinalCheck(guest)
+        if (decision?.action === 'reset') await this.#resetAfterFinalCheck(guest)
         else this.#skipReset(guest, decision)
+      } else if (this.#shouldResume(guest)) {
+        await this.#resume(guest)
+      } else if (policy !== undefined && guestState.record.outageResets > 0) {
+        this.#tracks.update(guest, (current) => endOutageWithoutAgent(current, policy))
       }
     }
     this.#resolveRecoveredAlerts(model)
   }
 
-  #decide(guest: GuestModel, model: ClusterModel): RecoveryDecision {
-    const { recovery, findGlobalHold, clock } = this.#deps
+  /** Returns undefined while `guests.recover` is off. */
+  #decide(guest: GuestModel, model: ClusterModel): DecisionWithRecord | undefined {
+    const { recovery, toHoldTarget, findGlobalHold, clock } = this.#deps
     const policy = recovery()
-    if (policy === undefined) return { action: 'nothing', monitorState: this.#tracks.getState(guest.id) }
-    return decideRecovery({
-      guest,
-      model,
-      policy,
-      guestStates: this.#tracks.all,
-      globalHold: findGlobalHold(guest),
-      now: clock.now(),
-    })
+    if (policy === undefined) return undefined
+    const evidence = collectResetEvidence({ guest, model, policy, guestStates: this.#tracks.all, now: clock.now() })
+    const target = toHoldTarget(guest)
+    const decision = decideRecovery(evidence, findGlobalHold(target))
+    const heldBy = decision.action === 'hold' ? decision.hold.code : undefined
+    return { ...decision, reset: { evidence, target, heldBy } }
   }
 
-  #skipReset(guest: GuestModel, decision: RecoveryDecision): void {
+  #skipReset(guest: GuestModel, decision: DecisionWithRecord | undefined): void {
+    if (decision === undefined) return
     this.#tracks.update(guest, () => decision.monitorState)
-    if (decision.action === 'hold') this.#reportBlockedReset(guest, decision.hold)
+    if (decision.action === 'hold') this.#reportBlockedReset(guest, decision.hold, decision.reset)
   }
 
   /** Fetches the current state of the cluster and the VM, and resets the VM if a reset is still needed and allowed. */
@@ -82,7 +104,7 @@ export class GuestRecovery {
     const reportCheckFailure = (sentence: string) => this.#reportBlockedReset(guest, { code: 'last-look', sentence })
     await watch.refresh(['status', 'resources', 'tasks', 'storage', 'ha'])
     const startedAt = clock.now()
-    await this.checkLiveness(guest)
+    if (!hasPanicked(this.#tracks.getState(guest.id))) await this.checkLiveness(guest)
     const inspection = await watch.inspectGuest(
       guest.id,
       guest.node,
@@ -103,14 +125,14 @@ export class GuestRecovery {
     if (currentGuest === undefined) return
     const task = currentGuest.task ?? findGuestTask(tasks.filter(isRunning), guest.vmid, guest.node)
     const decision = this.#decide({ ...currentGuest, task, needs: config.storages }, model)
-    return decision.action === 'reset' ? this.#reset(guest, decision.monitorState) : this.#skipReset(guest, decision)
+    return decision?.action === 'reset' ? this.#reset(guest, decision) : this.#skipReset(guest, decision)
   }
 
   /**
    * Resets the VM, without retrying. A reset that fails or times out may still have taken effect, so it also counts
    * against the daily reset limit.
    */
-  async #reset(guest: GuestModel, stateWithReset: GuestMonitorState): Promise<void> {
+  async #reset(guest: GuestModel, { monitorState: stateWithReset, reset }: DecisionWithRecord): Promise<void> {
     const before = this.#tracks.getState(guest.id)
     const signs = this.#describeHang(guest)
     if (!this.#saveResetAttempt(guest, before, stateWithReset)) {
@@ -120,18 +142,44 @@ export class GuestRecovery {
       })
     }
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
-    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}. It has also stopped responding to probes. ${resetCountText}`
-    this.#tracks.report(guest, { code: 'guest-recovering', sentence })
+    const probesText = hasPanicked(before) ? '' : ' It has also stopped responding to probes.'
+    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}.${probesText} ${resetCountText}`
+    this.#tracks.report(guest, {
+      code: 'guest-recovering',
+      sentence,
+      facts: { basis: describeResetBasis(reset) },
+      reset,
+    })
+    this.#failedResumes.delete(guest.id)
     const result = await this.#deps.runAction('guest-recovery', guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {
       this.#tracks.update(guest, ({ record, observations }) => ({
         record: { ...record, counts: { ...record.counts, recovery: record.counts.recovery + 1 } },
         observations,
       }))
+      if (hasPanicked(before)) await this.#resume(guest)
       return
     }
     const failureMessage = `The reset of ${formatGuestWithNode(guest)} failed or was not confirmed. ${result.sentence}`
     this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence: failureMessage })
+  }
+
+  #shouldResume(guest: GuestModel): boolean {
+    const policy = this.#deps.recovery()
+    return policy !== undefined && shouldResume(guest, this.#tracks.getState(guest.id), policy, this.#deps.clock.now())
+  }
+
+  /** Reads the state of a VM again, and resumes the VM if its reset has left it halted. */
+  async #resume(guest: GuestModel): Promise<void> {
+    const sample = await this.#deps.vms.sample(guest)
+    if (!sample.ok) return
+    this.#tracks.applySample(guest, sample.value)
+    if (!this.#shouldResume(guest)) return
+    const result = await this.#deps.runAction('guest-recovery', guest, { do: 'resume-vm' })
+    if (result.outcome === 'done' || this.#failedResumes.has(guest.id)) return
+    this.#failedResumes.add(guest.id)
+    const sentence = `${formatGuestWithNode(guest)} was reset, but could not be resumed. ${result.sentence} If it stays frozen, run qm resume ${guest.vmid}.`
+    this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence })
   }
 
   #saveResetAttempt(guest: GuestModel, before: GuestMonitorState, stateWithReset: GuestMonitorState): boolean {
@@ -143,23 +191,29 @@ export class GuestRecovery {
   }
 
   #describeHang({ id }: GuestModel): string {
+    if (hasPanicked(this.#tracks.getState(id))) return 'QEMU reports that its kernel panicked'
     const inactiveText = formatDurationText(inactiveMs(this.#tracks.getState(id), this.#deps.clock.now()))
     return `its guest agent is not responding and there has been no disk or network activity for ${inactiveText}`
   }
 
-  #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold): void {
+  #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold, reset?: RecordedReset): void {
+    const advice = hasPanicked(this.#tracks.getState(guest.id))
+      ? ` To restart it, run \`qm reset ${guest.vmid} && qm resume ${guest.vmid}\`.`
+      : ''
     this.#raiseHungAlert(
       guest,
       code,
-      `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence} (Reason code: ${code})`,
+      `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence}${advice} (Reason code: ${code})`,
+      reset,
     )
   }
 
-  #raiseHungAlert(guest: GuestModel, code: string, sentence: string): void {
+  #raiseHungAlert(guest: GuestModel, code: string, sentence: string, reset?: RecordedReset): void {
     if (this.#reportedReasons.get(guest.id)?.code === code) return
     this.#reportedReasons.set(guest.id, { code, reportedAt: this.#deps.clock.now() })
-    const facts = code === 'dry-run' ? { facts: { spared: [formatGuestName(guest)] } } : {}
-    this.#tracks.report(guest, { code: 'guest-hung', sentence, ...facts })
+    const facts =
+      reset?.heldBy === 'dry-run' ? { spared: [formatGuestName(guest)], basis: describeResetBasis(reset) } : undefined
+    this.#tracks.report(guest, { code: 'guest-hung', sentence, facts, reset })
     this.#setHungAlert(guest.id, true, sentence, formatGuestName(guest))
   }
 

@@ -145,3 +145,33 @@ test('the repairs of guests keep their evidence, and are replayed from a file wi
   expect(codes.filter((code) => code === 'guest-starting')).toHaveLength(4)
   expect(basisOf('guest-starting')?.[0]).toMatch(/^Guest: /)
 })
+
+async function openSiteWithResets(mode: 'act' | 'dry-run', audience?: Audience) {
+  const prepare = ({ watchdog }: Site) => {
+    watchdog.configuredMode = mode
+    watchdog.sections = { guests: { recover: true } }
+    watchdog.createRecorder = (directory) => new Recorder({ folder: new RecordingFolder(directory), warn: assert.fail })
+  }
+  return openSite({ nodes: '1' }, prepare, audience)
+}
+
+test.each([
+  ['act', 'guest-recovering', 'Holds: none applied.'],
+  ['dry-run', 'guest-hung', 'Holds: none applied, except for dry-run mode.'],
+] as const)(
+  'a panicked VM in %s mode is one message, keeps its evidence, and is replayed',
+  async (mode, code, holds) => {
+    const audience = new Audience()
+    const { site, wait } = await openSiteWithResets(mode, audience)
+    site.act({ kind: 'guest-freeze', guest: 'postgres', state: 'guest-panicked' })
+    await wait(5)
+    const { file, leaks, codes, differences, basisOf } = await exportNight(site)
+    expect({ leaks, differences, codes }).toEqual({ leaks: [], differences: [], codes: [code] })
+    expect(basisOf(code)).toEqual(expect.arrayContaining(['QEMU: it reported the state guest-panicked.', holds]))
+    // The replay decides again, so other evidence gives another result.
+    const edited = JSON.parse(JSON.stringify(file.decisions[0]).replaceAll('"outageResets":0', '"outageResets":2'))
+    expect(replayDecision(edited)).toMatchObject({ isSame: false, replayed: [{ guards: ['outage-budget'] }] })
+    const posts = audience.screen('discord').map(({ text }) => text)
+    expect(posts.filter((text) => text.includes('postgres'))).toEqual([expect.stringContaining('its kernel panicked')])
+  },
+)

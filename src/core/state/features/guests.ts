@@ -1,4 +1,4 @@
-import type { EventCode } from '../../codes.ts'
+import type { EventCode, Hold } from '../../codes.ts'
 import type { Instant } from '../../time.ts'
 
 /** The actions that QEMU can take when a watchdog expires (`$watchdog_fmt` in PVE/QemuServer.pm, qemu-server 9.2.6). */
@@ -101,6 +101,8 @@ export type GuestRecord = {
     readonly process?: string
     readonly bootId?: string
     readonly paused?: boolean
+    /** Set from the reset of a panicked VM until it runs again. QEMU does not resume such a VM by itself. */
+    readonly needsResume?: boolean
     readonly agentAnswered?: boolean
     /** The addresses at which the VM last replied to probes. */
     readonly answeredAt?: readonly string[]
@@ -137,6 +139,8 @@ export type GuestObservations = {
   readonly agentLostAt?: Instant
   readonly areProbesDown?: boolean
   readonly healthySince?: Instant
+  /** The time since which every sample has had the state `running`. */
+  readonly runningSince?: Instant
   /**
    * The last time that the watchdog saw a condition that can stall a healthy VM, such as a lock or a storage problem.
    */
@@ -153,7 +157,32 @@ export const INITIAL_GUEST_MONITOR_STATE: GuestMonitorState = {
 export type GuestEvent = {
   readonly code: EventCode
   readonly sentence: string
-  readonly facts?: { readonly spared: readonly string[] }
+  readonly facts?: { readonly spared?: readonly string[]; readonly basis?: readonly string[] }
+  readonly reset?: RecordedReset
+}
+
+/** The facts about a VM and its cluster from which a reset is decided. The holds of the site come from the state. */
+export type ResetEvidence = {
+  readonly monitorState: GuestMonitorState
+  readonly policy: GuestRecoveryPolicy
+  readonly isExcluded: boolean
+  /** A condition in the cluster that can stall a healthy VM, such as a lock or a storage problem. */
+  readonly stallCause?: Hold
+  readonly now: Instant
+}
+
+/** A decision about a reset, as a support file needs it for a replay. */
+export type RecordedReset = {
+  readonly evidence: ResetEvidence
+  /** The `HoldTarget` for which the holds of the site were looked up. */
+  readonly target: {
+    readonly node?: string
+    readonly host?: string
+    readonly guestHost?: string
+    readonly patching?: boolean
+  }
+  /** The code of the hold that prevented the reset, if there was one. */
+  readonly heldBy?: string
 }
 
 export type GuestRecoveryPolicy = {

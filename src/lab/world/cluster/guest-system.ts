@@ -64,8 +64,8 @@ export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatch
   const system = getGuestSystem(guest)
   system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + GUEST_BOOT_MS }
   system.bootedByWatchdog = byWatchdog
-  // If a VM is reset after an internal error or a panic, QEMU leaves it paused until it is resumed.
-  if (system.haltReason === 'internal-error' || system.haltReason === 'guest-panicked') system.haltReason = 'paused'
+  // QEMU leaves a halted VM in `prelaunch` until it is resumed (`main_loop_should_exit` in system/runstate.c).
+  if (system.haltReason !== undefined && system.haltReason !== 'blocked') system.haltReason = 'prelaunch'
   for (const event of ['RESET', 'RESET']) logQemuEvent(world, cluster, guest, event)
   scheduleStepAt(world, cluster, world.nowMs + GUEST_BOOT_MS)
 }

@@ -419,7 +419,7 @@ export type GuestSystem = GuestSoftware & {
   /** Set while the guest's operating system is unresponsive after a hang or a reset. Cleared when it has rebooted. */
   frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsAtMs?: number; upMs?: number }
   /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
-  haltReason?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'blocked'
+  haltReason?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'prelaunch' | 'blocked'
   /** A change to the `watchdog` option that takes effect the next time the VM is started. */
   pending?: { readonly watchdog: string | undefined }
   /**

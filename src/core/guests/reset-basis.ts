@@ -1,0 +1,26 @@
+import { formatCount, formatDurationText } from '../format.ts'
+import type { RecordedReset, ResetEvidence } from '../state/features/guests.ts'
+import { DAY_MS, elapsedMs } from '../time.ts'
+import { hasPanicked, inactiveMs } from './activity.ts'
+
+/** Lists the evidence for a reset, or for one that only dry-run mode prevented. No decision reads these lines. */
+export function describeResetBasis({ evidence, heldBy }: RecordedReset): string[] {
+  const { monitorState, policy, now } = evidence
+  const { outageResets, resets } = monitorState.record
+  const recentResets = resets.filter((at) => elapsedMs(at, now) < DAY_MS).length
+  return [
+    ...describeSigns(evidence),
+    'Cluster: it had quorum, the VM had no lock or task, and its storage was active.',
+    `Earlier resets: ${outageResets} of ${policy.maxResetsPerOutage} in this outage, and ${recentResets} of ${policy.maxResetsPerDay} in 24 hours.`,
+    heldBy === 'dry-run' ? 'Holds: none applied, except for dry-run mode.' : 'Holds: none applied.',
+  ]
+}
+
+function describeSigns({ monitorState, now }: ResetEvidence): string[] {
+  if (hasPanicked(monitorState)) return ['QEMU: it reported the state guest-panicked.']
+  return [
+    `QEMU: the VM had no disk or network activity for ${formatDurationText(inactiveMs(monitorState, now))}.`,
+    `Guest agent: it missed ${formatCount(monitorState.observations.misses ?? 0, 'ping')} in a row.`,
+    'Probes: every address that used to reply had stopped replying.',
+  ]
+}
