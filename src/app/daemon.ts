@@ -1,6 +1,7 @@
 import { createTimeFormatter } from '../api/text/format.ts'
 import type { Configuration } from '../config/configuration.ts'
 import type { AuditFinding } from '../core/audit/types.ts'
+import type { ClusterModel } from '../core/cluster/model-types.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import { toExportedSnapshot } from '../core/plan/snapshot.ts'
@@ -354,14 +355,16 @@ export class RunningDaemon implements Daemon {
     return this.#configuration.http
   }
 
-  protectionGaps(): readonly ProtectionGap[] {
-    const { proxmox, alerting } = this.#configuration
+  protectionGaps(clusters?: readonly ClusterModel[]): readonly ProtectionGap[] {
+    const { proxmox, alerting, undecidedRepairs } = this.#configuration
     return listProtectionGaps(this.#engine.state, {
       hasProxmox: proxmox.length > 0,
       channelCount: alerting.channels.length,
       heartbeatCount: alerting.heartbeats.length,
       needsRestart: this.#needsRestart,
       unprotectedHosts: this.#services.unprotectedHosts?.groups,
+      undecidedRepairs,
+      clusters,
     })
   }
 

@@ -49,7 +49,7 @@ export function resolveConfiguration(
     targets.push({ probes, path: [...path, 'probes'] })
     return probes
   }
-  const configuration = buildConfiguration(parsed, registries, resolveProbes, file)
+  const configuration = buildConfiguration(parsed, data, registries, resolveProbes, file)
   const isIntervalSet = valueAt(data, ['rounds', 'interval']) !== undefined
   const findings = [
     ...targets.flatMap(findDuplicateProbes),
@@ -68,6 +68,7 @@ type ProbeResolver = (entries: readonly ProbeEntry[], path: Path) => readonly Pr
 /** Builds the `Configuration` from the parsed file. Sections that need no further processing are copied unchanged. */
 export function buildConfiguration(
   parsed: ParsedFile,
+  data: unknown,
   registries: Registries,
   resolveProbes: ProbeResolver,
   file?: string,
@@ -99,6 +100,8 @@ export function buildConfiguration(
     powerDevices: parsed.powerDevices.map((device) => toDeviceConfiguration(device, registries)),
     alerting: resolveAlerting(parsed),
     proxmox: parsed.proxmox.map((cluster) => resolveCluster(cluster, guests)),
+    /** The repairs of guests that the owner has turned neither on nor off. */
+    undecidedRepairs: (['restart', 'recover'] as const).filter((key) => valueAt(data, ['guests', key]) === undefined),
     ups: resolveUps(parsed),
     updates: resolveUpdates(parsed),
     ...resolveNodesSection(parsed),

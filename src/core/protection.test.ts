@@ -78,3 +78,19 @@ test('the watchdog’s own node is a limit of the installation, and an unreachab
   const gaps = listProtectionGaps(site(), { ...COMPLETE, unprotectedHosts })
   expect(gaps.map(({ isLimit }) => isLimit)).toEqual([true, undefined])
 })
+
+test('restarts and resets are offered until the owner decides, and only if a guest would benefit', () => {
+  const listOffers = (guest: object, undecidedRepairs = ['restart', 'recover']) => {
+    const clusters = [{ cluster: 'main', guests: [{ id: 'qemu/100', running: true, agent: true, tags: [], ...guest }] }]
+    return listProtectionGaps(site(), { ...COMPLETE, clusters, undecidedRepairs }).map(({ command }) => command)
+  }
+  const restart = 'sudo proxmox-watchdog setup proxmox --restart-guests'
+  const reset = 'sudo proxmox-watchdog setup proxmox --reset-hung-vms'
+  expect(listOffers({})).toEqual([restart, reset])
+  expect(listOffers({}, ['recover'])).toEqual([reset])
+  expect(listOffers({}, [])).toEqual([])
+  expect(listOffers({ agent: false })).toEqual([restart])
+  expect(listOffers({ watchdog: 'model=i6300esb' })).toEqual([restart])
+  expect(listOffers({ running: false })).toEqual([])
+  expect(listOffers({ tags: ['no-recover'] })).toEqual([])
+})

@@ -1,6 +1,8 @@
+import type { ClusterModel, GuestModel } from './cluster/model-types.ts'
 import type { PROTECTION_GAP_CODES } from './codes.ts'
-import { describeUnmatchedRunsIn, getDependencies, runsWatchdog } from './dependencies/queries.ts'
+import { describeUnmatchedRunsIn, getDependencies, isWatchdogGuest, runsWatchdog } from './dependencies/queries.ts'
 import { formatList, formatShortList } from './format.ts'
+import { isExcludedFromRecovery } from './guests/recover.ts'
 import { findTimerProof } from './queries/hardware-timer.ts'
 import { arePrimaryOutletsProven, hasPassedLoadTest } from './queries/proofs.ts'
 import { getClusterFeeds } from './state/initial.ts'
@@ -32,6 +34,9 @@ export type ProtectionFacts = {
   readonly needsRestart: readonly string[]
   /** The hosts that would not be recovered, according to the latest predictions. */
   readonly unprotectedHosts?: readonly UnprotectedHosts[]
+  /** The keys under `guests` that the owner has set neither to true nor to false. */
+  readonly undecidedRepairs?: readonly ('restart' | 'recover')[]
+  readonly clusters?: readonly ClusterModel[]
 }
 
 /** Lists the gaps in the set-up, in the order in which they should be fixed. */
@@ -123,9 +128,30 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
   const unknownOwnHost = describeUnknownOwnHost(state)
   if (unknownOwnHost !== undefined) addLimit('stays-off', unknownOwnHost, 'proxmox-watchdog ups plan')
   for (const { sentence } of listAlertPathRisks(state)) addLimit('no-alert-path', sentence, 'proxmox-watchdog ups plan')
+  const { undecidedRepairs = [], clusters = [] } = installation
+  const guests = listRepairableGuests(state, clusters)
+  if (undecidedRepairs.includes('restart') && guests.length > 0) {
+    const sentence = 'Guests that Proxmox leaves down after a crash, a blackout or a storage outage are not restarted.'
+    add('no-guest-restart', sentence, setup('proxmox --restart-guests'))
+  }
+  // A hang can be detected only in a VM with a guest agent, and few VMs have the device that reports a panic.
+  if (undecidedRepairs.includes('recover') && guests.some(({ agent, watchdog }) => agent && watchdog === undefined)) {
+    const sentence = 'A VM that hangs is not reset. A reset would bring it back, but loses its unsaved data.'
+    add('no-vm-reset', sentence, setup('proxmox --reset-hung-vms'))
+  }
   if (mode === 'dry-run')
     add('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.', setup('act'))
   return gaps
+}
+
+/** Lists the running guests, except for those that a tag excludes and the watchdog's own, which it cannot repair. */
+function listRepairableGuests(state: State, clusters: readonly ClusterModel[]): GuestModel[] {
+  const dependencies = getDependencies(state)
+  return clusters.flatMap(({ cluster, guests }) =>
+    guests.filter(
+      (guest) => guest.running && !isExcludedFromRecovery(guest) && !isWatchdogGuest(dependencies, cluster, guest.id),
+    ),
+  )
 }
 
 function formatOutletsOf(hosts: readonly HostPolicy[]): string {

@@ -1,4 +1,5 @@
 import type { AuditFinding } from '../core/audit/types.ts'
+import type { ClusterModel } from '../core/cluster/model-types.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import type { ProtectionGap } from '../core/protection.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
@@ -91,7 +92,7 @@ export interface Daemon {
   /** Reloads the configuration, as SIGHUP does. If the new configuration is rejected, the old one stays in effect. */
   reload(): Promise<ReloadResult>
   /** Returns the setup steps that are still needed for full protection, such as configuring a notification channel. */
-  protectionGaps?(): readonly ProtectionGap[]
+  protectionGaps?(clusters?: readonly ClusterModel[]): readonly ProtectionGap[]
   /** Writes a consistent copy of the database to `file`. The path must be absolute, and the file must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
   /** Exports the current state, without secrets, in the format that the `plan FILE` command reads. */

@@ -188,12 +188,14 @@ describe.skipIf(reason)('the Debian package', () => {
     const cancelled = await converse(SETUP, [
       ...connect,
       ['Password for root@pam', LAB_ROOT.password + enter],
+      ['Restart guests after', enter],
       ['Discord webhook', '\u0003'],
     ])
     expect(cancelled).toMatchObject({ code: 130, output: expect.stringContaining('The configuration was not changed') })
 
     const { code, output } = await converse(SETUP, [
       ...connect,
+      ['Restart guests after', enter],
       ['Discord webhook', webhook + enter],
       ['Did it arrive', enter],
       ['Heartbeat ping URL', enter],

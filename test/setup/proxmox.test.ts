@@ -7,13 +7,20 @@ import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 const AS_ROOT: Exchange[] = [['Password for root@pam', LAB_ROOT.password]]
 const WRITE: Exchange = ['Save these changes', ENTER]
 const AS_BEFORE: Exchange = ['Which of these apply', ENTER]
+const NO_RESTARTS: Exchange = ['Restart guests', false]
 const tokensOf = (site: SetupSite) => site.access.users.get('watchdog@pve')?.tokens ?? new Map()
 const names = (entries: { name: string }[]) => entries.map(({ name }) => name)
 
 describe('connecting a cluster', () => {
   test('one address and a login give a token, every node, and trust in the cluster’s CA', async () => {
     const site = await SetupSite.open()
-    const { exit, output } = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, AS_BEFORE, WRITE])
+    const { exit, output } = await site.setup('proxmox', {}, [
+      ...site.trusting(),
+      ...AS_ROOT,
+      NO_RESTARTS,
+      AS_BEFORE,
+      WRITE,
+    ])
     expect(exit).toBe('ok')
     const { mode, proxmox, hosts } = site.written()
     expect(mode).toBe('dry-run')
@@ -45,6 +52,7 @@ describe('connecting a cluster', () => {
       ['authenticator app or a recovery key', '000000'],
       ...login(LAB_ADMINISTRATOR.password),
       ['Second factor', '123 456'],
+      NO_RESTARTS,
       AS_BEFORE,
       WRITE,
     ])
@@ -89,6 +97,7 @@ describe('connecting a cluster', () => {
       ['Address of one Proxmox node', `https://${site.address()}:8006/#v1:0:18`],
       ['your node’s certificate', true],
       ...AS_ROOT,
+      NO_RESTARTS,
       AS_BEFORE,
       WRITE,
     ])
@@ -108,6 +117,7 @@ describe('connecting a cluster', () => {
     const { exit, output } = await site.setup(undefined, {}, [
       ...site.trusting(),
       ...AS_ROOT,
+      ['Restart guests', ENTER],
       ['Discord webhook', ENTER],
       ['Another channel', ENTER],
       ['Heartbeat ping URL', ENTER],
@@ -147,14 +157,14 @@ describe('connecting a cluster', () => {
     const site = await SetupSite.open()
     const spares = () => names(site.written().hosts.filter(({ mayBeOff }: { mayBeOff?: boolean }) => mayBeOff))
     const chosen: Exchange = ['Which of these apply', ['guests.startMissed', 'pve4']]
-    const { output } = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, chosen, WRITE])
-    expect([spares(), site.written().guests]).toEqual([['pve4'], { startMissed: true }])
+    const { output } = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, NO_RESTARTS, chosen, WRITE])
+    expect([spares(), site.written().guests]).toEqual([['pve4'], { restart: false, startMissed: true }])
     expect(output).toMatch(/Granted VM.PowerMgmt/)
     expect((await site.setup('proxmox', {}, [AS_BEFORE])).output).toContain('The configuration is unchanged')
     await site.setup('proxmox', { mayBeOff: 'pve2,pve3', yes: true })
     expect(spares()).toEqual(['pve2', 'pve3', 'pve4'])
     await site.setup('proxmox', { alwaysOn: 'pve3', startMissed: false, yes: true })
-    expect([spares(), site.written().guests]).toEqual([['pve2', 'pve4'], { startMissed: false }])
+    expect([spares(), site.written().guests]).toEqual([['pve2', 'pve4'], { restart: false, startMissed: false }])
     expect((await site.setup('proxmox', { mayBeOff: 'pve9', yes: true })).output).toContain(
       '--may-be-off pve9: expected',
     )
@@ -200,12 +210,13 @@ describe('a second run', () => {
     const first = await site.setup('proxmox', {}, [
       ...site.trusting(),
       ...AS_ROOT,
+      NO_RESTARTS,
       AS_BEFORE,
       ['Save these changes', CANCEL],
     ])
     expect(first.exit).toBe('interrupted')
     expect(Object.keys(site.files())).toEqual(['unfinished-setup.json'])
-    const second = await site.setup('proxmox', {}, [...site.trusting(), AS_BEFORE, WRITE])
+    const second = await site.setup('proxmox', {}, [...site.trusting(), NO_RESTARTS, AS_BEFORE, WRITE])
     expect(second.exit).toBe('ok')
     expect([...tokensOf(site).keys()]).toEqual(['watchdog'])
     expect((await site.check()).ok).toBe(true)
@@ -369,6 +380,7 @@ describe('a second run', () => {
     writeFileSync(site.file, 'hosts: [{ name: nas, address: 127.0.0.2 }]\n')
     const edit = () => appendFileSync(site.file, '# meanwhile\n') ?? true
     const { exit } = await site.setup('proxmox', { ...site.asRoot(), yes: undefined }, [
+      NO_RESTARTS,
       AS_BEFORE,
       ['Save these changes', edit],
     ])

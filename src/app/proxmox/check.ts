@@ -7,6 +7,7 @@ import type { ClusterStatus } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { checkEndpoint, type EndpointCheck } from './check-endpoint.ts'
 import type { ConfiguredCluster } from './configured-clusters.ts'
+import { readRequiredFeatures } from './required-features.ts'
 
 export type FeatureCheck = {
   readonly feature: ProxmoxFeature
@@ -27,7 +28,7 @@ export type ClusterCheck = {
 
 /** Checks all endpoints of a cluster in parallel. It needs no running watchdog and changes nothing. */
 export async function checkCluster(configured: ConfiguredCluster, clock: Clock): Promise<ClusterCheck> {
-  const { settings, features } = configured
+  const { settings } = configured
   const clusterSemaphore = new Semaphore(4 * Math.max(1, settings.endpoints.length))
   const results = await Promise.all(
     settings.endpoints.map(async (endpoint) => {
@@ -47,6 +48,7 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
   })
   const permissions = results.find(({ permissions: granted }) => granted !== undefined)?.permissions
   const major = oldestMajorVersion(endpoints.map(({ version }) => version))
+  const features = permissions === undefined ? configured.features : await readRequiredFeatures(configured)
   const featureChecks = permissions === undefined ? [] : checkFeaturePrivileges(features, permissions, major)
   const lacksPrivileges = featureChecks.some(({ wanted, missing }) => wanted && missing.length > 0)
   return {
@@ -54,7 +56,7 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
     ok: endpoints.every(({ ok }) => ok) && endpoints.length > 0 && featureChecks.length > 0 && !lacksPrivileges,
     endpoints: [...endpoints, ...membersWithoutEndpoint(endpointStatuses.map(({ status }) => status))],
     features: featureChecks,
-    mend: lacksPrivileges ? privilegeGrantCommands(configured, featureChecks, endpoints) : [],
+    mend: lacksPrivileges ? privilegeGrantCommands({ settings, features }, featureChecks, endpoints) : [],
   }
 }
 

@@ -3,7 +3,7 @@ import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
 import { type SshSettings, toForcedCommand } from '../../clients/ssh/settings.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ProxmoxConfiguration } from '../../config/proxmox.ts'
-import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
+import { type ProxmoxFeature, withHaFeature } from '../../core/audit/access/features.ts'
 
 /** The configuration of one Proxmox cluster. */
 export type ConfiguredCluster = {
@@ -22,7 +22,7 @@ export function configuredClusters(configuration: Configuration): readonly Confi
   return configuration.proxmox.map((entry) => ({
     settings: toClusterSettings(entry),
     features: [
-      ...enabledFeatures(entry, usesApiShutdown(entry, configuration)),
+      ...withHaFeature(enabledFeatures(entry, usesApiShutdown(entry, configuration)), entry.endpoints.length > 1),
       ...hostUpdateFeatures(entry, configuration),
     ],
     ...(entry.ssh === undefined ? {} : { ssh: buildSshSettings(entry, entry.ssh, configuration) }),
@@ -47,7 +47,7 @@ function usesApiShutdown({ cluster }: ProxmoxConfiguration, { hosts, ups }: Conf
 }
 
 function enabledFeatures(
-  { journals, startMissed, watchdogPrivileges, recover, ssh }: ProxmoxConfiguration,
+  { journals, startMissed, restart, watchdogPrivileges, recover, ssh }: ProxmoxConfiguration,
   needsPowerControl: boolean,
 ): ProxmoxFeature[] {
   return [
@@ -56,6 +56,7 @@ function enabledFeatures(
     'updates',
     ...(journals ? (['journals'] as const) : []),
     ...(startMissed ? (['start-missed'] as const) : []),
+    ...(restart ? (['guest-restart'] as const) : []),
     ...(watchdogPrivileges === 'none' ? [] : (['guest-resets'] as const)),
     ...(watchdogPrivileges === 'manage' ? (['guest-watchdog'] as const) : []),
     ...(recover ? (['guest-recover'] as const) : []),

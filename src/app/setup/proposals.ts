@@ -17,7 +17,7 @@ export type LocalMachine = {
  */
 const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
-  'restarts-accepted': [proposeGuestRestarts],
+  'restarts-offered': [proposeGuestRestarts],
   'first-hosts': [proposeGateway, proposeWakingAfterBlackout],
   'first-channel': [proposeWeeklyReport],
   'first-ups': [proposeStayingUp],

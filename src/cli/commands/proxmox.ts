@@ -17,7 +17,7 @@ export function proxmoxCommand(cli: Cli): Command {
     .description('print the commands that create or repair a least-privilege Proxmox user, API token and roles')
     .option(
       '--features <list>',
-      'the features to grant: views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; use all for every feature except guest-resets and guest-watchdog',
+      'the features to grant: views, agent, journals, updates, start-missed, guest-restart, ha-errors, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; use all for every feature except guest-resets and guest-watchdog',
     )
     .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
     .option('--token <name>', 'the name of the token to create', 'watchdog')

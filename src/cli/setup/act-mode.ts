@@ -2,6 +2,8 @@ import { SetupAbortedError } from './dialogue.ts'
 import { createSessionClient } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 
+const OPTIONAL_GAP_CODES = ['no-guest-restart', 'no-vm-reset']
+
 /**
  * Prints the record of dry-run mode, the limits of the installation, and the unfinished setup tasks, such as unverified
  * outlets. Then it turns off dry-run mode in the draft configuration.
@@ -19,9 +21,13 @@ export async function turnOffDryRun(session: SetupSession): Promise<{ readonly i
   if (!reply.ok) dialogue.print('warning', `The record of dry-run mode could not be read. ${reply.sentence}`)
   if (record !== undefined)
     dialogue.print('plain', [record.summary, ...record.decisions.map((line) => `  ${line}`)].join('\n'))
-  const { gaps = [], limits = [] } = Object.groupBy(
+  const {
+    gaps = [],
+    limits = [],
+    offers = [],
+  } = Object.groupBy(
     (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run'),
-    ({ isLimit }) => (isLimit ? 'limits' : 'gaps'),
+    ({ code, isLimit }) => (OPTIONAL_GAP_CODES.includes(code) ? 'offers' : isLimit ? 'limits' : 'gaps'),
   )
   const adaptCommand = (command: string) => {
     const [, args] = /^(?:sudo )?proxmox-watchdog (.*)/.exec(command) ?? []
@@ -31,6 +37,7 @@ export async function turnOffDryRun(session: SetupSession): Promise<{ readonly i
     [title, ...entries.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)].join('\n')
   if (limits.length > 0)
     dialogue.print('plain', formatList('This installation has limits, which are no reason to stay in dry-run:', limits))
+  if (offers.length > 0) dialogue.print('plain', formatList('These repairs are optional:', offers))
   if (gaps.length > 0) dialogue.print('warning', formatList('The following still need attention:', gaps))
   else dialogue.print('good', 'Nothing is left to set up before act mode.')
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')

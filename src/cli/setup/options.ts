@@ -40,6 +40,8 @@ export type SetupOptions = DeviceOptions & {
   readonly hosts?: string
   readonly mayBeOff?: string
   readonly alwaysOn?: string
+  readonly restartGuests?: boolean
+  readonly resetHungVms?: boolean
   readonly startMissed?: boolean
 
   readonly channelFile?: string

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type ConfiguredCluster, configuredClusters } from '../../app/proxmox/configured-clusters.ts'
+import { readRequiredFeatures } from '../../app/proxmox/required-features.ts'
 import type { TrustedEndpoint } from '../../app/setup/certificates.ts'
 import { type AdminSession, createApiCaller, discoverCluster } from '../../app/setup/cluster-discovery.ts'
 import {
@@ -11,7 +12,7 @@ import {
 } from '../../app/setup/proxmox-access.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
-import { buildRoleCommands, buildRoles } from '../../core/audit/access/role-commands.ts'
+import { buildRoleCommands, buildRoles, formatFeaturesFlag } from '../../core/audit/access/role-commands.ts'
 import { formatList } from '../../core/format.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { askForAdministrator, logIn } from './proxmox-login.ts'
@@ -71,7 +72,7 @@ export async function showPrivileges(session: SetupSession, before: Configuratio
     const node = await findReachableNode(session, cluster)
     if (node === undefined) continue
     const { auth, cluster: name } = cluster.settings
-    const roles = buildRoles({ features: cluster.features, major: node.major })
+    const roles = buildRoles(node)
     const lines = [
       `The roles for ${auth.kind === 'token' ? auth.id : auth.username} in cluster ${name} grant these privileges:`,
       ...roles.map(
@@ -101,7 +102,7 @@ async function reconcileClusterPrivileges(
   cluster: ConfiguredCluster,
 ): Promise<(() => Promise<void>) | undefined> {
   const { dialogue, options } = session
-  const { settings, features } = cluster
+  const { settings } = cluster
   const id = settings.auth.kind === 'token' ? settings.auth.id : settings.auth.username
   const node = await findReachableNode(session, cluster)
   if (node === undefined) {
@@ -113,12 +114,12 @@ async function reconcileClusterPrivileges(
     return undefined
   }
   const listMissingPrivileges = async () => {
-    const result = await readMissingPrivileges(createApiCaller(node.endpoint, settings.auth), features, node.major)
+    const result = await readMissingPrivileges(createApiCaller(node.endpoint, settings.auth), node.features, node.major)
     if (!result.ok) throw new SetupAbortedError('unavailable', result.sentence)
     return result.missing
   }
   const { plan } = await session.attempt(() =>
-    grantMissingPrivileges(session, { ...node, cluster: settings.cluster, id, features, listMissingPrivileges }),
+    grantMissingPrivileges(session, { ...node, cluster: settings.cluster, id, listMissingPrivileges }),
   )
   const admin = session.adminSessions.get(settings.cluster)
   if (admin === undefined || plan === undefined || plan.unneededPrivileges.length === 0) return undefined
@@ -181,7 +182,7 @@ async function grantMissingPrivileges(
   return grantResult
 }
 
-function postponeGrant(session: SetupSession, { id, major }: Principal, missingNotice: string): SetupResult {
+function postponeGrant(session: SetupSession, { id, major, features }: Principal, missingNotice: string): SetupResult {
   const [user, token] = id.split('!')
   if (session.options.grantLater === true) {
     session.dialogue.print('plain', `${missingNotice} The features that need them will work once they are granted.`)
@@ -189,7 +190,10 @@ function postponeGrant(session: SetupSession, { id, major }: Principal, missingN
   }
   session.dialogue.print('warning', `${missingNotice} The features that need them will not work until you grant them.`)
   const roleCommand = `proxmox role --user ${user} ${token === undefined ? '--no-token' : `--token ${token}`} --pve ${major}`
-  session.suggestedCommands.set(roleCommand, 'prints the commands that grant the missing privileges')
+  session.suggestedCommands.set(
+    roleCommand + formatFeaturesFlag(features),
+    'prints the commands that grant the missing privileges',
+  )
   return { ok: true }
 }
 
@@ -237,13 +241,15 @@ async function chooseGrantMethod({ dialogue, options }: SetupSession, missingNot
   ])
 }
 
-async function findReachableNode(session: SetupSession, { settings }: ConfiguredCluster) {
+/** Returns a node that accepts the token, with its major version and the features that the token has to allow. */
+export async function findReachableNode(session: SetupSession, cluster: ConfiguredCluster) {
+  const { settings } = cluster
   for (const { url, tls = settings.tls } of settings.endpoints) {
     const endpoint = { url, tls }
     const call = createApiCaller(endpoint, settings.auth)
     if (!(await call({ method: 'GET', path: '/version' })).ok) continue
     const result = await discoverCluster(session.adminSessions.get(settings.cluster)?.call ?? call)
-    if (result.ok) return { endpoint, major: result.survey.major }
+    if (result.ok) return { endpoint, major: result.survey.major, features: await readRequiredFeatures(cluster) }
   }
   return undefined
 }

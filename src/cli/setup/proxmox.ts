@@ -20,6 +20,12 @@ import { type SetupSession, setupFailure } from './session.ts'
 
 const VERSION_REQUEST = { method: 'GET', path: '/version' } as const
 
+const GUEST_CHOICES = [
+  { value: 'guests.restart', label: 'Restart guests after a failure', hint: 'includes the next choice' },
+  { value: 'guests.startMissed', label: 'Start guests that failed to start with their node' },
+  { value: 'guests.recover', label: 'Reset VMs that hang or panic', hint: 'their unsaved data is lost' },
+]
+
 /** Connects to a new cluster, or updates the node lists of the clusters that are already configured. */
 export async function setUpProxmox(session: SetupSession): Promise<void> {
   const { dialogue } = session
@@ -159,10 +165,12 @@ function findHostIndex({ draft }: SetupSession, flag: string, host: string): num
   return names.indexOf(host)
 }
 
-/** Sets `mayBeOff` and `guests.startMissed` from their options, or else from one question if `mayAsk` is set. */
+/**
+ * Sets `mayBeOff` and `guests.startMissed` from their options. Without options, and if `mayAsk` is set, one question
+ * offers these and the other repairs of guests.
+ */
 export async function chooseClusterOptions(session: SetupSession, mayAsk: boolean): Promise<void> {
   const { dialogue, draft, options } = session
-  const START_MISSED = ['guests', 'startMissed']
   const machines = ['hosts', 'pbs'].flatMap((section) =>
     draft.entries([section]).map(({ name }, index) => ({ name: String(name), path: [section, index, 'mayBeOff'] })),
   )
@@ -179,11 +187,18 @@ export async function chooseClusterOptions(session: SetupSession, mayAsk: boolea
     for (const path of findPaths('--may-be-off', host)) set(path, true)
   for (const host of splitList(options.alwaysOn ?? ''))
     for (const path of findPaths('--always-on', host)) set(path, false)
-  if (options.startMissed !== undefined) set(START_MISSED, options.startMissed)
-  const isAnswered = dialogue.hasAnyOption('yes', 'mayBeOff', 'alwaysOn', 'startMissed')
+  if (options.startMissed !== undefined) set(['guests', 'startMissed'], options.startMissed)
+  const isAnswered = dialogue.hasAnyOption(
+    'yes',
+    'mayBeOff',
+    'alwaysOn',
+    'startMissed',
+    'restartGuests',
+    'resetHungVms',
+  )
   if (!mayAsk || isAnswered || !dialogue.canPrompt || session.visitedClusters.size === 0) return
   const choices = [
-    { value: START_MISSED.join('.'), path: START_MISSED, label: 'Start guests that failed to start with their node' },
+    ...GUEST_CHOICES.map((choice) => ({ ...choice, path: choice.value.split('.') })),
     ...machines.map(({ name, path }) => ({
       value: path[0] === 'pbs' ? `pbs.${name}` : name,
       path,

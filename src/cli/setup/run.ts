@@ -14,6 +14,7 @@ import { listUnwatchedStorages, setUpBackupServer } from './backup-server.ts'
 import { Dialogue, type Prompts, SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { setUpDocker } from './docker.ts'
 import { type FinishOptions, finishSetup } from './finish.ts'
+import { chooseGuestRepairs } from './guest-repairs.ts'
 import { removeChannel, setUpNotifications } from './notifications.ts'
 import { OPTIONS_BY_OPTIONAL_STEP, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
 import { chooseOwnGuest } from './own-guest.ts'
@@ -204,6 +205,7 @@ async function runWizard(
     if (isNew && draft.entries(['hosts']).length === 0) await askForHosts(session)
     if (isNew) proposeSettings(draft, 'first-hosts', { gateway: defaultGateway(), host: session.localHostName })
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
+    await chooseGuestRepairs(session, previousConfiguration.proxmox.length > 0)
     await chooseClusterOptions(session, onlyStep === 'proxmox')
   }
   await chooseOwnGuest(session, steps.includes('proxmox') || steps.includes('power'))

@@ -104,7 +104,7 @@ export const guestsSchema = section({
     .describe(
       'Bring back guests that were running before a failure: after a node crash, a blackout, a failed start at boot, a ' +
         'storage outage or an out-of-memory kill. A guest that a person stopped stays off. Requires VM.PowerMgmt, and ' +
-        'Sys.Console if HA is in use.',
+        'Sys.Console if HA can be in use.',
     ),
   startMissed: z
     .boolean()
@@ -124,13 +124,13 @@ export const guestsSchema = section({
     .boolean()
     .default(false)
     .describe(
-      'Reset a VM if its guest agent and probes stop responding and it has no disk or network activity, unless it ' +
-        'has the tag `no-recover`. Requires VM.PowerMgmt.',
+      'Reset a VM if its guest agent and probes stop responding and it has no disk or network activity, or if QEMU ' +
+        'reports a panic, unless it has the tag `no-recover`. Requires VM.PowerMgmt.',
     ),
   recovery: section({
     afterMs: duration(2 * MINUTE_MS, DAY_MS)
       .prefault('5m')
-      .describe('How long a VM must be unresponsive before it is reset.'),
+      .describe('How long a VM must be unresponsive before it is reset. After a panic, it is reset at once.'),
     bootGraceMs: duration(MINUTE_MS, DAY_MS)
       .prefault('10m')
       .describe('How long a VM is given to boot. It will not be reset during this time.'),
@@ -148,7 +148,9 @@ export const guestsSchema = section({
       .describe('Maximum number of times a VM is reset in any 24-hour period.'),
     clearAfterHealthyMs: duration(MINUTE_MS, DAY_MS)
       .prefault('30m')
-      .describe('A VM’s outage is considered over once its guest agent has been responding for this long.'),
+      .describe(
+        'A VM’s outage is considered over once its guest agent has been responding for this long. A VM without an agent has to run and be active for this long.',
+      ),
   })
     .prefault({})
     .describe('Timing and limits for the automatic reset of unresponsive VMs (`recover`).'),

@@ -1,6 +1,7 @@
 import { formatList, formatShortList } from '../format.ts'
-import { oldestMajorVersion } from './access/features.ts'
+import { oldestMajorVersion, withHaFeature } from './access/features.ts'
 import { findMissingPrivileges, findSurplusPrivileges } from './access/privileges.ts'
+import { formatFeaturesFlag } from './access/role-commands.ts'
 import { createFinding } from './finding.ts'
 import type { AuditedCluster, AuditFinding } from './types.ts'
 
@@ -53,8 +54,13 @@ function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditF
   return found
 }
 
-function tokenFindings({ cluster, features, permissions, model }: AuditedCluster): AuditFinding[] {
+function tokenFindings({ cluster, features: configured, permissions, model }: AuditedCluster): AuditFinding[] {
   if (permissions === undefined) return []
+  const features = withHaFeature(
+    configured,
+    model?.guests.some(({ ha, row }) => (ha ?? row.haState) !== undefined) === true,
+  )
+  const roleCommand = `proxmox-watchdog proxmox role${formatFeaturesFlag(features)}`
   const major = oldestMajorVersion(model?.nodes.map(({ version }) => version) ?? [])
   const scope = { cluster }
   const missingPrivileges = features.flatMap((feature) =>
@@ -68,9 +74,7 @@ function tokenFindings({ cluster, features, permissions, model }: AuditedCluster
   const found: AuditFinding[] = []
   if (missingPrivileges.length > 0) {
     const sentence = `The token for cluster ${cluster} lacks ${formatList(missingPrivileges)}.`
-    found.push(
-      createFinding('token-lacks', sentence, 'Run the commands printed by proxmox-watchdog proxmox role.', scope),
-    )
+    found.push(createFinding('token-lacks', sentence, `Run the commands printed by ${roleCommand}.`, scope))
   }
   if (excessPrivileges.length > 0) {
     const sentence = `The token for cluster ${cluster} has more privileges than it needs: ${formatShortList(excessPrivileges, 6)}.`
@@ -78,7 +82,7 @@ function tokenFindings({ cluster, features, permissions, model }: AuditedCluster
       createFinding(
         'token-too-strong',
         sentence,
-        'Create a new token with the commands printed by proxmox-watchdog proxmox role.',
+        `Create a new token with the commands printed by ${roleCommand}.`,
         scope,
       ),
     )

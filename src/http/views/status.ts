@@ -4,6 +4,7 @@ import type { SiteProblem } from '../../api/values.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { toAlertingSummary } from './alerts.ts'
+import { currentClusters } from './cluster-models.ts'
 import { toEventsView } from './events.ts'
 import { createViewContext, isHealthy, toHostView, type ViewContext } from './hosts.ts'
 import { toPairView } from './instances.ts'
@@ -42,7 +43,7 @@ export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEve
     brokenProbes: [...(round?.brokenProbes ?? [])],
     problems,
     troubles: toLegacyProblems(problems),
-    unprotected: daemon.protectionGaps?.().slice(),
+    unprotected: daemon.protectionGaps?.(currentClusters(daemon).map(({ model }) => model)).slice(),
     hosts,
     references: listReferenceViews(context),
     devices: listDeviceViews(state, now),

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { accessFindings } from '../access-findings.ts'
 import { FEATURES, oldestMajorVersion, PROXMOX_FEATURES } from './features.ts'
 import { findMissingPrivileges, findSurplusPrivileges } from './privileges.ts'
 import { buildRoleCommands } from './role-commands.ts'
@@ -121,4 +122,17 @@ describe('the privileges of the features', () => {
     expect(oldestMajorVersion(['9.2.11', undefined, 'pve-manager/8.4.1/2a5fa54a8503f96d'])).toBe(8)
     expect(oldestMajorVersion([undefined])).toBe(9)
   })
+})
+
+it('the audit demands Sys.Console for the restarts on a lone node only if HA manages a guest', () => {
+  const audit = (row: object) =>
+    accessFindings({
+      cluster: 'main',
+      endpoints: [{ url: 'https://pve1:8006', trust: 'ca' }],
+      features: ['guest-restart'],
+      permissions: { '/vms': ['VM.PowerMgmt'] },
+      model: { nodes: [], guests: [{ row }] },
+    })
+  expect(audit({})).toEqual([])
+  expect(JSON.stringify(audit({ haState: 'started' }))).toMatch(/lacks Sys.Console.*--features guest-restart,ha-errors/)
 })

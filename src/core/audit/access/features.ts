@@ -8,6 +8,8 @@ export const PROXMOX_FEATURES = [
   'journals',
   'updates',
   'start-missed',
+  'guest-restart',
+  'ha-errors',
   'guest-resets',
   'guest-watchdog',
   'guest-recover',
@@ -48,6 +50,14 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   'start-missed': {
     means: 'starting guests that did not start after a boot',
     needs: [{ path: '/vms', anyOf: ['VM.PowerMgmt'], below: true }],
+  },
+  'guest-restart': {
+    means: 'starting and resuming guests that were running before a failure',
+    needs: [{ path: '/vms', anyOf: ['VM.PowerMgmt'], below: true }],
+  },
+  'ha-errors': {
+    means: 'taking guests out of HA’s error state',
+    needs: [{ path: '/', anyOf: ['Sys.Console'], below: false }],
   },
   'guest-resets': {
     means: 'reading files in VMs, to check that their watchdog devices are fed and to detect resets',
@@ -98,6 +108,12 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
     means: 'setting Ceph flags before the nodes are shut down',
     needs: [{ path: '/', anyOf: ['Sys.Modify'], below: false }],
   },
+}
+
+/** Adds `ha-errors` if guests are restarted and HA can be in use. Its privilege is too powerful to demand elsewhere. */
+export function withHaFeature(features: readonly ProxmoxFeature[], mayUseHa: boolean): readonly ProxmoxFeature[] {
+  const isMissing = mayUseHa && features.includes('guest-restart') && !features.includes('ha-errors')
+  return isMissing ? [...features, 'ha-errors'] : features
 }
 
 /** The newest known major version, which is assumed if no node reports its version. */

@@ -57,6 +57,11 @@ export function buildRoleCommands(request: RoleRequest): readonly string[] {
   ]
 }
 
+/** Returns the flag to append to `proxmox role`, which asks no node and so cannot tell whether a lone node uses HA. */
+export function formatFeaturesFlag(features: readonly ProxmoxFeature[]): string {
+  return features.includes('ha-errors') ? ` --features ${features.join(',')}` : ''
+}
+
 /**
  * Returns the commands that create the user and token if they are missing. The commands detect a missing user by
  * listing the user's tokens, which fails in that case.

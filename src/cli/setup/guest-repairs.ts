@@ -1,0 +1,35 @@
+import { configuredClusters } from '../../app/proxmox/configured-clusters.ts'
+import { proposeSettings } from '../../app/setup/proposals.ts'
+import { findReachableNode } from './privileges.ts'
+import type { SetupSession } from './session.ts'
+
+const RESTART_PATH = ['guests', 'restart']
+
+/**
+ * Sets `guests.restart` and `guests.recover` from their options. If this run has connected the first cluster, it also
+ * asks whether to restart guests. A refusal is written too, so that "Not protected yet" does not repeat the offer.
+ */
+export async function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): Promise<void> {
+  const { dialogue, draft, options } = session
+  if (options.restartGuests !== undefined) draft.set(RESTART_PATH, options.restartGuests)
+  if (options.resetHungVms !== undefined) draft.set(['guests', 'recover'], options.resetHungVms)
+  const isUnattended = options.yes === true || !dialogue.canPrompt
+  if (hadCluster || isUnattended || session.visitedClusters.size === 0 || draft.get(RESTART_PATH) !== undefined) return
+  // The required privileges follow from the configuration, so the proposal is entered before the question is asked.
+  proposeSettings(draft, 'restarts-offered', {})
+  dialogue.print(
+    'plain',
+    'The watchdog can bring back the guests that were running before a crash, a blackout, a storage outage or an out-of-memory kill, also without "Start at boot". A guest that you stopped stays off.',
+  )
+  dialogue.print('plain', await describePrivileges(session))
+  draft.set(RESTART_PATH, await dialogue.confirm('Restart guests after a failure?', true))
+}
+
+async function describePrivileges(session: SetupSession): Promise<string> {
+  const [cluster] = configuredClusters(session.configuration())
+  const features = cluster && ((await findReachableNode(session, cluster)) ?? cluster).features
+  const power = 'For this, its token gets VM.PowerMgmt on /vms, which allows starting and stopping guests.'
+  return features?.includes('ha-errors')
+    ? `${power} It also gets Sys.Console on /, to take a guest out of HA’s error state. That is a powerful privilege, which allows any change to HA.`
+    : power
+}

@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest'
+import { loadConfiguration } from '../../src/app/configuration/load.ts'
+import { type GuestSpec, homeLab } from '../../src/lab/world/index.ts'
+import { ENTER, type Exchange, SetupSite } from './site.ts'
+
+const ONLY_PROXMOX = { skip: 'notifications,power,ups,updates,pbs,page' }
+const WRITE: Exchange = ['Save these changes', ENTER]
+
+function openLoneNode(ha?: GuestSpec['ha']) {
+  const clusters = [{ name: 'main', standalone: true, guests: [{ vmid: 100, name: 'web', node: 'pve1', ha }] }]
+  return SetupSite.open({ spec: { ...homeLab(), hosts: homeLab().hosts.slice(0, 1), clusters } })
+}
+
+function answerFirstSetup(site: SetupSite, answer: Exchange[1]) {
+  const options = { ...site.asRoot(), ...ONLY_PROXMOX, yes: undefined }
+  return site.setup(undefined, options, [['Restart guests', answer], WRITE])
+}
+
+/** Returns those features of `guests.restart` that the token allows, and those that `proxmox check` demands. */
+async function checkRestartFeatures(site: SetupSite) {
+  const features = (await site.check()).features.filter(({ feature }) => /^(?:guest-restart|ha-errors)$/.test(feature))
+  return {
+    granted: features.filter(({ missing }) => missing.length === 0).map(({ feature }) => feature),
+    wanted: features.filter(({ wanted }) => wanted).map(({ feature }) => feature),
+  }
+}
+
+function listUndecidedRepairs({ file }: SetupSite) {
+  const loaded = loadConfiguration({ file, env: {} })
+  return loaded.ok && loaded.configuration.undecidedRepairs
+}
+
+test.for([
+  ['a cluster', () => SetupSite.open()],
+  ['a lone node with HA', () => openLoneNode('started')],
+] as const)('the first setup of %s proposes restarts, and names and grants both privileges', async ([, open]) => {
+  const site = await open()
+  const { output } = await answerFirstSetup(site, ENTER)
+  expect(output).toMatch(/VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? Restart guests/s)
+  expect(site.written().guests).toEqual({ restart: true })
+  const both = ['guest-restart', 'ha-errors']
+  expect(await checkRestartFeatures(site)).toEqual({ granted: both, wanted: both })
+})
+
+test('a lone node without HA is neither granted Sys.Console nor asked for it', async () => {
+  const site = await openLoneNode()
+  expect((await answerFirstSetup(site, ENTER)).output).not.toContain('Sys.Console')
+  expect(await checkRestartFeatures(site)).toEqual({ granted: ['guest-restart'], wanted: ['guest-restart'] })
+})
+
+test('an owner who declines restarts grants nothing, and the refusal is remembered', async () => {
+  const site = await openLoneNode('started')
+  await answerFirstSetup(site, false)
+  expect(await checkRestartFeatures(site)).toEqual({ granted: [], wanted: [] })
+  expect(listUndecidedRepairs(site)).toEqual(['recover'])
+})
+
+test.for([
+  ['with', []],
+  ['without', undefined],
+] as const)('--yes %s a terminal turns on no repair, and neither does a later setup', async ([, script]) => {
+  const site = await openLoneNode()
+  await site.setup(undefined, { ...site.asRoot(), ...ONLY_PROXMOX }, script)
+  await site.setup(undefined, ONLY_PROXMOX, [])
+  await site.setup('proxmox', {}, [['Which of these apply', ENTER]])
+  expect(listUndecidedRepairs(site)).toEqual(['restart', 'recover'])
+  expect(await checkRestartFeatures(site)).toEqual({ granted: [], wanted: [] })
+})
+
+test('restarts and resets are chosen separately, by a flag or from a list', async () => {
+  const site = await openLoneNode()
+  await site.setup('proxmox', { ...site.asRoot(), resetHungVms: true })
+  expect([site.written().guests, (await site.check()).ok]).toEqual([{ recover: true }, true])
+  await site.setup('proxmox', { restartGuests: true, resetHungVms: false }, [WRITE])
+  expect(site.written().guests).toEqual({ restart: true, recover: false })
+  await site.setup('proxmox', {}, [['Which of these apply', ['guests.recover']], WRITE])
+  expect(site.written().guests).toEqual({ restart: false, recover: true })
+})
