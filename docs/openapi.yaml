@@ -147,6 +147,10 @@ paths:
                         host: { type: string }
                         cluster: { type: string }
                         guest: { type: string }
+                        downGuests:
+                          description: the guests that it reports as down, such as `main/qemu/100`
+                          type: array
+                          items: { type: string }
                         storage: { type: string }
                         alerts:
                           type: array
@@ -694,6 +698,10 @@ paths:
                         host: { type: string }
                         cluster: { type: string }
                         guest: { type: string }
+                        downGuests:
+                          description: the guests that it reports as down, such as `main/qemu/100`
+                          type: array
+                          items: { type: string }
                         storage: { type: string }
                         alerts:
                           type: array
@@ -1978,7 +1986,7 @@ paths:
                               outcome:
                                 type: string
                                 enum: [ restarts, uncertain, not-restarted, waits, stays-off ]
-                                description: what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (not set to start at boot)
+                                description: what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (neither Proxmox nor the watchdog would start it)
                               target: { description: "the node on which HA would start the guest, if that can be predicted", type: string }
                               reason: { type: string }
                               replicaAgeMs: { description: the age of the replica from which the guest would start, type: number }
@@ -2175,7 +2183,7 @@ paths:
                         outcome:
                           type: string
                           enum: [ restarts, uncertain, not-restarted, waits, stays-off ]
-                          description: what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (not set to start at boot)
+                          description: what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (neither Proxmox nor the watchdog would start it)
                         target: { description: "the node on which HA would start the guest, if that can be predicted", type: string }
                         reason: { type: string }
                         replicaAgeMs: { description: the age of the replica from which the guest would start, type: number }

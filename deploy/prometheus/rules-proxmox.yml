@@ -25,7 +25,7 @@ groups:
           severity: critical
         annotations:
           summary: HA has given up on {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
-          description: HA has given up on a service, which will remain unmanaged until an operator intervenes. Set the guest’s HA state to disabled, fix the cause, and set it to started.
+          description: HA has given up on a service, which will remain unmanaged until an operator intervenes. Fix the cause, then press Start in the watchdog’s web UI, or set the guest’s HA state to disabled and back to started. To leave it off, keep it disabled.
           runbook_url: docs/runbook.md#pvehaerror
       - alert: PveHaFence
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaFence"})
@@ -227,7 +227,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has rebooted unexpectedly'
-          description: A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour. Check that the node’s guests are running again.
+          description: A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour. Look into the cause; any guest that stays down gets an alert of its own.
           runbook_url: docs/runbook.md#pvenoderebooted
       - alert: PveRebootRequired
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveRebootRequired"})
@@ -256,6 +256,15 @@ groups:
           summary: The disk of container {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
           description: A container's root disk usage exceeds `thresholds.containerDiskFull`, or a file system in a VM exceeds `thresholds.vmDiskFull`. Delete files in the guest, or enlarge its disk.
           runbook_url: docs/runbook.md#pveguestdiskfull
+      - alert: PveGuestLeftDown
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestLeftDown"})
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is still down'
+          description: A guest without "Start at boot" was running until a failure stopped it, and has not been started since. The `no-alert` and `maintenance` tags silence this alert. Start it in the watchdog’s web UI or in Proxmox, or tag it no-alert to leave it off.
+          runbook_url: docs/runbook.md#pveguestleftdown
       - alert: PveGuestFrozen
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestFrozen"})
         for: 1m
@@ -271,7 +280,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} was killed because memory ran out'
-          description: The kernel killed a guest because memory ran out. The alert resolves once the guest has been running for ten minutes. Check that the node has enough memory for its guests and the ZFS cache, then start the guest.
+          description: The kernel killed a guest because memory ran out. The alert resolves once the guest has been running for ten minutes. Check that the node has enough memory for its guests and the ZFS cache.
           runbook_url: docs/runbook.md#pveguestoomkilled
       - alert: PveGuestNotStarted
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotStarted"})
@@ -280,7 +289,7 @@ groups:
           severity: critical
         annotations:
           summary: Guests did not start when {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} booted
-          description: Guests that are set to start at boot have not started since their node booted. Check the log of the node’s bulk start task, then start the guests.
+          description: Guests that are set to start at boot have not started since their node booted. Fix the cause and start the guests in the watchdog’s web UI or in Proxmox, or tag them no-alert to leave them off.
           runbook_url: docs/runbook.md#pveguestnotstarted
       - alert: PveGuestAgentDown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestAgentDown"})

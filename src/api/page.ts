@@ -190,6 +190,8 @@ export type ProblemRow = Pick<
   readonly alert?: Pick<AlertRow, 'id' | 'matchers' | 'ignorable'>
   /** The action that may resolve the problem. */
   readonly remedy?: Action
+  /** The actions for the guests that are down, other than the problem's own subject. */
+  readonly guestActions?: readonly GuestAction[]
 }
 
 export type TimelineRow = StatusMessage & {

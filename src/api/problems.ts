@@ -28,6 +28,7 @@ export const problemSchema = z.object({
   host: z.string().optional(),
   cluster: z.string().optional(),
   guest: z.string().optional(),
+  downGuests: z.array(z.string()).optional().describe('the guests that it reports as down, such as `main/qemu/100`'),
   storage: z.string().optional(),
   alerts: z
     .array(z.int())

@@ -46,7 +46,7 @@ export const whatIfSchema = z.object({
       outcome: z
         .enum(GUEST_OUTCOMES)
         .describe(
-          'what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (not set to start at boot)',
+          'what would happen to the guest; without HA, this is `waits` (down until its node is back) or `stays-off` (neither Proxmox nor the watchdog would start it)',
         ),
       target: z.string().optional().describe('the node on which HA would start the guest, if that can be predicted'),
       reason: z.string().optional(),

@@ -57,12 +57,17 @@ async function buildWhatIfCluster(
   node?: string,
 ): Promise<WhatIfCluster> {
   const model = buildClusterModel(watch.views(), daemon.now(), watch.pollMs)
-  const polledReadings = daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster)?.readings
+  const { readings: polledReadings, evidence } = daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster) ?? {}
   const facts = fresh
     ? await readFailoverFacts(watch.checkSource, model, { polledReadings, node })
     : buildFailoverFactsFromCache(model, polledReadings)
   const privileges = optionalPrivileges(oldestMajorVersion(model.nodes.map(({ version }) => version)))
   const requiredPrivileges = privileges.map((privilege) => ({ path: '/', anyOf: [privilege], below: true }))
   // Get the cluster state again, because the requests above may have been slow and the safety guards reject stale data.
-  return { ...facts, views: watch.views(), grantCommand: watch.checkSource?.grantCommand(requiredPrivileges) }
+  return {
+    ...facts,
+    views: watch.views(),
+    predictRepair: evidence?.predictRepair,
+    grantCommand: watch.checkSource?.grantCommand(requiredPrivileges),
+  }
 }

@@ -4,7 +4,6 @@ import { createIgnoreFilter } from '../../core/alerts/routing/ignoring.ts'
 import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
 import { buildCheckResult } from '../../core/checks/frame/results.ts'
-import { describeForgottenGuests } from '../../core/checks/nodes/unexpected-reboots.ts'
 import { describeUncheckedHosts } from '../../core/images/containers.ts'
 import { DAY_MS } from '../../core/time.ts'
 import { buildWeeklyReport, REPORTED_EVENT_CODES, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
@@ -52,7 +51,6 @@ export async function gatherReport(daemon: Daemon, configuration: Configuration)
   const report = buildWeeklyReport({
     ...{ state: daemon.state(), now, week: getIsoWeek(now.wallMs), predictions, checks, firing },
     problems: listProblemViews(daemon),
-    forgottenGuests: contexts.flatMap(describeForgottenGuests),
     backups: backups.flat(),
     nodes: models.flatMap(({ nodes }) => nodes),
     containers: imageReport?.containers,

@@ -1,8 +1,10 @@
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
+import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { Instant } from '../time.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import type { ClusterHost } from './host-matching.ts'
+import type { GuestModel } from './model-types.ts'
 import type { Feature } from './sections.ts'
 import type { BackupServerFacts } from './server-storages.ts'
 import type { ApiFailure } from './types.ts'
@@ -43,6 +45,8 @@ export type ExternalFacts = {
   readonly mayBeOff?: (node: string) => boolean
   /** Where each guest was last seen running, also before a restart of the watchdog. */
   readonly guestRuns?: GuestRuns
+  /** Predicts whether the watchdog would bring a guest back from such a loss. */
+  readonly predictRepair?: (guest: GuestModel, cause: LossCause, failedMs?: number) => RepairOutlook
   /** When this process began to watch the cluster. */
   readonly watchedSince?: Instant
   /** True if `journals` is turned off in the configuration. */

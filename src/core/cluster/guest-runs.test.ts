@@ -58,6 +58,8 @@ test('the status of a guest that has just been moved is not believed at once', (
 
 test('the alert about an unexpected reboot names the guests that nothing will start again', () => {
   const ids = ['qemu/100', 'qemu/101', 'qemu/102']
+  const stoppedBy = (id: string, cause: 'node-failure' | 'person') => ({ ...AFTER_CRASH[id], stop: { cause, atS: 0 } })
+  const guestRuns = { 'qemu/100': stoppedBy('qemu/100', 'node-failure'), 'qemu/101': stoppedBy('qemu/101', 'person') }
   const findings = evaluateClusterFindings(
     {
       guests: [100, 101, 102].map(stopped),
@@ -65,7 +67,7 @@ test('the alert about an unexpected reboot names the guests that nothing will st
       view: { own: timedReading(nodeStatus({ uptimeS: 120 })) },
     },
     [],
-    { guestRuns: AFTER_CRASH, reboots: { pve3: { at: NOW, verdict: buildRebootVerdict('panic') } } },
+    { guestRuns, reboots: { pve3: { at: NOW, verdict: buildRebootVerdict('panic') } } },
   )
   expect(findings.find(({ name }) => name === 'PveNodeRebooted')?.sentence).toContain(
     '. g100 (100) will stay down, because "Start at boot" is not set.',

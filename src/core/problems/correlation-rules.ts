@@ -138,6 +138,15 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
     role: 'effect',
     by: ['storage', { alert: 'ProxmoxGuestHung', same: 'guest' }, { alert: 'PveGuestFrozen', same: 'guest' }],
   },
+  PveGuestLeftDown: {
+    role: 'worse',
+    by: ['storage', { alert: 'PveGuestOomKilled', same: 'guest' }],
+    together: {
+      title: (amount) => `${amount} guests are still down`,
+      over: 'No guest is waiting to be started any more',
+    },
+  },
+  ProxmoxGuestsBroughtBack: { role: 'step', by: ['host'] },
   PveGuestNotStarted: { role: 'effect', by: ['host'] },
   PveHaError: {
     role: 'person',

@@ -14,6 +14,7 @@ export const DRY_RUN_EVENT_CODES = [
   ...RESTART_CODES,
   'power-stage-would-begin',
   'power-outage-over',
+  'guest-would-start',
   'guest-hung',
 ] as const satisfies readonly EventCode[]
 
@@ -27,6 +28,9 @@ export function readDryRunHistory(events: readonly Event[], nowMs: number): Omit
   const period = start < 0 ? [] : events.slice(start)
   return {
     watchedMs: measureWatchedMs(period, nowMs),
+    repairs: period.flatMap(({ code, at, facts }) =>
+      code === 'guest-would-start' ? (facts?.spared ?? []).map((guest) => ({ atMs: at.wallMs, guest })) : [],
+    ),
     cycles: listCycles(period),
     shutdowns: listShutdowns(period),
     resets: period.flatMap(({ code, at, facts }) =>

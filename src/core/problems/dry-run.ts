@@ -42,6 +42,7 @@ export function describeHeldCycle(cycle: HeldCycle, formatTime: TimeFormatter): 
 export type DryRunHistory = {
   readonly watchedMs: number
   readonly cycles: readonly HeldCycle[]
+  readonly repairs: readonly { readonly atMs: number; readonly guest: string }[]
   /** The power failures in which a shutdown was due. `targets` is empty in the events of older versions. */
   readonly shutdowns: readonly {
     readonly atMs: number
@@ -61,7 +62,7 @@ export type DryRunRecord = {
 }
 
 export function buildDryRunRecord(history: DryRunHistory, formatTime: TimeFormatter): DryRunRecord {
-  const { watchedMs, cycles, shutdowns, resets } = history
+  const { watchedMs, cycles, shutdowns, resets, repairs } = history
   const decisions = [
     ...cycles.map((cycle) => ({ atMs: cycle.atMs, sentence: describeHeldCycle(cycle, formatTime) })),
     ...shutdowns.map(({ atMs, targets, overMs }) => {
@@ -71,6 +72,10 @@ export function buildDryRunRecord(history: DryRunHistory, formatTime: TimeFormat
     ...resets.map(({ atMs, guest }) => ({
       atMs,
       sentence: `In act mode, the hung VM ${guest} would have been reset ${formatTime(atMs)}.`,
+    })),
+    ...repairs.map(({ atMs, guest }) => ({
+      atMs,
+      sentence: `In act mode, ${guest} would have been brought back ${formatTime(atMs)}.`,
     })),
   ]
   const latest = decisions.sort((a, b) => a.atMs - b.atMs).slice(-MAX_LISTED_DECISIONS)
@@ -83,7 +88,7 @@ export function describeHeldShutdown(targets: readonly string[], atMs: number, f
   return `In act mode, the watchdog would have shut down ${names}, beginning ${formatTime(atMs)}`
 }
 
-function summarize({ watchedMs, cycles, shutdowns, resets, isPartial }: DryRunHistory): string {
+function summarize({ watchedMs, cycles, shutdowns, resets, repairs, isPartial }: DryRunHistory): string {
   const days = Math.floor(watchedMs / DAY_MS)
   const hours = Math.floor(watchedMs / HOUR_MS)
   const period = days > 0 ? formatCount(days, 'day') : hours > 0 ? formatCount(hours, 'hour') : 'less than an hour'
@@ -95,6 +100,7 @@ function summarize({ watchedMs, cycles, shutdowns, resets, isPartial }: DryRunHi
       : [`power-cycled ${hosts.size === 1 ? cycles[0]?.host : 'a host'} ${formatTimes(cycles)}`]),
     ...(shutdowns.length === 0 ? [] : [`begun a shutdown in ${formatCount(shutdowns.length, 'power failure')}`]),
     ...(resets.length === 0 ? [] : [`reset a hung VM ${formatTimes(resets)}`]),
+    ...(repairs.length === 0 ? [] : [`brought back a lost guest ${formatTimes(repairs)}`]),
   ]
   const needless = cycles.filter(isLikelyNeedless).length
   return [

@@ -1,13 +1,15 @@
 import { compareSeverity } from '../alert-catalog/severity.ts'
 import { buildFailoverFacts } from '../checks/cluster/failover-readings.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
+import { findOutlook, isLeftDown } from '../checks/guests/losses.ts'
 import { isSurelyRunning, recallGuest, wasRunningOn } from '../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { formatGuestName, formatShortList } from '../format.ts'
+import { formatGuestName, formatShortList, stripFinalPeriod } from '../format.ts'
 import { type Failover, isUnrecoverable, predictFailover } from '../placement/failover.ts'
 import { buildFailoverContext } from '../placement/failover-context.ts'
 import { findCondition, findPresence } from '../power/presence/presence.ts'
+import type { RepairOutlook } from '../state/features/guest-repairs.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import { findCheckContext, hostToNodeName } from './subjects.ts'
@@ -15,7 +17,7 @@ import type { Cause, CauseEffect, Consequence, ProblemContext } from './types.ts
 
 // This file says what has become of the guests that were running on the hosts of a problem.
 
-type Outage = Pick<Cause, 'id' | 'cluster' | 'hosts' | 'sinceMs' | 'firstMs'>
+type Outage = Pick<Cause, 'id' | 'cluster' | 'hosts' | 'sinceMs' | 'firstMs'> & Partial<Pick<Cause, 'planned'>>
 
 export type GuestFate = {
   readonly guest: GuestModel
@@ -25,12 +27,12 @@ export type GuestFate = {
   readonly isMoved: boolean
   /** When the guest was first seen running again. */
   readonly upMs?: number
+  /** Whether the watchdog will start a guest that is down. Undefined if no failure has stopped it. */
+  readonly outlook?: RepairOutlook
   readonly context: ClusterContext
 }
 
 const MAX_NAMES = 30
-/** An outage that is noticed this soon after a boot, as after a blackout, includes the guests that the boot left off. */
-const RECENT_BOOT_MS = 10 * 60_000
 
 export function listGuestFates(site: ProblemContext, outage: Outage): readonly GuestFate[] {
   const { id, hosts = [], sinceMs, firstMs = sinceMs } = outage
@@ -56,22 +58,30 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
         (failures > 0 && model.nodes.some(({ name, online }) => name === node && online === false))
       )
     }
-    const findStartMs = (node: string) => {
-      const bootMs = model.at.wallMs - (model.nodes.find(({ name }) => name === node)?.uptimeS ?? 0) * 1000
-      return bootMs > firstMs - RECENT_BOOT_MS ? Math.min(bootMs, firstMs) : firstMs
-    }
     return model.guests.flatMap((guest): GuestFate[] => {
       const [key, run, isMoved] = [`${cluster}/${guest.id}`, runs?.[guest.id], !hostsByNode.has(guest.node)]
       const wasRunning =
-        run !== undefined && hostsByNode.has(run.node) && wasRunningOn(run, run.node, findStartMs(run.node))
+        run !== undefined &&
+        hostsByNode.has(run.node) &&
+        (wasRunningOn(run, run.node, firstMs) || isLeftDown(guest, context))
       const isExpected = !isMoved && shouldRun(guest) === true && !isSilenced(guest)
       const isUnwanted = guest.template || (isManagedByHa(guest) && shouldRun(guest) === false)
       if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
       const isDown = guest.running === false || isDead(guest.node)
       const state = isDown ? 'down' : isSurelyRunning(guest, runs, context.now.wallMs) ? 'running' : 'unknown'
-      return [{ guest: recallGuest(guest, run), key, state, context, isMoved, upMs: run?.upMs }]
+      const outlook = isDown ? predictReturn(guest, context, outage) : undefined
+      return [{ guest: recallGuest(guest, run), key, state, outlook, context, isMoved, upMs: run?.upMs }]
     })
   })
+}
+
+/** The record explains a stop only once the node is back. Until then, a guest without a stop task counts as lost. */
+function predictReturn(guest: GuestModel, context: ClusterContext, outage: Outage): RepairOutlook | undefined {
+  const { guestRuns, predictRepair } = context.evidence
+  const { stop, task } = guestRuns?.[guest.id] ?? {}
+  if (stop !== undefined) return findOutlook(guest, context)
+  if (outage.planned || isManagedByHa(guest) || (task?.kind ?? 'start') !== 'start') return undefined
+  return predictRepair?.(guest, 'node-failure', outage.sinceMs)
 }
 
 /** Returns one line for each fate, such as `db (101) and web (102) are down until HA moves them`. */
@@ -107,6 +117,21 @@ function isLeftToHa({ guest, state, isMoved }: GuestFate): boolean {
 /** A severity, the text for one guest, and the text for several if that differs. `#` stands for the names. */
 type Wording = readonly [Consequence['severity'], string, string?]
 
+/** Continues `is down` and `are down` for guests that Proxmox will not start. */
+function describeOutlook({ outlook }: GuestFate): readonly [one: string, many?: string] {
+  const reason = stripFinalPeriod(outlook?.reason ?? '')
+  switch (outlook?.kind) {
+    case 'expected':
+      return [' until the watchdog can start it', ' until the watchdog can start them']
+    case 'held':
+      return [', and may have to be started by hand']
+    case 'refused':
+      return [` and will stay down. ${reason}`, ` and will stay down. For each: ${reason}`]
+    default:
+      return [' and will stay down, because "Start at boot" is not set']
+  }
+}
+
 function describeFate(fate: GuestFate, failover?: Failover): Wording | undefined {
   const { guest, state, isMoved, context } = fate
   const down = (severity: Wording[0], one = '', many = one): Wording => [
@@ -125,8 +150,7 @@ function describeFate(fate: GuestFate, failover?: Failover): Wording | undefined
   if (guest.ha?.state === 'error') return down('critical', ': HA has given up on it', ': HA has given up on them')
   if (isMoved && isHa && guest.running !== undefined) return ['warning', `HA is trying to start # on ${guest.node}`]
   if (state === 'unknown') return guest.running === true ? undefined : ['warning', '# may be down']
-  if (!isHa && guest.onboot === false)
-    return down('critical', ' and will stay down, because "Start at boot" is not set')
+  if (!isHa && guest.onboot === false) return down('critical', ...describeOutlook(fate))
   if (!isLeftToHa(fate)) return down('critical')
   const { trusted, ha, viewComparison } = context.model
   if (!trusted && Object.values(viewComparison.views).some(({ viewQuality }) => viewQuality === 'no-quorum'))

@@ -117,11 +117,26 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     consequences: dedupeConsequences(isStandingNotice(cause) ? [] : listConsequences(cause, members), title).map(
       (consequence) => (planned ? { ...consequence, severity: 'info' } : consequence),
     ),
+    downGuests: listDownGuests(cause, firing),
     alerts: [...orderedAlerts].flatMap(({ id }) => id ?? []),
     acknowledgedBy: leadAlert?.acknowledgedBy,
     silenced: members.length > 0 && members.every(({ alert }) => alert.muted?.by === 'silence'),
     runbook: [...orderedAlerts][0]?.name?.toLowerCase(),
   }
+}
+
+const GUEST_DOWN_ALERTS: readonly unknown[] = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveHaError']
+
+function listDownGuests({ cluster, effects = [] }: Cause, members: readonly ProblemMember[]): string[] | undefined {
+  const keys = new Set([
+    ...(cluster === undefined ? [] : effects).flatMap(({ downGuests = [] }) =>
+      downGuests.map((id) => `${cluster}/${id}`),
+    ),
+    ...members.flatMap(({ alert: { name, labels } }) =>
+      GUEST_DOWN_ALERTS.includes(name) ? `${labels.cluster}/${labels.guest}` : [],
+    ),
+  ])
+  return keys.size === 0 ? undefined : [...keys]
 }
 
 function filterAlertsByRole(members: readonly ProblemMember[], targetRole: ProblemMember['role']) {

@@ -1,3 +1,4 @@
+import { isLeftDown } from '../checks/guests/losses.ts'
 import { isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import { formatGuestName } from '../format.ts'
 import { activePowerOutage } from '../queries/supply.ts'
@@ -18,7 +19,7 @@ import type { Cause, ProblemContext, ProblemMember } from './types.ts'
 /** The one-time alerts that report the end of a rolling update or a recovery test. */
 const RUN_REPORT_ALERTS: readonly unknown[] = ['UpdateEnded', 'ProxmoxRecoveryTestEnded']
 
-/** How long the end of a problem waits for the guests that Proxmox should start. */
+/** How long the end of a problem waits for the guests that Proxmox or the watchdog should start. */
 const GUEST_START_MS = 5 * 60_000
 
 /** Reports whether a problem whose cause has cleared must stay open, because its guests may still be starting. */
@@ -26,8 +27,10 @@ export function isAwaitingGuests(site: ProblemContext, record: ProblemRecord): b
   const { cause, goneMs = site.now.wallMs } = record
   const isHostDown = cause.hosts?.some((host) => site.state.liveHosts[host]?.verdict === 'down')
   if (isHostDown || site.now.wallMs - goneMs >= GUEST_START_MS) return false
-  const mayStart = ({ guest, state }: GuestFate) =>
-    state === 'unknown' || (state === 'down' && shouldRun(guest) !== false && guest.ha?.state !== 'error')
+  const mayStart = ({ guest, state, outlook }: GuestFate) =>
+    state === 'unknown' ||
+    outlook?.kind === 'expected' ||
+    (state === 'down' && shouldRun(guest) !== false && guest.ha?.state !== 'error')
   return areGuestsUnread(site, record) || listGuestFates(site, cause).some(mayStart)
 }
 
@@ -62,8 +65,18 @@ export function buildResolutionSummary(
     ...members.map(({ alert, role }) => (role === 'why' ? undefined : alert.endsMs)),
     ...fates.map(({ upMs }) => upMs),
   ].reduce((latest: number, ms = 0) => Math.max(latest, ms), goneMs)
+  const isRepairNotice = ({ alert }: ProblemMember) => alert.name === 'ProxmoxGuestsBroughtBack'
+  const ending = describeEnding(
+    site,
+    cause,
+    goneMs,
+    members.filter((member) => !isRepairNotice(member)),
+    fates,
+  )
+  const repairs = new Set(members.filter(isRepairNotice).map(({ alert }) => alert.description))
   const summary = {
-    ...describeEnding(site, cause, goneMs, members, fates),
+    ...ending,
+    lines: [...ending.lines, ...repairs],
     stillOpen,
     atMs: Math.min(endsMs, site.now.wallMs),
   }
@@ -76,7 +89,12 @@ export function buildResolutionSummary(
   const names = missing.map(({ guest }) => formatGuestName(guest))
   const state = missing.every((fate) => fate.state === 'down') ? 'still down' : 'not known to be running'
   const title = isUnread ? summary.title : `${summary.title}, but ${formatNamesWithState(names, state)}`
-  return { ...summary, title, isClean: false, isQuiet: !isUnread && missing.every(hasOwnAlert) }
+  return {
+    ...summary,
+    title,
+    isClean: false,
+    isQuiet: !isUnread && missing.every((fate) => hasOwnAlert(fate) || isLeftDown(fate.guest, fate.context)),
+  }
 }
 
 function describeEnding(

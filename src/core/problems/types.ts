@@ -151,6 +151,8 @@ export type Cause = ProblemBase & {
 export type Problem = ProblemBase & {
   readonly needsPerson: boolean
   readonly consequences: readonly Consequence[]
+  /** The guests that the problem reports as down, such as `main/qemu/100`. */
+  readonly downGuests?: string[]
   /** The IDs of the problem's incidents. Links and acknowledgements refer to the first one. */
   readonly alerts: readonly number[]
   readonly acknowledgedBy?: string

@@ -39,6 +39,7 @@ const ALERTS_SAFE_TO_DRAIN: ReadonlySet<string> = new Set<BuiltInAlertName>([
   'PveDiskMissing',
   'PveDiskWorn',
   'PveGuestDown',
+  'PveGuestLeftDown',
   'PveGuestNotStarted',
   'PveGuestOomKilled',
   'PveNodeMemoryHigh',

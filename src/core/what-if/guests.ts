@@ -1,6 +1,7 @@
+import type { ExternalFacts } from '../cluster/external-facts.ts'
 import { isManagedByHa } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { formatCount, formatGuestName, formatShortList } from '../format.ts'
+import { formatCount, formatGuestName, formatShortList, stripFinalPeriod } from '../format.ts'
 import { explainFailedFailover, type Failover, predictFailover } from '../placement/failover.ts'
 import type { FailoverContext } from '../placement/failover-context.ts'
 import { formatApproximateDuration } from './power.ts'
@@ -20,13 +21,18 @@ const GUEST_OUTCOME_BY_FAILOVER: Readonly<Record<Failover['outcome'], PredictedG
  * Predicts what would happen to each running guest if `node` failed. If HA would not recover any guests, `noHaReason`
  * gives the reason.
  */
-export function predictGuests(site: FailoverContext, node: string, noHaReason: string | undefined): GuestPrediction[] {
+export function predictGuests(
+  site: FailoverContext,
+  node: string,
+  noHaReason: string | undefined,
+  predictRepair?: ExternalFacts['predictRepair'],
+): GuestPrediction[] {
   const failovers = new Map(predictFailover(site, node).map((failover) => [failover.guest, failover]))
   return (site.guestsByNode.get(node) ?? []).flatMap((guest): GuestPrediction[] => {
     const failover = failovers.get(guest)
     if (guest.template || (guest.running === false && failover === undefined)) return []
     const identity = { guest, id: guest.id, name: formatGuestName(guest) }
-    if (!isManagedByHa(guest)) return [{ ...identity, outcome: guest.onboot === false ? 'stays-off' : 'waits' }]
+    if (!isManagedByHa(guest)) return [{ ...identity, ...predictWithoutHa(guest, predictRepair) }]
     if (site.model.ha?.fresh !== true || guest.ha === undefined) {
       return [{ ...identity, outcome: 'uncertain', reason: 'the HA status has not been fetched' }]
     }
@@ -40,6 +46,16 @@ export function predictGuests(site: FailoverContext, node: string, noHaReason: s
     const outcome = GUEST_OUTCOME_BY_FAILOVER[failover.outcome]
     return [{ ...identity, failover, outcome, target, replicaAgeMs, reason: reason && explainFailedFailover(failover) }]
   })
+}
+
+function predictWithoutHa(
+  guest: GuestModel,
+  predictRepair: ExternalFacts['predictRepair'],
+): Pick<GuestPrediction, 'outcome' | 'reason'> {
+  if (guest.onboot !== false) return { outcome: 'waits' }
+  const { kind = 'off', reason = '' } = predictRepair?.(guest, 'node-failure') ?? {}
+  if (kind === 'expected') return { outcome: 'waits' }
+  return kind === 'off' ? { outcome: 'stays-off' } : { outcome: 'stays-off', reason: stripFinalPeriod(reason) }
 }
 
 const MAX_NAMES = 8
@@ -71,6 +87,8 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
       ? `${formatTruncatedNames(group)}:`
       : `${formatTruncatedNames(group)}. For each,`
   const down = [...waiting, ...off]
+  const repaired = waiting.filter(({ guest }) => guest.onboot === false)
+  const repairText = repaired.length === 0 ? '' : ` The watchdog would then start ${formatTruncatedNames(repaired)}.`
   return [
     ...[...Map.groupBy(restarted, ({ target }) => target)].map(([target, group]) =>
       buildGuestLine(
@@ -105,19 +123,21 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
       : [
           buildGuestLine(
             'info',
-            `${formatTruncatedNames(waiting)} would stay down until ${host} is back.`,
+            `${formatTruncatedNames(waiting)} would stay down until ${host} is back.${repairText}`,
             `${nameOrCount(down)} ${conjugate(down, 'stay')} down`,
           ),
         ]),
-    ...(off.length === 0
-      ? []
-      : [
-          buildGuestLine(
-            'info',
-            `${formatTruncatedNames(off)} would stay down even after ${host} is back, because "Start at boot" is not set.`,
-            `${nameOrCount(down)} ${conjugate(down, 'stay')} down`,
-          ),
-        ]),
+    ...byReason(off).map(([reason, group]) => {
+      const refusal =
+        reason === undefined
+          ? ''
+          : ` The watchdog would not start ${group.length === 1 ? 'it.' : 'them. For each:'} ${reason}.`
+      return buildGuestLine(
+        'info',
+        `${formatTruncatedNames(group)} would stay down even after ${host} is back, because "Start at boot" is not set.${refusal}`,
+        `${nameOrCount(down)} ${conjugate(down, 'stay')} down`,
+      )
+    }),
   ]
 }
 

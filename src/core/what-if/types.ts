@@ -1,4 +1,5 @@
 import type { AlertingPath } from '../audit/types.ts'
+import type { ExternalFacts } from '../cluster/external-facts.ts'
 import type { ClusterViews } from '../cluster/types.ts'
 import type { GuardCode, Hold } from '../codes.ts'
 import type { LostServices } from '../dependencies/queries.ts'
@@ -18,6 +19,7 @@ export const RECOVERY_OUTCOMES = ['power-cycle', 'delayed', 'blocked', 'already-
 
 export type WhatIfCluster = FailoverFacts & {
   readonly views: ClusterViews
+  readonly predictRepair?: ExternalFacts['predictRepair']
   /** Instructions, including the command to run, for granting the API token access to bridges and resource mappings. */
   readonly grantCommand?: string
 }
@@ -68,7 +70,7 @@ export type PredictedGuestOutcome = {
   /**
    * What would happen to the guest:
    * - `restarts`, `uncertain`, `not-restarted`: HA manages the guest, and will, might or will not restart it.
-   * - `waits`: HA does not manage the guest. It starts when its node boots again.
+   * - `waits`: HA does not manage the guest. Proxmox or the watchdog starts it when its node boots again.
    * - `stays-off`: HA does not manage the guest. It stays off after its node boots again.
    */
   readonly outcome: (typeof GUEST_OUTCOMES)[number]

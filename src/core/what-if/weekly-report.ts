@@ -44,8 +44,6 @@ export type WeeklyReportInput = {
   readonly firing: readonly Incident[]
   /** The current problems, which say which of the firing alerts have one cause. */
   readonly problems: readonly Pick<Problem, 'title' | 'planned' | 'alerts'>[]
-  /** Sentences about the guests that went down with their node, and that nothing has started since. */
-  readonly forgottenGuests: readonly string[]
   readonly silences?: readonly Silence[]
   readonly disabledAlerts: readonly string[]
   /** Further things that are not known, as sentences. */
@@ -90,7 +88,6 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
       .filter((host) => !awayHosts.includes(host))
       .map(({ name }) => ({ severity: 'critical', sentence: `${name} is down.` })),
     ...listAlertConcerns(input),
-    ...input.forgottenGuests.map((sentence) => ({ severity: 'warning', sentence })),
     ...listPredictedConcerns(input.predictions.filter(({ host }) => !downHosts.some(({ name }) => name === host))),
     ...risks.flatMap(({ grave, sentence }) => (grave ? [{ severity: 'critical', sentence }] : [])),
     ...(needsAttention ? [{ severity: 'warning', sentence: outlook.sentences[0] }] : []),

@@ -1,5 +1,6 @@
 import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
 import { buildFailoverFacts } from '../../core/checks/cluster/failover-readings.ts'
+import { tokenPrivilegesReading } from '../../core/checks/cluster/lost-privileges.ts'
 import { type CheckInputs, type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
 import {
   type AlertObservation,
@@ -20,12 +21,14 @@ import {
   updateCleanStopIndicators,
   withStoppedGuests,
 } from '../../core/cluster/clean-stops.ts'
+import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import { listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
 import { createIdentities, type Identities, listFormerHosts, updateIdentities } from '../../core/cluster/identities.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { buildPeerViewFromModel } from '../../core/cluster/peer-view.ts'
 import type { DependencyCluster } from '../../core/dependencies/detect.ts'
+import { predictRepair } from '../../core/guests/repair-outlook.ts'
 import { asRow } from '../../core/lenient-parse.ts'
 import type { ClusterPeerStatus } from '../../core/state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
@@ -195,6 +198,7 @@ export class WatchedCluster {
         ...facts,
         hosts,
         guestRuns,
+        predictRepair: this.#createRepairPredictor(model),
         watchedSince: this.#watchedSince,
         hostsMatchedToNodes: Object.keys(this.#identities.nodeByHost),
         endpoints: this.#cluster.watch.endpoints(),
@@ -219,6 +223,17 @@ export class WatchedCluster {
   async close(): Promise<void> {
     this.#unsubscribe()
     await Promise.all([this.#guests.close(), this.#poller?.close()])
+  }
+
+  #createRepairPredictor(model: ClusterModel): ExternalFacts['predictRepair'] {
+    const token = createClusterContext(model, { readings: this.#poller?.records }).read(tokenPrivilegesReading)
+    // A lone node that is down cannot confirm the privileges.
+    const known = token.state === 'known' ? token : token.state === 'unknown' ? token.last : undefined
+    const facts = { cluster: this.name, now: model.at, privileges: known?.value.current.byPath }
+    return (guest, cause, failedMs) => {
+      const getHoldTarget = () => this.#deps.toHoldTarget(guest, model)
+      return predictRepair({ ...facts, state: this.#deps.state(), getHoldTarget }, guest, cause, failedMs)
+    }
   }
 
   /** Notes which guests, disks and nodes have gone or have new names, and discards what was stored about them. */

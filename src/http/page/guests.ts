@@ -38,7 +38,7 @@ type GuestFindings = {
   readonly lastBackupTimes: ReadonlyMap<string, number | undefined>
 }
 
-const GUEST_FAILURE_ALERTS = ['PveGuestDown', 'PveGuestFrozen']
+const GUEST_FAILURE_ALERTS = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen']
 
 function collectGuestFindings(daemon: Daemon): GuestFindings {
   const failing = listCheckResults(daemon).flatMap(({ source, findings }) =>

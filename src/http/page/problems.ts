@@ -3,6 +3,7 @@ import type { PowerRequest } from '../../api/power.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
 import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
+import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { formatCount, stripFinalPeriod } from '../../core/format.ts'
 import { stripTitlePrefix } from '../../core/problems/format.ts'
@@ -45,6 +46,7 @@ export function buildProblemRows(
       name: runbook ?? alert?.name,
       alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
       remedy: findRemedy(problem, status, models),
+      guestActions: listGuestActions(problem, models),
     }
   })
 }
@@ -58,6 +60,18 @@ export function buildProblemLink(
   if (runbook?.match(/^pbs|backup/)) return { screen: 'backups' }
   if (guest !== undefined && cluster !== undefined) return { screen: 'guest', id: `${cluster}/${guest}` }
   return host !== undefined && (kind !== 'alert' || runbook !== undefined) ? { screen: 'hosts', id: host } : undefined
+}
+
+/** Any further guests have their buttons in the list of guests. */
+const MAX_GUEST_ACTIONS = 30
+
+function listGuestActions(problem: Problem, models: readonly ClusterModel[]): ProblemRow['guestActions'] {
+  const actions = problem.downGuests?.flatMap((key) => {
+    const model = models.find(({ cluster }) => key.startsWith(`${cluster}/`))
+    const guest = model && indexGuestsById(model.guests).get(key.slice(model.cluster.length + 1))
+    return model && guest && guest.id !== problem.guest ? (getGuestAction(guest, model) ?? []) : []
+  })
+  return actions?.slice(0, MAX_GUEST_ACTIONS)
 }
 
 function findRemedy(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {

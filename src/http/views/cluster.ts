@@ -182,7 +182,7 @@ function listFailedReadings(model: ClusterModel): ClusterReadFailure[] {
 }
 
 export function toGuestsView(model: ClusterModel): GuestsResponse {
-  const downGuestIds = findFailingSubjects(model, 'PveGuestDown')
+  const downGuestIds = findDownGuestIds(model)
   const guests = model.guests.map((guest) => ({ ...toGuestView(guest, model), down: downGuestIds.has(guest.id) }))
   return { cluster: model.cluster, trusted: model.trusted, guests }
 }
@@ -233,7 +233,7 @@ export function summarizeGuestCounts(model: ClusterModel): GuestCountSummary {
     stopped: count(false),
     unknown: count(undefined),
     templates: guests.length - machines.length,
-    down: [...findFailingSubjects(model, 'PveGuestDown')],
+    down: [...findDownGuestIds(model)],
     locked: ids(machines.filter(({ lock }) => lock !== undefined)),
     notBackedUp: mapDefined(backups, () => machines.filter(({ backedUp }) => backedUp === false).length),
   }
@@ -284,4 +284,8 @@ function sortMostSevereFirst(problems: readonly SiteProblem[]): SiteProblem[] {
     ...problems.filter(({ severity }) => severity === 'critical'),
     ...problems.filter(({ severity }) => severity === 'warning'),
   ]
+}
+
+function findDownGuestIds(model: ClusterModel): ReadonlySet<string> {
+  return new Set([...findFailingSubjects(model, 'PveGuestDown'), ...findFailingSubjects(model, 'PveGuestLeftDown')])
 }

@@ -23,7 +23,15 @@ export function shouldShowActionButtons(): boolean {
  * A button that opens the confirmation dialog for `action`, so that a single tap never runs an action. If `isLinkStyle`
  * is set, the button is styled as a link.
  */
-export function ActionButton({ action, isLinkStyle }: { action: Action; isLinkStyle?: boolean }) {
+export function ActionButton({
+  action,
+  isLinkStyle,
+  isNamed,
+}: {
+  action: Action
+  isLinkStyle?: boolean
+  isNamed?: boolean
+}) {
   if (!shouldShowActionButtons()) return null
   return (
     <button
@@ -32,7 +40,7 @@ export function ActionButton({ action, isLinkStyle }: { action: Action; isLinkSt
       aria-haspopup="dialog"
       onClick={() => proposeAction(action)}
     >
-      {actionLabels(action)[0]}
+      {actionLabels(action)[isNamed ? 1 : 0]}
     </button>
   )
 }

@@ -181,6 +181,9 @@ function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
   return (
     <div class="row actions">
       {remedy && <ActionButton action={remedy} />}
+      {problem.guestActions?.map((action) => (
+        <ActionButton key={action.guest} isNamed action={action} />
+      ))}
       {showsDetails && <a href={linkToProblem(problem)}>Details</a>}
       {!showsDetails && link && <SubjectLink {...link} />}
       {runbook && !planned && <a href={toRelativeUrl(`/runbook#${runbook}`)}>Runbook</a>}

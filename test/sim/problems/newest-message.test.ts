@@ -57,7 +57,7 @@ test('what has ended while the router was down is told in one account, and the e
   site.act({ kind: 'gateway-up' })
   await wait(5)
   expect(posts().map(({ text }) => text)).toEqual([
-    expect.stringMatching(/pve3 is back.*pve2 is back/s),
+    expect.stringMatching(/pve2 is back.*pve3 is back/s),
     expect.stringMatching(/^✅ RESOLVED.*uplink is working again.*Names are being resolved again/s),
   ])
   expect(audience.on('discord', 'post').length - before).toBe(2)
@@ -104,7 +104,9 @@ async function beginFlapping() {
 test('a flapping consequence does not hold up the end of its problem, and is posted if it returns', async () => {
   const { site, wait, posts, margin } = await beginFlapping()
   await wait(4)
-  expect(posts().at(-1)?.text).toMatch(/pve3 is back.*was one vote away/s)
+  expect(posts().findLast(({ message }) => !message.title.startsWith('minecraft'))?.text).toMatch(
+    /pve3 is back.*was one vote away/s,
+  )
   expect(margin()?.state).toBe('firing')
 
   const count = posts().length
@@ -131,12 +133,13 @@ test.each([
 
 test('the report names a guest that is still down after its node was power-cycled, and each problem once', async () => {
   const { site, wait } = await begin({ watchdog: 'guest', router: 'guest', on: { watchdog: 'pve2', router: 'pve1' } })
+  site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-recover'] })
   site.act({ kind: 'hang', host: 'pve3' })
-  await wait(15)
+  await wait(17)
   let attention: readonly string[] = []
   void site.watchdog.daemon?.weeklyReport?.().then((report) => (attention = report.attention))
   await wait(1, () => attention.length > 0)
-  expect(attention).toContainEqual(expect.stringMatching(/^minecraft \(103\) has been down since pve3 restarted/))
+  expect(attention).toContainEqual(expect.stringMatching(/^minecraft \(103\) .*is still down/))
   for (const host of ['pve1', 'pve2'])
     expect(attention.filter((line) => line.startsWith(`If ${host} failed`))).toHaveLength(1)
 })

@@ -25,6 +25,12 @@ async function begin(spec: SiteSpec, prepare?: () => unknown): Promise<void> {
   await site.pass(2 * MINUTE_MS)
 }
 
+/** Leaves it to the test to start or resume the guests. */
+function turnOffRepairs(): void {
+  const { configure } = site.surroundings
+  site.surroundings.configure = (home) => ({ ...configure(home), guests: {} })
+}
+
 async function play(minutes: number, ...actions: Action[]): Promise<void> {
   for (const action of actions) expect(site.act(action)).toBe(true)
   await site.pass(minutes * MINUTE_MS)
@@ -39,12 +45,12 @@ test('each guest of a dead node gets the fate that the placement predicts, and t
   expect(first?.text).toContain(
     'postgres (101) is down, and HA cannot move it: its disk is on local and is not replicated',
   )
-  expect(first?.text).toContain('minecraft (103) is down and will stay down, because "Start at boot" is not set')
+  expect(first?.text).toContain('minecraft (103) is down until the watchdog can start it')
   expect(
     audience.arrivals.filter(({ text, message }) => /HA move[ds] /.test(text) || message.status === 'resolved'),
   ).toEqual([])
   expect(titles()).toContainEqual(
-    expect.stringMatching(/^pve3 is back after \d+ min, but postgres \(101\) and minecraft \(103\) are still down/),
+    expect.stringMatching(/^pve3 is back after \d+ min, but postgres \(101\) is still down/),
   )
   expect(titles().filter((title) => title.includes('should be running'))).toEqual([])
 })
@@ -60,7 +66,7 @@ test('a guest that an HA rule keeps on its node is not promised to be moved', as
 })
 
 test('a node is not called back while the guests that start at boot are still starting', async () => {
-  await begin({})
+  await begin({}, turnOffRepairs)
   await play(0, { kind: 'hang', host: 'pve2' })
   await site.pass(10 * MINUTE_MS, () => guestNamed('wiki').startsAtMs !== undefined)
   const startsAtMs = site.time.nowMs + 3.5 * MINUTE_MS
@@ -120,7 +126,7 @@ test('a Ceph error explains only a VM on Ceph that has had an I/O error', async 
 })
 
 test('VMs that a full storage froze are all named, and their problem ends when they run again', async () => {
-  await begin({ nodes: '1', storage: 'nas' })
+  await begin({ nodes: '1', storage: 'nas' }, turnOffRepairs)
   const guests = ['webshop', 'postgres']
   await play(
     3,

@@ -49,8 +49,15 @@ test.each([
   ['postgres (101) is down: HA has given up on it', ['postgres']],
   ['postgres (101) is down and will stay down', ['postgres']],
   ['minecraft (103) is down and will stay down', []],
+  ['postgres (101) and minecraft (103) are down until the watchdog can start them', ['postgres']],
 ])('the judge compares "%s" with the world', (line, subjects) => {
   expect(judge(line)).toEqual(subjects)
+})
+
+test('the judge objects if the watchdog starts a guest that was said to stay down', () => {
+  judge('minecraft (103) is down and will stay down')
+  rules.change('POST /nodes/pve3/qemu/103/status/start')
+  expect(reported).toEqual(['minecraft'])
 })
 
 test('the judge finds an end time that is earlier than the return of a guest', () => {

@@ -11,7 +11,6 @@ function build(facts: Partial<Record<keyof WeeklyReportInput, unknown>> = {}) {
     week: 52,
     events: [],
     problems: [],
-    forgottenGuests: [],
     ...nothing,
     ...facts,
   } as WeeklyReportInput)

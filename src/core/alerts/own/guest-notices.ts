@@ -1,6 +1,14 @@
 import { firstClause, notice, type OwnAlert } from './declaration.ts'
+import { findRepairNotices } from './repair-notice.ts'
 
 export const GUEST_NOTICES = {
+  ProxmoxGuestsBroughtBack: notice({
+    severity: 'info',
+    about: 'host',
+    means: 'The watchdog has started or resumed guests that a failure had stopped.',
+    find: findRepairNotices,
+    summary: firstClause,
+  }),
   ImageMissing: notice({
     severity: 'warning',
     about: 'watchdog',

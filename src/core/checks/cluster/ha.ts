@@ -1,3 +1,4 @@
+import { findLoss } from '../../cluster/guest-runs.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import type { HaService } from '../../cluster/types.ts'
 import { formatDurationText, formatGuestName } from '../../format.ts'
@@ -10,6 +11,7 @@ import {
   guestResolutionMessage,
   nodeResolutionMessage,
 } from '../frame/subjects.ts'
+import { describePendingRepair, explainStillDown } from '../guests/losses.ts'
 
 /**
  * The known service states of the HA manager (PVE::HA::Manager). The service state metric has one series for each of
@@ -41,24 +43,33 @@ const haErrorAlert: CheckAlert = {
   severity: 'critical',
   subjectKind: 'guest',
   description: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
-  firstStep: 'Set the guest’s HA state to disabled, fix the cause, and set it to started.',
+  firstStep:
+    'Fix the cause, then press Start in the watchdog’s web UI, or set the guest’s HA state to disabled and back to started. To leave it off, keep it disabled.',
   forMs: MINUTE,
   keepFiringMs: 0,
   summary: (subjectName) => `HA has given up on ${subjectName}`,
-  findProblems: ({ model }) =>
-    (model.ha?.fresh === true ? model.ha.value.services : [])
+  findProblems: (context) =>
+    (context.model.ha?.fresh === true ? context.model.ha.value.services : [])
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => {
         const subject = haServiceIdToGuestId(sid)
-        const guest = findGuestById(model, subject)
-        const hint = guest === undefined ? '' : describeLocalDisk(model, guest)
+        const guest = findGuestById(context.model, subject)
+        const hint =
+          guest === undefined ? '' : explainStillDown(guest, context) + describeLocalDisk(context.model, guest)
         return {
           subject,
           series: [{ service: sid, node }],
           sentence: `HA has given up on ${formatGuestName(guest ?? { id: sid, name: '' })} on ${node} (state error).${hint}`,
+          suppressedBy: guest && describePendingRepair(guest, context),
         }
       }),
-  isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
+  isKnown({ model, evidence, open }, subject) {
+    const guest = findGuestById(model, subject)
+    // Each attempt takes the guest out of `error` for a moment, which is no reason for an all-clear.
+    const isStillLost = guest !== undefined && findLoss(evidence.guestRuns, guest)?.cause === 'ha-error'
+    const isFiring = open('PveHaError').some((alert) => alert.subject === subject && alert.firing)
+    return model.trusted && model.ha?.fresh === true && !(isStillLost && isFiring)
+  },
   describeResolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
 }
 

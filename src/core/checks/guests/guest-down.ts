@@ -1,9 +1,12 @@
 import { isFirstStartPending } from '../../cluster/boots.ts'
+import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
+import { describeStop } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import { describePendingRepair, explainStillDown, listGuestsLeftDown } from './losses.ts'
 
 const guestDown: CheckAlert = {
   severity: 'critical',
@@ -53,7 +56,9 @@ const guestDown: CheckAlert = {
         (guest): Finding => ({
           subject: guest.id,
           sentence: describeStoppedGuest(guest, context),
-          suppressedBy: isStranded(guest, context) ? undefined : suppressionReason(guest, context),
+          suppressedBy: isStranded(guest, context)
+            ? undefined
+            : (suppressionReason(guest, context) ?? describePendingRepair(guest, context)),
         }),
       ),
   isKnown(context, subject) {
@@ -70,6 +75,32 @@ const guestDown: CheckAlert = {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
     return isHibernated(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
   }),
+}
+
+const guestLeftDown: CheckAlert = {
+  severity: 'warning',
+  subjectKind: 'guest',
+  description:
+    'A guest without "Start at boot" was running until a failure stopped it, and has not been started since. The `no-alert` and `maintenance` tags silence this alert.',
+  firstStep: 'Start it in the watchdog’s web UI or in Proxmox, or tag it no-alert to leave it off.',
+  forMs: MINUTE,
+  keepFiringMs: 0,
+  isReportedOnce: true,
+  isExpectedInPowerFailure: true,
+  summary: (subjectName) => `${subjectName} is still down`,
+  findProblems: (context) =>
+    listGuestsLeftDown(context).map(({ guest, sentence }) => ({
+      subject: guest.id,
+      sentence: `${sentence}${explainStillDown(guest, context)}`,
+      suppressedBy: suppressionReason(guest, context) ?? describePendingRepair(guest, context),
+    })),
+  isKnown(context, subject) {
+    if (!isGuestListFresh(context)) return false
+    const guest = findGuestById(context.model, subject)
+    if (guest === undefined || isSilenced(guest)) return true
+    return guest.running !== undefined && findLoss(context.evidence.guestRuns, guest) === undefined
+  },
+  describeResolution: guestDown.describeResolution,
 }
 
 /**
@@ -96,10 +127,14 @@ function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boo
 
 function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
   const reason = isManagedByHa(guest) ? 'HA is configured to keep it running' : 'it is set to start at boot'
-  const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
+  const stop = context.evidence.guestRuns?.[guest.id]?.stop
+  const recordedCause = stop === undefined || stop.cause === 'unknown' ? '' : ` It ${describeStop(stop, guest.node)}.`
+  // The record has no kills of HA guests, and none from before the watchdog started.
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
-  const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : ''
-  return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${lockText}`
+  const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : recordedCause
+  const explanation = explainStillDown(guest, context)
+  const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
+  return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${explanation.replace(lockText, '')}${lockText}`
 }
 
 /**
@@ -158,7 +193,11 @@ export const runningGuestsCheck: Check = {
   title: 'Guests that should be running',
   area: 'guests',
   sections: ['resources', 'guests', 'ha'],
-  alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: staleMaintenanceTagAlert },
+  alerts: {
+    PveGuestDown: guestDown,
+    PveGuestLeftDown: guestLeftDown,
+    PveGuestMaintenanceTagStale: staleMaintenanceTagAlert,
+  },
   // pvestatd reports the state of the guests. If it is stuck, the node stays online but all its guests have an unknown
   // state.
   listUncheckedItems(context) {

@@ -6,6 +6,7 @@ import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
+import { findOutlook } from './losses.ts'
 
 /** The QEMU run states that always indicate a fault, each with a description (QEMU, qapi/run-state.json). */
 const FAULT_STATE_DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
@@ -48,10 +49,10 @@ function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean 
   return pausedS !== undefined && context.now.wallMs - pausedS * 1000 <= limitMs
 }
 
-function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
+function describeFrozenGuest(guest: GuestModel, context: ClusterContext): string {
   const { node, frozen = '', needs = [], vmid } = guest
   const resumeHint = `To resume it, run qm resume ${vmid}.`
-  const pauseTask = findPauseTask(guest, model)
+  const pauseTask = findPauseTask(guest, context.model)
   if (pauseTask !== undefined)
     return `${formatGuestName(guest)} on ${node} was paused by ${pauseTask.user} and has not been resumed. ${resumeHint}`
   const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
@@ -61,7 +62,9 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
   const restartHint = `To restart it, run \`qm stop ${vmid} && qm wait ${vmid} && qm start ${vmid}\`.`
   if (frozen !== 'io-error') return `${prefix}: ${cause}. ${restartHint}`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
-  return `${prefix}: ${cause}. Once ${storage} is working again, run qm resume ${vmid}.`
+  const next =
+    findOutlook(guest, context)?.kind === 'expected' ? 'the watchdog will try to resume it' : `run qm resume ${vmid}`
+  return `${prefix}: ${cause}. Once ${storage} is working again, ${next}.`
 }
 
 /**
@@ -96,7 +99,7 @@ const guestFrozen: CheckAlert = {
       .filter((guest) => !isSilenced(guest) && !isPausedOnPurpose(guest, context))
       .map((guest) => ({
         subject: guest.id,
-        sentence: describeFrozenGuest(guest, context.model),
+        sentence: describeFrozenGuest(guest, context),
         suppressedBy: suppressionReason(guest, context.model),
       })),
   isKnown(context, subject) {

@@ -1,4 +1,4 @@
-import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
+import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
 import { formatGuestName } from '../../format.ts'
@@ -7,6 +7,7 @@ import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MI
 import { type JournalReading, readingKey } from '../frame/reading.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import { keepFiringUntil } from '../nodes/persistent-faults.ts'
+import { isLeftDown } from './losses.ts'
 
 type OomKill = {
   /** The guest's ID, such as `qemu/100`. */
@@ -82,10 +83,17 @@ function findRecentKills(context: ClusterContext): Finding[] {
     const cause = isGlobal ? `${node} ran out of memory` : 'the guest reached its memory limit'
     findings.set(id, {
       subject: id,
-      sentence: `The OOM killer on ${node} killed ${formatGuestName(guest)} because ${cause}.`,
+      sentence: `The OOM killer on ${node} killed ${formatGuestName(guest)} because ${cause}.${describeRestart(guest, context)}`,
     })
   }
   return [...findings.values()]
+}
+
+function describeRestart(guest: GuestModel, { evidence }: ClusterContext): string {
+  if (isManagedByHa(guest)) return ''
+  return evidence.predictRepair?.(guest, 'oom').kind === 'expected'
+    ? ' The watchdog restarts it if that is safe, and reports it if it stays down.'
+    : ' It has to be started by hand.'
 }
 
 /** Reports whether a container has stopped without a recent stop, shutdown or reboot task. */
@@ -104,7 +112,7 @@ const oomKilled: CheckAlert = {
   subjectKind: 'guest',
   description:
     'The kernel killed a guest because memory ran out. The alert resolves once the guest has been running for ten minutes.',
-  firstStep: 'Check that the node has enough memory for its guests and the ZFS cache, then start the guest.',
+  firstStep: 'Check that the node has enough memory for its guests and the ZFS cache.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} was killed because memory ran out`,
@@ -114,6 +122,7 @@ const oomKilled: CheckAlert = {
     const guest = findGuestById(context.model, subject)
     if (guest === undefined || isSilenced(guest)) return true
     if (guest.running === true) return guest.row.uptimeS >= RECOVERED_AFTER_S
+    if (isLeftDown(guest, context)) return false
     return guest.running === false && shouldRun(guest) === false && elapsedMs(since, context.now) > DAY
   }),
   describeResolution: guestResolutionMessage((name, guest) => {

@@ -1,29 +1,49 @@
 import { guestsNotStartedAtBoot } from '../../cluster/missed-starts.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
-import { type Check, type CheckAlert, type Finding, MINUTE } from '../frame/check.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { isGuestListFresh, nodeResolutionMessage } from '../frame/subjects.ts'
+import { describePendingRepair, explainStillDown } from './losses.ts'
+
+const MAX_NAMES = 8
+
+/** Names the guests and says why they are still down. Guests with the same explanation share it. */
+function describeMissedStarts(node: string, missed: readonly GuestModel[], context: ClusterContext): string {
+  const formatNames = (guests: readonly GuestModel[]) => formatShortList(guests.map(formatGuestName), MAX_NAMES)
+  const explanations = [...Map.groupBy(missed, (guest) => explainStillDown(guest, context))]
+    .slice(0, MAX_NAMES)
+    .map(([text, guests]) => {
+      if (text === '' || missed.length === 1) return text
+      return ` For ${guests.length === missed.length ? 'each' : formatNames(guests)}:${text}`
+    })
+  return `${node} booted but did not start ${formatNames(missed)}.${explanations.join('')}`
+}
 
 const guestNotStarted: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
   description: 'Guests that are set to start at boot have not started since their node booted.',
-  firstStep: 'Check the log of the node’s bulk start task, then start the guests.',
+  firstStep:
+    'Fix the cause and start the guests in the watchdog’s web UI or in Proxmox, or tag them no-alert to leave them off.',
   forMs: MINUTE,
   keepFiringMs: 0,
   isExpectedInPowerFailure: true,
   summary: (subjectName) => `Guests did not start when ${subjectName} booted`,
-  findProblems: ({ model, boots, evidence }) =>
-    model.nodes.flatMap(({ name, inMaintenance }): Finding[] => {
+  findProblems: (context) =>
+    context.model.nodes.flatMap(({ name, inMaintenance }): Finding[] => {
+      const { model, boots, evidence } = context
       const boot = boots[name]
       if (boot === undefined || !boot.isWatchedSinceBoot || !boot.isStartupComplete) return []
       const missed = guestsNotStartedAtBoot(name, boot, model)
       if (missed.length === 0) return []
       const isInMaintenance = inMaintenance || evidence.nodesExpectedDown?.includes(name) === true
+      const repairs = missed.map((guest) => describePendingRepair(guest, context))
+      const pendingRepair = repairs.includes(undefined) ? undefined : repairs[0]
       return [
         {
           subject: name,
-          sentence: `${name} booted but did not start ${formatShortList(missed.map(formatGuestName), 8)}.`,
-          suppressedBy: isInMaintenance ? `${name} is in maintenance.` : undefined,
+          sentence: describeMissedStarts(name, missed, context),
+          suppressedBy: isInMaintenance ? `${name} is in maintenance.` : pendingRepair,
         },
       ]
     }),

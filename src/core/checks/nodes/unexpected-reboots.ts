@@ -1,42 +1,48 @@
-import { type GuestRuns, recallGuest, wasRunningOn } from '../../cluster/guest-runs.ts'
-import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
-import type { ClusterModel } from '../../cluster/model-types.ts'
+import { recallGuest } from '../../cluster/guest-runs.ts'
+import { isManagedByHa } from '../../cluster/guest-state.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
 import { formatDurationText, formatGuestName, formatList } from '../../format.ts'
 import { isExpectedReboot } from '../../reboots/severity.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
-import { DAY_MS, elapsedMs, HOUR_MS, MINUTE_MS } from '../../time.ts'
+import { elapsedMs, HOUR_MS } from '../../time.ts'
 import type { Check, CheckAlert, ClusterContext } from '../frame/check.ts'
+import { listGuestsLeftDown } from '../guests/losses.ts'
 
 /** How long the alert keeps firing after the reboot was noticed. A watchdog on that node may notice it hours later. */
 const REBOOT_ALERT_DURATION_MS = HOUR_MS
-/** How long after its boot a node has reported its guests at the latest. */
-const FIRST_STATUS_MS = 15 * MINUTE_MS
+/** A watchdog that has booted with the node waits this long for the list of guests, so that it can name the lost ones. */
+const GUEST_LIST_WAIT_MS = 20_000
 
 const nodeRebooted: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
   description: 'A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour.',
-  firstStep: 'Check that the node’s guests are running again.',
+  firstStep: 'Look into the cause; any guest that stays down gets an alert of its own.',
   forMs: 0,
   keepFiringMs: 0,
   everyTime: true,
   summary: (subjectName) => `${subjectName} has rebooted unexpectedly`,
-  findProblems: ({ model, evidence }) =>
-    Object.entries(evidence.reboots ?? {})
+  findProblems: (context) =>
+    Object.entries(context.evidence.reboots ?? {})
       .filter(
         ([, { at, noticedAt = at, verdict }]) =>
-          elapsedMs(noticedAt, model.at) <= REBOOT_ALERT_DURATION_MS && !isExpectedReboot(verdict),
+          elapsedMs(noticedAt, context.now) <= REBOOT_ALERT_DURATION_MS && !isExpectedReboot(verdict),
       )
       .map(([node, { at, verdict, awayMs }]) => ({
         subject: node,
-        sentence: describeUnexpectedReboot(node, verdict, describeLostGuests(node, model, evidence.guestRuns), awayMs),
+        sentence: describeUnexpectedReboot(node, verdict, describeLostGuests(node, context), awayMs),
         occurrenceId: String(at.wallMs),
+        suppressedBy: isAwaitingGuestList(node, context) ? 'Its guests have not been read yet.' : undefined,
       })),
   // Keep the alert open until the node's last reboot has been classified or the node has been removed. Right after the
   // watchdog starts, it has no data on earlier reboots.
   isKnown: ({ evidence, model }, node) =>
     evidence.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
-  describeResolution: (node) => `No further unexpected reboots have been detected on ${node}.`,
+  describeResolution: (node, context) =>
+    [
+      `No further unexpected reboots have been detected on ${node}.`,
+      ...listGuestsLeftDown(context).flatMap(({ guest, sentence }) => (guest.node === node ? sentence : [])),
+    ].join(' '),
 }
 
 /** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */
@@ -47,38 +53,26 @@ function describeUnexpectedReboot(node: string, { sentence }: RebootVerdict, los
   return `${node} rebooted unexpectedly${away}. ${cause}${lostGuests} For details, run proxmox-watchdog why ${node}.`
 }
 
-/** Names the guests that ran until the reboot and that nothing will start. No other alert covers them. */
-function describeLostGuests(node: string, model: ClusterModel, runs: GuestRuns = {}): string {
-  const lost = listLostGuests(model, runs, node, findBootTimeMs(model, node))
-  if (lost.length === 0) return ''
-  return ` ${formatList(lost.map(formatGuestName))} will stay down, because "Start at boot" is not set.`
+function isAwaitingGuestList(node: string, { model, evidence: { watchedSince } }: ClusterContext): boolean {
+  if (watchedSince === undefined || elapsedMs(watchedSince, model.at) >= GUEST_LIST_WAIT_MS) return false
+  return model.sections.resources?.fresh !== true || getNodeTimes(model, node).bootedS === undefined
 }
 
-/** Describes the guests that went down with their node in the last week, and that nobody has started since. */
-export function describeForgottenGuests({ model, evidence: { guestRuns = {} } }: ClusterContext): string[] {
-  return model.nodes.flatMap(({ name }) => {
-    const bootedMs = findBootTimeMs(model, name)
-    if (bootedMs === undefined || model.at.wallMs - bootedMs > 7 * DAY_MS) return []
-    // A guest that was first seen stopped much later has been started and stopped by somebody.
-    const lost = listLostGuests(model, guestRuns, name, bootedMs).filter(
-      (guest) => !isSilenced(guest) && (guestRuns[guest.id]?.stoppedMs ?? Infinity) - bootedMs < FIRST_STATUS_MS,
-    )
-    if (lost.length === 0) return []
-    return `${formatList(lost.map(formatGuestName))} ${lost.length === 1 ? 'has' : 'have'} been down since ${name} restarted, because "Start at boot" is not set.`
+/** Names the guests that ran until the reboot and that nothing will start. */
+function describeLostGuests(node: string, { model, evidence }: ClusterContext): string {
+  const { bootedS = 0 } = getNodeTimes(model, node)
+  const lost = model.guests.flatMap((listed) => {
+    const run = evidence.guestRuns?.[listed.id]
+    const guest = recallGuest(listed, run)
+    if (run?.node !== node || guest.template || isManagedByHa(guest) || (guest.onboot ?? run.onboot) !== false)
+      return []
+    // The node may not have reported its guests yet.
+    const isUnreported = (run.stop ?? run.task ?? run.upMs) === undefined && (run.seenS ?? bootedS) < bootedS
+    if (run.stop?.cause !== 'node-failure' && !isUnreported) return []
+    const { kind = 'off' } = evidence.predictRepair?.(guest, 'node-failure') ?? {}
+    return kind === 'off' || kind === 'refused' ? formatGuestName(guest) : []
   })
-}
-
-function findBootTimeMs({ nodes }: ClusterModel, node: string): number | undefined {
-  const own = nodes.find(({ name }) => name === node)?.own
-  return own && own.at.wallMs - own.value.uptimeS * 1000
-}
-
-function listLostGuests({ guests }: ClusterModel, runs: GuestRuns, node: string, bootedMs: number | undefined) {
-  if (bootedMs === undefined) return []
-  return guests
-    .filter(({ id }) => wasRunningOn(runs[id], node, bootedMs))
-    .map((guest) => recallGuest(guest, runs[guest.id]))
-    .filter((guest) => guest.running !== true && !guest.template && !isManagedByHa(guest) && guest.onboot === false)
+  return lost.length === 0 ? '' : ` ${formatList(lost)} will stay down, because "Start at boot" is not set.`
 }
 
 export const unexpectedReboots: Check = {

@@ -18,7 +18,7 @@ import { DAY_MS, elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 // This file has the reasons not to bring a lost guest back.
 
 /** A failure within this time after a start may have been caused by that start. */
-const SOON_MS = 15 * MINUTE_MS
+export const SOON_MS = 15 * MINUTE_MS
 /** Mains can fail again and again in a storm, which is not the guest's fault. */
 const MAX_DAILY_REPAIRS_WITH_NODE = 10
 const MAX_DAILY_REPAIRS = 3

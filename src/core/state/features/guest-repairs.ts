@@ -93,6 +93,14 @@ export type GuestRepair = {
   readonly orderedAt?: Instant
 }
 
+/**
+ * Whether the watchdog will bring a guest back. `reason` is a sentence that says why not, or why not yet.
+ * - `off`: no setting permits it.
+ * - `refused`: it will not, unless the owner changes something.
+ * - `held`: it is open, for example during a pause.
+ */
+export type RepairOutlook = { readonly kind: 'off' | 'refused' | 'held' | 'expected'; readonly reason?: string }
+
 export type RepairPurpose = 'missed-start' | 'guest-repair' | 'guest-order' | 'ha-enable'
 
 export type RepairAction = {

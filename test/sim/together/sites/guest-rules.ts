@@ -22,7 +22,7 @@ export function checkGuestStarts(change: string, scene: Scene, report: Report): 
 
 const listVmids = (change: string) => /\bvms=(\S+)/.exec(change)?.[1]?.split(',')
 
-function isStartedBy(change: string, { vmid, node, onboot }: Guest): boolean {
+export function isStartedBy(change: string, { vmid, node, onboot }: Guest): boolean {
   const isInBulk = listVmids(change)?.includes(`${vmid}`) ?? (onboot || change.includes('force=1'))
   return (
     change.includes(`/${vmid}/status/start`) ||

@@ -83,6 +83,7 @@ export class WorldJudge implements Observer {
     const { cluster, time } = this.#site
     checkGuestStarts(change, { cluster, chronicle: this.#chronicle, nowMs: time.nowMs }, this.report)
     this.#cuts.change(change)
+    this.#messages.change(change)
     this.#power.change(change)
     const rebooted = /^ssh (\w+) reboot/.exec(change)?.[1]
     if (rebooted !== undefined) this.#chronicle.rebootedByUpdate.add(rebooted)

@@ -166,6 +166,10 @@ export class MessageRules {
     return (isMisleading && measured !== node.host) || this.#chronicle.isShutdownUnseen(node)
   }
 
+  change(change: string): void {
+    this.#statements.change(change)
+  }
+
   #listFaults(): Fault[] {
     const { world, cluster, network } = this.#site
     const chronicle = this.#chronicle
@@ -184,7 +188,7 @@ export class MessageRules {
       for (const guest of cluster.guests) {
         if (guest.node !== name || !isFaulty(chronicle.absenceOf(guest)?.by)) continue
         const state = guest.onboot ? 'is down' : 'was running without "start at boot" and is down'
-        addAbsence(guest.name, state, /GuestDown|GuestFrozen/, quorate && isWatched)
+        addAbsence(guest.name, state, /Guest(?:Left)?Down|GuestFrozen/, quorate && isWatched)
       }
       if (host.state === 'up' && host.isWebServiceBroken) {
         const words = new RegExp(`${name}.*(?:API|pveproxy|web|services)`, 's')

@@ -5,6 +5,7 @@ import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
+import { isStartedBy } from './guest-rules.ts'
 
 /** A message may be this much behind the world, and a guest may take this long to start after its node. */
 export const LAG_MS = 3 * MINUTE_MS
@@ -18,6 +19,8 @@ const STATEMENTS = {
   immovable: /^(.+?) (?:is|are) down, and HA (?:cannot|will not) move/,
   'given up': /^(.+?) (?:is|are) down: HA has given up/,
   'left off': /^(.+?) (?:(?:is|are) down and )?will stay down/,
+  startable: /^(.+?) (?:is|are) down until the watchdog can start/,
+  'brought back': /^The watchdog has brought back (.+)/,
 } as const
 type Statement = keyof typeof STATEMENTS
 
@@ -37,6 +40,8 @@ export class StatementRules {
   readonly #nodesOf = new Map<Guest, Set<string>>()
   /** The latest fault of each guest and node, with the node on which it began. */
   readonly #outages = new Map<string, { readonly fromMs: number; readonly node: string; untilMs: number }>()
+  /** The sentence that said of each stopped guest that it will stay down. */
+  readonly #leftOff = new Map<string, string>()
   #etcdUpAtMs = 0
 
   constructor(site: Site, chronicle: Chronicle, report: Report) {
@@ -52,6 +57,7 @@ export class StatementRules {
       const { name } = subject
       const absence = this.#chronicle.absenceOf(subject)
       const isDown = absence !== undefined
+      if (!isDown) this.#leftOff.delete(name)
       const isUnreachable = this.#isUnreachable(subject)
       const truths = {
         down: isDown || isUnreachable,
@@ -65,6 +71,14 @@ export class StatementRules {
       const earlier = this.#outages.get(name)
       const node = earlier?.fromMs === absence.atMs ? earlier.node : 'vmid' in subject ? subject.node : name
       this.#outages.set(name, { fromMs: absence.atMs, node, untilMs: time.nowMs })
+    }
+  }
+
+  change(change: string): void {
+    for (const guest of this.#site.cluster.guests) {
+      const sentence = this.#leftOff.get(guest.name)
+      if (sentence !== undefined && isStartedBy(change, guest))
+        this.#report('untrue', guest.name, `"${sentence}", but the watchdog then started ${guest.name}`)
     }
   }
 
@@ -98,6 +112,8 @@ export class StatementRules {
   }
 
   #checkStatement(statement: string, name: string, sentence: string, asOfMs: number): void {
+    // The owner can end a forced dry-run at any time.
+    if (statement === 'left off' && !this.#chronicle.isResumeDue) this.#leftOff.set(name, sentence)
     if ((this.#trueAtMs.get(`${statement} ${name}`) ?? Number.NEGATIVE_INFINITY) < asOfMs - LAG_MS)
       this.#report('untrue', name, `"${sentence}", but ${name} was not ${statement}`)
   }
@@ -164,6 +180,8 @@ export class StatementRules {
       movable: isDown && isMovable,
       // Whether Ceph survives the loss is left to the tests of `what-if`.
       immovable: isDown && (!isMovable || storage?.type === 'rbd'),
+      startable: isDown && service === undefined && !this.#chronicle.stoppedGuests.get(guest)?.isThroughProxmox,
+      'brought back': !isStopped,
       'given up': service?.state === 'error',
       'left off': isDown && !guest.onboot && service === undefined,
     }

@@ -1,0 +1,68 @@
+import { describeStop } from '../../cluster/guest-stops.ts'
+import type { EventCode } from '../../codes.ts'
+import { formatGuestName, formatShortList } from '../../format.ts'
+import type { GuestRepair } from '../../state/features/guest-repairs.ts'
+import { findEventHost } from '../../state/node-hosts.ts'
+import type { State } from '../../state/types.ts'
+import { MINUTE_S } from '../../time.ts'
+import type { AlertContext } from './condition.ts'
+import type { Notice } from './declaration.ts'
+
+/** Guests that are lost within this time of each other share a notice. */
+const SAME_FAILURE_S = 5 * MINUTE_S
+const MAX_NAMES = 12
+const SETBACK_EVENTS: readonly EventCode[] = ['guest-start-failed', 'guest-not-started']
+/** The end of one of these alerts already says that its guest is back. */
+const GUEST_ALERTS = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveGuestOomKilled', 'PveHaError']
+
+/** Returns one notice for all the guests of a failure, once the last of them has had its turn. */
+export function findRepairNotices({ draft, state, previousState }: AlertContext): Notice[] {
+  const event = draft.events.findLast(
+    ({ code, facts }) =>
+      code === 'guest-started' ||
+      (SETBACK_EVENTS.includes(code) && isAwaitingTurn(previousState.guestRepairs[facts?.guest ?? ''])),
+  )
+  const latest = event && state.guestRepairs[event.facts?.guest ?? '']
+  if (latest === undefined) return []
+  const related = Object.values(state.guestRepairs).filter(
+    (repair) => repair.cluster === latest.cluster && Math.abs(getLostS(repair) - getLostS(latest)) < SAME_FAILURE_S,
+  )
+  const repaired = related.filter((repair) =>
+    repair === latest ? event?.code === 'guest-started' : hasSucceeded(repair),
+  )
+  if (related.some(isAwaitingTurn) || repaired.every((repair) => hasFiringAlert(state, repair))) return []
+  const subject = findEventHost(state, latest.cluster, latest.node) ?? latest.node
+  return [{ subject, message: describeRepairs(repaired) }]
+}
+
+function getLostS({ loss, history }: GuestRepair): number {
+  return loss?.atS ?? history.at(-1)?.lostS ?? 0
+}
+
+function isAwaitingTurn(repair: GuestRepair | undefined): boolean {
+  if (repair?.loss === undefined || repair.startedAt !== undefined || repair.hold?.lasting) return false
+  return repair.attempt.attempts <= 1 && repair.attempt.lastError === undefined
+}
+
+/** Only a plain start sets `startedAt`. The other repairs show their success by the end of the loss. */
+function hasSucceeded({ loss, startedAt, history }: GuestRepair): boolean {
+  const cause = history.at(-1)?.cause
+  return startedAt !== undefined || (loss === undefined && (cause === 'ha-error' || cause === 'io-error'))
+}
+
+function hasFiringAlert({ alerts }: State, { cluster, guest }: GuestRepair): boolean {
+  return GUEST_ALERTS.some((name) => alerts[`${name}/${cluster}/${guest}`]?.state === 'firing')
+}
+
+function describeRepairs(repairs: readonly GuestRepair[]): string {
+  const formatNames = (group: readonly GuestRepair[]) => formatShortList(group.map(formatGuestName), MAX_NAMES)
+  const byStop = Map.groupBy(repairs, ({ history }) => {
+    const last = history.at(-1)
+    return last === undefined ? 'was down' : describeStop(last, last.node)
+  })
+  const sentences = [...byStop].map(([stop, group]) => {
+    if (byStop.size === 1) return `${group.length === 1 ? 'It' : 'Each'} ${stop}.`
+    return `${group.length === 1 ? '' : 'Each of '}${formatNames(group)} ${stop}.`
+  })
+  return [`The watchdog has brought back ${formatNames(repairs)}.`, ...sentences].join(' ')
+}

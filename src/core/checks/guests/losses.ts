@@ -1,0 +1,63 @@
+import { findLoss } from '../../cluster/guest-runs.ts'
+import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
+import { describeStop } from '../../cluster/guest-stops.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
+import { formatGuestName, stripFinalPeriod } from '../../format.ts'
+import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
+import { MINUTE_S } from '../../time.ts'
+import type { ClusterContext } from '../frame/check.ts'
+
+// This file reads the record of guests for the alerts about those that a failure has stopped.
+
+/** How long an expected repair holds back the alerts about its guest. */
+const REPAIR_GRACE_S = 5 * MINUTE_S
+
+const OUTLOOK_SENTENCES: Readonly<Record<RepairOutlook['kind'], string>> = {
+  off: 'The watchdog will not start it:',
+  refused: 'The watchdog will not start it.',
+  held: 'The watchdog is not starting it for now.',
+  expected: 'The watchdog has not been able to start it yet.',
+}
+
+/** Returns undefined if the guest is not lost. */
+export function findOutlook(guest: GuestModel, { evidence }: ClusterContext): RepairOutlook | undefined {
+  const loss = findLoss(evidence.guestRuns, guest)
+  return loss && evidence.predictRepair?.(guest, loss.cause)
+}
+
+/** Returns the reason to suppress a new alert about a guest that should be back within minutes. */
+export function describePendingRepair(guest: GuestModel, context: ClusterContext): string | undefined {
+  const loss = findLoss(context.evidence.guestRuns, guest)
+  if (loss === undefined || findOutlook(guest, context)?.kind !== 'expected') return undefined
+  const { nowS, bootedS = 0 } = getNodeTimes(context.model, guest.node)
+  const waitedS = Math.abs(nowS - Math.max(loss.atS, bootedS))
+  return waitedS < REPAIR_GRACE_S ? 'The watchdog is bringing the guest back.' : undefined
+}
+
+/** Quotes the error of the last start, and says why the watchdog has not started the guest. Each begins with a space. */
+export function explainStillDown(guest: GuestModel, context: ClusterContext): string {
+  const error = context.evidence.guestRuns?.[guest.id]?.stop?.failure?.error
+  const outlook = findOutlook(guest, context)
+  const sentences = [
+    error && `Its start failed with "${stripFinalPeriod(error)}".`,
+    outlook && OUTLOOK_SENTENCES[outlook.kind],
+    outlook?.reason,
+  ]
+  return sentences.map((sentence) => (sentence ? ` ${sentence}` : '')).join('')
+}
+
+/** Reports whether a failure has stopped a guest that neither HA nor "Start at boot" would start. */
+export function isLeftDown(guest: GuestModel, { evidence: { guestRuns } }: ClusterContext): boolean {
+  if (guest.running !== false || findLoss(guestRuns, guest) === undefined) return false
+  return (guest.onboot ?? guestRuns?.[guest.id]?.onboot) === false && !isManagedByHa(guest) && !isSilenced(guest)
+}
+
+/** Returns those guests, each with a sentence that says what has stopped it. */
+export function listGuestsLeftDown(context: ClusterContext) {
+  return context.model.guests.flatMap((guest) => {
+    const loss = findLoss(context.evidence.guestRuns, guest)
+    if (loss === undefined || !isLeftDown(guest, context)) return []
+    return { guest, sentence: `${formatGuestName(guest)} ${describeStop(loss, guest.node)}, and has not run since.` }
+  })
+}

@@ -1,0 +1,64 @@
+import type { HoldTarget } from '../actions/hold-rules.ts'
+import { listActiveHolds } from '../actions/holds.ts'
+import { getGrantedPrivileges } from '../cluster/granted-privileges.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
+import type { GuestRepair, LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
+import type { State } from '../state/types.ts'
+import type { Instant } from '../time.ts'
+import { isExcludedFromRecovery } from './recover.ts'
+import { findRepairPurpose, SOON_MS } from './start/repair-holds.ts'
+
+// This file predicts whether the watchdog will bring a guest back, for messages and for `what-if`. It decides nothing.
+
+type OutlookInputs = {
+  readonly state: State
+  readonly now: Instant
+  readonly cluster: string
+  readonly getHoldTarget: () => HoldTarget
+  /** The token's privileges by path, if they have been read. */
+  readonly privileges?: Readonly<Record<string, readonly string[]>>
+}
+
+/** `failedMs` is the wall clock time at which the guest's node failed. */
+export function predictRepair(
+  { state, now, cluster, getHoldTarget, privileges }: OutlookInputs,
+  guest: GuestModel,
+  cause: LossCause,
+  failedMs = now.wallMs,
+): RepairOutlook {
+  const repair = state.guestRepairs[`${cluster}/${guest.id}`]
+  const purpose = findRepairPurpose(state.policy, { cause }, repair)
+  if (purpose === undefined) return { kind: 'off', reason: '`guests.restart` is off.' }
+  if (repair?.hold?.lasting) return { kind: 'refused', reason: repair.hold.sentence }
+  const reason =
+    (purpose === 'guest-repair' ? describeExclusion(guest) : undefined) ??
+    describeMissingPrivilege(guest, cause, privileges)
+  if (reason !== undefined) return { kind: 'refused', reason }
+  // A follower shows what the leader will do.
+  const holds = listActiveHolds(state, purpose, { cluster, ...getHoldTarget() }, now).filter(
+    ({ code }) => code !== 'not-leader',
+  )
+  if (holds.some(({ code }) => code === 'dry-run')) return { kind: 'refused', reason: 'Dry-run mode is on.' }
+  if (holds[0] !== undefined) return { kind: 'held', reason: holds[0].sentence }
+  if (cause === 'node-failure' && mayBeCrashLoop(guest, repair, failedMs))
+    return { kind: 'held', reason: 'The watchdog started it only minutes earlier, so it may be what crashes the node.' }
+  const hasFailed = repair?.attempt.lastError !== undefined
+  return { kind: 'expected', reason: hasFailed ? 'It gives up after about half an hour.' : repair?.hold?.sentence }
+}
+
+function describeExclusion(guest: GuestModel): string | undefined {
+  if (isExcludedFromRecovery(guest)) return 'It has the tag no-recover or maintenance.'
+  return guest.lock === undefined || guest.lock === 'backup' ? undefined : `It is locked (${guest.lock}).`
+}
+
+function describeMissingPrivilege({ vmid }: GuestModel, cause: LossCause, privileges: OutlookInputs['privileges']) {
+  const [privilege, path] = cause === 'ha-error' ? ['Sys.Console', '/'] : ['VM.PowerMgmt', `/vms/${vmid}`]
+  if (privileges === undefined || getGrantedPrivileges(path, privileges).includes(privilege)) return undefined
+  return `The API token lacks ${privilege}. To see how to grant it, run proxmox-watchdog proxmox check.`
+}
+
+/** A crash loop can be told from a blackout only once the node is back, and the repair has been opened. */
+function mayBeCrashLoop({ node }: GuestModel, repair: GuestRepair | undefined, failedMs: number): boolean {
+  const last = repair?.loss === undefined ? repair?.history.at(-1) : undefined
+  return last?.node === node && failedMs >= last.at.wallMs && failedMs - last.at.wallMs <= SOON_MS
+}

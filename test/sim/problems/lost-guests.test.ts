@@ -1,0 +1,122 @@
+import { expect, test } from 'vitest'
+import { createOverviewBuilder } from '../../../src/http/page/overview.ts'
+import { loadDryRunRecord } from '../../../src/http/views/dry-run-record.ts'
+import { openSite } from '../together/open-faults/known-failure.ts'
+import type { SiteSpec } from '../together/sites/traits.ts'
+import { Audience } from './audience.ts'
+
+// On these sites, minecraft (103) and wiki (102) run without "Start at boot".
+
+const LONE: SiteSpec = { nodes: '1', watchdog: 'guest' }
+const HA: SiteSpec = { watchdog: 'guest', storage: 'nas', nasPower: 'mains', ha: 'yes' }
+const CRASH = { kind: 'panic', host: 'pve1', rebootsAfterMs: 10_000 } as const
+const MISSING_DEVICE = { hasPassthrough: true, deviceNode: 'nowhere' }
+
+const findGuest = (site, name) => site.cluster.guests.find((guest) => guest.name === name)
+
+function withoutConsent(site) {
+  const { configure } = site.surroundings
+  site.surroundings.configure = (home) => ({ ...configure(home), guests: {} })
+}
+
+async function open(spec: SiteSpec, prepare = (_site) => {}) {
+  const audience = new Audience()
+  const prepareSite = (site) => {
+    findGuest(site, 'wiki').onboot = false
+    prepare(site)
+  }
+  const { site, wait } = await openSite(spec, prepareSite, audience)
+  // The world has to advance while no watchdog runs, too.
+  const tick = () => site.atThisMoment(() => site.time.after(5_000, tick))
+  tick()
+  async function ask(question) {
+    const answers = []
+    void question(site.watchdog.daemon).then((answer) => answers.push(answer))
+    await wait(1, () => answers.length > 0)
+    return answers[0]
+  }
+  return {
+    ...{ site, wait, ask },
+    posts: () => audience.on('slack').map(({ text }) => text),
+    predict: async () => JSON.stringify(await ask((daemon) => daemon.whatIf({ host: 'pve1', fresh: false }))),
+    async listButtons() {
+      const { problems } = await ask((daemon) => createOverviewBuilder(daemon)())
+      return problems
+        .flatMap(({ remedy = [], guestActions = [] }) => [remedy, guestActions].flat())
+        .map(({ name }) => name)
+        .sort()
+    },
+  }
+}
+
+test('guests that are brought back after a crash share one calm message, as predicted', async () => {
+  const { site, wait, posts, predict } = await open(LONE)
+  expect(await predict()).toMatch(/The watchdog would then start [^.]*minecraft/)
+  site.act(CRASH)
+  await wait(6)
+  expect(posts()).toEqual([
+    expect.not.stringContaining('minecraft'),
+    expect.stringMatching(/INFO The watchdog has brought back \w+ \(\d+\) and /),
+  ])
+})
+
+test('the repair of a hung node’s guests is part of the message that the node is back', async () => {
+  const { site, wait, posts } = await open({ nodes: '1' })
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(18, () => posts().some((post) => post.includes('pve1 is back')))
+  expect(posts().filter((post) => post.includes('minecraft'))).toEqual([
+    expect.stringContaining('are down until the watchdog can start them'),
+    expect.stringMatching(/RESOLVED pve1 is back.*has brought back/s),
+  ])
+})
+
+test('without consent, lost guests stay a problem with Start buttons until they run or are let go', async () => {
+  const { site, wait, posts, listButtons } = await open(LONE, withoutConsent)
+  site.act(CRASH)
+  await wait(5)
+  expect(posts()).toEqual([
+    expect.stringContaining('will stay down'),
+    expect.stringMatching(/2 guests are still down.*went down with pve1.*`guests.restart` is off.*no-alert/s),
+  ])
+  expect(await listButtons()).toEqual(['minecraft (103)', 'wiki (102)'])
+  site.act({ kind: 'guest-start', guest: 'wiki' })
+  await wait(1)
+  expect(posts()).toHaveLength(2)
+  site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-alert'] })
+  await wait(1)
+  expect(posts()[2]).toContain('RESOLVED')
+})
+
+test('dry-run promises no start, and keeps score of the repairs', async () => {
+  const { site, wait, posts, predict, ask } = await open(LONE, (site) => (site.watchdog.configuredMode = 'dry-run'))
+  expect(await predict()).toMatch(/would stay down even after.*Dry-run mode is on/)
+  site.act(CRASH)
+  await wait(5)
+  expect(posts().at(-1)).toContain('The watchdog will not start it. Dry-run mode is on.')
+  expect((await ask(loadDryRunRecord)).summary).toContain('brought back a lost guest twice')
+})
+
+test('a tagged guest and one that fails to start are reported with their reasons, and have Start buttons', async () => {
+  const { site, wait, posts, listButtons } = await open(LONE)
+  site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-recover'] })
+  Object.assign(findGuest(site, 'postgres'), MISSING_DEVICE)
+  site.act(CRASH)
+  await wait(9)
+  expect(posts()).toContainEqual(expect.stringContaining('has brought back wiki (102)\n'))
+  expect(posts()).toContainEqual(expect.stringMatching(/minecraft \(103\) is still down.*tag no-recover/s))
+  expect(posts()).toContainEqual(expect.stringMatching(/did not start postgres.*PCI device/))
+  expect(await listButtons()).toEqual(['minecraft (103)', 'postgres (101)'])
+})
+
+test('an HA error is reported only if it is not repaired, and then quotes Proxmox', async () => {
+  const { site, wait, posts } = await open(HA)
+  site.act({ kind: 'mains-off' })
+  await wait(0.2)
+  site.act({ kind: 'mains-on' })
+  await wait(6)
+  expect(posts().filter((post) => post.includes('webshop'))).toEqual([expect.stringContaining('has brought back')])
+  Object.assign(findGuest(site, 'webshop'), MISSING_DEVICE)
+  site.act({ kind: 'guest-stop', guest: 'webshop' })
+  await wait(3)
+  expect(posts().at(-1)).toMatch(/HA has given up on webshop.*PCI device.*will not start it/s)
+})
