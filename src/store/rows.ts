@@ -29,6 +29,7 @@ const hostRowSchema = z.looseObject({
       relapsedAt: timestampSchema.optional(),
       cycledBy: z.array(z.string()).readonly().optional(),
       onAt: timestampSchema.optional(),
+      shortCutAt: timestampSchema.optional(),
     })
     .optional(),
   lockout: timestampedMessageSchema.optional(),

@@ -18,7 +18,7 @@ export type LocalMachine = {
 const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
   'restarts-offered': [proposeGuestRestarts],
-  'first-hosts': [proposeGateway, proposeWakingAfterBlackout],
+  'first-hosts': [proposeGateway, proposeWakingAfterBlackout, proposeShortFirstCut],
   'first-channel': [proposeWeeklyReport],
   'first-ups': [proposeStayingUp],
   'ups-hosts-added': [proposePrimaryHost],
@@ -55,6 +55,11 @@ function proposeGateway(draft: ConfigurationDraft, { gateway }: LocalMachine): v
 function proposeWakingAfterBlackout(draft: ConfigurationDraft): void {
   const path = ['recovery', 'wakeAfterBlackout']
   if (draft.entries(['hosts']).length > 0 && draft.get(path) === undefined) draft.set(path, true)
+}
+
+function proposeShortFirstCut(draft: ConfigurationDraft): void {
+  const path = ['recovery', 'firstOffHold']
+  if (draft.entries(['hosts']).length > 0 && draft.get(path) === undefined) draft.set(path, '30s')
 }
 
 function proposeWeeklyReport(draft: ConfigurationDraft): void {

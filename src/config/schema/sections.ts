@@ -66,6 +66,12 @@ export const recoverySchema = section({
   offHoldMs: powerOffTimeSchema()
     .prefault('10m')
     .describe('How long a host stays off in a power cycle, counted from when its outlets are confirmed off.'),
+  // The checks for a wrong outlet need 30 s.
+  firstOffHoldMs: duration(30_000, DAY_MS)
+    .optional()
+    .describe(
+      'A shorter off time, of at least 30s, for the first automatic power cycle in an outage. Later cycles last `offHold`. `setup` proposes `30s`. Default: the value of `offHold`.',
+    ),
   bootGraceMs: bootGraceSchema()
     .optional()
     .describe(

@@ -21,9 +21,10 @@ const hasReplied = (byHost: EvidenceByHost, name: string) =>
 export function findFailedReferenceCarrier(state: State, byHost: EvidenceByHost, now: Instant): string | undefined {
   const host = findReferenceCarrier(state)
   if (host === undefined) return undefined
+  // A wedged host takes its guests down too, whether or not it may be power-cycled for that.
   const isAlive = byHost
     .get(host.name)
-    ?.some(({ says, proves }) => says === 'life' && (!cyclesWedged(host) || proves === 'userland'))
+    ?.some(({ says, proves }) => says === 'life' && (!hasUserlandProbe(host) || proves === 'userland'))
   if (isAlive !== false) return undefined
   const isProven = provesOwnNetwork(state, host, {
     peers: isLostToPeers(state, host, now),
@@ -67,8 +68,12 @@ function isHeardSinceFailure(state: State, host: HostPolicy, at: Instant | undef
   )
 }
 
-function cyclesWedged({ onWedged, channels }: HostPolicy): boolean {
-  return onWedged === 'cycle' && channels.some(({ proves }) => proves === 'userland')
+function cyclesWedged(host: HostPolicy): boolean {
+  return host.onWedged === 'cycle' && hasUserlandProbe(host)
+}
+
+export function hasUserlandProbe({ channels }: HostPolicy): boolean {
+  return channels.some(({ proves }) => proves === 'userland')
 }
 
 /**

@@ -1,6 +1,6 @@
 import { findHostSubnet, getDependencies } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
-import { isLostBesideCarrier } from '../evidence/own-network.ts'
+import { hasUserlandProbe, isLostBesideCarrier } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { findPowerRestoration } from '../power/presence/presence.ts'
 import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
@@ -35,10 +35,6 @@ function checkHostAlive({ state, now, host, liveHostState }: GuardContext): stri
 function getLastReplyTime(host: GuardContext['host'], hostNow: GuardContext['liveHostState']): Instant | undefined {
   const lastReplyAt = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
   return hasUserlandProbe(host) ? lastReplyAt : hostNow?.lastLifeAt
-}
-
-function hasUserlandProbe(host: GuardContext['host']): boolean {
-  return host.channels.some(({ proves }) => proves === 'userland')
 }
 
 /**

@@ -17,7 +17,7 @@ const FASTEST_BOOT_MS = 25_000
  * The time window for detecting that the wrong host lost power. If another host stops responding within this time after
  * an outlet is turned off, the outlet is assumed to power that host.
  */
-const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
+export const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
 
 /**
  * Applies fresh probe results to the running power operations. Before a power cut, the results are used to check
@@ -70,6 +70,11 @@ function ensureReadAfterReply(draft: Draft, operation: PowerOperation, repliedAt
     if (!isCurrent && attempts === 0) issueCommand(draft, operation, index, 'read')
   }
   return (draft.state.operations[operation.id] as PowerOperation).outlets.every(({ command }) => command === undefined)
+}
+
+/** Reports whether the probes since the cut have yet to show that the host is silent, and that no other host is. */
+export function isMappingCheckPending({ stoppedResponding, othersUnresponsive = [] }: PowerOperation): boolean {
+  return stoppedResponding !== true || othersUnresponsive.length > 0
 }
 
 function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: EvidenceByHost): void {

@@ -4,9 +4,10 @@ import { findHostPolicy, formatOutletSubject } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import { isRecoveryTestPowerCut, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { getRoundState } from '../state/initial.ts'
-import { addMs, type Instant, isReached } from '../time.ts'
+import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { issueCommand, updateOperation } from './command.ts'
-import { checkReplyWhileOff } from './mapping.ts'
+import { isShortCut } from './first-cut.ts'
+import { checkReplyWhileOff, isMappingCheckPending, OTHER_HOST_FAILURE_WINDOW_MS } from './mapping.ts'
 import { abortAndRestorePower, detectUnexpectedPowerOn, startTurningOn } from './turning-off.ts'
 
 /**
@@ -33,7 +34,11 @@ export function advanceOffPeriod(draft: Draft, operation: PowerOperation): void 
     probeToVerifyOutletMapping(draft, operation)
     return draft.scheduleWakeAt(end)
   }
-  if (reply === undefined) return endOffPeriod(draft, operation)
+  // Slow probes may need longer than a short cut to show that the wrong host has lost its power.
+  const checksEnd = offPeriodEnd(draft, { ...operation, holdMs: OTHER_HOST_FAILURE_WINDOW_MS })
+  if (isShortCut(draft.state, operation) && isMappingCheckPending(operation) && !isReached(checksEnd, draft.now))
+    return draft.scheduleWakeAt(checksEnd)
+  if (reply === undefined) return endOffPeriod(draft, operation, end)
   // A completed power cycle would count as proof that these outlets power the host.
   const sentence = `${operation.target} has responded again, and the state of its outlet is not known.`
   abortAndRestorePower(draft, { ...operation, aborted: { code: 'host-alive', sentence } })
@@ -47,10 +52,11 @@ function detectImminentFence({ state }: Draft, { target, purpose }: PowerOperati
   return sentence === undefined ? undefined : { code: 'ha-transition', sentence }
 }
 
-function endOffPeriod(draft: Draft, operation: PowerOperation): void {
+function endOffPeriod(draft: Draft, operation: PowerOperation, plannedEnd: Instant): void {
+  const extensionMs = isShortCut(draft.state, operation) ? elapsedMs(plannedEnd, draft.now) : 0
   draft.report(
     'outlets-turning-on',
-    `${formatOutletSubject(operation)} being turned on after ${formatDurationText(operation.holdMs)}.`,
+    `${formatOutletSubject(operation)} being turned on after ${formatDurationText(operation.holdMs + extensionMs)}.`,
     {
       host: operation.target,
       operation: operation.id,

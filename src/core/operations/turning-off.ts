@@ -17,6 +17,7 @@ import {
   updateOutletProgress,
 } from './command.ts'
 import { ensureFreshFinalProbe, issueOffCommand, keepProbingDuringPowerOff } from './final-probe.ts'
+import { isShortCut } from './first-cut.ts'
 import { blockingGuards, endRecoveryHold } from './prechecks.ts'
 
 const MAX_POWER_OFF_ATTEMPTS = 3
@@ -102,7 +103,10 @@ export function handleIneffectiveOffCommand(
   waitMs: number,
 ): void {
   const outlet = operation.outlets[index] as OutletProgress
+  // The device's timer for a short cut could run out before the next attempt, which would leave the cut without one.
+  const mustArmAgain = outlet.timerArmed === 'yes' && isShortCut(draft.state, operation)
   updateOutletProgress(draft, operation.id, index, {
+    ...(mustArmAgain && { step: 'arming' }),
     identityOk: undefined,
     offMayLandUntil: undefined,
     nextAt: addMs(draft.now, waitMs),

@@ -18,6 +18,7 @@ import { getHostRecord } from '../state/initial.ts'
 import type { HostRecord } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { AUTO_ON_TIMER_MARGIN_MS, backoffMs, issueCommand, updateOperation, updateOutletProgress } from './command.ts'
+import { isShortCut } from './first-cut.ts'
 import { tryFallbackDevice, uncountUnarmedCycle } from './prechecks.ts'
 import { recordTestPowerCutProgress } from './recovery-test.ts'
 
@@ -210,7 +211,10 @@ function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<
   if (outage === undefined) return {}
   const isRecovery = purpose === 'recovery' && kind === 'cycle' && aborted === undefined
   const cycledBy = isRecovery ? outlets.map(({ ref }) => outletKey(ref)) : undefined
-  return { outage: { ...outage, cycledBy, onAt: poweredOnAt(operation) } }
+  // An attempt to start the host through its BMC does not replace the long cut that may be due.
+  const earlierCutAt = purpose === 'recovery' && kind === 'on' ? outage.shortCutAt : undefined
+  const shortCutAt = isShortCut(draft.state, operation) ? operation.allOffAt : earlierCutAt
+  return { outage: { ...outage, cycledBy, shortCutAt, onAt: poweredOnAt(operation) } }
 }
 
 /**

@@ -5,6 +5,7 @@ import { listPowerCutHolds } from '../guards/evaluate.ts'
 import type { UnresponsiveHostLookup } from '../guards/guard.ts'
 import { countCyclesInLastDay } from '../guards/power.ts'
 import { createUnresponsiveHostLookup } from '../guards/storm.ts'
+import { getRecoveryOffTimeMs } from '../operations/first-cut.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
 import { createIntentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
 import { findCondition, getPresence, isAlive } from '../power/presence/presence.ts'
@@ -17,7 +18,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { trackStorms } from './storms.ts'
-import { advanceMappingVerification, recordRecoveryProof } from './verification.ts'
+import { advanceMappingVerification, checkRestartAfterShortCut, recordRecoveryProof } from './verification.ts'
 
 /**
  * A recovery request expires after the host's off time plus its boot grace period plus this margin. The expiry prevents
@@ -98,6 +99,7 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHos
       { host: host.name },
     )
   }
+  checkRestartAfterShortCut(draft, host)
   closeOutage(draft, host, liveState)
 }
 
@@ -197,6 +199,7 @@ function openOutage(draft: Draft, host: HostPolicy, liveState: LiveHostState): v
         : {
             relapsedAt: liveState.verdictSince,
             isConfirmed: undefined,
+            shortCutAt: undefined,
             firstWouldCycleAt: undefined,
             noticeMs: computeDetectionMs(liveState),
           }
@@ -339,6 +342,7 @@ function requestCycle(draft: Draft, host: HostPolicy, liveState: LiveHostState):
     by: 'recovery',
     reason: `${host.name} is ${liveState.verdict} after ${formatCount(rounds, 'failed check')}`,
     goal: 'cycle',
+    holdMs: getRecoveryOffTimeMs(draft.state, host, draft.now),
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
   })
@@ -354,7 +358,8 @@ function requestCycle(draft: Draft, host: HostPolicy, liveState: LiveHostState):
 function reportDryRunCycle(draft: Draft, host: HostPolicy): void {
   const { outage } = getHostRecord(draft.state, host.name)
   if (outage === undefined || outage.wouldCycles >= draft.state.policy.maxCyclesPerOutage) return
-  const retryIntervalMs = host.offHoldMs + host.bootGraceMs
+  const offTimeMs = (cycle: number) => getRecoveryOffTimeMs(draft.state, host, draft.now, outage.cycles + cycle - 1)
+  const retryIntervalMs = offTimeMs(outage.wouldCycles) + host.bootGraceMs
   if (
     outage.wouldCycleAt !== undefined &&
     elapsedSinceMs(draft.state, outage.wouldCycleAt, draft.now) < retryIntervalMs
@@ -372,7 +377,7 @@ function reportDryRunCycle(draft: Draft, host: HostPolicy): void {
   const outlets = formatOutletList((host.levels[0] ?? []).map((ref) => ({ ref })))
   draft.report(
     'cycle-would-begin',
-    `DRY RUN: ${host.name} would be power-cycled now via ${outlets} (off for ${formatDurationText(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
+    `DRY RUN: ${host.name} would be power-cycled now via ${outlets} (off for ${formatDurationText(offTimeMs(wouldCycles))}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
     { host: host.name },
   )
 }

@@ -145,6 +145,22 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
   draft.report('mapping-unproven', sentence, eventFields)
 }
 
+/**
+ * A host on another outlet that was only out of reach would reply during a long cut. After a short one, its return looks
+ * like a boot, and only its uptime shows that the outlet is wrong.
+ */
+export function checkRestartAfterShortCut(draft: Draft, host: HostPolicy): void {
+  const { outage } = getHostRecord(draft.state, host.name)
+  // A time from another boot or instance may come from a wrong clock.
+  if (outage?.recoveredAt === undefined || outage.shortCutAt?.bootId !== draft.now.bootId) return
+  const boot = detectRebootSincePowerCut(draft, host, { since: outage.recoveredAt, offAt: outage.shortCutAt })
+  if (boot === 'unknown' || boot === 'none') return
+  draft.updateHostRecord(host.name, { outage: { ...outage, shortCutAt: undefined } })
+  // An aborted cut may have been too brief to stop the host.
+  if (boot === 'old' && outage.cycledBy !== undefined)
+    markMappingSuspect(draft, host.name, `${host.name} kept running while its outlet was off.`)
+}
+
 /** The tolerance for boot times, because uptime is reported in whole seconds and API calls take time. */
 const UPTIME_TOLERANCE_MS = 5_000
 
@@ -158,7 +174,7 @@ const UPTIME_TOLERANCE_MS = 5_000
 function detectRebootSincePowerCut(
   { state }: Draft,
   { name, cluster }: HostPolicy,
-  { since, offAt }: MappingVerification,
+  { since, offAt }: Pick<MappingVerification, 'since' | 'offAt'>,
 ) {
   const peers = getClusterFeeds(state).peers[cluster]
   if (offAt === undefined || peers?.boots === undefined || !peers.nodes.includes(name)) return 'none'

@@ -13,6 +13,8 @@ export type Policy = {
   readonly failureThreshold: number
   /** How long an outlet stays off in a power cycle, measured from when it is confirmed to be off. */
   readonly offHoldMs: number
+  /** A shorter off time for the first power cycle of an outage. */
+  readonly firstOffHoldMs?: number
   /** The time that a host is given to boot after its outlet is turned on. */
   readonly bootGraceMs: number
   readonly startupGraceMs: number

@@ -125,6 +125,8 @@ export type Outage = {
   readonly cycledBy?: readonly string[]
   /** The time at which the last power cycle turned the outlets on. */
   readonly onAt?: Instant
+  /** The time at which the last cut began, if it was a short one and is not yet known to have restarted the host. */
+  readonly shortCutAt?: Instant
   /** How long it took to detect the host's most recent failure, from its last reply until it was declared down. */
   readonly noticeMs?: number
 }

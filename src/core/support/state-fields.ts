@@ -145,7 +145,7 @@ const PROVIDER: Rule<Provider> = {
 }
 
 const POLICY: Rule<Policy> = {
-  ...keep('mode', 'intervalMs', 'failureThreshold', 'offHoldMs', 'bootGraceMs', 'startupGraceMs'),
+  ...keep('mode', 'intervalMs', 'failureThreshold', 'offHoldMs', 'firstOffHoldMs', 'bootGraceMs', 'startupGraceMs'),
   ...keep('maxCyclesPerOutage', 'maxCyclesPerDay', 'clearAfterHealthyMs', 'cycleSpacingMs', 'onWedged'),
   ...keep('acceptSelfCut', 'heldAlertAfterMs', 'standbyWatts', 'stormCanaryAfterMs', 'deviceCheckMs'),
   guests: keep('restart', 'startMissed'),
@@ -235,7 +235,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...text('mappingDoubt'),
     outage: {
       ...keep('startedAt', 'verdict', 'cycles', 'wouldCycles', 'wouldCycleAt', 'recoveredAt', 'relapsedAt'),
-      ...keep('limitReported', 'isConfirmed', 'onAt', 'noticeMs', 'firstWouldCycleAt'),
+      ...keep('limitReported', 'isConfirmed', 'onAt', 'shortCutAt', 'noticeMs', 'firstWouldCycleAt'),
       ...codes('id'),
       ...keys('cycledBy'),
     },

@@ -7,6 +7,7 @@ import { REFERENCE_PREFIX } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { listPowerCutHolds } from '../guards/evaluate.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
+import { getRecoveryOffTimeMs } from '../operations/first-cut.ts'
 import { firstUsableDeviceLevel } from '../power/level.ts'
 import { isAlive, METER_SETTLE_MS } from '../power/presence/presence.ts'
 import { describeSelfReset, getSelfResetWaitMs } from '../queries/hardware-timer.ts'
@@ -47,7 +48,8 @@ export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): 
   const isBlocked = failure.watchdog === 'stops' || listBlockingHolds(state, host, holds).length > 0
   const isDelayed = holds.length > 0 || listDelays(state, failure).length > 0
   const outcome = isDown ? 'already-down' : isBlocked ? 'blocked' : isDelayed ? 'delayed' : 'power-cycle'
-  const backMs = noticeMs + getWaitMs(state, host) + host.offHoldMs + (bootMs ?? host.bootGraceMs)
+  const offMs = getRecoveryOffTimeMs(state, host, now)
+  const backMs = noticeMs + getWaitMs(state, host) + offMs + (bootMs ?? host.bootGraceMs)
   return {
     outcome,
     noticeMs,

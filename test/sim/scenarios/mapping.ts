@@ -205,6 +205,17 @@ export const mappingScenarios: readonly Scenario[] = [
   ...namingScenarios,
   ...earlyReplyScenarios,
   {
+    name: 'a short cut lasts until late probes have shown that it hit another host',
+    run: (under) => {
+      const hosts = ['pve2', 'pve1', 'pve3'].map((name, outlet) => host(name, [[ref('strip', outlet)]]))
+      const sim = site(under, withPolicy({ firstOffHoldMs: 30 * SECOND, hosts }))
+      untilCut(sim, 'pve1', 1)
+      sim.dropProbes = true
+      wait(sim, 65 * SECOND, 'the outlet is on again', () => sim.isOn('strip', 1))
+      demand(sim, sim.has('mapping-suspect', 'pve1'), 'the mapping is suspect')
+    },
+  },
+  {
     name: 'if a host responds while its outlet is off, the mapping is locked and the outlet is turned on immediately',
     run: (under) => {
       const sim = site(under)

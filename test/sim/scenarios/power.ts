@@ -1,4 +1,4 @@
-import { fullSite, HOUR, MINUTE, SECOND, threeHosts } from '../setup.ts'
+import { device, fullSite, HOUR, MINUTE, SECOND, threeHosts } from '../setup.ts'
 import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
 /** Scenarios in which commands to the outlets go wrong, and the outlets must still end up on. */
@@ -63,6 +63,18 @@ export const powerScenarios: readonly Scenario[] = [
       sim.applyAction({ kind: 'heal', host: 'pve1' })
       wait(sim, MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.relayChanges.length === 0, 'what came back is not cut')
+    },
+  },
+  {
+    name: 'the device’s timer does not run out during a short cut whose OFF had to be repeated',
+    run: (under) => {
+      const devices = [{ ...device('strip', 4), slowestCommandMs: 30 * SECOND }]
+      const sim = site(under, withPolicy({ firstOffHoldMs: 30 * SECOND, devices }))
+      sim.fault({ kind: 'lost', op: 'off', times: 2 })
+      untilCut(sim)
+      sim.fault({ kind: 'lost', op: 'on', times: 99 })
+      const offMs = wait(sim, 2 * MINUTE, 'the timer turns the outlet on', () => sim.isOn('strip', 0))
+      demand(sim, offMs > 30 * SECOND, 'the timer does not end the cut early')
     },
   },
   {

@@ -232,3 +232,13 @@ test('two nodes that boot together are not reported as a mass failure', async ()
   expect(posts().join()).toContain('pve2 is back')
   expect(posts().join()).not.toContain('Too many hosts')
 })
+
+test('a strip that was out of reach is no sign of a blackout if its outlets kept counting their time on', async () => {
+  const { site } = await watch({ spare: 'yes' })
+  site.act({ kind: 'hang', host: 'pve3' })
+  site.act({ kind: 'strip-offline', strip: 'strip' })
+  await site.pass(2 * MINUTE)
+  site.act({ kind: 'strip-online', strip: 'strip' })
+  await site.pass(6 * MINUTE)
+  expect(site.world.cuts.map(({ host }) => host)).toEqual(['pve3'])
+})

@@ -5,6 +5,7 @@ import { activePowerOutage } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
+import type { TimedOutletReading } from '../../state/features/power.ts'
 import { getHostRecord } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
@@ -26,6 +27,8 @@ import { findStop, isDuringPowerFailure } from './stops.ts'
 const MAX_BOOT_GRACES = 2
 /** The time that a failing poll of a power device may take. */
 const DEVICE_TIMEOUT_MS = 30_000
+/** An outlet counts its time on in whole seconds, and its reply takes time. */
+const ON_TIME_TOLERANCE_MS = 5_000
 /** The time of day identifies a shutdown only if it is more recent than this. */
 const RECENT_STOP_MS = 12 * HOUR_MS
 const MAX_LISTED_GUESTS = 20
@@ -156,9 +159,10 @@ function trackPowerDraw(draft: Draft, host: HostPolicy, before: State): void {
  */
 function detectBlackoutEnd(draft: Draft, host: HostPolicy, before: State): void {
   const { policy, liveDevices, liveHosts, hosts } = draft.state
-  for (const { device } of host.levels[0] ?? []) {
+  for (const { device, outlet } of host.levels[0] ?? []) {
     const failed = before.liveDevices[device]
     if (failed?.reachable !== false || liveDevices[device]?.reachable !== true) continue
+    if (hasKeptPower(failed.readings[outlet], liveDevices[device].readings[outlet])) continue
     const failedTogether = ({ name }: HostPolicy) => {
       const { lastLifeAt, silentAfter } = liveHosts[name] ?? {}
       // A host that this process has never seen may have lost its power before the watchdog started.
@@ -170,6 +174,13 @@ function detectBlackoutEnd(draft: Draft, host: HostPolicy, before: State): void 
     if (isStarting || getPolicyIndex(policy).hostsOnDevice(device).some(failedTogether))
       return extendBootGrace(draft, host, `${device} is responding again after what may have been a blackout`)
   }
+}
+
+/** Reports whether an outlet went on counting its time on between two readings, so that only its network had failed. */
+function hasKeptPower(earlier: TimedOutletReading | undefined, later: TimedOutletReading | undefined): boolean {
+  if (earlier?.onForMs === undefined || later?.onForMs === undefined) return false
+  const countedMs = later.onForMs - earlier.onForMs
+  return countedMs > 0 && Math.abs(countedMs - elapsedMs(earlier.at, later.at)) <= ON_TIME_TOLERANCE_MS
 }
 
 /**
@@ -211,7 +222,9 @@ function extendBootGrace(draft: Draft, { name, bootGraceMs }: HostPolicy, reason
 /** Tells the owner once that a host was shut down. A host in maintenance is reported after its maintenance. */
 function reportShutdown(draft: Draft, host: HostPolicy, stop: HostStop): void {
   const { state, now } = draft
-  const { standbySince } = getHostRecord(state, host.name)
+  const { standbySince, outage } = getHostRecord(state, host.name)
+  // If a short cut has ended a hung reboot, that cut explains the standby.
+  if (stop.kind === 'rebooting' && outage?.shortCutAt !== undefined && isReached(stop.at, outage.shortCutAt)) return
   const ageMs = elapsedSinceMs(state, stop.at, now)
   // What looked like a reboot was a shutdown if the host stays in standby.
   if (stop.kind === 'rebooting' && standbySince && elapsedSinceMs(state, standbySince, now) >= METER_SETTLE_MS)

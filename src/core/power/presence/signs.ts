@@ -82,7 +82,13 @@ export const SIGNS = {
     },
   },
   reboot: { reason: 'it has announced a reboot', find: findReboot },
-  'power-on': { reason: 'it has been given power', find: ({ state, host, now }) => findPowerOn(state, host, now) },
+  'power-on': {
+    reason: 'it has been given power',
+    find(observation) {
+      const { state, host, now } = observation
+      return !isSpareOverdue(observation) && findPowerOn(state, host, now)
+    },
+  },
   'kernel-only': {
     reason: 'only its kernel responds',
     find({ host, now, live, stop }) {
@@ -101,16 +107,7 @@ export const SIGNS = {
   },
   'spare-failed': {
     reason: 'its meter or its journal shows that it is neither off nor asleep',
-    find(observation) {
-      const { host, now, live, record, stop } = observation
-      if (!host.mayBeOff || stop?.kind === 'shut-down') return undefined
-      const sign = { since: findFailureStart(observation) }
-      if (isFailureConfirmed(record)) return sign
-      if (live.verdict !== 'down' && live.verdict !== 'wedged') return undefined
-      if (hasCrashed(observation)) return sign
-      const isSettled = live.verdict === 'wedged' || elapsedMs(live.verdictSince ?? now, now) >= METER_SETTLE_MS
-      return isSettled && drawsRunningPower(observation) && sign
-    },
+    find: findSpareFailure,
   },
   wedged: {
     reason: 'its kernel runs, but its services do not respond',
@@ -236,6 +233,27 @@ export function findPowerOn(state: State, host: HostPolicy, now: Instant): Requi
     until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - processUptimeMs(state, now)
   if (remainingMs <= 0) return undefined
   return { since: record.startingSince ?? addMs(until, -host.bootGraceMs), until: addMs(now, remainingMs) }
+}
+
+function findSpareFailure(observation: Observation): Sign | false | undefined {
+  const { host, now, live, record, stop } = observation
+  if (!host.mayBeOff || stop?.kind === 'shut-down') return undefined
+  const sign = { since: findFailureStart(observation) }
+  if (isFailureConfirmed(record)) return sign
+  if (live.verdict !== 'down' && live.verdict !== 'wedged') return undefined
+  if (hasCrashed(observation)) return sign
+  const isSettled = live.verdict === 'wedged' || elapsedMs(live.verdictSince ?? now, now) >= METER_SETTLE_MS
+  return isSettled && drawsRunningPower(observation) && sign
+}
+
+/**
+ * Packet loss can look like a series of blackouts. Each one delays a power cut, but only the first delays the report
+ * that a spare has failed.
+ */
+function isSpareOverdue(observation: Observation): boolean {
+  const { state, host, now, record } = observation
+  if (record.startingSince === undefined || (record.outage?.cycles ?? 0) > 0) return false
+  return elapsedSinceMs(state, record.startingSince, now) >= host.bootGraceMs && Boolean(findSpareFailure(observation))
 }
 
 /** A host with `mayBeOff` that has announced sleep may draw nearly its usual power, so only a guess expires for it. */

@@ -527,6 +527,20 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [13, 'hang', 'pve1'],
     ],
   },
+  'a hung node is recovered while the router’s node is wedged, if the other three have lost it': {
+    site: { nodes: '5', router: 'guest' },
+    episodes: [
+      [0.2, 'wedge', 'pve1'],
+      [5, 'hang', 'pve3'],
+    ],
+  },
+  'a spare that hangs during packet loss is reported, although its hub cannot rule out a blackout': {
+    site: { spare: 'yes', hub: 'outside' },
+    episodes: [
+      [0, 'packet loss', '', 18],
+      [1, 'hang', 'pve3'],
+    ],
+  },
   'a spare that falls asleep does not get its running neighbour cut if their cables are swapped': {
     site: { spare: 'yes', mapping: 'swapped' },
     episodes: [[0.1, 'sleep', 'pve3']],

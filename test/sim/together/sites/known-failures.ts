@@ -225,7 +225,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       site: { nodes: '1', router: 'guest', upses: 'one', upsd: 'node', bootSeconds: '360' },
       episodes: [
         [0.056, 'hang', 'pve1'],
-        [20.31, 'stop watchdog', '', 15],
+        [10.81, 'stop watchdog', '', 15],
       ],
     },
     matches: (finding) =>
