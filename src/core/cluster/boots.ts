@@ -2,6 +2,7 @@ import { elapsedMs, type Instant } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
 import { isNewSinceBoot, wasStartedStoppedOrMovedSince } from './boot-start.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
+import { isStatusFromLastBoot } from './node-times.ts'
 import { isRunning } from './tasks.ts'
 export type BootsByNode = Readonly<Record<string, NodeBoot>>
 
@@ -134,14 +135,16 @@ function listGuestsExemptFromBootStart(
   before: readonly string[],
   node: string,
   bootedS: number,
-  { guests, tasks }: ClusterModel,
+  model: ClusterModel,
 ): readonly string[] {
+  const { guests, tasks } = model
+  const hasRun = (guest: GuestModel) => guest.running === true && !isStatusFromLastBoot(guest, model)
   const tasksSinceBoot = tasks.filter((task) => task.node === node && task.startS >= bootedS - UPTIME_TOLERANCE_S)
   const stoppedOrMovedVmids = new Set(
     tasksSinceBoot.filter(({ type }) => STOP_OR_MOVE_TASKS.has(type)).map(({ id }) => id),
   )
   const currentIds = guests
-    .filter(({ running, vmid }) => running === true || stoppedOrMovedVmids.has(String(vmid)))
+    .filter((guest) => hasRun(guest) || stoppedOrMovedVmids.has(String(guest.vmid)))
     .map(({ id }) => id)
   const ids = new Set([...before.filter((id) => guests.some((guest) => guest.id === id)), ...currentIds])
   return [...ids].sort()

@@ -90,3 +90,12 @@ test('a stopped VM that Proxmox lists as running during its backup is not lost w
     'unknown',
   ])
 })
+
+test('a guest is lost with a node that boots with its clock behind, once that clock has been set', () => {
+  const at = (secondsAgo: number, row, uptimeS: number, skewS = 0): [number, TestClusterSpec] => {
+    const status = nodeStatus({ uptimeS, clockS: ago(secondsAgo).wallMs / 1000 + skewS })
+    return [secondsAgo, { guests: [row], view: { own: timedReading(status, 5, ago(secondsAgo)) } }]
+  }
+  const runs = follow(at(900, guest(100, 'pve3'), 9_000), at(120, stopped(100), 60, -3_600), at(0, stopped(100), 180))
+  expect(runs['qemu/100']?.stop?.cause).toBe('node-failure')
+})

@@ -1,8 +1,8 @@
 import { HOUR_S, MINUTE_S } from '../time.ts'
 import { explainStop, type GuestHistory, isLoss, type StopEvidence } from './guest-stops.ts'
-import { findPowerTask, type PowerTask } from './guest-tasks.ts'
+import { findPowerTask, isStopForBackup, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
-import { getNodeTimes, STATUS_LAG_S } from './node-times.ts'
+import { getNodeTimes, isStatusFromLastBoot, STATUS_EXPIRY_S, STATUS_LAG_S } from './node-times.ts'
 import type { Task } from './types.ts'
 
 /**
@@ -11,7 +11,7 @@ import type { Task } from './types.ts'
  *
  * `upMs` is when it was first seen running there, and is set only while it is. `stoppedMs` is when it was first seen stopped.
  */
-export type GuestRun = Pick<GuestModel, 'node' | 'name' | 'onboot'> &
+export type GuestRun = Pick<GuestModel, 'name' | 'onboot'> &
   GuestHistory & {
     readonly upMs?: number
     readonly stoppedMs?: number
@@ -20,8 +20,6 @@ export type GuestRuns = Readonly<Record<string, GuestRun | undefined>>
 
 /** `seenS` advances in these steps, for all guests at once. */
 const SEEN_STEP_S = 2 * HOUR_S
-/** Proxmox keeps listing the last status of a guest for up to five minutes. */
-const STATUS_EXPIRY_S = 5 * MINUTE_S
 
 /** Returns `before` itself if nothing has changed. */
 export function updateGuestRuns(before: GuestRuns, evidence: StopEvidence): GuestRuns {
@@ -43,15 +41,22 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
   const { node, name } = guest
   const nowMs = model.at.wallMs
   // If the node was already away when the record began, any guest that is not listed as stopped may have run.
-  const run = before ?? { node, name, stoppedMs: guest.row.status === 'stopped' ? 0 : undefined }
+  const run = skipBackupStop(
+    guest,
+    before ?? { node, name, stoppedMs: guest.row.status === 'stopped' ? 0 : undefined },
+    tasks,
+  )
   if (!isReallyRunning(guest, run, model)) {
     const history = { ...run, upMs: undefined, task: findLatestTask(guest, run, tasks) }
-    if (guest.running !== false) return history
+    // A backup in stop mode starts the guest again, unless its node fails.
+    const { bootedS = 0 } = getNodeTimes(model, node)
+    const isInBackup = guest.lock === 'backup' && run.stoppedMs === undefined && (run.seenS ?? 0) > bootedS
+    if (guest.running !== false || (isInBackup && history.task?.endS === undefined)) return history
     return { ...history, stoppedMs: run.stoppedMs ?? nowMs, stop: explainStop(guest, history, evidence) }
   }
   const isPaused = guest.frozen === 'io-error'
   const seenS = isPaused ? run.seenS : findSeenTimeS(guest, run, model)
-  const task = findLatestTask(guest, { seenS, task: run.task }, tasks)
+  const task = findLatestTask(guest, { node, seenS, task: run.task }, tasks)
   return {
     node,
     name,
@@ -64,13 +69,17 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
   }
 }
 
+/** A guest that a backup has shut down still counts as running after that task. */
+function skipBackupStop(guest: GuestModel, run: GuestRun, tasks: readonly Task[]): GuestRun {
+  const task = guest.lock === 'backup' && run.stoppedMs === undefined ? findLatestTask(guest, run, tasks) : undefined
+  return task?.endS !== undefined && isStopForBackup(guest, task, tasks) ? { ...run, seenS: task.endS + 1 } : run
+}
+
 /** Proxmox also lists a stopped VM as running while it is backed up, and a guest of the last boot just after a boot. */
 function isReallyRunning(guest: GuestModel, run: GuestRun, model: ClusterModel): boolean {
   if (guest.running !== true || guest.frozen === 'prelaunch') return false
   if (guest.lock === 'backup' && run.stoppedMs !== undefined) return false
-  const { nowS, bootedS = 0 } = getNodeTimes(model, guest.node)
-  const uptimeS = nowS - bootedS
-  return uptimeS > STATUS_EXPIRY_S || guest.row.uptimeS <= uptimeS + STATUS_LAG_S
+  return !isStatusFromLastBoot(guest, model)
 }
 
 /** Returns a time at which the guest was certainly running. It changes only if that makes a difference. */
@@ -89,16 +98,19 @@ function findSeenTimeS(guest: GuestModel, run: GuestRun, model: ClusterModel): n
   return nodeStepS > seenS + MINUTE_S ? nodeStepS : seenS
 }
 
-function findLatestTask({ vmid }: GuestModel, history: GuestHistory, tasks: readonly Task[]): PowerTask | undefined {
+function findLatestTask(guest: GuestModel, history: GuestHistory, tasks: readonly Task[]): PowerTask | undefined {
   const { task: known, seenS = 0 } = history
-  const listed = findPowerTask(tasks, vmid)
-  const isNews =
-    listed !== undefined &&
-    (known === undefined ||
-      listed.startS > known.startS ||
-      (listed.startS === known.startS && known.endS === undefined && listed.endS !== undefined))
-  const task = isNews ? listed : known
+  const listed = findPowerTask(tasks, guest.vmid)
+  const task = known === undefined || (listed !== undefined && supersedes(listed, known)) ? listed : known
   return task !== undefined && (task.endS ?? task.startS + HOUR_S) >= seenS ? task : undefined
+}
+
+/** The same task can turn out to have ended, or to belong to a `stopall` that a shorter list had left out. */
+function supersedes(listed: PowerTask, known: PowerTask): boolean {
+  if (listed.startS !== known.startS) return listed.startS > known.startS
+  return (
+    (known.endS === undefined && listed.endS !== undefined) || (known.kind === 'stop' && listed.kind === 'node-stop')
+  )
 }
 
 /** Returns the failure that has stopped or paused a guest, if there was one. Such a guest should be running. */

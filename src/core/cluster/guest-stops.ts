@@ -45,6 +45,8 @@ export type StopEvidence = {
 
 /** The parts of a guest's record that explain a stop. */
 export type GuestHistory = {
+  /** The node on which the guest last ran. */
+  readonly node: string
   /** A time at which the guest was running. To save writes, it can be about two hours behind. */
   readonly seenS?: number
   /** The latest start or stop since `seenS`. A node that crashes can lose a task that its peers have already listed. */
@@ -142,10 +144,13 @@ function findCauseWithoutTask(guest: GuestModel, history: GuestHistory, evidence
   const current: GuestStop = stop === undefined || isOutdated ? { cause: 'unknown', atS: nowS } : stop
   if (current.cause === 'boot-start' && guest.onboot === false) return { cause: 'person', atS: nowS }
   if (current.cause === 'node-stop') return explainNodeStop(guest, current.atS, evidence)
-  const aliveS = startedS ?? seenS
-  if (aliveS === undefined || (current.cause !== 'unknown' && current.cause !== 'node-failure')) return current
+  if (seenS === undefined || history.node !== guest.node) return current
+  if (current.cause !== 'unknown' && current.cause !== 'node-failure') return current
 
-  const wasStoppedBeforeBoot = current.cause === 'unknown' && current.atS < bootedS
+  const aliveS = startedS ?? seenS
+  // A stop that seems to precede the last sign of life was dated by a clock that was wrong after the boot.
+  const wasStoppedBeforeBoot =
+    current.cause === 'unknown' && current.atS > aliveS - SAME_EVENT_S && current.atS < bootedS
   if (aliveS < bootedS && !wasStoppedBeforeBoot) return explainBoot(guest, aliveS, bootedS, evidence)
   const killedS = evidence.oomKills
     .filter((kill) => kill.guest === guest.id)
@@ -163,14 +168,14 @@ function explainBoot(guest: GuestModel, aliveS: number, bootedS: number, evidenc
   )
   if (unfinishedStop !== undefined) return explainNodeStop(guest, unfinishedStop.startS, evidence)
   const reboot = findLastReboot(guest.node, evidence)
-  return reboot !== undefined && CLEAN_REBOOTS.includes(reboot.verdict.cause)
-    ? explainNodeStop(guest, reboot.lastLifeS, evidence)
-    : { cause: 'node-failure', atS: bootedS }
+  return reboot?.isClean ? explainNodeStop(guest, reboot.lastLifeS, evidence) : { cause: 'node-failure', atS: bootedS }
 }
 
 /** A node that shuts down on battery does so because of the power failure, whether the plan or upsmon has asked it to. */
 function explainNodeStop({ node }: GuestModel, atS: number, evidence: StopEvidence): GuestStop {
   const { state, model } = evidence
+  // Until the node has booted again, its owner may merely have stopped its guests.
+  if ((getNodeTimes(model, node).bootedS ?? 0) < atS) return { cause: 'node-stop', atS }
   const outage = activePowerOutage(state)
   const isDuringOutage =
     outage !== undefined &&
@@ -187,7 +192,11 @@ export function findLastReboot(node: string, { model, reboots }: Pick<StopEviden
   const { bootedS } = getNodeTimes(model, node)
   if (reboot === undefined || bootedS === undefined) return undefined
   if (Math.abs(toNodeTimeS(model, node, reboot.at) - bootedS) > SAME_EVENT_S) return undefined
-  return { verdict: reboot.verdict, lastLifeS: bootedS - (reboot.awayMs ?? 0) / 1000 }
+  return {
+    verdict: reboot.verdict,
+    isClean: CLEAN_REBOOTS.includes(reboot.verdict.cause),
+    lastLifeS: bootedS - (reboot.awayMs ?? 0) / 1000,
+  }
 }
 
 function toNodeTimeS(model: ClusterModel, node: string, at: Instant): number {

@@ -1,4 +1,5 @@
 import { memoizeByIdentity } from '../state/memoize.ts'
+import type { GuestModel } from './model-types.ts'
 import { isRunning, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
@@ -30,9 +31,17 @@ export function findPowerTask(tasks: readonly Task[], vmid: number): PowerTask |
   const { user, startS, endS } = task
   if (START_TASKS.has(task.type)) return { kind: 'start', user, startS, endS }
   const isWithNode = listBulkStops(tasks, task.node).some(
-    (bulk) => bulk.startS <= startS && startS <= (bulk.endS ?? startS),
+    (bulk) => bulk.user === 'root@pam' && bulk.startS <= startS && startS <= (bulk.endS ?? startS),
   )
   return { kind: isWithNode ? 'node-stop' : 'stop', user, startS, endS }
+}
+
+/** Reports whether a stop task was that of a running backup in stop mode, which will start the guest again. */
+export function isStopForBackup({ lock, node }: GuestModel, task: PowerTask, tasks: readonly Task[]): boolean {
+  if (lock !== 'backup' || task.kind !== 'stop' || task.user !== 'root@pam') return false
+  return tasks.some(
+    (each) => each.type === 'vzdump' && each.node === node && isRunning(each) && each.startS <= task.startS,
+  )
 }
 
 export function listBulkStops(tasks: readonly Task[], node: string): readonly Task[] {

@@ -1,20 +1,28 @@
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { elapsedMs } from '../time.ts'
-import type { ClusterModel, NodeModel } from './model-types.ts'
+import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 
 /** Times in seconds on a node's own clock, which also dates its tasks. The watchdog's clock may be wrong after a blackout. */
 export type NodeTimes = { readonly nowS: number; readonly bootedS?: number }
 
 /** pvestatd reports every ten seconds, so a status or an uptime in the list of resources can be this old. */
 export const STATUS_LAG_S = 15
+/** Proxmox keeps listing the last status of a guest for this long. */
+export const STATUS_EXPIRY_S = 300
 
-export function getNodeTimes(model: ClusterModel, node: string): NodeTimes {
-  return indexNodeTimes(model).get(node) ?? { nowS: model.at.wallMs / 1000 }
+/** Reports whether a guest is listed as running only because its node has not reported since it booted. */
+export function isStatusFromLastBoot({ node, running, row }: GuestModel, model: ClusterModel): boolean {
+  const { nowS, bootedS = 0 } = getNodeTimes(model, node)
+  const uptimeS = nowS - bootedS
+  return running === true && uptimeS <= STATUS_EXPIRY_S && row.uptimeS > uptimeS + STATUS_LAG_S
 }
 
-const indexNodeTimes = memoizeByIdentity(
-  (model: ClusterModel) => new Map(model.nodes.map((node) => [node.name, readNodeTimes(model, node)])),
-)
+export function getNodeTimes(model: ClusterModel, node: string): NodeTimes {
+  const found = indexNodes(model.nodes).get(node)
+  return found === undefined ? { nowS: model.at.wallMs / 1000 } : readNodeTimes(model, found)
+}
+
+const indexNodes = memoizeByIdentity((nodes: readonly NodeModel[]) => new Map(nodes.map((node) => [node.name, node])))
 
 function readNodeTimes({ at, sections }: ClusterModel, { own, resourceRow }: NodeModel): NodeTimes {
   const ownAgeS = own === undefined ? 0 : elapsedMs(own.at, at) / 1000

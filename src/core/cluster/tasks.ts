@@ -33,6 +33,8 @@ export function isTaskSuccessful({ status = '' }: Task): boolean {
   return status === 'OK' || status.startsWith('WARNINGS')
 }
 
+export const CONSOLE_TASKS: ReadonlySet<string> = new Set(['vncproxy', 'spiceproxy'])
+
 /** The tasks that start, stop or move many guests (PVE/API2/Nodes.pm and PVE/API2/Cluster/BulkAction/Guest.pm). */
 export const BULK_TASKS: ReadonlySet<string> = new Set([
   'startall',

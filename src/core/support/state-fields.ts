@@ -600,7 +600,7 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
       ...keys('cluster'),
       oomKills: { ...keep('at'), ...keys('guest', 'node') },
       guests: {
-        ...keep('ha', 'isPaused', 'order', 'upMs', 'running', 'patching', 'isConfirmed'),
+        ...keep('ha', 'isPaused', 'order', 'upMs', 'running', 'patching', 'isConfirmed', 'haReadAt'),
         ...keys('guest', 'node', 'host', 'guestHost'),
         name: 'guest',
         lock: GUEST_LOCK,

@@ -4,7 +4,7 @@ import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts
 import { findPowerTask } from '../cluster/guest-tasks.ts'
 import { detectHaTransition, MOVING_SERVICE_STATES } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import { getNodeTimes } from '../cluster/node-times.ts'
+import { getNodeTimes, isStatusFromLastBoot } from '../cluster/node-times.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
@@ -93,7 +93,7 @@ function toPowerPlanGuest(guest: GuestModel, model: ClusterModel): PowerPlanGues
     guest: id,
     name: name === '' ? id : name,
     node,
-    running,
+    running: isStatusFromLastBoot(guest, model) ? undefined : running,
     tags,
     onboot: onboot === true,
     order,

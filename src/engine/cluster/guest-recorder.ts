@@ -4,7 +4,15 @@ import type { GuestStop, StopEvidence } from '../../core/cluster/guest-stops.ts'
 import { findFailedStart } from '../../core/cluster/guest-tasks.ts'
 import { listMissedGuestIds, type PreStartReading } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { isClusterKnown, isNodeReady, observeGuest, type RepairEvidence } from '../../core/guests/start/lost-guests.ts'
+import { getNodeTimes } from '../../core/cluster/node-times.ts'
+import type { GuestConfig } from '../../core/cluster/types.ts'
+import {
+  isClusterKnown,
+  needsTaskLog,
+  observeGuest,
+  type RepairEvidence,
+  withConfig,
+} from '../../core/guests/start/lost-guests.ts'
 import { findGuestToConfirm } from '../../core/guests/start/repairs.ts'
 import { asRow } from '../../core/lenient-parse.ts'
 import type { LostGuests } from '../../core/state/features/guest-repairs.ts'
@@ -25,6 +33,7 @@ type Inspection = Partial<PreStartReading> & {
 const STORE_KEY = 'guest-runs'
 /** An inspection permits a repair only for this long. */
 const CONFIRMATION_MS = 10_000
+const READ_RETRY_MS = 15_000
 const REINSPECT_MS = MINUTE_MS
 
 /** Keeps the record of one cluster's guests, collects the evidence about lost ones, and passes it to the core. */
@@ -35,9 +44,11 @@ export class GuestRecorder {
   readonly #onChange: () => void
   readonly #closing = new AbortController()
   readonly #inspections = new Map<string, Inspection>()
+  /** The configurations that polling has not provided. They are kept only while a guest is lost. */
+  readonly #configs = new Map<string, GuestConfig>()
   /** The inspection that has finished since the last update. */
   #newInspection: Inspection | undefined
-  #inspecting: Promise<void> | undefined
+  #reading: Promise<void> | undefined
   #runs: GuestRuns
 
   constructor(watch: ClusterWatch, deps: GuestRecorderDeps, store: ReadingStore | undefined, onChange: () => void) {
@@ -68,14 +79,14 @@ export class GuestRecorder {
     this.#runs = runs
     for (const [id, { stop }] of this.#inspections) if (runs[id]?.stop?.atS !== stop.atS) this.#inspections.delete(id)
     if (!isLeader || !isClusterKnown(model)) return runs
-    const dueId = this.#reportLostGuests({ ...evidence, runs }, inspection)
-    const next = model.guests.find((guest) => (dueId === undefined ? this.#isUnread(guest, model) : guest.id === dueId))
-    if (next !== undefined && !this.#closing.signal.aborted) {
-      this.#inspecting ??= this.#inspect(next, model).finally(() => {
-        this.#inspecting = undefined
-        this.#onChange()
-      })
-    }
+    const lost = this.#observeLostGuests({ ...evidence, runs }, inspection)
+    if (lost === undefined) this.#configs.clear()
+    else this.#deps.dispatch({ kind: 'guests-lost', lost })
+    if (this.#closing.signal.aborted) return runs
+    this.#reading ??= this.#readNext(model, lost)?.finally(() => {
+      this.#reading = undefined
+      this.#onChange()
+    })
     return runs
   }
 
@@ -86,11 +97,11 @@ export class GuestRecorder {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    await this.#inspecting
+    await this.#reading
   }
 
-  /** Returns the guest that the core would repair if its evidence were fresh. */
-  #reportLostGuests(evidence: RepairEvidence, newInspection: Inspection | undefined): string | undefined {
+  /** Returns undefined if the core has nothing to repair or to finish. */
+  #observeLostGuests(evidence: RepairEvidence, newInspection: Inspection | undefined): LostGuests | undefined {
     const { model, runs, state, oomKills } = evidence
     const { cluster } = model
     const repairs = Object.values(state.guestRepairs).filter((repair) => repair.cluster === cluster)
@@ -99,30 +110,46 @@ export class GuestRecorder {
     const listed = model.guests.filter((guest) => isLost(guest) || repairedIds.has(guest.id))
     if (!listed.some(isLost) && repairs.every(({ loss, orderedAt }) => (loss ?? orderedAt) === undefined))
       return undefined
+    const complete = (guest: GuestModel) =>
+      guest.onboot === undefined ? withConfig(guest, this.#configs.get(guest.id)) : guest
+    const completeEvidence = { ...evidence, model: { ...model, guests: model.guests.map(complete) } }
     const guests = listed.map((guest) => {
       const inspection = this.#inspections.get(guest.id)
-      const isNew = inspection !== undefined && inspection === newInspection
-      const config = isNew ? inspection.config : undefined
-      const { lock, macs, uuid, devices } = config ?? guest
+      const ageMs = inspection === undefined ? Infinity : elapsedMs(inspection.at, model.at)
+      const config = ageMs < REINSPECT_MS ? inspection?.config : undefined
+      const current = { ...withConfig(complete(guest), config), lock: (config ?? guest).lock }
       const { host, guestHost, patching } = this.#deps.toHoldTarget(guest, model)
-      const isConfirmed = isNew && elapsedMs(inspection.at, model.at) < CONFIRMATION_MS
-      return {
-        ...observeGuest({ ...guest, lock, macs, uuid, devices }, evidence, inspection),
-        host,
-        guestHost,
-        patching,
-        isConfirmed,
-      }
+      const isConfirmed = inspection === newInspection && ageMs < CONFIRMATION_MS
+      return { ...observeGuest(current, completeEvidence, inspection), host, guestHost, patching, isConfirmed }
     })
-    const lost: LostGuests = { cluster, guests, oomKills }
-    this.#deps.dispatch({ kind: 'guests-lost', lost })
-    return findGuestToConfirm(this.#deps.state(), lost, this.#deps.clock.now())
+    return { cluster, guests, oomKills }
   }
 
-  /** Reports whether a lost guest's evidence is incomplete. Alerts need it too, so it is read without any consent. */
+  /** Begins to read the evidence that is needed most, if any is missing. */
+  #readNext(model: ClusterModel, lost: LostGuests | undefined): Promise<void> | undefined {
+    const dueId = lost && findGuestToConfirm(this.#deps.state(), lost, this.#deps.clock.now())
+    const next = model.guests.find((guest) => (dueId === undefined ? this.#isUnread(guest, model) : guest.id === dueId))
+    if (next !== undefined) return this.#inspect(next, model)
+    if (!lost?.guests.some(({ obstacle, objection }) => (obstacle ?? objection)?.code === 'unread')) return undefined
+    const unread = model.guests.filter(
+      ({ id, onboot, running }) => onboot === undefined && running !== undefined && !this.#configs.has(id),
+    )
+    return unread.length === 0 ? undefined : this.#readConfigs(unread, model)
+  }
+
+  async #readConfigs(guests: readonly GuestModel[], model: ClusterModel): Promise<void> {
+    const { signal } = this.#closing
+    for (const { id, node } of guests) {
+      const reading = await this.#watch.inspectGuest(id, node, Math.floor(getNodeTimes(model, node).nowS), signal)
+      if (!reading.ok) return this.#deps.clock.sleep(READ_RETRY_MS, signal)
+      this.#configs.set(id, reading.value.config)
+    }
+  }
+
+  /** Reports whether the evidence about a stop is incomplete. Alerts need it too, so it is read without any consent. */
   #isUnread(guest: GuestModel, model: ClusterModel): boolean {
-    const stop = findLoss(this.#runs, guest)
-    if (stop === undefined || guest.running === undefined || !isNodeReady(guest.node, model)) return false
+    const stop = this.#runs[guest.id]?.stop
+    if (stop === undefined || !needsTaskLog(guest, stop, model)) return false
     const inspection = this.#inspections.get(guest.id)
     if (inspection === undefined || inspection.stop.failure?.upid !== stop.failure?.upid) return true
     return inspection.tasks === undefined && elapsedMs(inspection.at, model.at) >= REINSPECT_MS

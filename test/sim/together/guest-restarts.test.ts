@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../src/lab/world/cluster/journal.ts'
 import { isGuestServing } from '../../../src/lab/world/cluster/serving.ts'
+import { addTask } from '../../../src/lab/world/cluster/tasks.ts'
 import { MINUTE } from '../setup.ts'
 import { openSite } from './open-faults/known-failure.ts'
 import type { SiteSpec } from './sites/traits.ts'
@@ -27,6 +28,9 @@ async function open(spec: SiteSpec, { guests = undefined, prepare = undefined } 
   return {
     ...{ site, wait, act, guest, runs, lines },
     comesBack: async (name, minutes = 5) => (await wait(0.5)) || wait(minutes, () => runs(name)),
+    addTask: (task) => site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', forMs: 0, ...task })),
+    /** A backup starts the process of a VM without a task. */
+    startForBackup: (name) => Object.assign(guest(name), { running: true, sinceMs: site.time.nowMs }),
     crash: (host = 'pve1') => act('panic', { host, rebootsAfterMs: 10_000 }),
     async blackout(minutes = 0.2) {
       act('mains-off')
@@ -111,10 +115,51 @@ describe('a guest that went down with its node', () => {
     const { world, cluster } = night.site
     if (by === 'upsmon')
       appendJournal(world, cluster, cluster.nodes[0], 'nut-monitor', 'Executing automatic power-fail shutdown')
+    night.site.kill(MINUTE)
     night.act('shutdown', { host: 'pve1' })
     await night.wait(5)
+    // These push the `stopall` out of the cluster's list of tasks.
+    for (let count = 0; count < 17; count += 1) night.addTask({ type: 'aptupdate', id: '' })
     night.act('press-power-button', { host: 'pve1' })
     expect(await night.comesBack('minecraft')).toBe(isStarted)
+  })
+
+  test('a guest that was powered off, and then moved to a node that has crashed, stays off', async () => {
+    const night = await open({})
+    night.crash()
+    await night.wait(3)
+    night.act('guest-stop', { guest: 'minecraft' })
+    await night.wait(1)
+    night.act('migrate', { guest: 'minecraft', to: 'pve1' })
+    expect(await night.comesBack('minecraft', 2)).toBe(false)
+  })
+
+  test('a guest is started after a crash during its backup in stop mode', async () => {
+    const night = await open(LONE)
+    night.act('backup-start', { guest: 'minecraft', forMs: 30 * MINUTE })
+    night.addTask({ type: 'qmshutdown', id: '103' })
+    night.act('guest-stop', { guest: 'minecraft' })
+    await night.wait(0.3)
+    night.startForBackup('minecraft')
+    await night.wait(2)
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(true)
+  })
+
+  test('on a node without an endpoint, one of two copies is started, and so is the next guest', async () => {
+    const prepare = ({ surroundings }, guest) => {
+      for (const name of ['postgres', 'wiki']) Object.assign(guest(name), { node: 'pve3', onboot: false, seed: 'copy' })
+      const { configure } = surroundings
+      surroundings.configure = (home) => {
+        const configuration = configure(home)
+        configuration.proxmox[0].endpoints.pop()
+        return configuration
+      }
+    }
+    const night = await open({}, { prepare })
+    night.crash('pve3')
+    await night.wait(5)
+    expect(['postgres', 'wiki', 'minecraft'].filter(night.runs)).toEqual(['postgres', 'minecraft'])
   })
 
   test('a guest is not started again if its node crashes soon after the first start', async () => {
@@ -199,7 +244,26 @@ describe('a late storage', () => {
     expect(service.state).toBe('started')
   })
 
-  test('an HA error without a storage fault is left to the Start button', async () => {
+  test('a guest is enabled again although the network fails just after it was disabled', async () => {
+    const night = await open(HA)
+    await night.blackout()
+    expect(await night.wait(8, () => night.site.cluster.ha.services[0].requestedState === 'disabled')).toBe(true)
+    night.act('isolate-watcher')
+    await night.wait(0.8)
+    night.act('rejoin-watcher')
+    expect(await night.comesBack('webshop')).toBe(true)
+  })
+
+  test('the owner’s reboot soon after a repair is no crash loop', async () => {
+    const night = await open(NAS)
+    await night.blackout()
+    await night.wait(6)
+    for (const host of ['nas', 'pve1']) night.act('reboot', { host })
+    await night.wait(6)
+    expect(['postgres', 'minecraft'].filter(night.runs)).toEqual(['postgres'])
+  })
+
+  test('an HA error without a storage fault is left to the Start button, which may be pressed twice', async () => {
     const night = await open(HA)
     Object.assign(night.guest('webshop'), { hasPassthrough: true, deviceNode: 'nowhere' })
     night.act('guest-stop', { guest: 'webshop' })
@@ -207,11 +271,15 @@ describe('a late storage', () => {
     expect(night.lines('SENT')).toEqual([])
     night.guest('webshop').deviceNode = 'pve1'
     void night.pressStart('qemu/100')
+    await night.wait(1, () => night.lines('SENT').length > 0)
+    await night.wait(1 / 60)
+    void night.pressStart('qemu/100')
     expect(await night.comesBack('webshop', 2)).toBe(true)
   })
 
   test('a VM that is paused on an I/O error is resumed only once its storage has failed and recovered', async () => {
     const night = await open(NAS)
+    night.addTask({ type: 'vncproxy', id: '101', forMs: 60 * MINUTE })
     night.act('guest-freeze', { guest: 'postgres', state: 'io-error' })
     await night.wait(3)
     night.act('reboot', { host: 'nas' })
@@ -275,4 +343,29 @@ test('a guest that its owner stops on battery stays off, although its node is th
   night.act('mains-on')
   expect(await night.comesBack('postgres', 15)).toBe(true)
   expect(await night.comesBack('minecraft')).toBe(false)
+})
+
+test('a bulk shutdown on battery is not undone if the node stays up', async () => {
+  const night = await open({ ...LONE, upses: 'one' })
+  night.act('mains-off')
+  await night.wait(0.7)
+  night.addTask({ type: 'stopall', id: '', forMs: 20_000 })
+  night.act('guest-shutdown', { guest: 'minecraft', user: 'root@pam' })
+  await night.wait(1)
+  night.act('mains-on')
+  expect(await night.comesBack('minecraft', 8)).toBe(false)
+})
+
+test('before mains is stable, the plan lets go of a guest that has run again, but not of one that was backed up', async () => {
+  const night = await open({ upses: 'one' }, { guests: {} })
+  await night.blackout(8)
+  await night.wait(0.3)
+  for (const host of ['pve2', 'pve3']) night.act('press-power-button', { host })
+  await night.wait(2)
+  night.act('backup-start', { guest: 'minecraft', forMs: 45_000 })
+  night.startForBackup('minecraft')
+  await night.wait(0.7)
+  for (const guest of ['minecraft', 'wiki']) night.act('guest-stop', { guest })
+  await night.wait(8)
+  expect(['minecraft', 'wiki'].filter(night.runs)).toEqual(['minecraft'])
 })

@@ -1,6 +1,6 @@
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
-import { findGuestTask, isRunning, isTaskForGuest, isTaskSuccessful } from '../../cluster/tasks.ts'
+import { CONSOLE_TASKS, findGuestTask, isRunning, isTaskForGuest, isTaskSuccessful } from '../../cluster/tasks.ts'
 import type { Task } from '../../cluster/types.ts'
 import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
@@ -26,7 +26,6 @@ const GUEST_PAUSED_THRESHOLD: Threshold = {
 
 const PAUSE_TASKS = new Set(['qmpause', 'qmsuspend'])
 const RESUME_TASKS = new Set(['qmresume', 'qmstart', 'qmreboot'])
-const CONSOLE_TASKS = new Set(['vncproxy', 'spiceproxy'])
 
 /** Returns the finished task that paused a VM, if nothing has resumed the VM since. */
 function findPauseTask({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): Task | undefined {

@@ -1,12 +1,13 @@
 import { type BootsByNode, hasFinishedStartingGuests } from '../../cluster/boots.ts'
 import { findLoss, type GuestRuns } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, toStartStatus } from '../../cluster/guest-state.ts'
-import { findLastReboot, type StopEvidence } from '../../cluster/guest-stops.ts'
+import { findLastReboot, type GuestStop, isLoss, type StopEvidence } from '../../cluster/guest-stops.ts'
 import { confirmMissedStart, type PreStartReading } from '../../cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { describeFullStorage, describeInactiveStorage } from '../../cluster/storage-problems.ts'
-import { findGuestTask, isRunning } from '../../cluster/tasks.ts'
+import { CONSOLE_TASKS, findGuestTask, isRunning } from '../../cluster/tasks.ts'
+import type { GuestConfig } from '../../cluster/types.ts'
 import type { Hold } from '../../codes.ts'
 import { formatGuestName } from '../../format.ts'
 import type { GuestLoss, ObservedGuest } from '../../state/features/guest-repairs.ts'
@@ -31,6 +32,13 @@ export function isClusterKnown({ trusted, viewComparison, sections }: ClusterMod
   )
 }
 
+/** Overrides the polled configuration of a guest. There is none if the guest's node has no endpoint. */
+export function withConfig(guest: GuestModel, config: GuestConfig | undefined): GuestModel {
+  if (config === undefined) return guest
+  const { onboot, order, upS, storages: needs, macs, uuid, devices } = config
+  return { ...guest, onboot, order, upS, needs, macs, uuid, devices }
+}
+
 /** `reading` is the latest reading of the guest's configuration and its node's task log, which may be incomplete. */
 export function observeGuest(
   guest: GuestModel,
@@ -46,6 +54,7 @@ export function observeGuest(
     upMs: (guest.upS ?? 0) * 1000,
     running: guest.running,
     haRequest: guest.ha?.requestState,
+    haReadAt: evidence.model.ha?.at,
     loss,
     obstacle: loss && (findObstacle(guest, loss, evidence) ?? findDoubt(guest, loss, evidence, reading)),
     objection: loss && findObjection(guest, loss, evidence, reading),
@@ -63,6 +72,7 @@ function describeLoss(guest: GuestModel, evidence: RepairEvidence): GuestLoss | 
   const loss = { cause, atS, isOld: nowS - sinceS > DAY_S, hadStorageFault: stop.hadStorageFault === true }
   if (cause !== 'node-failure' && cause !== 'boot-start') return loss
   const reboot = findLastReboot(guest.node, evidence)
+  if (reboot?.isClean) return loss
   const hasBootedWithOthers = model.nodes.some(
     ({ name }) => name !== guest.node && Math.abs((getNodeTimes(model, name).bootedS ?? 0) - bootedS) < COMMON_BOOT_S,
   )
@@ -73,8 +83,18 @@ function describeLoss(guest: GuestModel, evidence: RepairEvidence): GuestLoss | 
   }
 }
 
+/**
+ * Reports whether a node's own task log should be read now to explain a stop. The cluster lists only 25 tasks of a node,
+ * so the `stopall` of a recent shutdown may be missing from it.
+ */
+export function needsTaskLog(guest: GuestModel, stop: GuestStop, model: ClusterModel): boolean {
+  const { nowS, bootedS = 0 } = getNodeTimes(model, guest.node)
+  const mayBeNodeStop = stop.user === 'root@pam' && stop.atS < bootedS && nowS - stop.atS < DAY_S
+  return (mayBeNodeStop || isLoss(stop)) && guest.running !== undefined && isNodeReady(guest.node, model)
+}
+
 /** Reports whether a node has finished starting the guests that have "Start at boot". */
-export function isNodeReady(node: string, model: ClusterModel): boolean {
+function isNodeReady(node: string, model: ClusterModel): boolean {
   const { nowS, bootedS } = getNodeTimes(model, node)
   return bootedS !== undefined && hasFinishedStartingGuests(node, nowS - bootedS, bootedS, model)
 }
@@ -87,7 +107,9 @@ function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEviden
     return { code: 'node-not-ready', sentence: `${node} is not ready yet.` }
   if (nodeModel?.inMaintenance) return { code: 'maintenance', sentence: `${node} is in maintenance.` }
   // The backup of other guests can take all night, and this guest is locked while it has its turn.
-  const runningTasks = tasks.filter((task) => isRunning(task) && (task.type !== 'vzdump' || guest.lock !== undefined))
+  const runningTasks = tasks.filter(
+    (task) => isRunning(task) && !CONSOLE_TASKS.has(task.type) && (task.type !== 'vzdump' || guest.lock !== undefined),
+  )
   const task = findGuestTask(runningTasks, guest.vmid, node)
   if (task !== undefined) return { code: 'task', sentence: `A ${task.type} task is running.` }
   const lastTask = runs[guest.id]?.task
@@ -96,8 +118,7 @@ function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEviden
       ? guest.ha?.state !== 'error'
       : lastTask?.kind === 'start' && (lastTask.endS ?? 0) > loss.atS
   if (isStarting) return { code: 'starting', sentence: 'It is being started.' }
-  if (guest.onboot === undefined && nodeModel?.viewQuality === 'fresh')
-    return { code: 'unread', sentence: 'Its configuration has not been read yet.' }
+  if (guest.onboot === undefined) return { code: 'unread', sentence: 'Its configuration has not been read yet.' }
   // A guest may have all of its disks passed through, as a NAS that serves the other storages does.
   const storage = guest.needs?.length === 0 ? undefined : describeInactiveStorage(guest, model)
   if (storage !== undefined) return { code: 'storage', sentence: storage }
@@ -159,8 +180,7 @@ function findRival(guest: GuestModel, { model, runs }: RepairEvidence): Hold | u
       const sentence = `${formatGuestName(other)} is using a device that is passed through to both.`
       return { code: 'device', sentence, lasting: true }
     }
-    const isUnread = other.running === true && other.onboot === undefined
-    if (isUnread && model.nodes.some(({ name, viewQuality }) => name === other.node && viewQuality === 'fresh'))
+    if (other.running === true && other.onboot === undefined)
       return { code: 'unread', sentence: 'The configurations of the other guests have not all been read yet.' }
   }
   return undefined

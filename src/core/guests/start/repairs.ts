@@ -20,7 +20,7 @@ import type {
   StartAction,
 } from '../../state/features/guest-repairs.ts'
 import type { Input, State } from '../../state/types.ts'
-import { addMs, DAY_MS, type Instant, MINUTE_MS } from '../../time.ts'
+import { addMs, DAY_MS, type Instant, isReached, MINUTE_MS } from '../../time.ts'
 import { reportAttempt, reportFailure, reportHold, reportSuccess } from './repair-events.ts'
 import { findRepairHold, findRepairPurpose, listEarlierRepairs, type RepairCase } from './repair-holds.ts'
 import { buildEnableAction, hasAttemptsLeft, planGuestStarts, type StartRequest } from './starter.ts'
@@ -82,8 +82,9 @@ function expireRepairs(draft: Draft): void {
 }
 
 function recordOrder(draft: Draft, { cluster, guest, name, node }: Extract<Input, { kind: 'guest-repair-order' }>) {
-  const repair = draft.state.guestRepairs[repairKey({ cluster, guest })] ?? { cluster, guest, name, node, history: [] }
-  save(draft, { ...repair, attempt: INITIAL_ATTEMPT, orderedAt: draft.now })
+  const repair = draft.state.guestRepairs[repairKey({ cluster, guest })]
+  if (repair?.mustEnable) return
+  save(draft, { cluster, guest, name, node, history: [], ...repair, attempt: INITIAL_ATTEMPT, orderedAt: draft.now })
 }
 
 function recordResult(draft: Draft, actionId: string, result: ActionResult): void {
@@ -170,7 +171,7 @@ function trackLoss(draft: Draft, cluster: string, observed: ObservedGuest): Gues
 function enableInHa(
   draft: Draft,
   repair: GuestRepair,
-  { haState, haRequest, node, guest }: ObservedGuest,
+  { haState, haRequest, haReadAt, node, guest }: ObservedGuest,
 ): GuestRepair {
   const { attempt } = repair
   if (haRequest === 'disabled') {
@@ -181,7 +182,9 @@ function enableInHa(
   }
   // The power failure plan puts back the request that it has found.
   if (haRequest === 'ignored' && activePowerOutage(draft.state) !== undefined) return repair
-  if (!repair.isEnabling && !mayRetry(draft, attempt)) return repair
+  // A status from before the request to disable the guest does not show that the request had no effect.
+  const settledAt = attempt.nextAt ?? attempt.lostAt ?? draft.now
+  if (!repair.isEnabling && (haReadAt === undefined || !isReached(settledAt, haReadAt))) return repair
   const nextAt = addMs(draft.now, getRetryPauseMs(repair))
   return save(draft, { ...repair, mustEnable: undefined, isEnabling: undefined, attempt: { ...attempt, nextAt } })
 }

@@ -46,6 +46,7 @@ export type ObservedGuest = StartStatus & {
   readonly upMs: number
   readonly running?: boolean
   readonly haRequest?: string
+  readonly haReadAt?: Instant
   readonly patching?: boolean
   readonly loss?: GuestLoss
   /** The reason why the guest cannot be started now. */

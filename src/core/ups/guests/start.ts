@@ -113,7 +113,9 @@ function isBackEarly(editor: OutageEditor, guest: GuestProgress): boolean {
   const downAt = shutdownAt ?? offAt
   const hasBooted = downAt !== undefined && bootedAt !== undefined && elapsedMs(downAt, bootedAt) > 0
   const since = stoppedAt ?? (hasBooted ? bootedAt : undefined)
-  return since !== undefined && findFreshStatus(editor, guest, addMs(since, STATUS_DELAY_MS))?.running === true
+  const status = since && findFreshStatus(editor, guest, addMs(since, STATUS_DELAY_MS))
+  // Proxmox lists a stopped VM as running while it is backed up.
+  return status?.running === true && !status.locked
 }
 
 function findTrustedStatus(editor: OutageEditor, { cluster, guest }: GuestProgress): PowerPlanGuest | undefined {
