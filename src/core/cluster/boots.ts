@@ -139,7 +139,8 @@ function listGuestsExemptFromBootStart(
 ): readonly string[] {
   const { guests, tasks } = model
   const hasRun = (guest: GuestModel) => guest.running === true && !isStatusFromLastBoot(guest, model)
-  const tasksSinceBoot = tasks.filter((task) => task.node === node && task.startS >= bootedS - UPTIME_TOLERANCE_S)
+  // There is no tolerance, because a quick reboot has stopped its guests only seconds before the boot.
+  const tasksSinceBoot = tasks.filter((task) => task.node === node && task.startS >= bootedS)
   const stoppedOrMovedVmids = new Set(
     tasksSinceBoot.filter(({ type }) => STOP_OR_MOVE_TASKS.has(type)).map(({ id }) => id),
   )

@@ -169,6 +169,13 @@ describe('guests that did not start at boot', () => {
       ),
     ],
     [
+      'that was shut down half a minute before the boot',
+      alone(
+        {},
+        { tasks: [task('qmshutdown', 'pve1', '103', { startS: NOW_S - 440, endS: NOW_S - 430, status: 'OK' })] },
+      ),
+    ],
+    [
       'that HA ignores',
       alone({}, { ha: { services: [{ sid: 'vm:103', node: 'pve1', state: 'ignored', requestState: 'ignored' }] } }),
     ],

@@ -91,12 +91,13 @@ function recordResult(draft: Draft, actionId: string, result: ActionResult): voi
   const repair = Object.values(draft.state.guestRepairs).find(({ attempt }) => attempt.actionId === actionId)
   if (repair === undefined) return
   const isDone = result.outcome === 'done'
-  const pauseMs = isDone || repair.mustEnable ? SETTLE_MS : getRetryPauseMs(repair)
+  const pauseMs = isDone || repair.isEnabling ? SETTLE_MS : getRetryPauseMs(repair)
   const attempt = finishActionAttempt(draft, repair.attempt, result, () => pauseMs)
   const hasStarted = isDone && repair.lastAction === 'start-guest'
   save(draft, { ...repair, attempt, startedAt: hasStarted ? draft.now : undefined })
   if (hasStarted) reportSuccess(draft, repair)
-  if (!isDone) reportFailure(draft, repair, result, hasAttemptsLeft('repair', attempt) ? pauseMs : undefined)
+  if (!isDone)
+    reportFailure(draft, repair, result, repair.isEnabling || hasAttemptsLeft('repair', attempt) ? pauseMs : undefined)
 }
 
 /** After the last attempt, the pause only gives HA the time to start the guest. */
@@ -185,7 +186,7 @@ function enableInHa(
   // A status from before the request to disable the guest does not show that the request had no effect.
   const settledAt = attempt.nextAt ?? attempt.lostAt ?? draft.now
   if (!repair.isEnabling && (haReadAt === undefined || !isReached(settledAt, haReadAt))) return repair
-  const nextAt = addMs(draft.now, getRetryPauseMs(repair))
+  const nextAt = repair.isEnabling ? addMs(draft.now, getRetryPauseMs(repair)) : attempt.nextAt
   return save(draft, { ...repair, mustEnable: undefined, isEnabling: undefined, attempt: { ...attempt, nextAt } })
 }
 
