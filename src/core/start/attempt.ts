@@ -106,6 +106,8 @@ function mayUse(state: State, { name }: HostPolicy, { occasion }: StartAttempt, 
 
 function getFirmwareWaitMs(state: State, host: HostPolicy, { begunBy, after, occasion }: StartAttempt): number {
   if (begunBy === undefined || occasion === 'blackout') return 0
+  // The wait may have cost a slow host the end of its first boot grace period.
+  if ((state.hosts[host.name]?.outage?.cycles ?? 0) > 1) return 0
   if (begunBy === 'firmware' && after !== undefined && doesFirmwareStayOff(state, host, after)) return 0
   return Math.min(START_WAIT_MS, host.bootGraceMs * MAX_FIRMWARE_SHARE)
 }

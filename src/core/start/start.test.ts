@@ -279,6 +279,15 @@ describe('results', () => {
     expect(findLatestRecoveryProof(state, host) === undefined).toBe(outlook === 'stayed-off')
   })
 
+  test.each([
+    [1, 0],
+    [2, 1],
+  ])('power cycle %i of an outage is followed at once by %i packets', (cycles, packets) => {
+    const bench = new Bench().endCycle('cut')
+    bench.record({ outage: { ...bench.state.hosts.pve1!.outage!, cycles } })
+    expect(bench.send({ kind: 'wake' }).packets).toBe(packets)
+  })
+
   test('an outlet that has failed to start a host after a shutdown no longer counts for the plan', () => {
     const bench = new Bench().endCycle('shutdown')
     const method = () => computeRestartMethods(PLAN, [withExperience(bench.state, bench.host)], []).get('pve1')?.kind
