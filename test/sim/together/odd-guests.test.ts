@@ -84,6 +84,12 @@ test('the plan does not wait for a guest that HA gives up on when mains is back'
   expect(findSummary()).toContain('Not restored: postgres')
 })
 
+test('a stage that begins early to give HA time stops nothing in a short power failure', async () => {
+  const text = await expectReturn({ version: '8.4' }, 4)
+  expect(text).toContain('power-ha-letting-go')
+  expect(text).not.toMatch(/power-guest-stopped|power-node-shutting-down/)
+})
+
 test('while HA holds the watchdogs, the guests and a spare node stop, and the node that quorum needs does not', async () => {
   const text = await expectReturn({ version: '8.4' }, 8)
   expect(text).toMatch(/power-guest-stopped: \w+ \S+ on pve3.*power-node-off: pve2.*Keeping pve3 up for quorum/s)

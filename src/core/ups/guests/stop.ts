@@ -158,6 +158,8 @@ export function stopGuests(editor: OutageEditor, host: HostProgress): boolean {
   })
   const alertGuestsElsewhere = listAlertGuests(editor, host).filter((guest) => guest.host !== host.host)
   const guests = [...editor.listHostGuests(host.host), ...others, ...alertGuestsElsewhere]
+  // A host that is waiting for HA has no deadline yet.
+  if (host.step === 'preparing') return stopGuestsInOrder(editor, guests)
   if (elapsedMs(host.since, editor.now) >= guestDeadlineMs(editor, host)) {
     for (const guest of guests) deferGuestStopToNode(editor, guest)
     return true

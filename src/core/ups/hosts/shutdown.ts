@@ -16,7 +16,7 @@ import { listReleaseBlockers, wouldLoseQuorumWithout } from '../ha/quorum.ts'
 import { describeHaWait, type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { findRemaining, runsUpsd } from '../remaining.ts'
-import { hasNoSpareRuntime, sharesUps } from '../timing/due.ts'
+import { hasNoSpareRuntime, isDueRegardlessOfHa, sharesUps } from '../timing/due.ts'
 import { longestRecentDurationMs, nodeDurationKey, recordDuration } from '../timing/measured-durations.ts'
 import {
   hasUptimeWaitExpired,
@@ -133,7 +133,7 @@ function prepareHostShutdown(editor: OutageEditor, host: HostProgress): void {
   const ha = releaseHaWatchdogs(editor, host.cluster)
   if (ha === 'wait') return
   if ((ha === 'refused' || ha === 'holding') && isDeferredForQuorum(editor, host, ha)) {
-    if (ha === 'holding') emptyDeferredHost(editor, host)
+    if (maySaveBattery(editor, host, ha)) emptyDeferredHost(editor, host)
     return
   }
   if (ha === 'quiet' && editor.outage.stages[host.stage]?.deferred !== undefined) {
@@ -145,6 +145,14 @@ function prepareHostShutdown(editor: OutageEditor, host: HostProgress): void {
   editor.setHost(host.host, { step: 'stopping-guests', since: editor.now })
   markGuestsForShutdown(editor, host)
   advanceHostShutdown(editor, host.host)
+}
+
+/**
+ * Reports whether a stage that waits for HA may stop what quorum does not need. An armed HA would restart those guests.
+ * A stage that has begun early only to give HA time stops nothing yet, because the power failure may be short.
+ */
+function maySaveBattery({ state, policy, outage, now }: OutageEditor, host: HostProgress, ha: HaReleaseState): boolean {
+  return ha === 'holding' && isDueRegardlessOfHa({ state, policy, outage, host, now })
 }
 
 /** Quorum needs only the node. Its guests can stop as soon as HA ignores them. */
@@ -182,9 +190,9 @@ function isDeferredForQuorum(
   ha: Extract<HaReleaseState, 'holding' | 'refused'>,
 ): boolean {
   const remainingHosts = editor.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
-  // An armed HA would move the guests of a node that went ahead, so the whole stage waits in that case.
+  const mustWaitTogether = !maySaveBattery(editor, host, ha)
   const leavingHosts = remainingHosts.filter(
-    (other) => !isIdle(other) && (ha === 'refused' || !mayGoAheadOf(editor, host, other)),
+    (other) => !isIdle(other) && (mustWaitTogether || !mayGoAheadOf(editor, host, other)),
   )
   if (!wouldLoseQuorumWithout(editor, host.cluster, leavingHosts)) return false
   const areAllShuttingDown = remainingHosts.every((other) => other.step !== 'running' || other.stage < 0)
@@ -196,7 +204,7 @@ function isDeferredForQuorum(
     const sentence =
       ha === 'refused'
         ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} is still armed, and ${quorumRisk}.`
-        : `Stage ${stage.name} will shut down its guests, and then wait until HA releases the node watchdogs in cluster ${host.cluster} (${describeHaWait(editor, host.cluster)}) or the last stage begins, because ${quorumRisk}.`
+        : `Stage ${stage.name} will keep enough nodes up until HA releases the node watchdogs in cluster ${host.cluster} (${describeHaWait(editor, host.cluster)}) or the last stage begins, because ${quorumRisk}.`
     editor.setStage(host.stage, { deferred: sentence })
     editor.report('power-stage-deferred', sentence)
   }

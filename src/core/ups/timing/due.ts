@@ -260,6 +260,15 @@ export function hasNoSpareRuntime(input: StageTimingInput, index: number): boole
   return battery.runtimeMs !== undefined && battery.runtimeMs <= remainingShutdownMs(input, index) + policy.marginMs
 }
 
+/** Reports whether a host's stage would be due even if HA needed no time to release the node watchdogs. */
+export function isDueRegardlessOfHa(input: StageTimingInput): boolean {
+  const { state, policy, outage, host, now } = input
+  const stage = outage.stages[host.stage]
+  const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
+  if (stage !== undefined && battery !== undefined && checkStageThresholds(stage, battery) !== undefined) return true
+  return hasNoSpareRuntime(input, host.stage)
+}
+
 function remainingLrmWaitMs({ state, outage, host, now }: StageTimingInput, index: number): number {
   const plans = outage.stages.map(({ plan }) => plan)
   const { ha, haFollowedAt } = outage.clusters[host.cluster] ?? {}
