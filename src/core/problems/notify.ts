@@ -217,8 +217,13 @@ function isReminderDue(context: NotificationContext, { acknowledgedBy }: Problem
 
 function buildProblemText(context: NotificationContext): ProblemText {
   const { record, members, inhibitedCount, nowMs } = context
+  const isGuestAffected = members.some(({ alert }) => alert.status === 'firing' && alert.labels.guest !== undefined)
+  const settling =
+    record.cause.kind === 'storage' && isGuestAffected
+      ? 'The storage appears to be back; waiting to confirm that its guests recover'
+      : 'The problem appears to be resolved; waiting to confirm'
   const settlingFields = {
-    doing: record.cause.planned ? undefined : 'The problem appears to be resolved; waiting to confirm',
+    doing: record.cause.planned ? undefined : settling,
     due: undefined,
     action: undefined,
     effects: [],
