@@ -34,14 +34,18 @@ export function predictRepair(
     (purpose === 'guest-repair' ? describeExclusion(guest) : undefined) ??
     describeMissingPrivilege(guest, cause, privileges)
   if (reason !== undefined) return { kind: 'refused', reason }
+  const target = { cluster, ...getHoldTarget() }
   // A follower shows what the leader will do.
-  const holds = listActiveHolds(state, purpose, { cluster, ...getHoldTarget() }, now).filter(
-    ({ code }) => code !== 'not-leader',
-  )
+  const holds = listActiveHolds(state, purpose, target, now).filter(({ code }) => code !== 'not-leader')
   if (holds.some(({ code }) => code === 'dry-run')) return { kind: 'refused', reason: 'Dry-run mode is on.' }
   if (holds[0] !== undefined) return { kind: 'held', reason: holds[0].sentence }
   if (cause === 'node-failure' && mayBeCrashLoop(guest, repair, failedMs))
     return { kind: 'held', reason: 'The watchdog started it only minutes earlier, so it may be what crashes the node.' }
+  if (
+    guest.running === undefined &&
+    state.liveHosts[target.host ?? '']?.refusals.some(({ code }) => code === 'shut-down')
+  )
+    return { kind: 'held', reason: `${guest.node} may have been shut down on purpose.` }
   const hasFailed = repair?.attempt.lastError !== undefined
   return { kind: 'expected', reason: hasFailed ? 'It gives up after about half an hour.' : repair?.hold?.sentence }
 }

@@ -60,6 +60,16 @@ test('guests that are brought back after a crash share one calm message, as pred
   ])
 })
 
+test('a guest whose first start fails is in the same message as the others', async () => {
+  const { site, wait, posts } = await open(LONE)
+  const minecraft = Object.assign(findGuest(site, 'minecraft'), MISSING_DEVICE)
+  site.act(CRASH)
+  expect(await wait(4, () => site.diary.some((line) => line.includes('guest-start-failed')))).toBe(true)
+  minecraft.deviceNode = 'pve1'
+  await wait(3)
+  expect(posts().slice(1)).toEqual([expect.stringContaining('They went down with pve1.')])
+})
+
 test('the repair of a hung node’s guests is part of the message that the node is back', async () => {
   const { site, wait, posts } = await open({ nodes: '1' })
   site.act({ kind: 'hang', host: 'pve1' })
@@ -119,4 +129,14 @@ test('an HA error is reported only if it is not repaired, and then quotes Proxmo
   site.act({ kind: 'guest-stop', guest: 'webshop' })
   await wait(3)
   expect(posts().at(-1)).toMatch(/HA has given up on webshop.*PCI device.*will not start it/s)
+})
+
+test('the alerts about an HA guest end only when its late repair has made it run', async () => {
+  const { site, wait } = await open(HA)
+  site.act({ kind: 'hang', host: 'nas' })
+  site.act({ kind: 'guest-stop', guest: 'webshop' })
+  await wait(10)
+  site.act({ kind: 'heal', host: 'nas' })
+  await wait(5)
+  expect(site.diary.join('\n')).toContain('trouble-over: webshop (100) is running again.')
 })

@@ -10,6 +10,8 @@ import type { Notice } from './declaration.ts'
 
 /** Guests that are lost within this time of each other share a notice. */
 const SAME_FAILURE_S = 5 * MINUTE_S
+/** The notice waits for this many attempts at each guest, which take about three minutes. */
+const AWAITED_ATTEMPTS = 3
 const MAX_NAMES = 12
 const SETBACK_EVENTS: readonly EventCode[] = ['guest-start-failed', 'guest-not-started']
 /** The end of one of these alerts already says that its guest is back. */
@@ -27,8 +29,10 @@ export function findRepairNotices({ draft, state, previousState }: AlertContext)
   const related = Object.values(state.guestRepairs).filter(
     (repair) => repair.cluster === latest.cluster && Math.abs(getLostS(repair) - getLostS(latest)) < SAME_FAILURE_S,
   )
+  // The others have been reported without a guest that took longer.
+  const isLate = !isAwaitingTurn(previousState.guestRepairs[event?.facts?.guest ?? ''])
   const repaired = related.filter((repair) =>
-    repair === latest ? event?.code === 'guest-started' : hasSucceeded(repair),
+    repair === latest ? event?.code === 'guest-started' : !isLate && hasSucceeded(repair),
   )
   if (related.some(isAwaitingTurn) || repaired.every((repair) => hasFiringAlert(state, repair))) return []
   const subject = findEventHost(state, latest.cluster, latest.node) ?? latest.node
@@ -41,7 +45,9 @@ function getLostS({ loss, history }: GuestRepair): number {
 
 function isAwaitingTurn(repair: GuestRepair | undefined): boolean {
   if (repair?.loss === undefined || repair.startedAt !== undefined || repair.hold?.lasting) return false
-  return repair.attempt.attempts <= 1 && repair.attempt.lastError === undefined
+  const { attempts, actionId, lastError } = repair.attempt
+  const hasFailed = actionId === undefined && lastError !== undefined
+  return attempts + Number(hasFailed) <= AWAITED_ATTEMPTS
 }
 
 /** Only a plain start sets `startedAt`. The other repairs show their success by the end of the loss. */
@@ -61,8 +67,8 @@ function describeRepairs(repairs: readonly GuestRepair[]): string {
     return last === undefined ? 'was down' : describeStop(last, last.node)
   })
   const sentences = [...byStop].map(([stop, group]) => {
-    if (byStop.size === 1) return `${group.length === 1 ? 'It' : 'Each'} ${stop}.`
-    return `${group.length === 1 ? '' : 'Each of '}${formatNames(group)} ${stop}.`
+    const [pronoun, clause] = group.length === 1 ? ['It', stop] : ['They', stop.replace(/^was /, 'were ')]
+    return `${byStop.size === 1 ? pronoun : formatNames(group)} ${clause}.`
   })
   return [`The watchdog has brought back ${formatNames(repairs)}.`, ...sentences].join(' ')
 }

@@ -1,4 +1,3 @@
-import { findLoss } from '../../cluster/guest-runs.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import type { HaService } from '../../cluster/types.ts'
 import { formatDurationText, formatGuestName } from '../../format.ts'
@@ -11,7 +10,7 @@ import {
   guestResolutionMessage,
   nodeResolutionMessage,
 } from '../frame/subjects.ts'
-import { describePendingRepair, explainStillDown } from '../guests/losses.ts'
+import { describePendingRepair, explainStillDown, isAwaitingHaRepair } from '../guests/losses.ts'
 
 /**
  * The known service states of the HA manager (PVE::HA::Manager). The service state metric has one series for each of
@@ -63,13 +62,8 @@ const haErrorAlert: CheckAlert = {
           suppressedBy: guest && describePendingRepair(guest, context),
         }
       }),
-  isKnown({ model, evidence, open }, subject) {
-    const guest = findGuestById(model, subject)
-    // Each attempt takes the guest out of `error` for a moment, which is no reason for an all-clear.
-    const isStillLost = guest !== undefined && findLoss(evidence.guestRuns, guest)?.cause === 'ha-error'
-    const isFiring = open('PveHaError').some((alert) => alert.subject === subject && alert.firing)
-    return model.trusted && model.ha?.fresh === true && !(isStillLost && isFiring)
-  },
+  isKnown: (context, subject) =>
+    context.model.trusted && context.model.ha?.fresh === true && !isAwaitingHaRepair('PveHaError', subject, context),
   describeResolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
 }
 

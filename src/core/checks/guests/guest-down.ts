@@ -6,7 +6,7 @@ import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
-import { describePendingRepair, explainStillDown, listGuestsLeftDown } from './losses.ts'
+import { describePendingRepair, explainStillDown, isAwaitingHaRepair, listGuestsLeftDown } from './losses.ts'
 
 const guestDown: CheckAlert = {
   severity: 'critical',
@@ -65,6 +65,7 @@ const guestDown: CheckAlert = {
     if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
     if (guest === undefined || isSilenced(guest) || guest.template || guest.running === true) return true
+    if (isAwaitingHaRepair('PveGuestDown', subject, context)) return false
     return (
       guest.running === false &&
       (shouldRun(guest) === false || isHibernated(guest) || isAwaitingFirstStart(guest, context))

@@ -7,6 +7,7 @@ import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
 import { MINUTE_S } from '../../time.ts'
 import type { ClusterContext } from '../frame/check.ts'
+import { findGuestById } from '../frame/subjects.ts'
 
 // This file reads the record of guests for the alerts about those that a failure has stopped.
 
@@ -33,6 +34,13 @@ export function describePendingRepair(guest: GuestModel, context: ClusterContext
   const { nowS, bootedS = 0 } = getNodeTimes(context.model, guest.node)
   const waitedS = Math.abs(nowS - Math.max(loss.atS, bootedS))
   return waitedS < REPAIR_GRACE_S ? 'The watchdog is bringing the guest back.' : undefined
+}
+
+/** Each repair disables an HA guest for a moment, which must not end an alert that is firing about it. */
+export function isAwaitingHaRepair(alert: 'PveHaError' | 'PveGuestDown', id: string, context: ClusterContext): boolean {
+  const isFiring = context.open(alert).some(({ subject, firing }) => subject === id && firing)
+  const guest = findGuestById(context.model, id)
+  return isFiring && guest !== undefined && findLoss(context.evidence.guestRuns, guest)?.cause === 'ha-error'
 }
 
 /** Quotes the error of the last start, and says why the watchdog has not started the guest. Each begins with a space. */

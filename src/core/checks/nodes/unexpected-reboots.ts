@@ -70,9 +70,11 @@ function describeLostGuests(node: string, { model, evidence }: ClusterContext): 
     const isUnreported = (run.stop ?? run.task ?? run.upMs) === undefined && (run.seenS ?? bootedS) < bootedS
     if (run.stop?.cause !== 'node-failure' && !isUnreported) return []
     const { kind = 'off' } = evidence.predictRepair?.(guest, 'node-failure') ?? {}
-    return kind === 'off' || kind === 'refused' ? formatGuestName(guest) : []
+    return kind === 'off' || kind === 'refused' ? { kind, name: formatGuestName(guest) } : []
   })
-  return lost.length === 0 ? '' : ` ${formatList(lost)} will stay down, because "Start at boot" is not set.`
+  // A refusal has its reason in the guest's own alert.
+  const reason = lost.every(({ kind }) => kind === 'off') ? ', because "Start at boot" is not set' : ''
+  return lost.length === 0 ? '' : ` ${formatList(lost.map(({ name }) => name))} will stay down${reason}.`
 }
 
 export const unexpectedReboots: Check = {

@@ -63,7 +63,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
     'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !watchdog.isRunning,
     'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
-    'several blackouts': world.cuts.filter(({ by }) => by !== 'command').length >= 3 * world.hosts.length,
     'its node booted twice unwatched': countUnwatchedBoots(site, chronicle, subject) > 1,
     'went down unwatched': absence?.isUnwatched === true,
     'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),

@@ -54,7 +54,6 @@ export type Circumstance =
   | 'own guest without quorum'
   | 'reset by hand'
   | 'card dead'
-  | 'several blackouts'
   | 'its node booted twice unwatched'
   | 'went down unwatched'
   | 'only its peers saw it leave'

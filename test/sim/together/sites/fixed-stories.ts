@@ -557,6 +557,15 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { nodes: '1' },
     episodes: [[0.2, 'guest killed', 'minecraft']],
   },
+  'a guest without "start at boot" is not forgotten if blackouts stop the watchdog again and again': {
+    site: { version: '8.4', watts: '25 and 140', rescue: 'installed', hub: 'guest' },
+    episodes: [
+      [0.375, 'packet loss', '', 15],
+      [2.762, 'hang', 'pve2'],
+      [3.189, 'restart'],
+      [9.191, 'flapping', '', 25],
+    ],
+  },
   'a short silence is not said to have ended with the power cycle of an earlier hang': {
     site: {},
     episodes: [

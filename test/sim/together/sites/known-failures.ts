@@ -72,19 +72,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not reported', 'its node booted twice unwatched'),
   },
   {
-    title: 'a guest without "start at boot" is not reported if blackouts stop the watchdog again and again',
-    story: {
-      site: { version: '8.4', watts: '25 and 140', rescue: 'installed', hub: 'guest' },
-      episodes: [
-        [0.375, 'packet loss', '', 15],
-        [2.762, 'hang', 'pve2'],
-        [3.189, 'restart'],
-        [9.191, 'flapping', '', 25],
-      ],
-    },
-    matches: (finding) => is(finding, 'not reported', 'several blackouts') && !finding.subject.startsWith('pve'),
-  },
-  {
     title: 'a single node that was shut down while no watchdog ran is started, unless its meter clearly shows standby',
     story: {
       site: { nodes: '1', watts: '14 and 90' },
