@@ -120,7 +120,7 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
   return clusters.length === 0
     ? []
     : [
-        'guests: { watchdogPrivileges: manage }',
+        'guests: { restart: true, watchdogPrivileges: manage }',
         // Report overdue backups sooner. The default of two simulated hours would take several minutes of real time.
         'thresholds: { backupOverdue: 5m }',
         'proxmox:',
