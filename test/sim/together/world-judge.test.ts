@@ -99,7 +99,17 @@ test('the judge finds a fault that reaches no channel', async () => {
 
 test.each([
   ['whole', 'the owner has shut a node down', { site: lone, episodes: [[0, 'shutdown', 'pve1']] }],
-  ['broken', 'a guest stays down, although a post names it', { site: lone, episodes: [[0, 'hang', 'pve1']] }],
+  [
+    'broken',
+    'a guest stays down, although a post names it',
+    {
+      site: lone,
+      episodes: [
+        [0, 'panic', 'pve1'],
+        [6, 'panic', 'pve1'],
+      ],
+    },
+  ],
   ['impossible', 'a hung node has no outlet', { site: { ...lone, outlets: 'none' }, episodes: [[0, 'hang', 'pve1']] }],
 ] as const)('a night counts as %s if %s', async (kind, _, story) => {
   expect(await playStory(story)).toMatchObject({ outcome: { kind }, findings: [] })

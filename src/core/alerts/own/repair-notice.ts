@@ -31,9 +31,7 @@ export function findRepairNotices({ draft, state, previousState }: AlertContext)
   )
   // The others have been reported without a guest that took longer.
   const isLate = !isAwaitingTurn(previousState.guestRepairs[event?.facts?.guest ?? ''])
-  const repaired = related.filter((repair) =>
-    repair === latest ? event?.code === 'guest-started' : !isLate && hasSucceeded(repair),
-  )
+  const repaired = (isLate ? [latest] : related).filter(({ startedAt }) => startedAt !== undefined)
   if (related.some(isAwaitingTurn) || repaired.every((repair) => hasFiringAlert(state, repair))) return []
   const subject = findEventHost(state, latest.cluster, latest.node) ?? latest.node
   return [{ subject, message: describeRepairs(repaired) }]
@@ -48,12 +46,6 @@ function isAwaitingTurn(repair: GuestRepair | undefined): boolean {
   const { attempts, actionId, lastError } = repair.attempt
   const hasFailed = actionId === undefined && lastError !== undefined
   return attempts + Number(hasFailed) <= AWAITED_ATTEMPTS
-}
-
-/** Only a plain start sets `startedAt`. The other repairs show their success by the end of the loss. */
-function hasSucceeded({ loss, startedAt, history }: GuestRepair): boolean {
-  const cause = history.at(-1)?.cause
-  return startedAt !== undefined || (loss === undefined && (cause === 'ha-error' || cause === 'io-error'))
 }
 
 function hasFiringAlert({ alerts }: State, { cluster, guest }: GuestRepair): boolean {

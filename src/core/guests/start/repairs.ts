@@ -157,9 +157,10 @@ function trackLoss(draft: Draft, cluster: string, observed: ObservedGuest): Gues
   if (loss === undefined) {
     if (repair?.loss === undefined) return repair
     const { startedAt, attempt } = repair
-    const isOurWork = attempt.attempts > 0 && attempt.lastError === undefined
-    if (observed.running === true && isOurWork && startedAt === undefined) reportSuccess(draft, repair)
-    return save(draft, { ...blank, startedAt })
+    const isOurWork = observed.running === true && attempt.attempts > 0 && attempt.lastError === undefined
+    if (startedAt !== undefined || !isOurWork) return save(draft, { ...blank, startedAt })
+    reportSuccess(draft, repair)
+    return save(draft, { ...blank, startedAt: draft.now })
   }
   const { cause, atS } = loss
   if (repair?.loss !== undefined && Math.abs(repair.loss.atS - atS) < SAME_EVENT_S)

@@ -73,7 +73,7 @@ export type GuestRepair = {
   readonly loss?: Pick<GuestLoss, 'cause' | 'atS'>
   readonly attempt: ActionAttempt
   readonly lastAction?: StartAction['do']
-  /** When Proxmox completed the start. The guest may not be listed as running yet. */
+  /** When the repair succeeded. The guest may not be listed as running yet. */
   readonly startedAt?: Instant
   /** The last attempt for each loss of the last day, oldest first. */
   readonly history: readonly {
