@@ -105,8 +105,8 @@ test.each([
     {
       site: lone,
       episodes: [
-        [0, 'panic', 'pve1'],
-        [6, 'panic', 'pve1'],
+        [0, 'hang', 'pve1'],
+        [10, 'hang', 'pve1'],
       ],
     },
   ],
