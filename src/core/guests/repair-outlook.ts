@@ -29,6 +29,8 @@ export function predictRepair(
   const repair = state.guestRepairs[`${cluster}/${guest.id}`]
   const purpose = findRepairPurpose(state.policy, { cause }, repair)
   if (purpose === undefined) return { kind: 'off', reason: '`guests.restart` is off.' }
+  if (repair?.hold?.code === 'copy' || repair?.hold?.code === 'device')
+    return { kind: 'refused', reason: `${repair.hold.sentence} Stop that guest before you start this one.` }
   if (repair?.hold?.lasting) return { kind: 'refused', reason: repair.hold.sentence }
   const reason =
     (purpose === 'guest-repair' ? describeExclusion(guest) : undefined) ??
