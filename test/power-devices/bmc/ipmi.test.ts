@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ipmiDriver } from '../../../src/drivers/power/fence/ipmi/driver.ts'
 import { missingPeers } from '../../peers/find-peer.ts'
@@ -31,10 +32,11 @@ describe.skipIf(reason)('the ipmi driver', () => {
     [0, 'off'],
     [1, 'last'],
     [2, 'on'],
-    [3, undefined],
   ] as const)('the restore policy %i is read as %s', async ([bits, restorePolicy]) => {
     const device = await open({ restorePolicy: bits })
-    expect(await device.read('', never)).toMatchObject({ value: { state: 'on', restorePolicy } })
+    await expect
+      .poll(() => device.read('', never), { interval: 1_500, timeout: 20_000 })
+      .toMatchObject({ value: { state: 'on', restorePolicy } })
   })
 
   test.for(['unused', 'limited', 'ignored'] as const)(
@@ -91,3 +93,28 @@ test.for([{ cipher: 0 }, { address: 'bmc -v' }, { ipmitool: '/my tools/ipmitool'
     expect([good, { ...good, ...bad }].map((each) => ipmiDriver.schema.safeParse(each).success)).toEqual([true, false])
   },
 )
+
+test.for([
+  ['is rejected', 'echo "RAKP 2 HMAC is invalid" >&2; exit 1'],
+  ['hangs', 'exec sleep 600'],
+])('a request for the restore policy that %s disturbs no read, and is not repeated', async ([, reaction]) => {
+  const directory = mkdtempSync(join(tmpdir(), 'ipmi-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const wrapper = join(directory, 'wrapper')
+  const script = `#!/bin/sh
+case "$*" in
+  *'chassis status') echo asked >> "$0.log"; ${reaction} ;;
+  *'chassis power status') echo 'Chassis Power is on' ;;
+  *raw*) echo ${'ab'.repeat(16)} ;;
+  *) cat > /dev/null; echo 'Status: ON' ;;
+esac`
+  writeFileSync(wrapper, script, { mode: 0o755 })
+  const settings = { address: ADDRESS, username: 'user', password: SECRET, ipmitool: wrapper, agent: wrapper }
+  const device = await ipmiDriver.create('bmc', ipmiDriver.schema.parse(settings))
+  onTestFinished(() => device.close())
+  for (let reads = 0; reads < 2; reads += 1) {
+    expect(await device.read('', AbortSignal.timeout(10_000))).toMatchObject({ value: { state: 'on' } })
+    await sleep(1_500)
+    await expect.poll(() => readFileSync(`${wrapper}.log`, 'utf8'), { timeout: 10_000 }).toBe('asked\n')
+  }
+})

@@ -16,6 +16,13 @@ test.for(recordings)('the driver reads $file as it did when it was recorded', as
   expect(await replay(recording)).toEqual(hasNoAnswer(recording) ? { error: expect.any(String) } : recording.result)
 })
 
+test('an IPMI recording of an earlier release still replays', async () => {
+  // This file is not among the examples, because `UPDATE_GOLDEN=1` rewrites those.
+  const path = join(import.meta.dirname, '../../fixtures/released-ipmi-recording.json')
+  const recording: DeviceRecording = JSON.parse(readFileSync(path, 'utf8'))
+  expect(await replay(recording)).toEqual(recording.result)
+})
+
 test('every driver and the UPS client have a recording', () => {
   const drivers = new Set(recordings.map(({ recording }) => recording.driver))
   expect(drivers).toEqual(new Set([...Object.keys(REGISTRIES.drivers), 'ups']))

@@ -101,7 +101,6 @@ function filterNutValue(name: string, value: string, filter: FieldFilter): strin
 
 /** The lines that have no room for anything personal. */
 const STATUS_LINE = /^\s*(?:(?:Status: |Chassis Power is )?(?:on|off|unknown)(?:\s+\d{1,6}(?:\.\d+)?\s*W?)?|)\s*$/i
-const CHASSIS_LINE = /^(?:System Power|Power Restore Policy) +: (?:(?:always-)?(?:on|off)|previous|unknown)$/
 
 function filterProgram({ program, action, outlet, outcome }: Exchange<'program'>, filter: FieldFilter): RecordedAnswer {
   const exitCode = outcome.termination.kind === 'exited' ? outcome.termination.exitCode : undefined
@@ -112,7 +111,7 @@ function filterProgram({ program, action, outlet, outcome }: Exchange<'program'>
     return lines.filter((line) => line.trim() !== '')
   }
   const filterOutput = (line: string) => {
-    if (STATUS_LINE.test(line) || CHASSIS_LINE.test(line)) return line
+    if (STATUS_LINE.test(line)) return line
     return (exitCode === 0 ? filterResultLine(action, line, filter) : undefined) ?? filter.message(line)
   }
   // A verbose program describes its login on standard error, which the drivers read only after a failure.

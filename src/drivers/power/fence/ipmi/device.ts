@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '../../../../ports/power-device.ts'
+import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../../../ports/power-device.ts'
 import {
   type DeviceCall,
   type DeviceProtocol,
@@ -11,15 +11,10 @@ import {
 import { FenceDevice } from '../device.ts'
 import type { IpmiSettings } from './driver.ts'
 import { Ipmitool } from './ipmitool.ts'
+import { RestorePolicyReader } from './restore-policy.ts'
 
 /** The GUID is requested as raw bytes, because the output of `mc guid` depends on the ipmitool version. */
 const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
-/** The words of `chassis status` (ipmitool, lib/ipmi_chassis.c). */
-const RESTORE_POLICIES = new Map<string | undefined, OutletReading['restorePolicy']>([
-  ['always-on', 'on'],
-  ['always-off', 'off'],
-  ['previous', 'last'],
-])
 
 export function createIpmiDevice(name: string, settings: IpmiSettings): PowerDevice {
   const deviceInfo = {
@@ -40,6 +35,7 @@ export function createIpmiDevice(name: string, settings: IpmiSettings): PowerDev
 class IpmiProtocol implements DeviceProtocol {
   readonly #settings: IpmiSettings
   readonly #ipmitool: Ipmitool
+  readonly #restorePolicy = new RestorePolicyReader()
   #agentHasWorked = false
 
   constructor(settings: IpmiSettings) {
@@ -48,24 +44,28 @@ class IpmiProtocol implements DeviceProtocol {
   }
 
   async inspect({ signal }: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
+    this.#restorePolicy.postpone()
     const id = await this.#readId(signal)
     if (!id.ok) return id
     const agent = await this.#checkAgent(signal)
     if (!agent.ok) return agent
-    const status = await this.#ipmitool.run(['chassis', 'status'], signal)
+    const status = await this.#ipmitool.run(['chassis', 'power', 'status'], signal)
     if (!status.ok) return status
-    const state = /^System Power +: (\w+)$/m.exec(status.value)?.[1]
+    const state = /^Chassis Power is (\w+)$/m.exec(status.value)?.[1]
     if (state !== 'on' && state !== 'off') return failed('malformed-answer', 'the BMC did not report a power state')
-    const restorePolicy = RESTORE_POLICIES.get(/^Power Restore Policy +: (\S+)$/m.exec(status.value)?.[1])
+    this.#restorePolicy.schedule({ ...this.#settings, cipher: this.#ipmitool.cipher })
+    const reading = { outlet: '', state, restorePolicy: this.#restorePolicy.latest } as const
     const transport = `IPMI 2.0 with cipher suite ${this.#ipmitool.cipher}`
-    return {
-      ok: true,
-      value: { deviceId: id.value, model: 'BMC', transport, outlets: [{ outlet: '', state, restorePolicy }] },
-    }
+    return { ok: true, value: { deviceId: id.value, model: 'BMC', transport, outlets: [reading] } }
   }
 
   switch({ state }: SwitchCommand, { signal }: DeviceCall): Promise<DeviceOutcome<void>> {
+    this.#restorePolicy.postpone()
     return this.#createFenceDevice().send(state, '', signal)
+  }
+
+  async close(): Promise<void> {
+    this.#restorePolicy.close()
   }
 
   /**
