@@ -1,8 +1,10 @@
 import { getDependencies } from '../core/dependencies/queries.ts'
+import { findHostPolicy } from '../core/power/arbiter.ts'
 import { isAlive } from '../core/power/presence/presence.ts'
 import { activePowerOutage } from '../core/queries/supply.ts'
 import { getMacAddresses, withoutRouters } from '../core/start/start.ts'
 import type { MacAddresses } from '../core/state/features/starts.ts'
+import type { PowerPlanCluster } from '../core/state/features/ups-observation.ts'
 import { getClusterFeeds, getRoundState } from '../core/state/initial.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
 import type { Input, State } from '../core/state/types.ts'
@@ -28,6 +30,9 @@ export class MacAddressReader {
   readonly #deps: MacAddressReaderDeps
   /** The times of the next reads. They are dropped when a host fails or the configuration is reloaded. */
   readonly #dueAt = new WeakMap<HostPolicy, { readonly arp?: Instant; readonly proxmox?: Instant }>()
+  /** The time of the last request to Proxmox, and its last answer, by host name. */
+  readonly #askedAt = new Map<string, Instant>()
+  readonly #isWakeable = new Map<string, boolean>()
 
   constructor(deps: MacAddressReaderDeps) {
     this.#deps = deps
@@ -50,6 +55,24 @@ export class MacAddressReader {
     }
   }
 
+  /**
+   * Returns whether Proxmox has an address for waking a node, or undefined if that is unknown. It asks again after
+   * `maxAgeMs`, except during a power failure.
+   */
+  async isWakeable(
+    { node, host: name, online }: PowerPlanCluster['nodes'][number],
+    maxAgeMs: number,
+    signal: AbortSignal,
+  ): Promise<boolean | undefined> {
+    const state = this.#deps.state()
+    const host = name === undefined ? undefined : findHostPolicy(state, name)
+    if (host === undefined) return undefined
+    const askedAt = this.#askedAt.get(host.name)
+    const isDue = askedAt === undefined || isReached(addMs(askedAt, maxAgeMs), this.#deps.clock.now())
+    if (isDue && online && activePowerOutage(state) === undefined) await this.#askProxmox(host, node, signal)
+    return this.#isWakeable.get(host.name)
+  }
+
   #readArpTable(state: State, hosts: readonly HostPolicy[]): void {
     if (hosts.length === 0) return
     const table = readArpTable()
@@ -65,11 +88,15 @@ export class MacAddressReader {
     this.#report(readings)
   }
 
-  async #askProxmox(host: HostPolicy, node: string): Promise<void> {
+  async #askProxmox(host: HostPolicy, node: string, signal?: AbortSignal): Promise<void> {
+    this.#askedAt.set(host.name, this.#deps.clock.now())
     this.#postpone(host, 'proxmox', RETRY_MS)
     const watch = this.#deps.watches().find(({ cluster }) => cluster === host.cluster)
-    const response = await watch?.wakeAddress(node)
-    if (response?.ok !== true || !this.#deps.state().policy.hosts.includes(host)) return
+    const response = await watch?.wakeAddress(node, signal)
+    if (response?.ok !== true) return
+    this.#isWakeable.set(host.name, response.value !== undefined)
+    const state = this.#deps.state()
+    if (!state.policy.hosts.includes(host) || getRoundState(state).pair?.refusal !== undefined) return
     this.#postpone(host, 'proxmox', PROXMOX_INTERVAL_MS)
     this.#report(new Map([[host, { proxmox: response.value?.toLowerCase() }]]))
   }

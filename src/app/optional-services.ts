@@ -258,6 +258,7 @@ export class OptionalServices {
   async #createUps(): Promise<UpsServiceApi> {
     const { UpsService } = await import('./ups/ups-service.ts')
     const { watches, shells, hostShell } = await this.#loadClients()
-    return new UpsService({ ...this.#deps, watches, shells, hostShell, findHostName: this.#findHostName })
+    const { macAddresses } = this
+    return new UpsService({ ...this.#deps, watches, shells, hostShell, macAddresses, findHostName: this.#findHostName })
   }
 }

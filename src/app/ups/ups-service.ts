@@ -5,7 +5,6 @@ import type { Section } from '../../core/cluster/types.ts'
 import { findQdeviceProvider } from '../../core/dependencies/order.ts'
 import { getDependencies } from '../../core/dependencies/queries.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
-import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import { toPowerPlanCluster } from '../../core/ups/site.ts'
@@ -15,6 +14,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { UpsControl, UpsWatch } from '../../ports/ups.ts'
+import type { MacAddressReader } from '../mac-address-reader.ts'
 
 export type UpsServiceDeps = {
   readonly clock: Clock
@@ -23,6 +23,7 @@ export type UpsServiceDeps = {
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
   readonly hostShell: LoginTesterDeps['hostShell']
+  readonly macAddresses: MacAddressReader
   readonly flushAlerts?: () => Promise<void>
   /** Returns the name of the configured host that corresponds to a node. */
   readonly findHostName: (cluster: string, node: string) => string | undefined
@@ -38,10 +39,7 @@ const NUT_TIMEOUT_MS = 5_000
  * The token's privileges are rechecked at this interval, so that missing ones are noticed long before a power failure.
  */
 const PERMISSIONS_REFRESH_MS = 10 * 60_000
-
-/** Whether each node has a Wake-on-LAN address, keyed by node name. */
-type WakeOnLanByNode = Readonly<Record<string, boolean>>
-const EXPIRED_TIMESTAMP: Instant = { wallMs: 0, bootId: '', monoMs: 0 }
+const MAX_WAKE_ADDRESS_AGE_MS = 10 * 60_000
 
 /** Polls the configured UPSes, and supplies the state of the clusters to the power failure plan. */
 export class UpsService {
@@ -52,7 +50,6 @@ export class UpsService {
   #stopController = new AbortController()
   #reportLoop: Promise<void> = Promise.resolve()
   readonly #permissionsCache = new Map<string, { readonly at: Instant; readonly value: Permissions }>()
-  readonly #wakeOnLanCache = new Map<string, { readonly at: Instant; readonly value: WakeOnLanByNode }>()
 
   constructor(deps: UpsServiceDeps) {
     this.#deps = deps
@@ -144,15 +141,17 @@ export class UpsService {
   async #refresh(watch: ClusterWatch): Promise<void> {
     const { signal } = this.#stopController
     this.#permissionsCache.delete(watch.cluster)
-    const wakeable = this.#wakeOnLanCache.get(watch.cluster)
-    if (wakeable !== undefined) this.#wakeOnLanCache.set(watch.cluster, { ...wakeable, at: EXPIRED_TIMESTAMP })
     await watch.refresh(['status', 'votes', 'ha', 'resources', 'guests'])
-    await this.#reportCluster(watch, signal)
+    await this.#reportCluster(watch, signal, 0)
   }
 
   /** Sends the current state of the cluster to the core state machine. */
-  async #reportCluster(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
-    const { clock, dispatch, findHostName } = this.#deps
+  async #reportCluster(
+    watch: ClusterWatch,
+    signal: AbortSignal,
+    maxAddressAgeMs = MAX_WAKE_ADDRESS_AGE_MS,
+  ): Promise<void> {
+    const { clock, dispatch, findHostName, macAddresses } = this.#deps
     // Skip the report if no node has responded yet. The core state machine then keeps its previous data about the
     // cluster.
     if (Object.keys(watch.views().views).length === 0) return
@@ -160,38 +159,15 @@ export class UpsService {
     if (signal.aborted) return
     const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
     const site = toPowerPlanCluster(model, (node) => findHostName(watch.cluster, node), permissions)
-    const wakeable = await this.#getWakeOnLanSupport(watch, site, signal)
-    if (signal.aborted) return
-    const nodes = site.nodes.map((node) => {
-      const isWakeable = wakeable[node.node]
-      return isWakeable === undefined ? node : { ...node, wakeable: isWakeable }
-    })
-    const qdeviceNode = findQdeviceProvider(getDependencies(this.#deps.state()), watch.cluster)?.node
-    dispatch({ kind: 'power-site', site: { ...site, nodes, qdeviceNode } })
-  }
-
-  /**
-   * Returns which nodes have a Wake-on-LAN address in Proxmox. The result is cached and is not refreshed during a power
-   * failure.
-   */
-  async #getWakeOnLanSupport(
-    watch: ClusterWatch,
-    { nodes }: PowerPlanCluster,
-    signal: AbortSignal,
-  ): Promise<WakeOnLanByNode> {
-    const { clock, state } = this.#deps
-    const cached = this.#wakeOnLanCache.get(watch.cluster)
-    const isFresh = cached !== undefined && elapsedMs(cached.at, clock.now()) < PERMISSIONS_REFRESH_MS
-    if (isFresh || activePowerOutage(state()) !== undefined) return cached?.value ?? {}
-    const value: Record<string, boolean> = { ...cached?.value }
-    await Promise.all(
-      nodes.map(async ({ node, online }) => {
-        const response = online ? await watch.wakeAddress(node, signal) : undefined
-        if (response?.ok === true) value[node] = response.value !== undefined
+    const nodes = await Promise.all(
+      site.nodes.map(async (node) => {
+        const wakeable = await macAddresses.isWakeable(node, maxAddressAgeMs, signal)
+        return wakeable === undefined ? node : { ...node, wakeable }
       }),
     )
-    if (!signal.aborted) this.#wakeOnLanCache.set(watch.cluster, { at: clock.now(), value })
-    return value
+    if (signal.aborted) return
+    const qdeviceNode = findQdeviceProvider(getDependencies(this.#deps.state()), watch.cluster)?.node
+    dispatch({ kind: 'power-site', site: { ...site, nodes, qdeviceNode } })
   }
 
   /** Returns the privileges of the token. The result is cached and is not refreshed during a power failure. */
