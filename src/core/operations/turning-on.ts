@@ -214,7 +214,7 @@ function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<
   // An attempt to start the host through its BMC does not replace the long cut that may be due.
   const earlierCutAt = purpose === 'recovery' && kind === 'on' ? outage.shortCutAt : undefined
   const shortCutAt = isShortCut(draft.state, operation) ? operation.allOffAt : earlierCutAt
-  return { outage: { ...outage, cycledBy, shortCutAt, onAt: poweredOnAt(operation) } }
+  return { outage: { ...outage, cycledBy, shortCutAt, hasStayedOff: undefined, onAt: poweredOnAt(operation) } }
 }
 
 /**

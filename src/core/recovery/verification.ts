@@ -78,7 +78,7 @@ export function recordRecoveryProof(draft: Draft, host: string, outage: Outage):
   const { cycledBy: outlets, onAt, noticeMs, relapsedAt, startedAt } = outage
   const lastProof = getHostRecord(draft.state, host).proofs?.at(-1)
   if (outlets === undefined || (lastProof !== undefined && onAt !== undefined && isReached(onAt, lastProof.at))) return
-  if (findFailedStart(draft.state, host, 'cut') !== undefined) return
+  if (outage.hasStayedOff || findFailedStart(draft.state, host, 'cut') !== undefined) return
   const deadMs = measureElapsedMs(draft, relapsedAt ?? startedAt)
   const downMs = deadMs === undefined ? undefined : deadMs + (noticeMs ?? 0)
   const bootMs = measureElapsedMs(draft, onAt)

@@ -62,10 +62,10 @@ export function wakeOnRequest(draft: Draft, host: HostPolicy): boolean {
 /** Applies the next means, until the host replies, its boot grace period expires, or its power is switched again. */
 export function advanceAttempt(draft: Draft, host: HostPolicy, attempt: StartAttempt): void {
   const { state, now } = draft
-  const { since, purpose } = attempt
+  const { since, purpose, firstSentAt = since } = attempt
   const lastLifeAt = state.liveHosts[host.name]?.lastLifeAt
   const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !isReached(lastLifeAt, since))
-  if (hasReplied || elapsedSinceMs(state, since, now) > host.bootGraceMs)
+  if (hasReplied || elapsedSinceMs(state, firstSentAt, now) > host.bootGraceMs)
     return finishAttempt(draft, host, attempt, hasReplied)
   const { power, stop } = getPresence(state, host, now)
   const isOwnersWish = purpose !== 'operator' && stop?.kind === 'shut-down' && stop.by === 'owner'
@@ -106,7 +106,7 @@ function mayUse(state: State, { name }: HostPolicy, { occasion }: StartAttempt, 
 
 function getFirmwareWaitMs(state: State, host: HostPolicy, { begunBy, after, occasion }: StartAttempt): number {
   if (begunBy === undefined || occasion === 'blackout') return 0
-  // The wait may have cost a slow host the end of its first boot grace period.
+  // The wait postpones the next power cycle, so an outage has it only once.
   if ((state.hosts[host.name]?.outage?.cycles ?? 0) > 1) return 0
   if (begunBy === 'firmware' && after !== undefined && doesFirmwareStayOff(state, host, after)) return 0
   return Math.min(START_WAIT_MS, host.bootGraceMs * MAX_FIRMWARE_SHARE)
@@ -185,11 +185,20 @@ function wake(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Pres
   draft.scheduleWakeIn(RESEND_INTERVAL_MS)
   if (attempt.sentAt !== undefined) return draft.updateHostRecord(name, { waking: { ...attempt, sentAt: now } })
   const wasSkipped = begunBy === 'firmware' && after !== undefined && doesFirmwareStayOff(state, host, after)
-  const failed = begunBy !== undefined && (wasSkipped || isStillOff(attempt, power)) ? [begunBy] : []
+  const hasFailed = isStillOff(attempt, power) && state.hosts[name]?.outage?.shortCutAt === undefined
+  const failed = begunBy !== undefined && (wasSkipped || hasFailed) ? [begunBy] : []
   draft.updateHostRecord(name, { waking: { ...attempt, failed, firstSentAt: now, sentAt: now } })
+  if (begunBy !== undefined && attempt.occasion !== 'blackout') restartBootGrace(draft, host)
   const macs = [...new Set(listDestinations(state, host).map(({ mac }) => mac))]
   const sentence = `Sending Wake-on-LAN packets to ${name} (${formatList(macs) || 'through another node'}) until it responds, for up to ${formatDurationText(getWakingTimeMs(state, host, attempt))}.`
   draft.report('wake-on-lan-sent', sentence, { host: name })
+}
+
+/** The boot may begin only with the first packet. A meter cannot rule that out, because it may lag by minutes. */
+function restartBootGrace(draft: Draft, { name, bootGraceMs }: HostPolicy): void {
+  const until = addMs(draft.now, bootGraceMs)
+  const verifying = draft.state.hosts[name]?.verifying
+  draft.updateHostRecord(name, { bootGraceUntil: until, verifying: verifying && { ...verifying, until } })
 }
 
 /** Records that the host has sat in standby after its last means. If it starts later, a person has started it. */
@@ -202,7 +211,10 @@ function recordIfStayedOff(draft: Draft, host: HostPolicy, attempt: StartAttempt
   const isClear = after === 'cut' && isStillOff(attempt, power) && watts <= DEFAULT_STANDBY_WATTS
   const waitMs = isClear && findBmc(draft.state, host) === undefined ? START_WAIT_MS : METER_SETTLE_MS
   if (elapsedMs(firstSentAt ?? since, at) < waitMs) return
-  recordStart(draft, host, after, { failed: firstSentAt === undefined ? [begunBy] : [begunBy, 'wake'] })
+  const outage = draft.state.hosts[host.name]?.outage
+  // A short cut may not have drained the power supply, so its failure says nothing about the firmware.
+  if (outage?.shortCutAt !== undefined) draft.updateHostRecord(host.name, { outage: { ...outage, hasStayedOff: true } })
+  else recordStart(draft, host, after, { failed: firstSentAt === undefined ? [begunBy] : [begunBy, 'wake'] })
   draft.updateHostRecord(host.name, { waking: { ...attempt, after: undefined } })
 }
 
@@ -211,7 +223,7 @@ function finishAttempt(draft: Draft, host: HostPolicy, attempt: StartAttempt, ha
   const { since, after, begunBy, firstSentAt, failed = [] } = attempt
   draft.updateHostRecord(host.name, { waking: undefined })
   if (after === undefined) return
-  const tookMs = elapsedSinceMs(state, since, now)
+  const tookMs = elapsedSinceMs(state, firstSentAt ?? since, now)
   const isInTime = hasReplied && tookMs <= host.bootGraceMs
   if (begunBy === undefined) return recordWaking(draft, host, isInTime ? tookMs : undefined)
   // Silence alone is no result, because the host may have started and hung.

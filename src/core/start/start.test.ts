@@ -45,6 +45,7 @@ class Bench {
   poweredAtMs = 0
   isStripReachable = true
   restorePolicy: TimedOutletReading['restorePolicy']
+  upsStatus: 'OL' | 'OB' | undefined
   readonly effects: Effect[] = []
   #round = 0
 
@@ -89,7 +90,7 @@ class Bench {
     return this
   }
 
-  set(world: Partial<Pick<Bench, 'isUp' | 'poweredAtMs' | 'isStripReachable' | 'restorePolicy'>>): this {
+  set(world: Partial<Pick<Bench, 'isUp' | 'poweredAtMs' | 'isStripReachable' | 'restorePolicy' | 'upsStatus'>>): this {
     return Object.assign(this, world)
   }
 
@@ -139,7 +140,12 @@ class Bench {
   }
 
   #readDevices(): void {
-    const { now: at, isUp, restorePolicy } = this
+    const { now: at, isUp, restorePolicy, upsStatus } = this
+    if (upsStatus !== undefined)
+      this.send({
+        kind: 'ups-read',
+        readings: [{ ups: 'rack', at, hearing: 'heard', connection: 1, status: [upsStatus] }],
+      })
     const outlet = { state: 'on', watts: isUp ? 60 : 3, onForMs: at.wallMs - this.poweredAtMs, at } as const
     if (this.isStripReachable) this.send({ kind: 'device-read', device: 'strip', readings: { 0: outlet } })
     else this.send({ kind: 'device-failed', device: 'strip', code: 'timeout', sentence: 'It timed out.' })
@@ -256,6 +262,17 @@ describe('blackouts', () => {
   ])('a host is not woken if %s', (_, play, policy) => {
     expect(play(new Bench(policy)).pass(15).packets).toBe(0)
   })
+
+  test.each([
+    [0, true],
+    [5, false],
+  ])('a host without an outlet falls silent %i min before a UPS goes on battery (woken: %s)', (minutes, isWoken) => {
+    const units = [{ name: 'rack', deadMs: MINUTE_MS }]
+    const bench = new Bench({ hosts: [{ ...PVE1, levels: [] }], ups: { ...UPS, units, hosts: [], stages: [] } })
+    bench.set({ upsStatus: 'OL' }).pass(1).set({ isUp: false }).pass(minutes)
+    bench.set({ upsStatus: 'OB' }).pass(3).set({ upsStatus: 'OL' }).pass(8)
+    expect(bench.packets > 0).toBe(isWoken)
+  })
 })
 
 describe('results', () => {
@@ -286,6 +303,19 @@ describe('results', () => {
     const bench = new Bench().endCycle('cut')
     bench.record({ outage: { ...bench.state.hosts.pve1!.outage!, cycles } })
     expect(bench.send({ kind: 'wake' }).packets).toBe(packets)
+  })
+
+  test.each([
+    [1, 'a packet', true],
+    [3, 'its owner', false],
+  ])('the firmware is not blamed if, %i min after a short cut, %s starts the host', (minutes, _, isProved) => {
+    const bench = new Bench().endCycle('cut')
+    const { now } = bench
+    const outage = { ...bench.state.hosts.pve1!.outage!, cycles: 1, cycledBy: ['strip/0'], shortCutAt: now, onAt: now }
+    bench.record({ outage, bootGraceUntil: addMs(now, PVE1.bootGraceMs) })
+    const { state, host } = bench.pass(minutes).set({ isUp: true }).pass(1)
+    expect(predictStartAfterCut(state, host)).toBe('firmware')
+    expect(findLatestRecoveryProof(state, host) !== undefined).toBe(isProved)
   })
 
   test('an outlet that has failed to start a host after a shutdown no longer counts for the plan', () => {

@@ -127,6 +127,8 @@ export type Outage = {
   readonly onAt?: Instant
   /** The time at which the last cut began, if it was a short one and is not yet known to have restarted the host. */
   readonly shortCutAt?: Instant
+  /** Set if a short cut has left the host in standby. Its return then proves nothing. */
+  readonly hasStayedOff?: true
   /** How long it took to detect the host's most recent failure, from its last reply until it was declared down. */
   readonly noticeMs?: number
 }

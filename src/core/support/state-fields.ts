@@ -235,7 +235,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...text('mappingDoubt'),
     outage: {
       ...keep('startedAt', 'verdict', 'cycles', 'wouldCycles', 'wouldCycleAt', 'recoveredAt', 'relapsedAt'),
-      ...keep('limitReported', 'isConfirmed', 'onAt', 'shortCutAt', 'noticeMs', 'firstWouldCycleAt'),
+      ...keep('limitReported', 'isConfirmed', 'onAt', 'shortCutAt', 'hasStayedOff', 'noticeMs', 'firstWouldCycleAt'),
       ...codes('id'),
       ...keys('cycledBy'),
     },

@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest'
+import type { Site } from '../site.ts'
+import { FIXED, openSite } from './known-failure.ts'
+
+// Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
+
+const getRecord = ({ watchdog }: Site) => watchdog.daemon?.state().hosts.pve1
+
+test('known failure: a "Last State" node comes back after the plan, although a cut makes it forget Wake-on-LAN', async () => {
+  const { site, wait, cuts, stateOf } = await openSite({
+    nodes: '1',
+    upses: 'one',
+    firmware: 'last state',
+    wakeOnLan: 'forgotten',
+  })
+  site.act({ kind: 'mains-off' })
+  await wait(45, () => stateOf('pve1') === 'standby')
+  await wait(2)
+  site.act({ kind: 'mains-on' })
+  await wait(30, () => cuts().length > 0)
+  await wait(5)
+  expect([stateOf('pve1'), cuts()], FIXED).toEqual(['standby', ['pve1']])
+})
+
+test.each([
+  ['unmetered', 6],
+  ['metered', 1.5],
+] as const)(
+  'known failure: a pressed button does not prove recovery (%s, %d min after the cut)',
+  async (outlets, minutes) => {
+    const { site, wait, cuts } = await openSite({ nodes: '1', firmware: 'stays off', wakeOnLan: 'forgotten', outlets })
+    site.act({ kind: 'hang', host: 'pve1' })
+    await wait(5, () => cuts().length > 0)
+    await wait(minutes)
+    site.act({ kind: 'press-power-button', host: 'pve1' })
+    await wait(2)
+    expect(getRecord(site)?.proofs, FIXED).toHaveLength(1)
+  },
+)
+
+test('known failure: a node stays off if its owner turned it off unseen just before a blackout', async () => {
+  const { site, wait, cuts, stateOf } = await openSite({ nodes: '1', firmware: 'stays off' })
+  site.act({ kind: 'hold-power-button', host: 'pve1' })
+  await wait(1)
+  site.act({ kind: 'mains-off' })
+  await wait(0.2)
+  site.act({ kind: 'mains-on' })
+  await wait(6)
+  expect([stateOf('pve1'), cuts()], FIXED).toEqual(['up', []])
+})
+
+test('known failure: a node that is reset after a short cut does not prove a wrong outlet', async () => {
+  const { site, wait } = await openSite({ nodes: '1', outlets: 'unmetered' })
+  for (const host of site.world.hosts) host.supplies.length = 0
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(4)
+  site.act({ kind: 'hold-power-button', host: 'pve1' })
+  site.act({ kind: 'press-power-button', host: 'pve1' })
+  await wait(3)
+  expect(getRecord(site)?.provenOutlets, FIXED).toEqual(['strip/0'])
+})
+
+test('known failure: a spare behind a hub is cut soon after the packet loss in which it hung', async () => {
+  const { site, wait, cuts } = await openSite({ spare: 'yes', hub: 'outside' })
+  site.network.lossRate = 1 / 3
+  await wait(1)
+  site.act({ kind: 'hang', host: 'pve3' })
+  await wait(17)
+  site.network.lossRate = 0
+  await wait(3)
+  expect(cuts(), FIXED).toEqual([])
+  await wait(5, () => cuts().length > 0)
+  expect(cuts()).toEqual(['pve3'])
+})
