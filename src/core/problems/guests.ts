@@ -65,7 +65,8 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
         hostsByNode.has(run.node) &&
         (wasRunningOn(run, run.node, firstMs) || isLeftDown(guest, context))
       const isExpected = !isMoved && shouldRun(guest) === true && !isSilenced(guest)
-      const isUnwanted = guest.template || (isManagedByHa(guest) && shouldRun(guest) === false)
+      const isDeliberate = isManagedByHa(guest) || (run?.stop?.cause === 'person' && !outage.planned)
+      const isUnwanted = guest.template || (isDeliberate && shouldRun(guest) === false)
       if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
       const isDown = guest.running === false || isDead(guest.node)
       const state = isDown ? 'down' : isSurelyRunning(guest, runs, context.now.wallMs) ? 'running' : 'unknown'

@@ -142,3 +142,12 @@ test('the alerts about an HA guest end only when its late repair has made it run
   await wait(4)
   expect(site.diary.join('\n')).toContain('trouble-over: webshop (100) is running again.')
 })
+
+test('a guest that a person stopped just before the hang is not missed when its node is back', async () => {
+  const { site, wait, posts } = await open({ nodes: '1' })
+  site.act({ kind: 'guest-shutdown', guest: 'minecraft' })
+  await wait(1 / 60)
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(18, () => posts().some((post) => post.includes('pve1 is back')))
+  expect(posts().at(-1)).toContain('RESOLVED pve1 is back')
+})
