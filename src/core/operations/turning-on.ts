@@ -31,6 +31,8 @@ const POWER_ON_MAX_BACKOFF_MS = 60_000
 /** The number of failed attempts to turn an outlet on before a critical alert is raised. */
 const ALERT_AFTER_ATTEMPTS = 3
 const MAX_TIMER_DISARM_ATTEMPTS = 2
+/** A BMC may refuse commands for a while after it has got power. */
+const BMC_START_TIMEOUT_MS = 3 * 60_000
 
 /**
  * Turns on the operation's outlets and verifies their state, retrying indefinitely. It checks the device's identity
@@ -39,6 +41,10 @@ const MAX_TIMER_DISARM_ATTEMPTS = 2
 export function advancePowerOnPhase(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
   if (operation.turningOnSince === undefined) updateOperation(draft, operation.id, { turningOnSince: since })
+  const mayGiveUp = operation.isBmcStart === true
+  const isBetweenTries = operation.outlets.every(({ step, command }) => step === 'turning-on' && command === undefined)
+  if (mayGiveUp && isBetweenTries && elapsedMs(since, draft.now) >= BMC_START_TIMEOUT_MS)
+    return giveUpBmcStart(draft, operation)
   for (const index of operation.outlets.keys()) {
     const current = draft.state.operations[operation.id]
     if (current !== undefined) advanceOutletPowerOn(draft, current, index)
@@ -46,7 +52,24 @@ export function advancePowerOnPhase(draft: Draft, operation: PowerOperation): vo
   const current = draft.state.operations[operation.id]
   if (current === undefined) return
   if (current.outlets.every(isOutletRestored)) return finishOperation(draft, current)
-  reportPowerOnFailure(draft, current, since)
+  if (!mayGiveUp) reportPowerOnFailure(draft, current, since)
+}
+
+/** Makes way for Wake-on-LAN and the next power cycle. The host gets time to boot, because an ON may have arrived. */
+function giveUpBmcStart(draft: Draft, operation: PowerOperation): void {
+  const { id, target, request, outlets } = operation
+  draft.put('operations', id, undefined)
+  endRequest(draft, request.id)
+  const reason = outlets[0]?.lastError?.sentence ?? 'it is still off.'
+  const sentence = `${target} could not be turned on through its BMC: ${reason} Check the BMC’s event log.`
+  draft.report('on-failed', sentence, { host: target, operation: id, severity: 'warning' })
+  const host = findHostPolicy(draft.state, target)
+  if (host === undefined) return
+  draft.updateHostRecord(target, {
+    ...outageWithCycledOutlets(draft, operation),
+    bootGraceUntil: addMs(draft.now, host.bootGraceMs),
+  })
+  startAfterPowerOn(draft, host, operation)
 }
 
 function isOutletRestored(outlet: OutletProgress): boolean {
@@ -214,7 +237,8 @@ function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<
   // An attempt to start the host through its BMC does not replace the long cut that may be due.
   const earlierCutAt = purpose === 'recovery' && kind === 'on' ? outage.shortCutAt : undefined
   const shortCutAt = isShortCut(draft.state, operation) ? operation.allOffAt : earlierCutAt
-  return { outage: { ...outage, cycledBy, shortCutAt, hasStayedOff: undefined, onAt: poweredOnAt(operation) } }
+  const onAt = poweredOnAt(operation) ?? (operation.isBmcStart && outage.onAt)
+  return { outage: { ...outage, cycledBy, shortCutAt, hasStayedOff: undefined, onAt } }
 }
 
 /**

@@ -117,6 +117,7 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
     overridesProtected: request.overridesProtected,
     turningOnSince: undefined,
     onFailureReported: undefined,
+    isBmcStart: undefined,
     mustBeOnBy: kind === 'off' ? undefined : operation.mustBeOnBy,
     phase: kind === 'on' ? 'all-on' : mustTurnOffAgain ? 'all-off' : operation.phase,
     outlets: operation.outlets.map((outlet): OutletProgress => {

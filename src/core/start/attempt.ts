@@ -137,7 +137,8 @@ function turnOnThroughBmc(draft: Draft, host: HostPolicy, attempt: StartAttempt,
     until: { at: addMs(draft.now, host.bootGraceMs) },
   })
   const level = host.levels.findIndex((refs) => refs.includes(bmc))
-  createOperation(draft, request, level, [bmc])
+  const operation = createOperation(draft, request, level, [bmc])
+  draft.put('operations', operation.id, { ...operation, isBmcStart: true })
   draft.updateHostRecord(host.name, { waking: undefined })
 }
 

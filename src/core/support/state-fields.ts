@@ -266,7 +266,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   operations: {
     ...keep('kind', 'purpose', 'level', 'epoch', 'phase', 'createdAt', 'holdMs', 'allOffAt', 'mustBeOnBy'),
     ...keep('overridesProtected', 'verifiesMapping', 'stoppedResponding', 'mappingProbes', 'turningOnSince'),
-    ...keep('onFailureReported', 'watts'),
+    ...keep('onFailureReported', 'isBmcStart', 'watts'),
     ...codes('id', 'outage'),
     ...keys('target', 'mappingHash', 'othersAlive', 'othersUnresponsive'),
     ...text('reason', 'evidence'),

@@ -209,6 +209,8 @@ export type PowerOperation = {
   readonly mappingProbes?: number
   readonly turningOnSince?: Instant
   readonly onFailureReported?: boolean
+  /** Set if the operation only tries to start a host through its BMC. Unlike the ON after a cut, it may be given up. */
+  readonly isBmcStart?: true
 }
 
 /**
