@@ -22,5 +22,6 @@ ${POWER_STRIP_YAML}hosts:
   expect(shown).toContain('failureThreshold: 3 # default')
   expect(shown).toContain('bootGrace: 10m # default: offHold')
   expect(shown).not.toContain('hunter2')
-  expect(load(shown).configuration).toEqual(loaded.configuration)
+  // The output spells the defaults out, so it leaves no repair to be offered.
+  expect(load(shown).configuration).toEqual({ ...loaded.configuration, undecidedRepairs: [] })
 })

@@ -158,7 +158,10 @@ export const EVENT_CODES = {
   'lockout-cleared': ['info', 'A host’s power cycle lockout was cleared.'],
   'switched-off': ['warning', 'An outlet was turned off as requested.'],
   'switched-on': ['info', 'An outlet was turned on as requested.'],
-  'on-failed': ['critical', 'An outlet that the watchdog turned off could not be turned back on. Turn it on manually.'],
+  'on-failed': [
+    'critical',
+    'An outlet that the watchdog turned off could not be turned back on. Turn it on manually. It is a warning if only a start through a BMC failed.',
+  ],
   'on-overdue': ['critical', 'An outlet is still off although it should be on by now. Turn it on manually.'],
   'identity-pinned': ['info', 'A power device was seen for the first time, and its identity was recorded.'],
   'identity-mismatch': ['critical', 'A power device’s identity does not match the one recorded on first use.'],

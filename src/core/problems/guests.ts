@@ -80,6 +80,8 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
 function predictReturn(guest: GuestModel, context: ClusterContext, outage: Outage): RepairOutlook | undefined {
   const { guestRuns, predictRepair } = context.evidence
   const { stop, task } = guestRuns?.[guest.id] ?? {}
+  // An update starts its guests again, unless it is aborted by force.
+  if (stop?.cause === 'update') return { kind: 'held' }
   if (stop !== undefined) return findOutlook(guest, context)
   if (outage.planned || isManagedByHa(guest) || (task?.kind ?? 'start') !== 'start') return undefined
   return predictRepair?.(guest, 'node-failure', outage.sinceMs)

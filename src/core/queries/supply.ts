@@ -1,6 +1,6 @@
 import type { LiveUpsState, PowerOutage, StoredUpsState, UpsPowerSource } from '../state/features/ups.ts'
 import type { UpsReading } from '../state/features/ups-observation.ts'
-import { memoizeByCollection } from '../state/memoize.ts'
+import { memoizeByCollection, memoizeByIdentity } from '../state/memoize.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../state/ups-policy.ts'
 import { elapsedMs, HOUR_MS, type Instant } from '../time.ts'
@@ -30,8 +30,10 @@ export function findUpsUnitPolicy(policy: UpsPolicy, name: string): UpsUnitPolic
 }
 
 export function findUpsHostPolicy(policy: UpsPolicy | undefined, host: string): UpsHostPolicy | undefined {
-  return policy?.hosts.find((hostPolicy) => hostPolicy.host === host)
+  return policy && indexUpsHosts(policy.hosts).get(host)
 }
+
+const indexUpsHosts = memoizeByIdentity((hosts: UpsPolicy['hosts']) => new Map(hosts.map((each) => [each.host, each])))
 
 export function activePowerOutage(state: State): PowerOutage | undefined {
   return findActiveOutage(state.powerOutages)
