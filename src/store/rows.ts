@@ -44,6 +44,7 @@ const hostRowSchema = z.looseObject({
     .looseObject({
       since: timestampSchema,
       purpose: z.enum(['recovery', 'operator']),
+      ranAt: timestampSchema.optional(),
       firstSentAt: timestampSchema.optional(),
       sentAt: timestampSchema.optional(),
     })

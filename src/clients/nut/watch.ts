@@ -113,21 +113,22 @@ class NutWatch implements UpsWatch {
       if (reading.status.includes('FSD') && !signal.aborted)
         reading = { ...reading, loginCount: await poller.countLogins() }
       if (signal.aborted) return
-      listener([this.#withLoginError(reading)])
+      listener([this.#withLoginState(reading)])
       await this.#deps.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#wakeController.signal]))
     }
   }
 
   /**
-   * Sets `loginRefused` on a reading if upsd rejected a login to that UPS. Polling needs no password, so a wrong
-   * password would otherwise go unnoticed.
+   * Sets `hasLogin` on a reading, or `loginRefused` if upsd rejected a login to that UPS. Polling needs no password, so
+   * a wrong password would otherwise go unnoticed.
    */
-  #withLoginError(reading: UpsReading): UpsReading {
+  #withLoginState(reading: UpsReading): UpsReading {
     const upsLogins = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${reading.ups}/`))
     const loginRefused = upsLogins
       .map(([, login]) => login.state.rejectionReason)
       .find((sentence) => sentence !== undefined)
-    return loginRefused === undefined ? reading : { ...reading, loginRefused }
+    if (loginRefused !== undefined) return { ...reading, loginRefused }
+    return upsLogins.length > 0 ? { ...reading, hasLogin: true } : reading
   }
 
   #findUnit(ups: string): NutUpsSettings | undefined {

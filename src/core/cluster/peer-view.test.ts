@@ -38,6 +38,7 @@ describe('the cluster view for the guards', () => {
       nodes: ['pve1', 'pve2', 'pve3'],
       members: ['pve1', 'pve2', 'pve3'],
       fencedNodes: [],
+      isHaUnused: true,
       costsQuorum: [],
       tasks: {},
       cleanStops: {},

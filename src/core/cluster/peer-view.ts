@@ -91,6 +91,7 @@ export function buildPeerViewFromModel(
   const selfFencing = hostsMatching(
     ({ viewQuality, lrm }) => isHaRecent && viewQuality === 'no-quorum' && lrm?.watchdog === 'active',
   )
+  const isHaUnused = model.ha?.value.services.length === 0 && model.nodes.every(({ lrm }) => lrm?.watchdog !== 'active')
   return {
     at,
     ...(hostNodePairs.length > 0 && { nodeNames: Object.fromEntries(hostNodePairs) }),
@@ -107,6 +108,7 @@ export function buildPeerViewFromModel(
     ...(isHaStuck(model) && { isHaStuck: true }),
     fencedNodes: toHosts(fencedNodes),
     ...(selfFencing.length > 0 && { selfFencing }),
+    ...(isHaUnused && { isHaUnused }),
     // The hosts whose loss would leave the cluster without quorum. Offline hosts are never listed, because they do not
     // vote.
     costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),

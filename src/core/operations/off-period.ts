@@ -5,7 +5,7 @@ import type { Draft } from '../state/draft.ts'
 import { isRecoveryTestPowerCut, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { getRoundState } from '../state/initial.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
-import { issueCommand, updateOperation } from './command.ts'
+import { issueCommand, updateOperation, updateOutletProgress } from './command.ts'
 import { isShortCut } from './first-cut.ts'
 import { checkReplyWhileOff, isMappingCheckPending, OTHER_HOST_FAILURE_WINDOW_MS } from './mapping.ts'
 import { abortAndRestorePower, detectUnexpectedPowerOn, startTurningOn } from './turning-off.ts'
@@ -63,6 +63,12 @@ function endOffPeriod(draft: Draft, operation: PowerOperation, plannedEnd: Insta
     },
   )
   startTurningOn(draft, operation)
+  updateOperation(draft, operation.id, { offWatts: sumMeteredWatts(draft, operation) })
+}
+
+function sumMeteredWatts({ state }: Draft, { outlets }: PowerOperation): number | undefined {
+  const draws = outlets.flatMap(({ ref }) => state.liveDevices[ref.device]?.readings[ref.outlet]?.watts ?? [])
+  return draws.length === outlets.length ? draws.reduce((sum, watts) => sum + watts, 0) : undefined
 }
 
 /**
@@ -91,6 +97,16 @@ function probeToVerifyOutletMapping(draft: Draft, operation: PowerOperation): vo
   draft.addEffect({ kind: 'probe', hosts: [operation.target, ...(operation.othersAlive ?? [])] })
   const next = delaysMs[probesSent + 1]
   if (next !== undefined) draft.scheduleWakeAt(addMs(operation.allOffAt, next))
+  else if (isShortCut(draft.state, operation) && operation.watts !== undefined) readMeters(draft, operation)
+}
+
+/** Devices are not polled during a cut. This reading shows whether a meter is quick enough to follow a short one. */
+function readMeters(draft: Draft, operation: PowerOperation): void {
+  for (const [index, { attempts }] of operation.outlets.entries()) {
+    issueCommand(draft, operation, index, 'read')
+    // The check of the mapping must still get its own read.
+    updateOutletProgress(draft, operation.id, index, { attempts })
+  }
 }
 
 /**

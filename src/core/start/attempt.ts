@@ -11,6 +11,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, isReached } from '../time.ts'
 import { listDestinations } from './addresses.ts'
+import { findPoweredSince } from './blackout.ts'
 import { canTryWaking, canWakeDirectly, doesFirmwareStayOff, findBmc, isBmc, isRuledOut } from './means.ts'
 import { sendWakePackets } from './packets.ts'
 import { recordStart, recordWaking } from './results.ts'
@@ -28,7 +29,8 @@ const MAX_FIRMWARE_SHARE = 0.15
 
 /** Begins an attempt for a host whose outlets an operation has just turned on. */
 export function startAfterPowerOn(draft: Draft, host: HostPolicy, operation: PowerOperation): void {
-  const { purpose, outlets } = operation
+  const { purpose, outlets, allOffAt = draft.now, turningOnSince = allOffAt } = operation
+  const hasMeterSettled = elapsedMs(allOffAt, turningOnSince) >= METER_SETTLE_MS
   draft.updateHostRecord(host.name, {
     waking: {
       since: draft.now,
@@ -36,6 +38,7 @@ export function startAfterPowerOn(draft: Draft, host: HostPolicy, operation: Pow
       occasion: purpose === 'ups' || purpose === 'update' ? purpose : undefined,
       after: findOffCause(draft, host, operation),
       begunBy: outlets.some(({ ref }) => isBmc(draft.state, ref)) ? 'bmc' : 'firmware',
+      lowestWatts: hasMeterSettled ? 0 : operation.offWatts,
     },
   })
 }
@@ -72,6 +75,38 @@ export function advanceAttempt(draft: Draft, host: HostPolicy, attempt: StartAtt
   if (isOwnersWish || isOffOrBeingSwitched(state, host, attempt))
     return draft.updateHostRecord(host.name, { waking: undefined })
   if (state.liveHosts[host.name] === undefined) return
+  const metered = withMeterReading(draft, host, attempt, power)
+  if (metered !== attempt) draft.updateHostRecord(host.name, { waking: metered })
+  if (metered.ranAt !== undefined && power.shows === 'off') return leaveOff(draft, host)
+  applyNextMeans(draft, host, metered, power)
+}
+
+/** Notes when the draw rises to that of a running host. Another blackout would explain a later standby, and undoes that. */
+function withMeterReading(
+  { state, now }: Draft,
+  host: HostPolicy,
+  attempt: StartAttempt,
+  power: Presence['power'],
+): StartAttempt {
+  const { since, begunBy, lowestWatts, ranAt } = attempt
+  const { shows, watts, at } = power
+  if (ranAt !== undefined) {
+    const hasLostPower = ranAt.bootId !== now.bootId || elapsedMs(ranAt, findPoweredSince(state, host) ?? ranAt) > 0
+    return hasLostPower ? { ...attempt, lowestWatts: undefined, ranAt: undefined } : attempt
+  }
+  if (begunBy === undefined || watts === undefined || at === undefined) return attempt
+  if (lowestWatts === undefined || watts < lowestWatts) return { ...attempt, lowestWatts: watts }
+  const hasStarted = shows === 'running' && watts > lowestWatts && elapsedMs(since, at) >= POWER_UP_MS
+  return hasStarted ? { ...attempt, ranAt: at } : attempt
+}
+
+/** The host started, and somebody has turned it off. Its short cut has therefore worked, and no long one follows. */
+function leaveOff(draft: Draft, { name }: HostPolicy): void {
+  const outage = draft.state.hosts[name]?.outage
+  draft.updateHostRecord(name, { waking: undefined, outage: outage && { ...outage, shortCutAt: undefined } })
+}
+
+function applyNextMeans(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): void {
   if (!isHeld(draft, host, attempt)) {
     const bmc = findBmcToTurnOn(draft, host, attempt)
     if (bmc !== undefined) return turnOnThroughBmc(draft, host, attempt, bmc)
@@ -147,6 +182,8 @@ function isPacketDue(draft: Draft, host: HostPolicy, attempt: StartAttempt, powe
   const { state, now } = draft
   const { since, sentAt, firstSentAt = now, occasion } = attempt
   if (!canTryWaking(state, host) || !mayUse(state, host, attempt, 'wake')) return false
+  // A packet could undo a press of the power button before the next reading shows it.
+  if (attempt.ranAt !== undefined && attempt.after === 'cut' && !canWakeDirectly(state, host)) return false
   if (elapsedSinceMs(state, firstSentAt, now) > getWakingTimeMs(state, host, attempt)) return false
   if (sentAt === undefined && occasion === 'ups' && isOtherHostPoweringUp(draft)) return false
   if (sentAt === undefined && (canWakeDirectly(state, host) || isStillOff(attempt, power))) return true

@@ -4,11 +4,12 @@ import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { getPresence } from '../power/presence/presence.ts'
 import { activePowerOutage, findUpsHostPolicy } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
+import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { SeenRunning } from '../state/features/starts.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
-import { addMs, elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../time.ts'
 import { getMacAddresses, listConfiguredDestinations } from './addresses.ts'
 import { canTryWaking, findBmc } from './means.ts'
 
@@ -18,6 +19,10 @@ import { canTryWaking, findBmc } from './means.ts'
 const MAX_OWN_BOOT_MS = 10 * MINUTE_MS
 /** The time that a failing poll of a power device may take. */
 const DEVICE_TIMEOUT_MS = 30_000
+/** A host that has been out of sight with its outlet for longer than this may have been shut down meanwhile. */
+const MAX_UNSEEN_MS = HOUR_MS
+/** The limit is lower if the watchdog reaches nothing at all, because its own network is then the likely cause. */
+const MAX_ISOLATED_MS = 10 * MINUTE_MS
 
 /** Marks a host while it runs, and begins an attempt to start it if a blackout has taken it down. */
 export function followBlackouts(draft: Draft, host: HostPolicy): void {
@@ -41,7 +46,9 @@ export function followBlackouts(draft: Draft, host: HostPolicy): void {
     return mark(lostWith === undefined ? seen : { bootId: now.bootId, lost: { with: lostWith, at: lastLifeAt } })
   }
   const sign =
-    lastLifeAt === undefined && seen.bootId !== now.bootId ? judgeOwnBoot(draft, host) : judgeLoss(state, host, seen)
+    lastLifeAt === undefined && seen.bootId !== now.bootId
+      ? judgeOwnBoot(draft, host, seen)
+      : judgeLoss(draft, host, seen)
   if (sign === 'none') return mark(undefined)
   const isOnBattery = listActiveHolds(state, 'switch-recovery', { host: name }, now, ['battery']).length > 0
   if (sign === 'blackout' && !isOnBattery) startAfterBlackout(draft, host)
@@ -79,16 +86,21 @@ function findCommonLoss(state: State, host: HostPolicy, lastLifeAt: Instant): 'm
 type Sign = 'blackout' | 'undecided' | 'none'
 
 /** A device may only have lost its network, so its outlet must also have begun to count its time on again. */
-function judgeLoss(state: State, host: HostPolicy, { lost }: SeenRunning): Sign {
+function judgeLoss({ state, now }: Draft, host: HostPolicy, { lost }: SeenRunning): Sign {
   if (lost === undefined) return 'none'
-  if (listDevices(state, host).some((device) => !device?.reachable) && lost.with === 'outlet') return 'undecided'
+  if (listDevices(state, host).some((device) => !device?.reachable) && lost.with === 'outlet') {
+    const limitMs = getRoundState(state).isolatedSince === undefined ? MAX_UNSEEN_MS : MAX_ISOLATED_MS
+    return elapsedSinceMs(state, lost.at, now) > limitMs ? 'none' : 'undecided'
+  }
   const poweredSince = findPoweredSince(state, host)
   const hasLostPower = poweredSince === undefined ? lost.with === 'mains' : elapsedMs(lost.at, poweredSince) > 0
   return hasLostPower ? 'blackout' : 'none'
 }
 
 /** The watchdog's machine went down without warning. That was a blackout, unless an outlet or a node ran through it. */
-function judgeOwnBoot({ state, now }: Draft, host: HostPolicy): Sign {
+function judgeOwnBoot({ state, now }: Draft, host: HostPolicy, { lost }: SeenRunning): Sign {
+  // The host was out of sight before this blackout, which also explains why its outlet has lost power.
+  if (lost?.with === 'outlet') return 'none'
   const { startedAt } = getRoundState(state)
   const poweredSince = findPoweredSince(state, host)
   const nodeBoots = Object.values(getClusterFeeds(state).peers[host.cluster]?.boots ?? {}).map(({ at }) => at)
@@ -101,7 +113,7 @@ function listDevices({ liveDevices }: State, { levels: [primary = []] }: HostPol
 }
 
 /** Returns the time since which one of the host's outlets has had power, if a device that responds counts that. */
-function findPoweredSince({ liveDevices }: State, { levels: [primary = []] }: HostPolicy): Instant | undefined {
+export function findPoweredSince({ liveDevices }: State, { levels: [primary = []] }: HostPolicy): Instant | undefined {
   const times = primary.flatMap(({ device, outlet }) => {
     const reading = liveDevices[device]?.reachable ? liveDevices[device].readings[outlet] : undefined
     return reading?.onForMs === undefined ? [] : [addMs(reading.at, -reading.onForMs)]

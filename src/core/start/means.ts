@@ -67,6 +67,13 @@ export function isKnownToBeWakeable(state: State, name: string): boolean {
   return canWakeDirectly(state, host) || isWakeableByProxmox(state, host) === true
 }
 
+/** Reports whether Wake-on-LAN is the only means that is expected to start a host after a shutdown. */
+export function dependsOnWaking(state: State, name: string): boolean {
+  const host = findHostPolicy(state, name)
+  if (host === undefined || !isKnownToBeWakeable(state, name) || findBmc(state, host) !== undefined) return false
+  return host.levels.length === 0 || doesFirmwareStayOff(state, host, 'shutdown')
+}
+
 /** Reports whether the owner has left a method out of the host's `startBy`. */
 export function isRuledOut({ policy }: State, host: string, method: 'wake' | 'outlet'): boolean {
   const hostPlan = findUpsHostPolicy(policy.ups, host)
@@ -76,7 +83,7 @@ export function isRuledOut({ policy }: State, host: string, method: 'wake' | 'ou
 /** Adds Wake-on-LAN to the default methods of a host whose address was only learned. */
 export function withLearnedMethods(state: State, hostPlan: UpsHostPolicy): UpsHostPolicy {
   const host = findHostPolicy(state, hostPlan.host)
-  const isComplete = hostPlan.hasOwnStartBy === true || hostPlan.startBy.includes('wake')
+  const isComplete = isRuledOut(state, hostPlan.host, 'wake') || hostPlan.startBy.includes('wake')
   if (isComplete || host === undefined || !canTryWaking(state, host)) return hostPlan
   return { ...hostPlan, startBy: hostPlan.startBy.toSpliced(1, 0, 'wake') }
 }

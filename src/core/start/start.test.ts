@@ -208,7 +208,9 @@ describe('MAC addresses', () => {
     const { state } = new Bench()
     const hostPlan = { ...HOST_PLAN, startBy: ['firmware'] } as const
     expect(withLearnedMethods(state, hostPlan).startBy).toEqual(['firmware', 'wake'])
-    expect(withLearnedMethods(state, { ...hostPlan, hasOwnStartBy: true }).startBy).toEqual(['firmware'])
+    // A plan that an older version has stored lacks `hasOwnStartBy`.
+    const configured = new Bench({ ups: { ...PLAN, hosts: [{ ...hostPlan, hasOwnStartBy: true }] } })
+    expect(withLearnedMethods(configured.state, hostPlan).startBy).toEqual(['firmware'])
   })
 })
 
@@ -251,6 +253,11 @@ describe('blackouts', () => {
     ['the watchdog was stopped before the blackout', (bench) => blackout(bench.send({ kind: 'stopping' }))],
     ['only the watchdog lost power', (bench) => bench.set({ isUp: false }).rebootWatchdog()],
     ['its strip lost only its network', loseStrip],
+    ['it was out of sight long before the watchdog lost power', (bench) => blackout(loseStrip(bench))],
+    [
+      'it was out of sight for over an hour',
+      (bench) => loseStrip(bench.set({ isUp: false, isStripReachable: false }).pass(35)).losePower(),
+    ],
     ['an existing configuration lacks its address', blackout, { wakeAfterBlackout: undefined }],
     ['wakeAfterBlackout is off', blackout, { wakeAfterBlackout: false, hosts: [{ ...PVE1, wakeOnLan: WAKE_ON_LAN }] }],
     [

@@ -10,6 +10,7 @@ export { startAfterPowerOn, wakeOnRequest } from './attempt.ts'
 export {
   canTryWaking,
   canWakeDirectly,
+  dependsOnWaking,
   isKnownToBeWakeable,
   isWakeableByProxmox,
   mayBeWokenByPeer,

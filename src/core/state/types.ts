@@ -387,6 +387,8 @@ export type ClusterPeerStatus = {
   readonly fencedNodes: readonly string[]
   /** The hosts that have lost quorum while HA was active, and are about to reset themselves. */
   readonly selfFencing?: readonly string[]
+  /** Set if HA is known to have no resources and no active watchdog, so that no node can fence itself. */
+  readonly isHaUnused?: true
   readonly costsQuorum: readonly string[]
   readonly storageTrouble?: string
   /** The names of the inactive storages and of the Ceph health checks behind `storageTrouble`. */

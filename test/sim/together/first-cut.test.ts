@@ -44,6 +44,22 @@ test('a node that its owner turns off during the boot after a short cut stays of
 })
 
 test.each([
+  [1, {}],
+  [4, { firstOffHold: '30s' }],
+])('a node that its owner turns off %d min into its POST is neither woken nor cut (%j)', async (minutes, recovery) => {
+  const { site, wait, cuts, stateOf } = await openSite(
+    { nodes: '1', bootSeconds: '360' },
+    ({ watchdog }) => (watchdog.sections = { recovery }),
+  )
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(15, () => stateOf('pve1') === 'booting')
+  await wait(minutes)
+  site.act({ kind: 'hold-power-button', host: 'pve1' })
+  await wait(12)
+  expect([stateOf('pve1'), cuts()]).toEqual(['standby', ['pve1']])
+})
+
+test.each([
   [{}, 10],
   [{ firstOffHold: '30s' }, 0.5],
   [{ firstOffHold: '30s', maxCyclesPerOutage: 1 }, 10],

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { openSite } from './open-faults/known-failure.ts'
 import type { Site } from './site.ts'
 import type { SiteSpec } from './sites/traits.ts'
+import { startPrimary } from './sites/upsmon.ts'
 
 /** The locks that a running guest can have (PVE/QemuServer.pm). A guest with `suspended` or `create` is not running. */
 const LOCKS = ['backup', 'clone', 'migrate', 'rollback', 'snapshot', 'snapshot-delete', 'suspending']
@@ -41,7 +42,8 @@ const ODDITIES: Record<string, (site: Site) => unknown> = {
 
 /** Plays a power failure on three nodes with HA, expects everything to be as before, and returns the diary. */
 async function expectReturn(spec: SiteSpec, minutes: number, change?: (site: Site) => unknown): Promise<string> {
-  const { site, wait } = await openSite({ ha: 'yes', storage: 'nas', watchdog: 'guest', upses: 'one', ...spec })
+  const traits: SiteSpec = { ha: 'yes', storage: 'nas', watchdog: 'guest', upses: 'one', primary: 'upsmon', ...spec }
+  const { site, wait } = await openSite(traits, (site) => startPrimary(site, traits))
   const { guests, nodes, ha } = site.cluster
   site.act({ kind: 'mains-off' })
   change?.(site)
@@ -90,8 +92,8 @@ test('a stage that begins early to give HA time stops nothing in a short power f
   expect(text).not.toMatch(/power-guest-stopped|power-node-shutting-down/)
 })
 
-test('while HA holds the watchdogs, the guests and a spare node stop, and the node that quorum needs does not', async () => {
+test('while HA holds the watchdogs, the guests of a stage stop, and its nodes wait', async () => {
   const text = await expectReturn({ version: '8.4' }, 8)
-  expect(text).toMatch(/power-guest-stopped: \w+ \S+ on pve3.*power-node-off: pve2.*Keeping pve3 up for quorum/s)
-  expect(text).not.toMatch(/pve3 is shutting down|on pve1 has shut down/)
+  expect(text).toMatch(/power-guest-stopped: \w+ \S+ on pve3.*Keeping pve2 and pve3 up for quorum/s)
+  expect(text).not.toMatch(/power-node-shutting-down|on pve1 has shut down/)
 })

@@ -39,3 +39,23 @@ test.each<[string, SiteSpec, string]>([
   expect(await wait(20, () => !site.watchdog.isRunning)).toBe(true)
   expect(audience.on('slack', 'post').at(-1)?.text).toContain(text)
 })
+
+test('a node with a locked guest is off before the low mark if no login holds the primary', async () => {
+  const spec: SiteSpec = { nodes: '1', upses: 'one', watchdog: 'guest', guestStop: 'slow' }
+  const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec))
+  site.act({ kind: 'guest-lock', guest: 'postgres', lock: 'backup' })
+  site.act({ kind: 'mains-off' })
+  await wait(30, () => site.ups.fsd)
+  expect([site.ups.fsd, stateOf('pve1')]).toEqual([true, 'standby'])
+})
+
+test('upsd’s node goes before upsmon cuts the UPS if only Wake-on-LAN is known to start it', async () => {
+  const hardware: SiteSpec = { battery: 'small', outlets: 'none', firmware: 'last state', wakeOnLan: 'forgotten' }
+  const spec: SiteSpec = { ...CABLE_TO_NODE, ...hardware, nodes: '1' }
+  const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec))
+  site.act({ kind: 'mains-off' })
+  await wait(14)
+  expect(stateOf('pve1')).toBe('standby')
+  site.act({ kind: 'mains-on' })
+  expect(await wait(32, () => stateOf('pve1') === 'up')).toBe(true)
+})

@@ -242,3 +242,15 @@ test('a strip that was out of reach is no sign of a blackout if its outlets kept
   await site.pass(6 * MINUTE)
   expect(site.world.cuts.map(({ host }) => host)).toEqual(['pve3'])
 })
+
+test('an HA node that fenced itself while the switch was away is not cut in its boot', async () => {
+  const { site } = await watch({ ha: 'yes', storage: 'nas', bootSeconds: '360' })
+  site.act({ kind: 'isolate-watcher' })
+  for (const { name } of site.world.hosts) site.act({ kind: 'cut-net', host: name })
+  await site.pass(84 * SECOND)
+  for (const { name } of site.world.hosts) site.act({ kind: 'heal', host: name })
+  site.act({ kind: 'rejoin-watcher' })
+  await site.pass(8 * MINUTE)
+  expect(site.cluster.nodes.some(({ selfFenceCount }) => selfFenceCount)).toBe(true)
+  expect(site.world.cuts).toEqual([])
+})

@@ -203,10 +203,10 @@ export class Wires {
           if (device.hasTimer) clearTimers(outletOf(outlet))
           if (onAfterSeconds !== undefined) armTimer(world, outletOf(outlet), onAfterSeconds * 1000, true)
           sendRelayCommand(world, outletOf(outlet), on)
-          return read(outlet)
+          return withoutMeter(read(outlet))
         }),
       )
-    // Kasa needs a request of its own for each meter, which only `readAll` sends.
+    // Kasa needs a request of its own for each meter, which only `read` and `readAll` send.
     const withoutMeter = (reading: OutletReading) =>
       device.driver === 'kasa' ? { ...reading, watts: undefined } : reading
     const identify = () => ({
@@ -219,7 +219,7 @@ export class Wires {
       driver: device.driver,
       identify: () => this.#readSlowly(() => reach(identify)),
       readAll: () => this.#readSlowly(() => reach(all)),
-      read: (outlet) => this.#readSlowly(() => reachOutlet(outlet, () => withoutMeter(read(outlet)))),
+      read: (outlet) => this.#readSlowly(() => reachOutlet(outlet, () => read(outlet))),
       turnOff: (outlet, _signal, _withinMs, onAfterSeconds) => turn(outlet, false, onAfterSeconds),
       arm: device.hasTimer ? () => this.#read(() => reach(() => undefined)) : undefined,
       turnOn: (outlet) => turn(outlet, true),

@@ -6,7 +6,7 @@ import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { TimedOutletReading } from '../../state/features/power.ts'
-import { getHostRecord } from '../../state/initial.ts'
+import { getClusterFeeds, getHostRecord } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { Input, LiveHostState, State } from '../../state/types.ts'
@@ -155,14 +155,15 @@ function trackPowerDraw(draft: Draft, host: HostPolicy, before: State): void {
 
 /**
  * Detects the end of a blackout that no UPS reported: the host's power device is back, and it had stopped responding
- * together with one of its hosts.
+ * together with one of its hosts. If only the network had failed, an HA node may still be booting after a self-fence.
  */
 function detectBlackoutEnd(draft: Draft, host: HostPolicy, before: State): void {
   const { policy, liveDevices, liveHosts, hosts } = draft.state
+  const cannotFenceItself = getClusterFeeds(draft.state).peers[host.cluster]?.isHaUnused === true
   for (const { device, outlet } of host.levels[0] ?? []) {
     const failed = before.liveDevices[device]
     if (failed?.reachable !== false || liveDevices[device]?.reachable !== true) continue
-    if (hasKeptPower(failed.readings[outlet], liveDevices[device].readings[outlet])) continue
+    if (cannotFenceItself && hasKeptPower(failed.readings[outlet], liveDevices[device].readings[outlet])) continue
     const failedTogether = ({ name }: HostPolicy) => {
       const { lastLifeAt, silentAfter } = liveHosts[name] ?? {}
       // A host that this process has never seen may have lost its power before the watchdog started.

@@ -173,6 +173,8 @@ export type PowerOperation = {
   readonly evidence: readonly string[]
   /** The host's power draw when the operation was created. The reading just before a cut may not include the meter. */
   readonly watts?: number
+  /** The draw that the meters last showed during the cut. A slow meter may not have fallen to zero. */
+  readonly offWatts?: number
   readonly phase: OperationPhase
   readonly createdAt: Instant
   readonly holdMs: number

@@ -44,6 +44,10 @@ export type StartAttempt = {
   /** The times of the first and the latest Wake-on-LAN packet. */
   readonly firstSentAt?: Instant
   readonly sentAt?: Instant
+  /** The lowest draw that the meter has shown since the cut. A higher one cannot be the old value of a slow meter. */
+  readonly lowestWatts?: number
+  /** The time at which the meter showed that the host had started. */
+  readonly ranAt?: Instant
 }
 
 /** Marks a host that would be started after a blackout, because it was running when it was last seen. */

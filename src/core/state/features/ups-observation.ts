@@ -62,6 +62,8 @@ export type UpsReading = {
    * the UPS off. Without a login, the hosts may lose power before they have shut down.
    */
   readonly loginRefused?: string
+  /** Set if the watchdog has a login for this UPS that upsd has not rejected. */
+  readonly hasLogin?: true
   /** The number of clients that are logged in to upsd, including the primary. It is read only while FSD is set. */
   readonly loginCount?: number
   /** A message that describes a failed or unusual poll. The message never contains secrets. */

@@ -212,14 +212,15 @@ function isDeferredForQuorum(
 }
 
 /**
- * Reports whether a host may use a spare vote before another host that is waiting too. Within a stage, a node that will
- * never release its watchdog goes first, because the rest can then do without quorum.
+ * Reports whether a host may use a spare vote before another host that is waiting too. That is worth a shutdown only
+ * if a node will never release its watchdog. Within a stage, that node goes first, so that the rest can do without quorum.
  */
 function mayGoAheadOf(editor: OutageEditor, host: HostProgress, other: HostProgress): boolean {
   if (other.host === host.host || other.step !== 'preparing' || isKeptForLast(editor.state, host)) return false
-  if (other.stage !== host.stage) return host.stage < other.stage
   const ha = editor.getClusterState(host.cluster)?.ha
   const blockedNodes = (ha === undefined ? [] : listReleaseBlockers(ha)).map(({ node }) => node)
+  if (blockedNodes.length === 0) return false
+  if (other.stage !== host.stage) return host.stage < other.stage
   return blockedNodes.includes(host.node) || !blockedNodes.includes(other.node)
 }
 

@@ -1,5 +1,6 @@
 import { INITIAL_ATTEMPT } from '../../actions/attempt.ts'
 import { formatDurationText } from '../../format.ts'
+import { computeRestartMethods, dependsOnWaking, withExperience } from '../../start/start.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import { addMs, elapsedMs } from '../../time.ts'
@@ -11,7 +12,7 @@ import {
 } from '../battery/runtime.ts'
 import { guestKey, isUnstoppable, runningGuestsOfHost } from '../guests/progress.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { findRemaining, findStagedOwnHost, isLeftToNode, runsUpsd } from '../remaining.ts'
+import { findRemaining, findStagedOwnHost, isLeftToNode, listStagedHosts, runsUpsd } from '../remaining.ts'
 import { estimateFinalShutdownMs } from '../timing/budget.ts'
 
 /** If a UPS without a runtime has not reported a low battery at this charge, it probably never will. */
@@ -75,10 +76,38 @@ export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): s
     return canFinishBeforeLowMark(battery)
       ? undefined
       : `${host.host} has to stop its other guests before the battery is low`
+  const earlyReason = canFinishBeforeLowMark(battery) ? undefined : findReasonToAvoidLowMark(editor, host)
+  if (earlyReason !== undefined) return earlyReason
   if (runtimeMs === undefined)
     return chargePercent > LAST_CHARGE_PERCENT ? undefined : `${Math.round(chargePercent)} % charge left`
   if (runtimeMs >= needMs) return undefined
   return `${formatDurationText(runtimeMs)} of runtime left, and shutting ${host.host} down takes ${formatDurationText(needMs)}`
+}
+
+/** Returns why an emptied host has to be off before NUT's primary begins its own shutdown. */
+function findReasonToAvoidLowMark(editor: OutageEditor, host: HostProgress): string | undefined {
+  const { state } = editor
+  if (runsUpsd(state, host.host)) {
+    // A watchdog that outlasts the hosts does not need the UPS to be cut, and many cards forget Wake-on-LAN in a cut.
+    if (findStagedOwnHost(state) !== undefined || !canStartEveryHost(editor)) return undefined
+    const name = listStagedHosts(state).find((name) => dependsOnWaking(state, name))
+    return name && `upsmon would then turn the UPS off, and Wake-on-LAN might no longer start ${name}`
+  }
+  if (host.hostPlan.units.every((unit) => state.liveUps[unit]?.reading.hasLogin)) return undefined
+  if (!isEmptied(host) || listOtherGuests(editor, host).length === 0) return undefined
+  return `${host.host} has to stop its other guests, and without a login NUT’s primary would not wait for that`
+}
+
+/** Reports whether the watchdog could start the whole site without a cut of the UPS. */
+function canStartEveryHost({ state, policy }: OutageEditor): boolean {
+  const hosts = state.policy.hosts.map((host) => withExperience(state, host))
+  const methods = computeRestartMethods(policy, hosts, Object.values(state.powerSites))
+  return [...methods.values()].every(({ kind }) => kind !== 'nothing')
+}
+
+/** Reports whether the plan has finished stopping a host's guests. */
+function isEmptied({ step, ready, staysUp }: HostProgress): boolean {
+  return (step === 'running' ? staysUp : ready) === true
 }
 
 /**
@@ -86,20 +115,16 @@ export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): s
  * or whose lock has ended, running for as long as the battery allows.
  */
 function mayRunOtherGuests(editor: OutageEditor, progress: HostProgress): boolean {
-  const { host, cluster, step, ready, staysUp } = progress
-  // The plan is still stopping the guests, or has yet to begin.
-  if (step === 'running' ? staysUp !== true : ready !== true) return false
+  const { host, cluster } = progress
+  if (!isEmptied(progress)) return false
   const site = editor.getClusterState(cluster)
   const isCluster = site !== undefined || getClusterFeeds(editor.state).peersConfigured.includes(cluster)
   const areGuestsKnown = site?.trusted || site?.lastRunning !== undefined || editor.listHostGuests(host).length > 0
-  return (isCluster && !areGuestsKnown) || listOtherGuestKeys(editor, progress).length > 0
+  return (isCluster && !areGuestsKnown) || listStoppableGuestKeys(editor, progress).length > 0
 }
 
-/**
- * Returns the guests that are running on a host, need not remain and can be stopped. Without quorum, the plan's record
- * has to do.
- */
-function listOtherGuestKeys(editor: OutageEditor, { host, cluster }: HostProgress): readonly string[] {
+/** Returns the guests that are running on a host and need not remain. Without quorum, the plan's record has to do. */
+function listOtherGuests(editor: OutageEditor, { host, cluster }: HostProgress) {
   const { state, outage } = editor
   const site = editor.getClusterState(cluster)
   const hasJustStopped = (key: string) => {
@@ -111,14 +136,22 @@ function listOtherGuestKeys(editor: OutageEditor, { host, cluster }: HostProgres
         .map(({ guest: { guest } }) => ({ cluster, guest }))
         .filter((guest) => !hasJustStopped(guestKey(guest)))
     : editor.listHostGuests(host).filter(({ step }) => step !== 'stopped')
+  return guests.filter((guest) => !isLeftToNode(state, guest))
+}
+
+/** Returns the keys of those other guests that the plan can stop. */
+function listStoppableGuestKeys(editor: OutageEditor, host: HostProgress): readonly string[] {
+  const site = editor.getClusterState(host.cluster)
   const unstoppableIds = site?.guests.filter(isUnstoppable).map(({ guest }) => guest) ?? []
-  return guests.filter((guest) => !isLeftToNode(state, guest) && !unstoppableIds.includes(guest.guest)).map(guestKey)
+  return listOtherGuests(editor, host)
+    .filter(({ guest }) => !unstoppableIds.includes(guest))
+    .map(guestKey)
 }
 
 /** Lets the plan try again to stop the other guests of a host that has stayed up. If that works, it stays up longer. */
 export function retryOtherGuests(editor: OutageEditor, host: HostProgress): void {
   if (host.staysUp !== true || editor.outage.urgent !== undefined) return
-  for (const key of listOtherGuestKeys(editor, host)) {
+  for (const key of listStoppableGuestKeys(editor, host)) {
     const guest = editor.outage.guests[key]
     const resetFields = { attempt: INITIAL_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
     if (guest !== undefined) editor.setGuest(key, { ...guest, ...resetFields, step: 'running' })

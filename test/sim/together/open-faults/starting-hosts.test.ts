@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
+import { macOf } from '../layout.ts'
 import type { Site } from '../site.ts'
+import { serviceAddress } from '../sites/build.ts'
+import type { SiteSpec } from '../sites/traits.ts'
+import { startPrimary } from '../sites/upsmon.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
@@ -71,4 +75,29 @@ test('known failure: a spare behind a hub is cut soon after the packet loss in w
   expect(cuts(), FIXED).toEqual([])
   await wait(5, () => cuts().length > 0)
   expect(cuts()).toEqual(['pve3'])
+})
+
+test('known failure: a node that is turned off in its POST stays off, although its meter missed the start', async () => {
+  const { site, wait, cuts, stateOf } = await openSite({ nodes: '1', bootSeconds: '360', meter: 'slow' })
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(15, () => stateOf('pve1') === 'booting')
+  await wait(4)
+  site.act({ kind: 'hold-power-button', host: 'pve1' })
+  await wait(10)
+  expect(cuts(), FIXED).toEqual(['pve1', 'pve1'])
+})
+
+test('known failure: upsd’s "Last State" node keeps its standby power for Wake-on-LAN, although it has an outlet', async () => {
+  const hardware: SiteSpec = { battery: 'small', firmware: 'last state', wakeOnLan: 'forgotten' }
+  const spec: SiteSpec = { nodes: '1', upses: 'one', upsd: 'node', ...hardware }
+  const units = [{ name: 'ups', upsName: 'ups', server: serviceAddress(spec, 'upsd') }]
+  const hosts = [{ host: 'pve1', units: ['ups'], mac: macOf('pve1') }]
+  const { site, wait, stateOf } = await openSite(spec, (site) => {
+    site.watchdog.sections = { ups: { units, hosts, stayUp: true } }
+    startPrimary(site, spec)
+  })
+  site.act({ kind: 'mains-off' })
+  await wait(14)
+  expect(site.diary.join('\n')).toContain('pve1 will stay up')
+  expect(stateOf('pve1'), FIXED).toBe('off')
 })
