@@ -58,6 +58,7 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
         (failures > 0 && model.nodes.some(({ name, online }) => name === node && online === false))
       )
     }
+    const hasAnnouncedStop = (node: string) => findPresence(site.state, hostsByNode.get(node) ?? '')?.stop !== undefined
     return model.guests.flatMap((guest): GuestFate[] => {
       const [key, run, isMoved] = [`${cluster}/${guest.id}`, runs?.[guest.id], !hostsByNode.has(guest.node)]
       const wasRunning =
@@ -70,21 +71,31 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
       if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
       const isDown = guest.running === false || isDead(guest.node)
       const state = isDown ? 'down' : isSurelyRunning(guest, runs, context.now.wallMs) ? 'running' : 'unknown'
-      const outlook = isDown ? predictReturn(guest, context, outage) : undefined
+      const outlook = isDown ? predictReturn(guest, context, outage, hasAnnouncedStop) : undefined
       return [{ guest: recallGuest(guest, run), key, state, outlook, context, isMoved, upMs: run?.upMs }]
     })
   })
 }
 
 /** The record explains a stop only once the node is back. Until then, a guest without a stop task counts as lost. */
-function predictReturn(guest: GuestModel, context: ClusterContext, outage: Outage): RepairOutlook | undefined {
+function predictReturn(
+  guest: GuestModel,
+  context: ClusterContext,
+  outage: Outage,
+  hasAnnouncedStop: (node: string) => boolean,
+): RepairOutlook | undefined {
   const { guestRuns, predictRepair } = context.evidence
   const { stop, task } = guestRuns?.[guest.id] ?? {}
   // An update starts its guests again, unless it is aborted by force.
   if (stop?.cause === 'update') return { kind: 'held' }
   if (stop !== undefined) return findOutlook(guest, context)
-  if (outage.planned || isManagedByHa(guest) || (task?.kind ?? 'start') !== 'start') return undefined
-  return predictRepair?.(guest, 'node-failure', outage.sinceMs)
+  if (isManagedByHa(guest) || (task?.kind ?? 'start') !== 'start') return undefined
+  if (outage.planned && hasAnnouncedStop(guest.node)) return undefined
+  const outlook = predictRepair?.(guest, 'node-failure', outage.sinceMs)
+  // A spare that has merely fallen silent can still turn out to have failed.
+  return outage.planned && outlook?.kind === 'expected'
+    ? { kind: 'held', reason: `${guest.node} may have been shut down on purpose.` }
+    : outlook
 }
 
 /** Returns one line for each fate, such as `db (101) and web (102) are down until HA moves them`. */

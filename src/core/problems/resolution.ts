@@ -211,11 +211,16 @@ function describePowerCycles(
   const recorded = site.state.hosts[host]?.cycleTimes.filter(({ wallMs }) => wallMs >= sinceMs && wallMs <= goneMs)
   const cycles = Math.max(announced, recorded?.length ?? 0)
   const done = cycles === 0 ? [] : [`It was power-cycled ${['once', 'twice'][cycles - 1] ?? `${cycles} times`}.`]
-  if (wouldCycleMs === undefined) return cycles === 0 ? ['The watchdog did not power-cycle it.'] : done
+  const reboot = site.lastReboot?.(cluster, hostToNodeName(site, cluster, host))
+  if (wouldCycleMs === undefined) {
+    if (cycles > 0) return done
+    // The cycles of the power failure plan are neither announced nor counted.
+    const wasCycled = reboot?.verdict.cause === 'own-cycle' && reboot.at.wallMs >= sinceMs
+    return [wasCycled ? 'It was power-cycled.' : 'The watchdog did not power-cycle it.']
+  }
   // After a real power cycle, the host's return says nothing about the decision.
   const formatTime = site.formatTime ?? formatUtcTime
   if (cycles > 0) return [describeHeldCycle({ host, atMs: wouldCycleMs }, formatTime), ...done]
-  const reboot = site.lastReboot?.(cluster, hostToNodeName(site, cluster, host))
   const wasRestarted =
     members.some(({ alert }) => alert.name === 'ProxmoxSwitchedOn') ||
     (reboot?.verdict.confidence === 'certain' &&

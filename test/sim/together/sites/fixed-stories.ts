@@ -573,4 +573,15 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [22, 'address lost', 'pve3', 2],
     ],
   },
+  'the guest of a silent spare is not said to stay down, because the spare may turn out to have failed': {
+    site: { nodes: '2', spare: 'yes', outlets: 'unmetered' },
+    episodes: [[0.2, 'sleep', 'pve2']],
+  },
+  'a hung node that the plan has power-cycled is not said to have come back without a power cycle': {
+    site: { nodes: '2', qdevice: 'outside', watchdog: 'guest', upses: 'one', on: { watchdog: 'pve2' } },
+    episodes: [
+      [0.04, 'hang', 'pve1'],
+      [1.1, 'blackout', '', 12],
+    ],
+  },
 }
