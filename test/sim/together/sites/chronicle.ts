@@ -55,6 +55,8 @@ export class Chronicle {
   readonly stoppedGuests = new Map<Guest, { readonly isThroughProxmox: boolean; readonly isInPowerFailure: boolean }>()
   /** The nodes that an update has rebooted, until they are up again. */
   readonly rebootedByUpdate = new Set<string>()
+  /** The nodes that reboot by themselves after a panic, until they are up again or lose power. */
+  readonly panicked = new Set<string>()
   /** The nodes whose outlet had just been turned off when another node hung. */
   readonly cutBeforeOtherHang = new Set<string>()
   /** The repairs that the owner had to make during the night. */
@@ -67,6 +69,7 @@ export class Chronicle {
   wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
   cephHealthyAtMs = 0
+  withoutQuorumAtMs = 0
   /** Whether a UPS has reported a low battery in this night. */
   wasBatteryLow = false
   wasUpsdSilentOnBattery = false
@@ -160,11 +163,13 @@ export class Chronicle {
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
     if (cluster.cephFault === undefined) this.cephHealthyAtMs = world.nowMs
+    if (!cluster.nodes.some(({ quorate }) => quorate)) this.withoutQuorumAtMs = world.nowMs
     this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
     this.wasUpsdSilentOnBattery ||= !world.mainsOn && world.upses.some(({ fault }) => fault === 'silent')
     for (const node of cluster.nodes) {
       const [before, by] = [this.#before.get(node), cuts.find(({ host }) => host === node.name)?.by]
       if (before !== undefined && by !== undefined) onCut({ node, by, before })
+      if (node.host.state === 'up' || by !== undefined) this.panicked.delete(node.name)
       if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }

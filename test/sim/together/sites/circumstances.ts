@@ -9,6 +9,7 @@ import { type SiteSpec, traitsOf } from './traits.ts'
 const FIRST_ROUND_MS = 10_000
 /** One poll of Ceph and one round of probes. */
 const CEPH_NOTICE_MS = 90_000
+const LONG_BEFORE_MS = 600_000
 
 /** Lists what is also so in the world when a rule is broken. */
 export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronicle, subject: string): Circumstance[] {
@@ -24,7 +25,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const intended = spec.mapping === 'swapped' ? outlet && cluster.nodes[outlet.index] : undefined
   const intendedAbsence = chronicle.absenceOf(intended)
   const router = chronicle.absenceAt(surroundings.gateway)
-  const routerHost = findAddressOwner(cluster, surroundings.gateway).node?.host
+  const routerNode = findAddressOwner(cluster, surroundings.gateway).node
+  const routerHost = routerNode?.host
   const all: Record<Circumstance, boolean> = {
     'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
     'other node asleep': others.some((node) => chronicle.absenceOf(node)?.isAsleep),
@@ -33,6 +35,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'hung when started by hand after the plan':
       absence?.isAfterPlan === true && traitsOf(spec).firmware !== 'powers on',
     'router’s node hung in an update': routerHost?.state === 'hung' && chronicle.rebootedByUpdate.has(routerHost.name),
+    'router’s node hung when started by hand after the plan':
+      chronicle.absenceOf(routerNode)?.isAfterPlan === true && traitsOf(spec).firmware !== 'powers on',
     'own outlet off': ownNode !== undefined && ownNode === subjectNode && outlet?.on === false,
     'watchdog just started': world.nowMs - watchdog.startedAtMs < FIRST_ROUND_MS,
     'watchdog restarted during its shutdown':
@@ -63,6 +67,14 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
     'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !watchdog.isRunning,
     'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
+    'rebooting after a panic': chronicle.panicked.has(subject),
+    'other node failed long before it': others.some((node) => {
+      const other = chronicle.absenceOf(node)
+      return other?.by === 'fault' && absence !== undefined && absence.atMs - other.atMs > LONG_BEFORE_MS
+    }),
+    'quorum lost since it failed': absence?.by === 'fault' && chronicle.withoutQuorumAtMs > absence.atMs,
+    'hung on battery with the hub':
+      absence?.by === 'fault' && absence.isOnBattery && spec.hub === 'guest' && (spec.on?.hub ?? 'pve1') === subject,
     'its node booted twice unwatched': countUnwatchedBoots(site, chronicle, subject) > 1,
     'went down unwatched': absence?.isUnwatched === true,
     'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),

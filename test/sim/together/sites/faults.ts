@@ -37,7 +37,7 @@ export class Faults {
       case 'wedge':
         return this.#act({ kind, host })
       case 'panic':
-        return this.#act({ kind, host, rebootsAfterMs: PANIC_REBOOT_MS })
+        return this.#panic(host)
       case 'pveproxy fails':
         return node !== undefined && this.#disturb(forMs, (isOn) => (node.host.isWebServiceBroken = isOn))
       case 'card dies':
@@ -214,5 +214,11 @@ export class Faults {
     // The list of disks is read rarely, so the night goes on until it has been read again.
     await this.#site.sleep(32 * MINUTE_MS)
     return true
+  }
+
+  #panic(host: string): boolean {
+    const hasPanicked = this.#act({ kind: 'panic', host, rebootsAfterMs: PANIC_REBOOT_MS })
+    if (hasPanicked) this.#chronicle.panicked.add(host)
+    return hasPanicked
   }
 }

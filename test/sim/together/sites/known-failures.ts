@@ -8,6 +8,15 @@ export type KnownFailure = {
   matches(finding: Finding): boolean
 }
 
+const TWO_HANGS_AFTER_CEPH: Story = {
+  site: { storage: 'ceph 3/2' },
+  episodes: [
+    [0.2, 'ceph fails'],
+    [2, 'hang', 'pve2'],
+    [18.3, 'hang', 'pve3'],
+  ],
+}
+
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
@@ -191,7 +200,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         [36, 'button'],
       ],
     },
-    matches: (finding) => is(finding, 'not recovered', 'hung when started by hand after the plan'),
+    matches: (finding) =>
+      is(finding, 'not recovered', 'hung when started by hand after the plan') ||
+      is(finding, 'not restored', 'router’s node hung when started by hand after the plan', 'several subnets'),
   },
   {
     title: 'nobody is told that an update has stopped if the router’s node hangs in its reboot',
@@ -234,5 +245,33 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
     matches: (finding) =>
       is(finding, 'cut too early', 'Ceph failed just before it') && finding.sentence.includes('Ceph'),
+  },
+  {
+    title: 'a node that reboots by itself after a panic is cut if it boots slowly',
+    story: { site: { nodes: '1', bootSeconds: '240' }, episodes: [[0, 'panic', 'pve1']] },
+    matches: (finding) => is(finding, 'cut while booting', 'rebooting after a panic'),
+  },
+  {
+    title: 'a node is cut although it could have quorum with a node that fell silent long before it',
+    story: TWO_HANGS_AFTER_CEPH,
+    matches: (finding) =>
+      is(finding, 'cut too early', 'other node failed long before it') && finding.sentence.includes('quorum'),
+  },
+  {
+    title: 'a loss of quorum makes the watchdog forget that Ceph had failed before a node',
+    story: TWO_HANGS_AFTER_CEPH,
+    matches: (finding) =>
+      is(finding, 'cut too early', 'quorum lost since it failed') && finding.sentence.includes('Ceph'),
+  },
+  {
+    title: 'the hub’s node hangs on battery, and only a progress message says so until the plan has failed to start it',
+    story: {
+      site: { upses: 'one', hub: 'guest', on: { hub: 'pve2' } },
+      episodes: [
+        [0, 'blackout', '', 17],
+        [6.4, 'hang', 'pve2'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not reported', 'hung on battery with the hub'),
   },
 ]
