@@ -584,4 +584,24 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [1.1, 'blackout', '', 12],
     ],
   },
+  'an old repair is not announced again when another guest of that failure is refused once more': {
+    site: {
+      version: '8.4',
+      ha: 'yes',
+      guestStop: 'quickest',
+      nameServer: 'guest',
+      secondNameServer: 'outside',
+      outlets: 'unmetered',
+      mapping: 'swapped, named',
+      watts: '2 and 25',
+      bootSeconds: '120',
+      on: { nameServer: 'pve2' },
+    },
+    episodes: [
+      [0.174, 'wedge', 'pve3'],
+      [20.561, 'shutdown', 'pve1'],
+      [26.619, 'stop watchdog', '', 25],
+      [28.547, 'shutdown', 'pve3'],
+    ],
+  },
 }
