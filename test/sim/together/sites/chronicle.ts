@@ -57,6 +57,8 @@ export class Chronicle {
   readonly rebootedByUpdate = new Set<string>()
   /** The nodes that reboot by themselves after a panic, until they are up again or lose power. */
   readonly panicked = new Set<string>()
+  /** The wedged nodes that have reset themselves, until that boot ends. */
+  readonly resetWhileWedged = new Set<string>()
   /** The nodes whose outlet had just been turned off when another node hung. */
   readonly cutBeforeOtherHang = new Set<string>()
   /** The repairs that the owner had to make during the night. */
@@ -170,6 +172,8 @@ export class Chronicle {
       const [before, by] = [this.#before.get(node), cuts.find(({ host }) => host === node.name)?.by]
       if (before !== undefined && by !== undefined) onCut({ node, by, before })
       if (node.host.state === 'up' || by !== undefined) this.panicked.delete(node.name)
+      if (node.host.state !== 'booting') this.resetWhileWedged.delete(node.name)
+      else if (before?.state === 'wedged') this.resetWhileWedged.add(node.name)
       if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }

@@ -56,6 +56,7 @@ export type Circumstance =
   | 'reset by hand'
   | 'card dead'
   | 'rebooting after a panic'
+  | 'reset by HA while wedged'
   | 'other node failed long before it'
   | 'quorum lost since it failed'
   | 'hung on battery with the hub'

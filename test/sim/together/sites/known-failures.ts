@@ -274,4 +274,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
     matches: (finding) => is(finding, 'not reported', 'hung on battery with the hub'),
   },
+  {
+    title: 'a wedged node that HA has reset is cut if it boots slowly',
+    story: { site: { ha: 'yes', bootSeconds: '120' }, episodes: [[0.2, 'wedge', 'pve3']] },
+    matches: (finding) => is(finding, 'cut while booting', 'reset by HA while wedged'),
+  },
 ]
