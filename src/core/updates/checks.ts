@@ -1,5 +1,6 @@
 import { listActiveHolds } from '../actions/holds.ts'
 import type { Hold } from '../codes.ts'
+import { findQdeviceProvider } from '../dependencies/order.ts'
 import { shellQuote } from '../escape.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { activeUpdateRun } from '../queries/active-update.ts'
@@ -76,6 +77,14 @@ function isDisarmedByUpdate(state: State): boolean {
   return activeUpdateRun(state)?.hosts.some(({ haRelease }) => haRelease?.method === 'disarm') === true
 }
 
+/** Reports whether the run has shut down the guest of the QDevice. Its vote cannot return until the run goes on. */
+function hasStoppedQdevice(state: State, { dependencies, cluster }: ClusterStateForUpdate): boolean {
+  const provider = findQdeviceProvider(dependencies, cluster)
+  const moves = activeUpdateRun(state)?.hosts.find(({ host }) => host === provider?.host)?.guests ?? []
+  const move = moves.find(({ guest }) => guest === provider?.guest?.id)
+  return move?.handling === 'shut-down' && (move.step === 'leaving' || move.step === 'away')
+}
+
 /**
  * Checks that the cluster would still have quorum and a responding API endpoint while this node is down. Returns a
  * blocking condition if it would not. Single-node clusters are exempt.
@@ -92,7 +101,7 @@ function quorumBlockers(state: State, { clusterState, node: { node } }: HostCont
       `HA cannot be disarmed: ${ha.disarmBlocker}.`,
     )
   }
-  if (margin.qdevice !== 'none' && margin.qdevice !== 'connected') {
+  if (margin.qdevice !== 'none' && margin.qdevice !== 'connected' && !hasStoppedQdevice(state, clusterState)) {
     const scopeSuffix = margin.withQdevice === undefined ? '' : ' on every node'
     return [{ code: 'qdevice', sentence: `The QDevice is not voting${scopeSuffix}; check pvecm status.` }]
   }

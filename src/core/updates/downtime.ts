@@ -90,7 +90,9 @@ function storageBlockers({ clusterState }: HostContext, lost: LostService, stopp
 }
 
 function qdeviceBlockers({ clusterState: { cluster, margin } }: HostContext, lost: LostService): Hold[] {
-  const keepsQuorum = margin.presentVotes - 1 - margin.qdeviceVotes >= margin.neededVotes
+  // Once its guest has been shut down, the QDevice is no longer among the present votes.
+  const qdeviceVotes = margin.qdevice === 'connected' ? margin.qdeviceVotes : 0
+  const keepsQuorum = margin.presentVotes - 1 - qdeviceVotes >= margin.neededVotes
   // A QDevice that runs directly on the node is refused by `clusterBlockers`.
   if (lost.service.cluster !== cluster || lost.provider.guest === undefined || keepsQuorum) return []
   return [refuse('quorum-cost', lost, 'so the cluster would lose quorum')]

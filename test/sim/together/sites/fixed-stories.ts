@@ -604,4 +604,8 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [28.547, 'shutdown', 'pve3'],
     ],
   },
+  'an update does not wait for the vote of a QDevice whose guest it has shut down': {
+    site: { nodes: '4', qdevice: 'guest', on: { qdevice: 'pve2' } },
+    episodes: [[0.5, 'update']],
+  },
 }
