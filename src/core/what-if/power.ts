@@ -77,6 +77,8 @@ function listDelays(state: State, { host, watchdog, fencedNodes, interrupted }: 
       'its power device would fail with it',
     isRouted && services.some(({ kind }) => kind === 'gateway') && 'HA has to restart the router first',
     services.some(({ kind }) => kind === 'upsd') && 'the NUT server would fall silent, as in a power failure',
+    // A task counts as running until the node's own last report of it has become stale.
+    getClusterFeeds(state).peers[host.cluster]?.tasks[host.name] !== undefined && GUARD_REASON_CLAUSES['task-running'],
   ]
   return delays.filter((delay) => delay !== false)
 }
