@@ -234,6 +234,9 @@ describe.skipIf(reason)('the Debian package', () => {
     // The default timing would take a quarter of an hour.
     const quicker =
       'rounds: { interval: 6s, failureThreshold: 2 }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }'
+    await debian.root(
+      "sed -i -E '/^recovery:|^ +(firstOffHold|wakeAfterBlackout):/d' /etc/proxmox-watchdog/config.yaml",
+    )
     await debian.root(`echo '${quicker}' >> /etc/proxmox-watchdog/config.yaml`)
     const acting = await converse('sudo proxmox-watchdog setup act', [['action anyway', `y${enter}`]])
     expect(acting).toMatchObject({ code: 0, output: expect.stringContaining('outlets verify pve1') })

@@ -89,6 +89,8 @@ test('a stopped guest that should be running is named once on the overview, and 
 test('a frozen guest cannot be resumed while its storage is full, and is resumed afterwards', async () => {
   const page = await visit('#/guests', { as: 'admin' })
   const web1 = page.getByRole('row', { name: 'web1' })
+  // Without the tag, the watchdog would resume the guest before its owner does.
+  await site().lab.applyAction({ kind: 'guest-tags', guest: 'web1', tags: ['no-recover'] })
   await site().lab.applyAction({ kind: 'storage-full', storage: 'nas' })
   await site().lab.applyAction({ kind: 'guest-freeze', guest: 'web1', state: 'io-error' })
   await shows(page.getByRole('main'), /web1 \(100\) frozen/)

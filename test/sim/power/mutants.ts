@@ -162,7 +162,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a locked guest keeps those after it down',
-    edits: edit('ups/guests/start.ts', "hasLostTurn: progress.heldUp === 'start'", 'hasLostTurn: false'),
+    edits: edit(
+      'guests/start/starter.ts',
+      "(step.kind === 'send' || step.kind === 'wait') && !request.hasLostTurn",
+      'true',
+    ),
     first: 'a guest that is locked by a backup',
   },
   {
@@ -276,7 +280,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'running guests are not recorded before quorum is lost',
     edits: [
-      ...edit('ups/hosts/shutdown.ts', '  recordClusterGuests(editor, host.cluster)\n', ''),
+      ...edit('ups/hosts/shutdown.ts', 'recordClusterGuests(editor, host.cluster)\n  editor.setHost', 'editor.setHost'),
       ...edit('ups/step.ts', 'recordClusterGuests(edit, cluster)', 'void cluster'),
     ],
     first: 'in a power failure, the guests of a node that lost quorum are',
@@ -387,7 +391,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a guest starts before its storage',
-    edits: edit('ups/guests/progress.ts', 'ranks.get(guestKey(guest)) ?? 0', '0'),
+    edits: edit(
+      'dependencies/order.ts',
+      '({ cluster, guest }) => ranks.get(',
+      '({ cluster, guest }) => new Map().get(',
+    ),
     first: 'the order of the plan stops a NAS guest',
   },
   {
