@@ -29,6 +29,9 @@ export const REPORTED_EVENT_CODES = [
   'ups-on-battery',
   'guest-recovering',
   'guest-watchdog-expired',
+  'guest-started',
+  'node-rebooted',
+  'trouble-observed',
 ] as const satisfies readonly EventCode[]
 
 export type WeeklyReportInput = {
@@ -60,6 +63,10 @@ export type WeeklyReport = { readonly title: string } & Readonly<
 type Concern = { readonly severity: string; readonly sentence: string }
 
 const MAX_LISTED_EVENTS = 3
+/** A reboot that is noticed this soon after a host's recovery belongs to the same failure. */
+const SAME_FAILURE_MS = 10 * 60_000
+/** These losses of a guest follow from an event of its host, and are not listed separately. */
+const HOST_LOSSES: readonly unknown[] = ['node-failure', 'power-failure', 'boot-start']
 const MAX_MESSAGE_CONCERNS = 4
 const MAX_MESSAGE_CONCERN_LENGTH = 150
 
@@ -267,15 +274,23 @@ function describeUpdates(nodes: readonly NodeModel[]): string | undefined {
 
 function describeEvents(events: WeeklyReportInput['events']): string {
   const downHosts = new Set<string | undefined>()
+  const recoveredAtMs = new Map<string | undefined, number>()
   const powerClauses = events.flatMap(({ code, day }) =>
     code === 'ups-on-battery' ? `the power failed on ${day}` : [],
   )
-  const otherClauses = events.flatMap(({ code, severity, host, at, day }, index) => {
-    if (code === 'ups-on-battery') return []
+  const otherClauses = events.flatMap(({ code, severity, host, at, day, facts }, index) => {
+    if (code === 'ups-on-battery' || code === 'trouble-observed') return []
+    if (code === 'guest-started')
+      return HOST_LOSSES.includes(facts?.loss) ? [] : `a failed guest was brought back on ${day}`
     if (code === 'guest-recovering' || code === 'guest-watchdog-expired') return `a hung VM was reset on ${day}`
-    if (code === 'host-recovered') downHosts.delete(host)
+    if (code === 'host-recovered' && downHosts.delete(host)) recoveredAtMs.set(host, at.wallMs)
     // A host that is down on purpose is recorded with the severity `info`.
     if (code === 'host-recovered' || severity === 'info' || downHosts.has(host)) return []
+    // The reboot is the only trace of a failure that was brief, or that stopped the watchdog too.
+    if (code === 'node-rebooted') {
+      const isListed = at.wallMs - (recoveredAtMs.get(host) ?? 0) < SAME_FAILURE_MS
+      return isListed ? [] : `${host ?? 'a node'} rebooted unexpectedly on ${day}`
+    }
     downHosts.add(host)
     const back = events.find((event, later) => later > index && event.code === 'host-recovered' && event.host === host)
     const downMs = back && Math.max(1, Math.round((back.at.wallMs - at.wallMs) / 60_000)) * 60_000
@@ -286,9 +301,11 @@ function describeEvents(events: WeeklyReportInput['events']): string {
   const latestPower = power.slice(others.length === 0 ? -MAX_LISTED_EVENTS : 1 - MAX_LISTED_EVENTS)
   const listed = [...latestPower, ...others.slice(latestPower.length - MAX_LISTED_EVENTS)]
   const omittedCount = power.length + others.length - listed.length
-  return (
-    [...listed, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join('; ') || 'no failures were recorded'
-  )
+  if (listed.length > 0) return [...listed, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join('; ')
+  const alertCount = events.filter(({ code, severity }) => code === 'trouble-observed' && severity !== 'info').length
+  return alertCount === 0
+    ? 'no failures were recorded'
+    : `${formatCount(alertCount, 'alert')} fired, but no host was seen to fail`
 }
 
 function countRepeats(clauses: readonly string[]): string[] {

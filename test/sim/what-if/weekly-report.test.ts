@@ -105,6 +105,21 @@ test('a power failure is named even if more hosts went down after it', () => {
   )
 })
 
+test.each([
+  [['node-rebooted critical'], 'pve1 rebooted unexpectedly on Sunday'],
+  [['node-rebooted info', 'trouble-observed info'], 'no failures were recorded'],
+  [['host-down', 'node-rebooted', 'host-recovered'], 'pve1 went down on Sunday and was back after 1 min'],
+  [['host-down', 'host-recovered', 'node-rebooted'], 'pve1 went down on Sunday and was back after 1 min'],
+  [['guest-started info'], 'a failed guest was brought back on Sunday'],
+  [['trouble-observed', 'trouble-observed'], '2 alerts fired, but no host was seen to fail'],
+])('a week with the events %j is summarized as "%s"', (entries, expected) => {
+  const events = entries.map((entry) => {
+    const [code, severity = 'warning'] = entry.split(' ')
+    return { code, severity, host: 'pve1', at: NOON, day: 'Sunday' }
+  })
+  expect(build({ events }).summary.at(-1)).toBe(`This week: ${expected}.`)
+})
+
 test('the message about a site with many problems stays short, and says how many it leaves out', () => {
   const firing = Array.from({ length: 100 }, (_, index) => alert(`${index} ${'word '.repeat(100)}`))
   const text = toMessageLines(build({ firing })).join('\n')
