@@ -63,6 +63,18 @@ describe('proxmox role', () => {
     expect(out).not.toContain('token add')
   })
 
+  it.each([
+    [[], "--users eye@pve --tokens 'eye@pve!watchdog-2' "],
+    [['--token', 'spare'], "--tokens 'eye@pve!spare' "],
+    [['--user', 'other@pve'], "--tokens 'other@pve!watchdog' "],
+    [['--no-token'], '--users eye@pve --roles'],
+  ])('proxmox role %j takes what the options leave open from the token in use', async (args, grantee) => {
+    const replaced = join(directory, 'replaced.yaml')
+    const token = '{ id: "eye@pve!watchdog-2", secret: { env: TOKEN } }'
+    writeFileSync(replaced, `proxmox: [{ token: ${token}, endpoints: [{ url: "https://127.0.0.1:8006" }] }]`)
+    expect((await run(['proxmox', 'role', '--config', replaced, ...args])).out).toContain(grantee)
+  })
+
   it('proxmox role rejects names with shell metacharacters', async () => {
     for (const args of [
       ['--user', 'a@pve;reboot'],

@@ -393,6 +393,21 @@ describe('with a running watchdog', () => {
     expect(mode()).toBe('act')
   })
 
+  test('an unattended setup act says that the nodes are still in dry-run, and how to change that', async () => {
+    const { site } = await running()
+    writeFileSync(site.file, `${site.text()}nodes: { hosts: [pve1] }\n`)
+    expect((await site.setup('act', { yes: true })).output).toMatch(/still in dry-run.*nodes configure --all/s)
+  })
+
+  test('wedged hosts are cycled after --cycle-wedged-hosts, which asks for no device', async () => {
+    const { site, watchdog } = await running()
+    const { output } = await site.setup('power', { cycleWedgedHosts: true }, [['Save these changes', ENTER]])
+    expect(output).toContain('unsaved data')
+    expect(watchdog.daemon.state().policy.hosts[0]?.onWedged).toBe('cycle')
+    await site.setup('power', { cycleWedgedHosts: false, yes: true })
+    expect(watchdog.daemon.state().policy.hosts[0]?.onWedged).toBe('alert')
+  })
+
   test('a configuration that the watchdog refuses is taken back', async () => {
     const { site, watchdog } = await running()
     const before = site.text()

@@ -47,12 +47,12 @@ function usesApiShutdown({ cluster }: ProxmoxConfiguration, { hosts, ups }: Conf
 }
 
 function enabledFeatures(
-  { journals, startMissed, restart, watchdogPrivileges, recover, ssh }: ProxmoxConfiguration,
+  { journals, startMissed, restart, agentPrivileges = true, watchdogPrivileges, recover, ssh }: ProxmoxConfiguration,
   needsPowerControl: boolean,
 ): ProxmoxFeature[] {
   return [
     'views',
-    'agent',
+    ...(agentPrivileges ? (['agent'] as const) : []),
     'updates',
     ...(journals ? (['journals'] as const) : []),
     ...(startMissed ? (['start-missed'] as const) : []),

@@ -167,6 +167,15 @@ export function planAccess(state: AccessState, id: string, desiredRoles: readonl
   return { grants, overriddenRoles: [...overridden], unneededPrivileges: [...surplus], revocations }
 }
 
+/** Limits the revocations of a plan to the role on `/vms`. */
+export function limitRevocationsToGuests(plan: AccessPlan): AccessPlan {
+  return {
+    ...plan,
+    unneededPrivileges: plan.unneededPrivileges.filter((privilege) => privilege.endsWith(' on /vms')),
+    revocations: plan.revocations.filter(({ params }) => (params?.roleid ?? params?.roles) === 'ProxmoxWatchdogGuests'),
+  }
+}
+
 /** Returns the missing privileges for the given features, such as `VM.Migrate on /vms`. */
 export async function readMissingPrivileges(
   call: ApiCaller,

@@ -1,12 +1,14 @@
+import { existsSync } from 'node:fs'
 import { Command } from 'commander'
+import type { ConfiguredCluster } from '../../app/proxmox/configured-clusters.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 
 type RoleOptions = {
   readonly features?: string
-  readonly user: string
+  readonly user?: string
   /** The token name, or false if the user logs in with a password. */
-  readonly token: string | false
+  readonly token?: string | false
   readonly pve: string
 }
 
@@ -14,13 +16,15 @@ export function proxmoxCommand(cli: Cli): Command {
   const proxmox = new Command('proxmox').description('set up and check access to the Proxmox clusters')
   proxmox
     .command('role')
-    .description('print the commands that create or repair a least-privilege Proxmox user, API token and roles')
+    .description(
+      'print the commands that create or repair the Proxmox user, API token and roles that your features need',
+    )
     .option(
       '--features <list>',
       'the features to grant: views, agent, journals, updates, start-missed, guest-restart, ha-errors, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; use all for every feature except guest-resets and guest-watchdog',
     )
-    .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
-    .option('--token <name>', 'the name of the token to create', 'watchdog')
+    .option('--user <user@realm>', 'the user; by default the configured one, or watchdog@pve')
+    .option('--token <name>', 'the name of the token; by default the configured one, or watchdog')
     .option('--no-token', 'do not create a token; the user logs in with a password')
     .option('--pve <version>', 'major version of Proxmox VE', '9')
     .addHelpText(
@@ -40,7 +44,8 @@ export function proxmoxCommand(cli: Cli): Command {
 
 async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<ExitStatus> {
   const { isTokenName, isUserName, buildRoleCommands } = await import('../../core/audit/access/role-commands.ts')
-  const { user, token, pve } = options
+  const clusters = await loadClusters(cli)
+  const { user, token } = selectIdentity(cli, clusters, options)
   if (!isUserName(user)) {
     return fail(cli, {
       exit: 'usage',
@@ -49,9 +54,9 @@ async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<ExitSt
   }
   if (token !== false && !isTokenName(token))
     return fail(cli, { exit: 'usage', sentence: `${token} is not a valid token name.` })
-  const major = Number(/^(\d+)/.exec(pve)?.[1] ?? 'NaN')
+  const major = Number(/^(\d+)/.exec(options.pve)?.[1] ?? 'NaN')
   if (!(major >= 7)) return fail(cli, { exit: 'usage', sentence: 'Proxmox VE 7, 8 and 9 are supported.' })
-  const features = await selectFeatures(cli, options.features)
+  const features = await selectFeatures(clusters, options.features)
   if (!features.ok) return fail(cli, { exit: 'usage', sentence: features.sentence })
   const commands = buildRoleCommands({ features: features.list, user, major, ...(token === false ? {} : { token }) })
   // The commands are printed without wrapping, so that they can be copied and run.
@@ -59,7 +64,19 @@ async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<ExitSt
   return 'ok'
 }
 
-async function selectFeatures(cli: Cli, featuresOption: string | undefined) {
+/** Fills in the user and the token that the options leave open with those in use, so that no retired token returns. */
+function selectIdentity(cli: Cli, clusters: readonly ConfiguredCluster[], options: RoleOptions) {
+  const ids = clusters
+    .map(({ settings: { auth } }) => (auth.kind === 'token' ? auth.id : auth.username))
+    .filter((id) => options.user === undefined || id.split('!')[0] === options.user)
+  const [id = 'watchdog@pve!watchdog', ...otherIds] = new Set(ids)
+  if (otherIds.length > 0 && options.token === undefined)
+    cli.terminal.err(`These commands are for ${id}. For ${otherIds.join(' or ')}, pass --user and --token.`)
+  const [user = '', token = false as const] = id.split('!')
+  return { user: options.user ?? user, token: options.token ?? token }
+}
+
+async function selectFeatures(clusters: readonly ConfiguredCluster[], featuresOption: string | undefined) {
   const { isFeature, PROXMOX_FEATURES } = await import('../../core/audit/access/features.ts')
   const toSelection = (names: readonly string[]) => ({
     ok: true as const,
@@ -70,7 +87,8 @@ async function selectFeatures(cli: Cli, featuresOption: string | undefined) {
   const guestRootFeatures = ['guest-resets', 'guest-watchdog']
   if (featuresOption === 'all')
     return toSelection(PROXMOX_FEATURES.filter((feature) => !guestRootFeatures.includes(feature)))
-  if (featuresOption === undefined) return toSelection(await loadConfiguredFeatures(cli))
+  if (featuresOption === undefined)
+    return toSelection(clusters.length > 0 ? clusters.flatMap(({ features }) => features) : ['agent', 'journals'])
   const names = featuresOption.split(',').map((name) => name.trim())
   const unknown = names.find((name) => !isFeature(name))
   if (unknown === undefined) return toSelection(names)
@@ -78,16 +96,17 @@ async function selectFeatures(cli: Cli, featuresOption: string | undefined) {
   return { ok: false as const, sentence }
 }
 
-/**
- * Returns the features that the configuration needs, or the defaults if the configuration is missing or invalid. Users
- * often create the Proxmox role before they write the configuration.
- */
-async function loadConfiguredFeatures(cli: Cli): Promise<readonly string[]> {
+/** Returns no cluster if the configuration is missing or invalid. Users often create the role before they write it. */
+async function loadClusters(cli: Cli): Promise<readonly ConfiguredCluster[]> {
   const { loadCliConfiguration } = await import('../configuration.ts')
   const { configuredClusters } = await import('../../app/proxmox/configured-clusters.ts')
+  const { locateConfigFile } = await import('../../config/locate.ts')
   const loaded = loadCliConfiguration(cli)
-  const features = loaded.ok ? configuredClusters(loaded.configuration).flatMap((cluster) => cluster.features) : []
-  return features.length > 0 ? features : ['views', 'agent', 'journals']
+  if (loaded.ok) return configuredClusters(loaded.configuration)
+  const located = locateConfigFile(cli.globalOptions().config, cli.env, existsSync)
+  if (located.kind !== 'none')
+    cli.terminal.err(`${located.file} could not be loaded, so its token and its features are not taken into account.`)
+  return []
 }
 
 async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }): Promise<ExitStatus> {

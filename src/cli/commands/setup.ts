@@ -64,6 +64,8 @@ export function setupCommand(cli: Cli): Command {
     .option('--no-reset-hung-vms', 'undo or decline --reset-hung-vms')
     .option('--start-missed', 'start guests that failed to start with their node')
     .option('--no-start-missed', 'undo --start-missed')
+    .option('--agent-privileges', 'undo --no-agent-privileges')
+    .option('--no-agent-privileges', 'do without guest agents; before Proxmox VE 9, access to them is root in the VMs')
     .optionsGroup('Notifications:')
     .option('--channel-file <file>', 'a Discord webhook, Slack webhook, ntfy topic or other notification channel URL')
     .option(
@@ -81,6 +83,8 @@ export function setupCommand(cli: Cli): Command {
       'the outlet’s role if the host already has a power device: replace, supply or fallback',
     )
     .option('--protect <outlets>', 'the outlets that must never be switched, separated by commas')
+    .option('--cycle-wedged-hosts', 'also power-cycle a host whose kernel responds while its services do not')
+    .option('--no-cycle-wedged-hosts', 'undo --cycle-wedged-hosts')
     .optionsGroup('UPS:')
     .option('--ups <address>', 'the address of upsd, including the port if it is not 3493')
     .option('--ups-name <name>', 'the UPS, if upsd has several')
@@ -97,9 +101,11 @@ export function setupCommand(cli: Cli): Command {
     .optionsGroup('Updates:')
     .option(
       '--ssh-for <features>',
-      'what to enable over SSH: updates, node-package or, for a lone node, timer; separated by commas',
+      'what to enable over SSH: updates, node-package, storage-wait or, for a lone node, timer; separated by commas',
     )
     .option('--ssh-port <port>', 'the nodes’ SSH port', port)
+    .option('--reset-hung-cards', 'let the nodes reset a network card that hangs; includes the node package')
+    .option('--no-reset-hung-cards', 'undo --reset-hung-cards')
     .optionsGroup('Web page:')
     .option('--page-user <name>', 'the username for the web page; admin by default')
     .option('--page-password-file <file>', 'the password for the web page')

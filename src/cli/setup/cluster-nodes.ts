@@ -322,6 +322,7 @@ export function removeHost(draft: ConfigurationDraft, name: string): void {
   const isHost = (entry: unknown) => entry === name
   draft.removeListEntries(['hosts'], (entry) => isRecord(entry) && entry.name === name)
   removeFromPlan(draft, name)
+  draft.removeListEntries(['nodes', 'bootGate', 'except'], isHost)
   if (draft.get(['updates', 'canary', 'host']) === name) draft.remove(['updates', 'canary'])
   for (const section of ['updates', 'nodes']) {
     // When the last listed host is removed, remove the whole section, because a section without a host list would apply

@@ -8,6 +8,7 @@ import { decodeConfigurationFile } from '../../config/text-encoding.ts'
 import { formatList } from '../../core/format.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { SetupAbortedError } from './dialogue.ts'
+import { passSettingsToNodes } from './node-package.ts'
 import { reconcilePrivileges, showPrivileges } from './privileges.ts'
 import { retireReplacedToken } from './retire-token.ts'
 import {
@@ -89,6 +90,7 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   removePendingToken(installation, session.configuration())
   for (const revoke of revocations) await revoke()
   const isOldTokenGone = await retireReplacedToken(session, writeResult.usesOldConfiguration === true)
+  await passSettingsToNodes(session, finishOptions.previousConfiguration)
 
   const configuration = session.configuration()
   if (isChanged && configuration.pair !== undefined) {

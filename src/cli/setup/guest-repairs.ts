@@ -6,13 +6,14 @@ import type { SetupSession } from './session.ts'
 const RESTART_PATH = ['guests', 'restart']
 
 /**
- * Sets `guests.restart` and `guests.recover` from their options. If this run has connected the first cluster, it also
+ * Sets the keys under `guests` from their options. If this run has connected the first cluster, it also
  * asks whether to restart guests. A refusal is written too, so that "Not protected yet" does not repeat the offer.
  */
 export async function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): Promise<void> {
   const { dialogue, draft, options } = session
   if (options.restartGuests !== undefined) draft.set(RESTART_PATH, options.restartGuests)
   if (options.resetHungVms !== undefined) draft.set(['guests', 'recover'], options.resetHungVms)
+  if (options.agentPrivileges !== undefined) draft.set(['guests', 'agentPrivileges'], options.agentPrivileges)
   const isUnattended = options.yes === true || !dialogue.canPrompt
   if (hadCluster || isUnattended || session.visitedClusters.size === 0 || draft.get(RESTART_PATH) !== undefined) return
   // The required privileges follow from the configuration, so the proposal is entered before the question is asked.

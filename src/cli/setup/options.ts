@@ -43,6 +43,7 @@ export type SetupOptions = DeviceOptions & {
   readonly restartGuests?: boolean
   readonly resetHungVms?: boolean
   readonly startMissed?: boolean
+  readonly agentPrivileges?: boolean
 
   readonly channelFile?: string
   readonly channelType?: string
@@ -53,6 +54,7 @@ export type SetupOptions = DeviceOptions & {
   readonly outlet?: readonly string[]
   readonly outletRole?: string
   readonly protect?: string
+  readonly cycleWedgedHosts?: boolean
 
   readonly ups?: string
   readonly upsName?: string
@@ -66,6 +68,7 @@ export type SetupOptions = DeviceOptions & {
 
   readonly sshFor?: string
   readonly sshPort?: number
+  readonly resetHungCards?: boolean
 
   readonly pageUser?: string
   readonly pagePasswordFile?: string
@@ -82,9 +85,9 @@ export type SetupOptions = DeviceOptions & {
 
 /** Maps each optional setup step to the command-line options that enable it. */
 export const OPTIONS_BY_OPTIONAL_STEP = {
-  power: ['device', 'outlet', 'devicePasswordFile'],
+  power: ['device', 'outlet', 'devicePasswordFile', 'cycleWedgedHosts'],
   ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake', 'upsStayUp'],
-  updates: ['sshFor'],
+  updates: ['sshFor', 'resetHungCards'],
   pbs: [],
 } as const satisfies Partial<Record<SetupStep, readonly (keyof SetupOptions)[]>>
 

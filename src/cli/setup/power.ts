@@ -32,7 +32,11 @@ const DRIVER_LABELS: Readonly<Record<string, string>> = {
 /** Adds power devices and assigns their outlets to hosts. It only reads the devices and switches nothing. */
 export async function setUpPower(session: SetupSession): Promise<void> {
   const { dialogue } = session
-  const { replace } = session.options
+  const { replace, cycleWedgedHosts } = session.options
+  if (cycleWedgedHosts !== undefined) {
+    chooseWedgedAction(session, cycleWedgedHosts)
+    if (!dialogue.hasAnyOption('device', 'outlet', 'devicePasswordFile', 'protect', 'replace')) return
+  }
   const before = session.configuration()
   if (replace !== undefined) requireConfigured('--replace', replace, listDeviceNames(before))
   session.suggestReplacing('power', listDeviceNames(before))
@@ -278,4 +282,18 @@ async function readDevice(
     username: username || undefined,
     set: [...set, `${login.secretKind}=${JSON.stringify(file)}`],
   })
+}
+
+function chooseWedgedAction(session: SetupSession, shouldCycle: boolean): void {
+  const { dialogue, draft } = session
+  const action = shouldCycle ? 'cycle' : 'alert'
+  draft.set(['recovery', 'onWedged'], action)
+  if (shouldCycle) {
+    dialogue.print(
+      'warning',
+      'A host that replies to ping while its services do not respond will be power-cycled. Guests that still run on it lose their unsaved data.',
+    )
+  }
+  for (const { name, onWedged } of session.configuration().hosts)
+    if (onWedged !== action) dialogue.print('warning', `${name} keeps its own setting, \`onWedged: ${onWedged}\`.`)
 }

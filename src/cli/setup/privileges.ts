@@ -5,13 +5,14 @@ import type { TrustedEndpoint } from '../../app/setup/certificates.ts'
 import { type AdminSession, createApiCaller, discoverCluster } from '../../app/setup/cluster-discovery.ts'
 import {
   type AccessPlan,
+  limitRevocationsToGuests,
   planAccess,
   readAccessState,
   readMissingPrivileges,
   sendAllRequests,
 } from '../../app/setup/proxmox-access.ts'
 import type { Configuration } from '../../config/configuration.ts'
-import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
+import { listVmMonitorFeatures, type ProxmoxFeature, ROOT_IN_VMS_WARNING } from '../../core/audit/access/features.ts'
 import { buildRoleCommands, buildRoles, formatFeaturesFlag } from '../../core/audit/access/role-commands.ts'
 import { formatList } from '../../core/format.ts'
 import { SetupAbortedError } from './dialogue.ts'
@@ -83,7 +84,24 @@ export async function showPrivileges(session: SetupSession, before: Configuratio
         : []),
     ]
     session.dialogue.print('plain', lines.join('\n'))
+    warnOfVmMonitor(session, listVmMonitorFeatures(node.features, node.major))
   }
+}
+
+function warnOfVmMonitor(session: SetupSession, causes: readonly ProxmoxFeature[]): void {
+  if (causes.length === 0) return
+  const advice = causes.every((feature) => feature === 'agent')
+    ? `The watchdog uses it only to read the disks and addresses of VMs. To do without that, run: ${session.command('setup proxmox --no-agent-privileges')}`
+    : 'It is needed as long as `guests.recover` or `guests.watchdogPrivileges` is on.'
+  session.dialogue.print('warning', `${ROOT_IN_VMS_WARNING} ${advice}`)
+}
+
+/** Reports whether the owner has declined the guest agents in this run, while the token can still use them. */
+async function hasDeclinedAgentAccess(
+  { options }: SetupSession,
+  { listMissingPrivileges }: Principal,
+): Promise<boolean> {
+  return options.agentPrivileges === false && (await listMissingPrivileges(['agent'])).length === 0
 }
 
 /** A cluster's API token or user, and the details needed to check and change its privileges. */
@@ -93,8 +111,8 @@ type Principal = {
   readonly features: readonly ProxmoxFeature[]
   readonly major: number
   readonly endpoint: TrustedEndpoint
-  /** Returns the privileges that the token or user currently lacks. */
-  readonly listMissingPrivileges: () => Promise<readonly string[]>
+  /** Returns the privileges that the token or user currently lacks, by default for all of its features. */
+  readonly listMissingPrivileges: (features?: readonly ProxmoxFeature[]) => Promise<readonly string[]>
 }
 
 async function reconcileClusterPrivileges(
@@ -113,21 +131,23 @@ async function reconcileClusterPrivileges(
     )
     return undefined
   }
-  const listMissingPrivileges = async () => {
-    const result = await readMissingPrivileges(createApiCaller(node.endpoint, settings.auth), node.features, node.major)
+  const listMissingPrivileges = async (features = node.features) => {
+    const result = await readMissingPrivileges(createApiCaller(node.endpoint, settings.auth), features, node.major)
     if (!result.ok) throw new SetupAbortedError('unavailable', result.sentence)
     return result.missing
   }
-  const { plan } = await session.attempt(() =>
+  const { plan: fullPlan } = await session.attempt(() =>
     grantMissingPrivileges(session, { ...node, cluster: settings.cluster, id, listMissingPrivileges }),
   )
+  const isNarrowing = options.agentPrivileges === false
+  const plan = fullPlan && isNarrowing ? limitRevocationsToGuests(fullPlan) : fullPlan
   const admin = session.adminSessions.get(settings.cluster)
   if (admin === undefined || plan === undefined || plan.unneededPrivileges.length === 0) return undefined
   const surplusNotice = `This watchdog does not need ${formatList(plan.unneededPrivileges)}, but another watchdog that uses the same roles might.`
   if (
     !(
       options.revokePrivileges ??
-      (await dialogue.confirm(`${surplusNotice} Revoke them?`, false, { unattendedDefault: false }))
+      (await dialogue.confirm(`${surplusNotice} Revoke them?`, isNarrowing, { unattendedDefault: false }))
     )
   ) {
     if (!dialogue.canPrompt) dialogue.print('warning', `${surplusNotice} To revoke them, pass --revoke-privileges.`)
@@ -155,7 +175,8 @@ async function grantMissingPrivileges(
   const missing = await principal.listMissingPrivileges()
   let admin = adminSessions.get(cluster)
   if (admin === undefined) {
-    if (missing.length === 0 && options.revokePrivileges !== true) return { ok: true }
+    const mayRevoke = options.revokePrivileges === true || (await hasDeclinedAgentAccess(session, principal))
+    if (missing.length === 0 && !mayRevoke) return { ok: true }
     const missingNotice = `${id} still needs ${formatList(missing)}.`
     const method = missing.length === 0 ? 'login' : await chooseGrantMethod(session, missingNotice)
     if (method === 'later') return postponeGrant(session, principal, missingNotice)

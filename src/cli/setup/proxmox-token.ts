@@ -140,13 +140,14 @@ function suggestTokenId(session: SetupSession, node: ConfirmedNode): string {
   return `${auth.id.replace(NUMBER_SUFFIX, '')}-${Number(number) + 1}`
 }
 
-async function printTokenCommands({ dialogue }: SetupSession, id: string): Promise<void> {
+async function printTokenCommands(session: SetupSession, id: string): Promise<void> {
+  const { dialogue } = session
   const major = await dialogue.select('Which version of Proxmox VE do the nodes run?', [
     { value: '9', label: '9' },
     { value: '8', label: '8 or 7' },
   ])
   dialogue.print('plain', 'Run these commands as root on a node. The token secret is shown as "value" in the output.')
-  dialogue.print('copy', buildAdditiveRoleCommands(id, getDefaultFeatures(), Number(major)))
+  dialogue.print('copy', buildAdditiveRoleCommands(id, getDefaultFeatures(session), Number(major)))
 }
 
 async function usePastedToken(session: SetupSession, node: ConfirmedNode): Promise<SetupResult<ClusterAccess>> {
@@ -230,7 +231,7 @@ async function obtainTokenAsAdmin(
   const copied = isSameUser ? await copyTokenRoles(admin.call, replacedId, token.id) : ({ ok: true, count: 0 } as const)
   const grantResult =
     copied.ok && copied.count === 0
-      ? await grantAsAdministrator(session, admin, token.id, getDefaultFeatures(), survey.major)
+      ? await grantAsAdministrator(session, admin, token.id, getDefaultFeatures(session), survey.major)
       : copied
   if (!grantResult.ok) return adminErrorToSetupFailure(admin, grantResult)
   const accessResult = await tryToken(session, node, token)
@@ -276,9 +277,11 @@ function isTokenId(id: string): boolean {
   return isUserName(user) && isTokenName(name) && rest.length === 0
 }
 
-/** Returns the features that are enabled for every cluster by default. */
-function getDefaultFeatures(): readonly ProxmoxFeature[] {
+/** Returns the features that are enabled for every cluster by default, except those that the owner has declined. */
+function getDefaultFeatures({ options, draft }: SetupSession): readonly ProxmoxFeature[] {
   const text = `proxmox: [{ endpoints: [{ url: "https://pve:8006" }], token: { id: ${DEFAULT_TOKEN_ID}, secret: { env: TOKEN } } }]`
   const loaded = loadConfiguration({ text, env: {} })
-  return (loaded.ok ? configuredClusters(loaded.configuration)[0]?.features : undefined) ?? ['views']
+  const features = (loaded.ok ? configuredClusters(loaded.configuration)[0]?.features : undefined) ?? ['views']
+  const usesAgents = (options.agentPrivileges ?? draft.get(['guests', 'agentPrivileges'])) !== false
+  return features.filter((feature) => usesAgents || feature !== 'agent')
 }

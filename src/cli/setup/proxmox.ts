@@ -195,6 +195,7 @@ export async function chooseClusterOptions(session: SetupSession, mayAsk: boolea
     'startMissed',
     'restartGuests',
     'resetHungVms',
+    'agentPrivileges',
   )
   if (!mayAsk || isAnswered || !dialogue.canPrompt || session.visitedClusters.size === 0) return
   const choices = [

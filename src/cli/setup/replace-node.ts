@@ -61,7 +61,11 @@ export async function replaceNode(session: SetupSession, name: string): Promise<
   const stageLists = ['stages', 'phases'].flatMap((key) =>
     draft.entries(['ups', key]).map((_, index) => ['ups', key, index, 'hosts']),
   )
-  for (const path of [['ups', 'primary'], ...stageLists, ['updates', 'hosts'], ['nodes', 'hosts']])
+  const nodeLists = [
+    ['nodes', 'hosts'],
+    ['nodes', 'bootGate', 'except'],
+  ]
+  for (const path of [['ups', 'primary'], ...stageLists, ['updates', 'hosts'], ...nodeLists])
     replaceInList(draft, path, name, successor)
   if (draft.get(['updates', 'canary', 'host']) === name) draft.set(['updates', 'canary', 'host'], successor)
   removeNode(session, name, configuration)

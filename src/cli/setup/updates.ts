@@ -4,10 +4,12 @@ import { shellQuote } from '../../core/escape.ts'
 import { formatList } from '../../core/format.ts'
 import { TIMER_RISK } from '../../core/updates/proof/timer.ts'
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
+import { addNodePackage } from './node-package.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 /** The file that holds root's authorized SSH keys. It is shared by all nodes of a cluster. */
 const AUTHORIZED_KEYS_PATH = '/etc/pve/priv/authorized_keys'
+const CARD_RESET_PATH = ['nodes', 'networkCards', 'reset']
 
 /** Returns the name of the only host, if it is a Proxmox node. */
 export function findLoneNode({ draft }: SetupSession): string | undefined {
@@ -17,36 +19,33 @@ export function findLoneNode({ draft }: SetupSession): string | undefined {
 
 /** Gives the watchdog SSH access to the nodes, for rolling updates and the node package. */
 export async function setUpUpdates(session: SetupSession): Promise<void> {
-  const { dialogue, draft } = session
+  const { dialogue, draft, options } = session
   const loneNode = findLoneNode(session)
   const { proxmox } = session.configuration()
   if (proxmox.length === 0) {
     dialogue.print('plain', `This step requires a Proxmox connection. First run: ${session.command('setup proxmox')}`)
     return
   }
-  const timer = { value: 'timer', label: 'A reset after a hang', hint: 'by the board’s own timer; nothing changes yet' }
-  const features = await dialogue.multiselect(
-    'These features require root access to the nodes over SSH. Which do you want to enable? (Space to select)',
-    [
-      ...(loneNode === undefined ? [] : [timer]),
-      { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, on demand' },
-      {
-        value: 'node-package',
-        label: 'The node package',
-        hint: 'makes nodes wait for storage at boot and repair their network',
-      },
-    ],
-    { option: 'sshFor', initialValue: [], unattendedDefault: [] },
-  )
+  if (options.resetHungCards === false && draft.get(CARD_RESET_PATH) === true) draft.set(CARD_RESET_PATH, false)
+  const isAnswered = options.resetHungCards !== undefined && !dialogue.has('sshFor')
+  const features = [
+    ...(isAnswered ? [] : await chooseFeatures(session)),
+    ...(options.resetHungCards ? ['node-package'] : []),
+  ]
   if (features.length === 0) return
   for (const index of proxmox.keys()) await setUpClusterSsh(session, index)
   if (features.includes('updates')) {
     draft.set(['updates'], draft.get(['updates']) ?? {})
     session.suggestedCommands.set('updates plan', 'previews a rolling update')
   }
-  if (features.includes('node-package') || features.includes('timer')) {
-    draft.set(['nodes'], draft.get(['nodes']) ?? {})
-    session.suggestedCommands.set('nodes install --all', 'installs the node package on every node')
+  if (features.some((feature) => feature !== 'updates'))
+    await addNodePackage(session, features.includes('storage-wait'))
+  if (options.resetHungCards) {
+    draft.set(CARD_RESET_PATH, true)
+    dialogue.print(
+      'plain',
+      'A node will reset a network port if its kernel reports a hang and no peer replies through that port. This has not been tested on hardware. By default, the node package also restores a lost IP address.',
+    )
   }
   if (features.includes('timer')) {
     draft.set(['updates'], draft.get(['updates']) ?? {})
@@ -56,6 +55,20 @@ export async function setUpUpdates(session: SetupSession): Promise<void> {
       'shows the timer, and how to enable and test it',
     )
   }
+}
+
+function chooseFeatures(session: SetupSession): Promise<readonly string[]> {
+  const timer = { value: 'timer', label: 'A reset after a hang', hint: 'by the board’s own timer; nothing changes yet' }
+  return session.dialogue.multiselect(
+    'These features require root access to the nodes over SSH. Which do you want to enable? (Space to select)',
+    [
+      ...(findLoneNode(session) === undefined ? [] : [timer]),
+      { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, on demand' },
+      { value: 'node-package', label: 'The node package', hint: 'lets nodes repair their network' },
+      { value: 'storage-wait', label: 'Waiting for a NAS at boot', hint: 'includes the node package' },
+    ],
+    { option: 'sshFor', initialValue: [], unattendedDefault: [] },
+  )
 }
 
 async function setUpClusterSsh(session: SetupSession, index: number): Promise<void> {

@@ -113,6 +113,13 @@ export const guestsSchema = section({
       'Start guests that were set to start at boot but did not. This is done in startup order, when their storage is ' +
         'available and the cluster has quorum. A failed start is retried five times. HA-managed guests are skipped. Requires VM.PowerMgmt.',
     ),
+  agentPrivileges: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether `setup` and `proxmox role` grant access to guest agents, which report the disks and addresses of VMs. Before ' +
+        'Proxmox VE 9 that takes VM.Monitor, which also allows running any command as root in those VMs. Default: true.',
+    ),
   watchdogPrivileges: z
     .enum(['none', 'read', 'manage'])
     .default('none')

@@ -129,6 +129,14 @@ export function getRequiredPrivileges(
   )
 }
 
+export const ROOT_IN_VMS_WARNING =
+  'Before Proxmox VE 9, VM.Monitor lets the token run any command as root in every VM that has a guest agent.'
+
+/** Returns those of `features` that need VM.Monitor. */
+export function listVmMonitorFeatures(features: readonly ProxmoxFeature[], major: number): readonly ProxmoxFeature[] {
+  return features.filter((name) => getRequiredPrivileges(name, major).some(({ anyOf }) => anyOf.includes('VM.Monitor')))
+}
+
 /** Returns the oldest major version among version strings such as `9.2.11` or `pve-manager/8.4.1/...`. */
 export function oldestMajorVersion(versions: readonly (string | undefined)[]): number {
   const majorVersions = versions.flatMap((version) => /(?:^|\/)(\d+)\./.exec(version ?? '')?.[1] ?? [])

@@ -1,5 +1,11 @@
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
-import { FEATURES, getRequiredPrivileges, type ProxmoxFeature } from './features.ts'
+import {
+  FEATURES,
+  getRequiredPrivileges,
+  listVmMonitorFeatures,
+  type ProxmoxFeature,
+  ROOT_IN_VMS_WARNING,
+} from './features.ts'
 
 export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]
@@ -34,6 +40,7 @@ export function buildRoleCommands(request: RoleRequest): readonly string[] {
   return [
     `# For: ${request.features.map((feature) => `${feature} (${FEATURES[feature].means})`).join('; ')}.`,
     `# Run as root on one node of the cluster, with Proxmox VE ${major}. It is safe to run again.`,
+    ...warnOfVmMonitor(request),
     '',
     ...roles.flatMap(({ name, privileges, purpose }) => {
       const role = `${name} --privs "${privileges.join(',')}"`
@@ -55,6 +62,13 @@ export function buildRoleCommands(request: RoleRequest): readonly string[] {
     '# Show the resulting permissions:',
     token === undefined ? `pveum user permissions ${user}` : `pveum user token permissions ${user} ${token}`,
   ]
+}
+
+function warnOfVmMonitor({ features, major }: RoleRequest): readonly string[] {
+  const causes = listVmMonitorFeatures(features, major)
+  if (causes.length === 0) return []
+  const others = features.filter((feature) => !causes.includes(feature))
+  return [`# ${ROOT_IN_VMS_WARNING}`, `# To create a token without it, pass --features ${others.join(',')}.`]
 }
 
 /** Returns the flag to append to `proxmox role`, which asks no node and so cannot tell whether a lone node uses HA. */

@@ -56,7 +56,7 @@ export const clusterSettingsReading: Reading<ClusterSettings> = {
  * Returns the Ceph pool or the server behind a storage. A Ceph storage without `monhost` uses the cluster's own Ceph
  * (PVE/Storage/RBDPlugin.pm).
  */
-function parseStorageBackend({ type, server, portal, monhost, pool, 'fs-name': fileSystem }: Row) {
+export function parseStorageBackend({ type, server, portal, monhost, pool, 'fs-name': fileSystem }: Row) {
   if (type === 'rbd' && monhost === undefined) return { cephPool: maybeText(pool) ?? 'rbd' }
   if (type === 'cephfs' && monhost === undefined) return { cephPool: `${maybeText(fileSystem) ?? 'cephfs'}_data` }
   // Strip the port that an iSCSI portal may have, and the brackets around an IPv6 address.
