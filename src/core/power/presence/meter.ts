@@ -48,10 +48,11 @@ export function readMeter(state: State, host: HostPolicy, outlets: readonly Devi
   const limitWatts = standbyWatts ?? DEFAULT_STANDBY_WATTS
   const mayBeAsleep = host.mayBeOff === true || state.hosts[host.name]?.stop?.kind === 'shut-down'
   const sleepWatts = mayBeAsleep ? SLEEP_FACTOR * limitWatts : limitWatts
-  const fit =
+  const comparison =
     standbyWatts === undefined
       ? compareWithLearned(watts, draw, findOffWatts(state, host))
       : compareWithLimit(watts, draw, limitWatts, sleepWatts)
+  const fit = comparison === 'running' && mayBeHighStandby(state, host, watts) ? 'unknown' : comparison
   const isLow = isComplete && (fit === 'off' || (fit === 'unknown' && watts <= sleepWatts))
   const isHigh = fit === 'running' || (fit === 'unknown' && watts > limitWatts)
   const isKnown = isComplete && isCurrent
@@ -85,6 +86,18 @@ export function fitsSleep(state: State, host: HostPolicy, watts: number): boolea
   const usualWatts = getLearnedDraw(state, host)?.running.watts
   if (usualWatts === undefined || watts > usualWatts * (1 + NOISE)) return false
   return watts <= SLEEP_FACTOR * (state.policy.standbyWatts ?? DEFAULT_STANDBY_WATTS)
+}
+
+/**
+ * A small machine can draw so much in standby that this is never learned. If its journal shows that its owner has
+ * powered it off, a draw below the usual one is therefore no sign that it runs.
+ */
+function mayBeHighStandby(state: State, host: HostPolicy, watts: number): boolean {
+  const stop = state.hosts[host.name]?.stop
+  if (stop?.kind !== 'shut-down' || stop.by !== 'owner' || stop.isGuess || !stop.isFromJournal) return false
+  const draw = getLearnedDraw(state, host)
+  if (draw === undefined || draw.off !== undefined || state.liveHosts[host.name]?.verdict !== 'down') return false
+  return watts < draw.running.watts * (1 - NOISE) && fitsSleep(state, host, watts)
 }
 
 /** Returns the time of the shutdown that the host is in, if it announced one or the plan has verified it. */

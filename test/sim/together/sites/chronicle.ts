@@ -72,6 +72,8 @@ export class Chronicle {
   mainsChangedAtMs = 0
   cephHealthyAtMs = 0
   withoutQuorumAtMs = 0
+  /** When each node last had quorum. */
+  readonly quorateAtMs = new Map<string, number>()
   /** Whether a UPS has reported a low battery in this night. */
   wasBatteryLow = false
   wasUpsdSilentOnBattery = false
@@ -166,6 +168,7 @@ export class Chronicle {
     this.#cutCount = world.cuts.length
     if (cluster.cephFault === undefined) this.cephHealthyAtMs = world.nowMs
     if (!cluster.nodes.some(({ quorate }) => quorate)) this.withoutQuorumAtMs = world.nowMs
+    for (const { name, quorate } of cluster.nodes) if (quorate) this.quorateAtMs.set(name, world.nowMs)
     this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
     this.wasUpsdSilentOnBattery ||= !world.mainsOn && world.upses.some(({ fault }) => fault === 'silent')
     for (const node of cluster.nodes) {

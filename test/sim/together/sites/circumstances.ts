@@ -71,7 +71,10 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'reset by HA while wedged': spec.ha === 'yes' && chronicle.resetWhileWedged.has(subject),
     'other node failed long before it': others.some((node) => {
       const other = chronicle.absenceOf(node)
-      return other?.by === 'fault' && absence !== undefined && absence.atMs - other.atMs > LONG_BEFORE_MS
+      if (other?.by !== 'fault' || absence === undefined) return false
+      // A node that hangs in its boot has been away from its cluster for longer.
+      const leftAtMs = Math.min(other.atMs, chronicle.quorateAtMs.get(node.name) ?? other.atMs)
+      return absence.atMs - leftAtMs > LONG_BEFORE_MS
     }),
     'quorum lost since it failed': absence?.by === 'fault' && chronicle.withoutQuorumAtMs > absence.atMs,
     'hung on battery with the hub':

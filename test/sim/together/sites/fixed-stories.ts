@@ -608,4 +608,8 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { nodes: '4', qdevice: 'guest', on: { qdevice: 'pve2' } },
     episodes: [[0.5, 'update']],
   },
+  'a shutdown is not called unfinished if the node draws 6.5 W in standby and 9 W while it runs': {
+    site: { watts: '6.5 and 9', guestStop: 'slow' },
+    episodes: [[0.9, 'shutdown', 'pve3']],
+  },
 }

@@ -230,9 +230,10 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'untrue', 'router is a guest', 'watchdog just started') && finding.sentence.endsWith('was not down'),
   },
   {
-    title: 'a shutdown is called unfinished if the node draws 6.5 W in standby and 9 W while it runs',
-    story: { site: { watts: '6.5 and 9', guestStop: 'slow' }, episodes: [[0.9, 'shutdown', 'pve3']] },
-    matches: (finding) => is(finding, 'called critical', 'standby close to running power'),
+    title: 'a shutdown whose journal was missed is called unfinished if the node draws 6.5 W off and 9 W running',
+    story: { site: { watts: '6.5 and 9', guestStop: 'quickest' }, episodes: [[0.9, 'shutdown', 'pve3']] },
+    matches: (finding) =>
+      is(finding, 'called critical', 'standby close to running power', 'only its peers saw it leave'),
   },
   {
     title: 'a node is cut although Ceph had failed first, if Ceph was not polled before the node’s last reply',
