@@ -20,7 +20,9 @@ function storyOf(text: string): string[] {
 }
 
 /** The cluster is polled at random moments, so its news, and the messages that carry them, can come in any order. */
-const isInOrder = (line: string) => !/^✉|in cluster main|power-cycled it/.test(line)
+const isInOrder = (line: string) =>
+  !/^✉|in cluster main|power-cycled it|is back online/.test(line) && !isAboutGuest(line)
+const isAboutGuest = (line: string) => line.includes('c3 (103) went down')
 
 test.concurrent.for([
   ['in colour', {}],
@@ -44,11 +46,12 @@ test.concurrent.for([
     const story = storyOf(tour)
     const sample = storyOf(readFileSync(new URL('../../docs/lab.md', import.meta.url), 'utf8'))
     expect(story.filter(isInOrder), tour).toEqual(sample.filter(isInOrder))
+    expect(story.filter(isAboutGuest), tour).toEqual(sample.filter(isAboutGuest))
     expect(
       story.filter((line) => line.startsWith('✉ discord: ')),
       tour,
     ).not.toEqual([])
-    expect(story.indexOf('Summary'), tour).toBeLessThanOrEqual(16)
+    expect(story.indexOf('Summary'), tour).toBeLessThanOrEqual(20)
 
     const [, number = '1'] = /--lab (\d+)/.exec(tour) ?? []
     const shown = [lab.output()]
@@ -57,6 +60,7 @@ test.concurrent.for([
       await command.ended
       // The lab keeps running after the tour, so its last alert may have ended by now.
       expect(command.output(), screen).toMatch(screen === 'alerts list' ? /pve\d|^No alerts are firing/ : /pve\d|ups/)
+      if (screen === 'guests') expect(stripVTControlCharacters(command.output())).toMatch(/c3 .* running/)
       shown.push(command.output())
     }
     // An escape sequence that was not recognised as a colour is printed as text.

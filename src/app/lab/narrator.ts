@@ -35,6 +35,7 @@ const SUCCESS_EVENTS = new Set([
   'host-up',
   'host-recovered',
   'cycle-done',
+  'guest-started',
   'outage-closed',
   'mapping-verified',
   'ups-on-mains',

@@ -18,7 +18,6 @@ import {
 import { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { StripKind } from '../../lab/servers/switches/kinds.ts'
 import { singleNodeLab } from '../../lab/world/cluster/home-cluster.ts'
-import { homeLabWithUps } from '../../lab/world/index.ts'
 import { addUser } from '../access/manage-accounts.ts'
 import type { RunningDaemon } from '../daemon.ts'
 import { onStopSignals } from '../stop-signals.ts'
@@ -39,7 +38,7 @@ import {
 } from './lab-directory.ts'
 import { type ColourFunction, type LabelledRow, Narrator } from './narrator.ts'
 import { measureLabSpeed } from './pace.ts'
-import { runTour, type TourOutcome } from './tour.ts'
+import { buildTourLab, runTour, type TourOutcome } from './tour.ts'
 
 export type LabRunOptions = {
   readonly env: NodeJS.ProcessEnv
@@ -116,7 +115,7 @@ type OpenedLab = { readonly lab: Lab; readonly number: number; readonly paths: L
  * belongs to another user, this function prints a warning and tries the next number.
  */
 async function openLab({ env, write, strip, pbs, singleNode }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
-  const spec = singleNode === true ? singleNodeLab() : homeLabWithUps()
+  const spec = singleNode === true ? singleNodeLab() : buildTourLab()
   let lastError = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))

@@ -2,6 +2,7 @@ import type { EventCode } from '../../core/codes.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Lab } from '../../lab/servers/index.ts'
+import { homeClusterSpec, homeLabWithUps, type WorldSpec } from '../../lab/world/index.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RunningDaemon } from '../daemon.ts'
 import type { Narrator } from './narrator.ts'
@@ -17,12 +18,23 @@ type TourContext = {
 }
 
 const HUNG_HOST = 'pve3'
+const LOST_GUEST = { name: 'c3', key: 'main/lxc/103' }
+const STEPS = ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered', 'guest-started'] as const
 /** The tour fails if a step takes longer than this in simulated time. Normal steps are much shorter. */
 const STEP_TIMEOUT_MS = 40 * 60_000
 
+/** Returns the home lab, in which the guest of the host that will hang lacks "Start at boot". */
+export function buildTourLab(): WorldSpec {
+  const cluster = homeClusterSpec()
+  const guests = (cluster.guests ?? []).map((guest) =>
+    guest.name === LOST_GUEST.name ? { ...guest, onboot: false } : guest,
+  )
+  return { ...homeLabWithUps(), clusters: [{ ...cluster, guests }] }
+}
+
 /**
- * Makes one simulated host hang, and waits until the watchdog has detected the failure, power-cycled the host and seen
- * it recover.
+ * Makes one simulated host hang, and waits until the watchdog has detected the failure, power-cycled the host and
+ * started its guest again.
  */
 export async function runTour(context: TourContext): Promise<TourOutcome> {
   const events: Event[] = []
@@ -39,7 +51,7 @@ export async function runTour(context: TourContext): Promise<TourOutcome> {
       `${HUNG_HOST} hangs: it still draws power, but its kernel no longer responds.`,
     )
     const hungAt = context.clock.now().monoMs
-    for (const code of ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered'] as const) {
+    for (const code of STEPS) {
       if (!(await waitForEvent(context, events, code))) return stopTour(context)
     }
     printTourSummary(context, events, hungAt)
@@ -68,12 +80,18 @@ async function waitUntilAllUp({ daemon, clock, signal }: TourContext): Promise<b
   return false
 }
 
+function findStep(events: readonly Event[], code: EventCode): Event | undefined {
+  return events.find(
+    (event) => event.code === code && (event.host === HUNG_HOST || event.facts?.guest === LOST_GUEST.key),
+  )
+}
+
 async function waitForEvent(
   { daemon, clock, signal }: TourContext,
   events: readonly Event[],
   code: EventCode,
 ): Promise<boolean> {
-  const hasOccurred = () => events.some((event) => event.code === code && event.host === HUNG_HOST)
+  const hasOccurred = () => findStep(events, code) !== undefined
   const deadlineMs = clock.now().monoMs + STEP_TIMEOUT_MS
   const waitController = new AbortController()
   const unsubscribe = daemon.subscribe(() => {
@@ -90,8 +108,8 @@ function printTourSummary(
   events: readonly Event[],
   hungAt: number,
 ): void {
-  const eventTimeMs = (code: EventCode) =>
-    events.find((event) => event.code === code && event.host === HUNG_HOST)?.at.monoMs ?? hungAt
+  const eventTimeMs = (code: EventCode) => findStep(events, code)?.at.monoMs ?? hungAt
+  const totalMs = Math.max(eventTimeMs('host-recovered'), eventTimeMs('guest-started')) - hungAt
   const state = daemon.state()
   const cutHosts = lab.state().cuts.map(({ host }) => host)
   const violations = lab.state().violations.length
@@ -100,13 +118,16 @@ function printTourSummary(
     `  ${HUNG_HOST} was declared down ${formatDurationText(eventTimeMs('host-down') - hungAt)} after it hung, having failed ${state.policy.failureThreshold} checks in a row.`,
   )
   narrator.printWithoutTimestamp(
-    `  Its outlet was confirmed to be off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(state.policy.offHoldMs)}.`,
+    `  Its outlet was confirmed to be off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(state.policy.offHoldMs)} (setup proposes a first cut of 30 s).`,
   )
   narrator.printWithoutTimestamp(
     `  It responded again ${formatDurationText(eventTimeMs('host-recovered') - eventTimeMs('cycle-done'))} after its outlet was confirmed to be on.`,
   )
   narrator.printWithoutTimestamp(
-    `  Total time to recovery: ${formatDurationText(eventTimeMs('host-recovered') - hungAt)} of simulated time, ${formatDurationText((eventTimeMs('host-recovered') - hungAt) / clock.pace)} of real time.`,
+    `  Its guest ${LOST_GUEST.name} has no "Start at boot", so Proxmox left it off. The watchdog started it, because it had been running.`,
+  )
+  narrator.printWithoutTimestamp(
+    `  Total time to recovery: ${formatDurationText(totalMs)} of simulated time, ${formatDurationText(totalMs / clock.pace)} of real time.`,
   )
   narrator.printWithoutTimestamp(
     `  Power was cut ${cutHosts.length === 1 ? 'once' : `${cutHosts.length} times`} (${[...new Set(cutHosts)].join(', ')}); no other host was affected.`,
