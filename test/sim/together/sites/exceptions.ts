@@ -20,12 +20,12 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     name: 'nothing cut the power of the watchdog’s node after a low battery',
-    manual: ['power-management-setup.md', 'its firmware restarts it only if its power was really cut'],
+    manual: ['power-failure-layouts.md', 'its firmware restarts it only if its power was really cut'],
     applies: (finding) => is(finding, 'not restored', 'own node off', 'low battery without a primary'),
   },
   {
     name: 'upsd fell silent on battery, so the watchdog’s node could not stay up',
-    manual: ['power-management-setup.md', 'Nothing else shows that mains has returned, so the site then stays off'],
+    manual: ['power-failure-layouts.md', 'Nothing else shows that mains has returned, so the site then stays off'],
     applies: (finding) => is(finding, 'not restored', 'own node off', 'upsd silent on battery'),
   },
   {
@@ -95,7 +95,10 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     name: 'the owner restarted a failed node, which had not replied yet',
-    manual: ['power-cycling.md', 'A hung host that you restart can therefore be power-cycled before its first ping.'],
+    manual: [
+      'power-cycling-details.md',
+      'A hung host that you restart can therefore be power-cycled before its first ping.',
+    ],
     applies: (finding) => is(finding, 'cut while booting', 'reset by hand'),
   },
   {
@@ -106,12 +109,15 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     name: 'only its peers saw the node leave, so it may have been shut down',
-    manual: ['power-cycling.md', 'so it is not power-cycled unless an update ordered the reboot'],
+    manual: ['power-cycling-details.md', 'so it is not power-cycled unless an update ordered the reboot'],
     applies: (finding) => is(finding, 'not recovered', 'only its peers saw it leave'),
   },
   {
     name: 'the last node fell silent while no watchdog ran, so it may have been shut down',
-    manual: ['power-cycling.md', 'The other nodes are off, and it fell silent while the watchdog was not running.'],
+    manual: [
+      'power-cycling-details.md',
+      'The other nodes are off, and it fell silent while the watchdog was not running.',
+    ],
     applies: (finding) => is(finding, 'not recovered', 'other nodes are off', 'went down unwatched'),
   },
 ]
