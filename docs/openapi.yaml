@@ -171,8 +171,29 @@ paths:
                           enum: [ critical, warning ]
                         sentence: { type: string, description: a description of the problem }
                       required: [ severity, sentence ]
+                  risks:
+                    description: what would go wrong in a failure, by cause, the gravest first
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string, description: the name under which the risk can be accepted }
+                        code: { type: string, description: a stable code }
+                        severity:
+                          type: string
+                          enum: [ info, warning, critical ]
+                        subjects:
+                          type: array
+                          items: { type: string }
+                          description: the hosts, guests, UPSes or clusters that it concerns
+                        sentence: { type: string, description: what would happen }
+                        remedy: { type: string }
+                        command: { description: the command that removes the risk, type: string }
+                        isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
+                        accepted: { description: true if the owner has accepted it, type: boolean }
+                      required: [ id, code, severity, subjects, sentence ]
                   unprotected:
-                    description: the remaining setup steps, each with the command to run
+                    description: the remaining setup steps, each with the command to run; superseded by `risks`
                     type: array
                     items:
                       type: object
@@ -3704,6 +3725,7 @@ paths:
                           type: string
                           enum: [ ok, hint, failed ]
                         sentence: { type: string }
+                        risk: { description: "the ID of the risk, if the result is one", type: string }
                       required: [ about, result, sentence ]
                 required: [ parts ]
         default: { $ref: "#/components/responses/Error" }
@@ -5207,6 +5229,8 @@ components:
         cluster: { type: string }
         node: { type: string }
         sentence: { type: string }
+        title: { type: string }
+        accepted: { description: true if the owner has accepted the risk, type: boolean }
         why: { type: string }
         remedy: { type: string, description: the recommended fix }
       required: [ code, severity, sentence, why, remedy ]

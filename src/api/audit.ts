@@ -9,6 +9,8 @@ export const auditFindingSchema = z.object({
   cluster: z.string().optional(),
   node: z.string().optional(),
   sentence: z.string(),
+  title: z.string().optional(),
+  accepted: z.boolean().optional().describe('true if the owner has accepted the risk'),
   why: z.string(),
   remedy: z.string().describe('the recommended fix'),
 })

@@ -6,6 +6,7 @@ import { eventSchema } from './events.ts'
 import { instancePairSchema } from './pair.ts'
 import { deviceStatusSchema, outletSchema, powerOperationSchema, powerRequestSchema } from './power.ts'
 import { problemSchema } from './problems.ts'
+import { riskSchema } from './risks.ts'
 import { futureTimeSchema, isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
 
 export const healthSchema = z.object({
@@ -160,6 +161,7 @@ export const statusResponse = z.object({
     .array(siteProblemSchema)
     .optional()
     .describe('the problems with hosts, power and clusters, most severe first; superseded by `problems`'),
+  risks: z.array(riskSchema).optional().describe('what would go wrong in a failure, by cause, the gravest first'),
   unprotected: z
     .array(
       z.object({
@@ -173,7 +175,7 @@ export const statusResponse = z.object({
       }),
     )
     .optional()
-    .describe('the remaining setup steps, each with the command to run'),
+    .describe('the remaining setup steps, each with the command to run; superseded by `risks`'),
   hosts: z.array(hostStatusSchema),
   references: z.array(referenceTargetSchema),
   devices: z.array(deviceStatusSchema),

@@ -69,6 +69,7 @@ export const upsPlanCheckSchema = z.object({
   about: z.string().describe('the UPS, cluster or host that was checked'),
   result: z.enum(['ok', 'hint', 'failed']),
   sentence: z.string(),
+  risk: z.string().optional().describe('the ID of the risk, if the result is one'),
 })
 export type PlanCheckResponse = z.infer<typeof upsPlanCheckSchema>
 

@@ -1,13 +1,14 @@
 import { createTimeFormatter } from '../api/text/format.ts'
 import type { Configuration } from '../config/configuration.ts'
-import type { AuditFinding } from '../core/audit/types.ts'
-import type { ClusterModel } from '../core/cluster/model-types.ts'
+import { listAlertingTargets } from '../config/risks/alerting.ts'
+import { findSettingRisks } from '../config/risks/risks.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import { toExportedSnapshot } from '../core/plan/snapshot.ts'
-import { listProtectionGaps, type ProtectionGap } from '../core/protection.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
+import type { Risk } from '../core/risk-catalog/risk.ts'
+import { listRisks } from '../core/risks/list.ts'
 import { initialState } from '../core/state/initial.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { Instant } from '../core/time.ts'
@@ -355,16 +356,15 @@ export class RunningDaemon implements Daemon {
     return this.#configuration.http
   }
 
-  protectionGaps(clusters?: readonly ClusterModel[]): readonly ProtectionGap[] {
-    const { proxmox, alerting, undecidedRepairs } = this.#configuration
-    return listProtectionGaps(this.#engine.state, {
-      hasProxmox: proxmox.length > 0,
-      channelCount: alerting.channels.length,
-      heartbeatCount: alerting.heartbeats.length,
+  risks(): readonly Risk[] {
+    const configuration = this.#configuration
+    return listRisks(this.#engine.state, {
+      ...listAlertingTargets(configuration),
+      hasProxmox: configuration.proxmox.length > 0,
       needsRestart: this.#needsRestart,
-      unprotectedHosts: this.#services.unprotectedHosts?.groups,
-      undecidedRepairs,
-      clusters,
+      undecidedRepairs: configuration.undecidedRepairs,
+      clusters: currentClusters(this).map(({ model }) => model),
+      found: [...(this.#services.unprotectedHosts?.risks ?? []), ...findSettingRisks(configuration)],
     })
   }
 
@@ -380,7 +380,7 @@ export class RunningDaemon implements Daemon {
     return this.#services.checkDataProvider()
   }
 
-  async audit(): Promise<readonly AuditFinding[]> {
+  async audit(): Promise<readonly Risk[]> {
     await this.loaded
     return this.#services.audit()
   }

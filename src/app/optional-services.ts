@@ -1,9 +1,9 @@
 import type { Configuration } from '../config/configuration.ts'
-import type { AuditFinding } from '../core/audit/types.ts'
 import { isCheckAlert } from '../core/checks/catalog.ts'
 import { findBackupServer } from '../core/cluster/server-storages.ts'
 import { activeUpdateRun } from '../core/queries/active-update.ts'
 import { failure } from '../core/result.ts'
+import type { Risk } from '../core/risk-catalog/risk.ts'
 import type { PatchingService } from '../engine/patching/patching-service.ts'
 import type { UpdateLoop } from '../engine/updates/update-loop.ts'
 import type { Actions } from '../ports/actions.ts'
@@ -131,7 +131,7 @@ export class OptionalServices {
    * Runs the audit. If no cluster is configured, a temporary service is created so that alert delivery is still
    * audited.
    */
-  async audit(): Promise<readonly AuditFinding[]> {
+  async audit(): Promise<readonly Risk[]> {
     const service = this.#proxmox ?? (await this.#createProxmox(this.#configuration))
     return service.audit()
   }

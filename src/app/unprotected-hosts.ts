@@ -1,17 +1,17 @@
 import type { Configuration } from '../config/configuration.ts'
 import { getDependencies } from '../core/dependencies/queries.ts'
+import type { Risk } from '../core/risk-catalog/risk.ts'
 import { getRoundState } from '../core/state/initial.ts'
 import type { Input, State } from '../core/state/types.ts'
 import { elapsedMs, type Instant } from '../core/time.ts'
 import type { WhatIfInput } from '../core/what-if/types.ts'
-import { decideUnprotectedAlerts, type Sightings } from '../core/what-if/unprotected-alerts.ts'
+import { decideUnprotectedAlerts, type Sightings, withAlertLabels } from '../core/what-if/unprotected-alerts.ts'
 import {
   type Assessment,
   assessHost,
   createAssessmentKeys,
   dependsOnOutlet,
   groupUnprotectedHosts,
-  type UnprotectedHosts,
 } from '../core/what-if/unprotected-hosts.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Daemon } from '../ports/daemon.ts'
@@ -38,7 +38,7 @@ const KEYS_PER_TURN = 100
  * prediction only if its inputs have changed or it is old, and makes one in each turn of the event loop.
  */
 export class UnprotectedHostsWatch {
-  groups: readonly UnprotectedHosts[] = []
+  risks: readonly Risk[] = []
   readonly #deps: UnprotectedHostsDeps
   readonly #signal: AbortSignal
   /** The latest assessment of each host, which is kept while the host cannot be assessed. */
@@ -85,7 +85,7 @@ export class UnprotectedHostsWatch {
         return assessment === undefined ? [] : [[name, assessment]]
       }),
     )
-    this.groups = groupUnprotectedHosts(this.#latest)
+    this.risks = withAlertLabels(state, groupUnprotectedHosts(this.#latest))
     const { inputs, sightings } = decideUnprotectedAlerts(this.#deps.state(), current, this.#sightings, at)
     this.#sightings = sightings
     if (gate?.getRefusalReason() === undefined) for (const input of inputs) dispatch(input)

@@ -1,4 +1,5 @@
 import type { Configuration } from '../config/configuration.ts'
+import { listAlertingTargets } from '../config/risks/alerting.ts'
 import { oldestMajorVersion } from '../core/audit/access/features.ts'
 import { optionalPrivileges } from '../core/audit/access/role-commands.ts'
 import { buildClusterModel } from '../core/cluster/model.ts'
@@ -45,9 +46,7 @@ export async function buildWhatIfInput(
   const state = fresh
     ? { ...stored, dependencies: { site: buildDependencyMap(configuration, read, stored.dependencies.site) } }
     : stored
-  const { heartbeats, relay } = configuration.alerting
-  const path = { heartbeats: heartbeats.map(({ name }) => name), hasRelay: relay !== undefined }
-  return { state, now: daemon.now(), clusters, path }
+  return { state, now: daemon.now(), clusters, path: listAlertingTargets(configuration) }
 }
 
 async function buildWhatIfCluster(

@@ -10,7 +10,8 @@ import { FakeWatchdogMuxShell } from '../../test/support/engine/node-watchdog/mu
 import { createTestRunner } from '../../test/support/engine/runner.ts'
 import { MemoryServiceJournal } from '../../test/support/engine/service-journal.ts'
 import { PacedClock } from '../app/system-clock.ts'
-import { createFinding } from '../core/audit/finding.ts'
+import { toAuditJson } from '../core/risk-catalog/released.ts'
+import { createRisk } from '../core/risk-catalog/risk.ts'
 import { createDisarmStore, DisarmService } from '../engine/node-watchdog/disarm-service.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
@@ -129,12 +130,16 @@ describe('node-watchdog', () => {
 })
 
 describe('audit', () => {
-  const WARNING = createFinding('one-channel', 'Only one channel is configured: mail.', 'Add a second.')
-  const CRITICAL = createFinding('fence-near', 'pve2: HA has lost its lock.', 'Look at once.', {
+  const WARNING = createRisk('one-channel', 'Only one channel is configured: mail.', {
+    remedy: 'Add a second.',
+    command: undefined,
+  })
+  const CRITICAL = createRisk('fence-near', 'pve2: HA has lost its lock.', {
+    remedy: 'Look at once.',
     cluster: 'home',
     node: 'pve2',
   })
-  const INFO = createFinding('fping-missing', 'fping is not installed here.', 'apt install fping')
+  const INFO = createRisk('fping-missing', 'fping is not installed here.', { remedy: 'apt install fping' })
 
   it.each([
     [[], 0],
@@ -146,7 +151,7 @@ describe('audit', () => {
     expect((await command('audit')).code).toBe(code)
     const json = await command('audit', '--json')
     expect(json.code).toBe(code)
-    expect(JSON.parse(json.out)).toEqual({ worst: found[0]?.severity ?? null, findings: found })
+    expect(JSON.parse(json.out)).toEqual({ worst: found[0]?.severity ?? null, findings: found.map(toAuditJson) })
   })
 
   it('audit prints each finding with its reason and remedy', async () => {
@@ -167,7 +172,7 @@ describe('audit', () => {
     rmSync(folder, { recursive: true })
     expect(code).toBe(2)
     expect(err).toContain('Auditing directly from the configuration.')
-    expect(out).toContain('critical no-channel: No notification channel is configured.')
+    expect(out).toContain('critical no-channel: No notification channel is configured')
     expect(out).not.toContain('drill')
   })
 })

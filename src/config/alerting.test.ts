@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { TEST_REGISTRIES } from '../../test/support/config/registries.ts'
+import { toConfigurationWarning } from '../core/risk-catalog/released.ts'
 import { toAlertPolicy } from './alerting.ts'
 import { parseConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
@@ -149,7 +150,8 @@ describe('the alert policy', () => {
 })
 
 describe('alerting risks', () => {
-  const codes = (text: string) => findConfigurationRisks(accepted(text)).map(({ code }) => code)
+  const codes = (text: string) =>
+    findConfigurationRisks(accepted(text)).map((risk) => toConfigurationWarning(risk).code)
 
   it('mode act is a risk with no channel, a single channel or no heartbeat', () => {
     expect(codes('mode: act')).toContain('acting-untold')

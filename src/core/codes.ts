@@ -349,7 +349,7 @@ export const EVENT_CODES = {
 
 export type EventCode = keyof typeof EVENT_CODES
 
-/** The kinds of entry under "Not protected yet", in the order in which they should be fixed. */
+/** The codes of `unprotected` in the status. Older clients reject any other, so new risks appear only in `risks`. */
 export const PROTECTION_GAP_CODES = [
   'restart-needed',
   'no-proxmox',

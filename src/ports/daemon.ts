@@ -1,8 +1,6 @@
-import type { AuditFinding } from '../core/audit/types.ts'
-import type { ClusterModel } from '../core/cluster/model-types.ts'
 import type { ImageCheck } from '../core/images/types.ts'
-import type { ProtectionGap } from '../core/protection.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type { Risk } from '../core/risk-catalog/risk.ts'
 import type { ProbeOutcome, Verdict } from '../core/state/features/evidence.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { Instant } from '../core/time.ts'
@@ -69,7 +67,7 @@ export interface Daemon {
    * - the impact of the next failure
    * - the systems that alert delivery depends on
    */
-  audit?(): Promise<readonly AuditFinding[]>
+  audit?(): Promise<readonly Risk[]>
   /**
    * Predicts what would happen if the given host failed. If no host is given, returns a prediction for every host, most
    * severe first. Returns an empty list for an unknown host.
@@ -91,8 +89,8 @@ export interface Daemon {
   updates?(): UpdatesControl | undefined
   /** Reloads the configuration, as SIGHUP does. If the new configuration is rejected, the old one stays in effect. */
   reload(): Promise<ReloadResult>
-  /** Returns the setup steps that are still needed for full protection, such as configuring a notification channel. */
-  protectionGaps?(clusters?: readonly ClusterModel[]): readonly ProtectionGap[]
+  /** Lists what would go wrong in a failure, the gravest first. It includes the risks that the owner has accepted. */
+  risks?(): readonly Risk[]
   /** Writes a consistent copy of the database to `file`. The path must be absolute, and the file must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
   /** Exports the current state, without secrets, in the format that the `plan FILE` command reads. */

@@ -1,4 +1,5 @@
-import type { AuditFinding, NodeFacts } from '../core/audit/types.ts'
+import type { NodeFacts } from '../core/audit/types.ts'
+import type { Risk } from '../core/risk-catalog/risk.ts'
 import type { DisarmRow } from '../core/state/features/disarm.ts'
 import type { Instant } from '../core/time.ts'
 
@@ -30,7 +31,7 @@ export type NodeWatchdogStatus = NodeWatchdogProgress & {
   readonly facts: NodeFacts
   readonly armed: string
   /** The audit findings that concern this node or the quorum of its cluster. */
-  readonly findings: readonly AuditFinding[]
+  readonly findings: readonly Risk[]
 }
 
 /** Disarms and arms node watchdogs, and tracks which ones must be armed again. No method throws. */

@@ -37,6 +37,8 @@ export type PlanCheckResult = {
   /** `hint` marks a result that is worth knowing but is not a problem. */
   readonly result: 'ok' | 'hint' | 'failed'
   readonly sentence: string
+  /** The ID of the risk, if the result is one. */
+  readonly risk?: string
 }
 
 /** The operator's controls for UPSes. No method throws. */

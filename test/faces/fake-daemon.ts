@@ -1,5 +1,5 @@
-import type { AuditFinding } from '../../src/core/audit/types.ts'
 import { EVENT_CODES, type EventCode } from '../../src/core/codes.ts'
+import type { Risk } from '../../src/core/risk-catalog/risk.ts'
 import type { Event, OperatorRequest, State } from '../../src/core/state/types.ts'
 import type { Instant } from '../../src/core/time.ts'
 import type { ReportedHealth } from '../../src/ports/alerting.ts'
@@ -30,7 +30,7 @@ export class FakeDaemon implements Daemon {
   alerting: FakeAlerting | undefined = new FakeAlerting()
   watched: readonly ClusterWatch[] = []
   watchdogs: NodeWatchdogs | undefined
-  found: readonly AuditFinding[] = []
+  found: readonly Risk[] = []
   proved: ReportedHealth = { isHealthy: true, reasons: [] }
   readonly orders: OperatorRequest[] = []
   readonly history: StoredEvent[] = []
@@ -107,7 +107,7 @@ export class FakeDaemon implements Daemon {
     return this.watched
   }
 
-  async audit(): Promise<readonly AuditFinding[]> {
+  async audit(): Promise<readonly Risk[]> {
     return this.found
   }
 

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces, release } from 'node:os'
-import type { MachineFacts } from '../../config/risks/risk.ts'
+import type { MachineFacts } from '../../config/risks/rule.ts'
 import { localTimeZone } from '../alerting/local-time.ts'
 import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
 import { defaultGateway } from '../default-gateway.ts'

@@ -18,7 +18,7 @@ describe('generated files', () => {
 
 /** The warnings that are expected because they are inherent in what an example shows. */
 const MEANT: Readonly<Record<string, readonly string[]>> = {
-  'deadman.yaml': ['api-open', 'secret-in-clear'],
+  'deadman.yaml': ['secret-in-clear', 'api-open'],
   'ups.yaml': ['secret-in-clear'],
 }
 

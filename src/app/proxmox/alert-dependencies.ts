@@ -1,6 +1,7 @@
 import { statfsSync } from 'node:fs'
 import type { Configuration } from '../../config/configuration.ts'
-import { findUnauthenticatedApiAddress } from '../../config/risks/plaintext.ts'
+import { listAlertingTargets } from '../../config/risks/alerting.ts'
+import { findApiExposure } from '../../config/risks/plaintext.ts'
 import type { AlertingPath } from '../../core/audit/types.ts'
 import { isProgramInPath } from '../../io/process/in-path.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
@@ -15,7 +16,6 @@ export function gatherAlertingPath(
   nowMs: number,
   alerting: AlertingStatus | undefined,
 ): AlertingPath {
-  const { channels, heartbeats, relay } = configuration.alerting
   const image = process.env[IMAGE_ENV_VAR]
   const drill = alerting && {
     ...(alerting.drill === undefined ? {} : { lastMs: alerting.drill.startedMs, lastOk: alerting.drill.ok }),
@@ -23,14 +23,12 @@ export function gatherAlertingPath(
   }
   return {
     nowMs,
-    channels: channels.map(({ name }) => name),
-    heartbeats: heartbeats.map(({ name }) => name),
-    hasRelay: relay !== undefined,
+    ...listAlertingTargets(configuration),
     drill,
     hasFping: isProgramInPath('fping', process.env.PATH ?? ''),
     stateDirectory: configuration.stateDirectory,
     stateOnTmpfs: isOnMemoryFilesystem(configuration.stateDirectory),
-    openApi: getApiExposure(configuration.http),
+    openApi: findApiExposure(configuration.http),
     ...(image === undefined || image === ''
       ? {}
       : { image: { reference: image, pinned: /@sha256:[0-9a-f]{64}$/.test(image) } }),
@@ -43,9 +41,4 @@ function isOnMemoryFilesystem(directory: string): boolean {
   } catch {
     return false
   }
-}
-
-function getApiExposure(http: Configuration['http']): AlertingPath['openApi'] {
-  const address = findUnauthenticatedApiAddress(http)
-  return address === undefined ? undefined : { address, withPage: http.read === 'everybody' }
 }

@@ -2,7 +2,7 @@ import { watchCluster } from '../../clients/proxmox/watch.ts'
 import { createNodeShell, withNodeNameLookup } from '../../clients/ssh/node-shell.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { audit } from '../../core/audit/audit.ts'
-import type { AuditFinding } from '../../core/audit/types.ts'
+import type { Risk } from '../../core/risk-catalog/risk.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { SystemClock } from '../system-clock.ts'
 import { configuredClusters } from './configured-clusters.ts'
@@ -13,7 +13,7 @@ const INITIAL_POLL_TIMEOUT_MS = 20_000
 const RECHECK_INTERVAL_MS = 200
 
 /** Runs the audit from a single poll of each cluster, without a running watchdog. */
-export async function auditOffline(configuration: Configuration): Promise<readonly AuditFinding[]> {
+export async function auditOffline(configuration: Configuration): Promise<readonly Risk[]> {
   const clock = new SystemClock()
   const clusters = configuredClusters(configuration)
   const watches = clusters.map(({ settings }) => watchCluster(settings, { clock, random: Math.random }))

@@ -3,7 +3,6 @@ import { toCheckSettings } from '../../config/thresholds.ts'
 import { listSettingOwners } from '../../core/actions/shared-settings.ts'
 import { listOptionalFeatures } from '../../core/audit/access/features.ts'
 import { audit } from '../../core/audit/audit.ts'
-import type { AuditFinding } from '../../core/audit/types.ts'
 import type { CheckSettings } from '../../core/checks/frame/thresholds.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
@@ -17,6 +16,7 @@ import { findPowerPlanImpact, isMerelyLeased } from '../../core/queries/plan-imp
 import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
 import { showsCrash } from '../../core/reboots/live.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
+import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { getClusterFeeds } from '../../core/state/initial.ts'
 import { getPolicyIndex } from '../../core/state/policy-index.ts'
 import type { Event } from '../../core/state/types.ts'
@@ -160,7 +160,7 @@ export class ClusterService {
   }
 
   /** Runs the audit on fresh data. */
-  async audit(): Promise<readonly AuditFinding[]> {
+  async audit(): Promise<readonly Risk[]> {
     const { disarmService } = this.#nodeWatchdogs
     return audit(
       await collectAuditInput({
@@ -170,7 +170,7 @@ export class ClusterService {
         shells: this.#clients.shells(),
         hostMatcher: this.#hostMatcher,
         disarmed: disarmService.rows(),
-        dependencies: this.#deps.state().dependencies.site,
+        state: this.#deps.state(),
         readings: (cluster) => this.#monitor?.getCheckInputs(cluster)?.readings,
         guestMonitorStates: (cluster) => this.#guests.getMonitor(cluster)?.guestStates.all,
         alerting: this.#deps.alerting(),

@@ -1,14 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
-import type { AuditedCluster, AuditInput, UpsStage } from '../../core/audit/types.ts'
+import type { AuditedCluster, AuditInput, NodeFacts } from '../../core/audit/types.ts'
 import type { CheckInputs } from '../../core/checks/frame/context.ts'
 import { isManagedByHa } from '../../core/cluster/guest-state.ts'
 import { matchNodesToHosts } from '../../core/cluster/host-matching.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
-import type { DependencyMap } from '../../core/state/features/dependencies.ts'
+import { findTimerProof } from '../../core/queries/hardware-timer.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import type { GuestMonitorState } from '../../core/state/features/guests.ts'
-import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'
+import type { State } from '../../core/state/types.ts'
+import { listArmedHaRisks } from '../../core/ups/risks.ts'
 import { toPowerPlanCluster } from '../../core/ups/site.ts'
 import { auditGuests } from '../../engine/guests/facts.ts'
 import { collectNodeFacts } from '../../engine/node-watchdog/facts.ts'
@@ -34,8 +35,8 @@ export type AuditSources = {
   readonly disarmed: readonly DisarmRow[]
   /** The alerting status, which is available only in a running watchdog. */
   readonly alerting?: AlertingStatus
-  /** The stored dependency map, which is available only in a running watchdog. */
-  readonly dependencies?: DependencyMap
+  /** The state, which is available only in a running watchdog. */
+  readonly state?: State
   readonly readings?: (cluster: string) => CheckInputs['readings']
   readonly guestMonitorStates?: (cluster: string) => ReadonlyMap<string, GuestMonitorState> | undefined
 }
@@ -55,7 +56,7 @@ export async function collectAuditInput(sources: AuditSources): Promise<AuditInp
     ...configuredClusters(configuration).map((configured) => collectClusterFacts(configured, sources)),
   ])
   const read = clusters.map(({ cluster, model, failover }) => ({ name: cluster, model, settings: failover?.settings }))
-  const dependencies = buildDependencyMap(configuration, read, sources.dependencies)
+  const dependencies = buildDependencyMap(configuration, read, sources.state?.dependencies.site)
   return { path: gatherAlertingPath(configuration, clock.now().wallMs, alerting), clusters, dependencies }
 }
 
@@ -94,21 +95,22 @@ async function collectClusterFacts(configured: ConfiguredCluster, sources: Audit
   ])
   const grantedPermissions = permissions.ok ? permissions.value : undefined
   const hosts = matchNodesToHosts(model.nodes, sources.hostMatcher.listClusterHosts(cluster))
-  const upsStages = listShutdownStages(
-    sources.configuration,
-    toPowerPlanCluster(model, (node) => hosts.get(node), grantedPermissions),
-  )
-  return { ...base, model, nodes, permissions: grantedPermissions, upsStages, guestWatchdogs, failover }
+  const site = toPowerPlanCluster(model, (node) => hosts.get(node), grantedPermissions)
+  const { ups } = sources.configuration
+  return {
+    ...base,
+    model,
+    nodes: nodes.map((facts) => ({ ...facts, timer: assessTimer(sources, hosts.get(facts.node)) })),
+    permissions: grantedPermissions,
+    armedHaRisks: ups && listArmedHaRisks(site, ups.policy),
+    guestWatchdogs,
+    failover,
+  }
 }
 
-/**
- * Returns the shutdown stages of the power failure plan. Each stage lists all of the cluster's nodes that are off once
- * that stage has finished.
- */
-function listShutdownStages({ ups }: Configuration, { nodes, ha }: PowerPlanCluster): readonly UpsStage[] | undefined {
-  const stoppedNodes: string[] = []
-  return ups?.policy.stages.map(({ name, hosts }) => {
-    stoppedNodes.push(...nodes.flatMap(({ node, host }) => (host !== undefined && hosts.includes(host) ? [node] : [])))
-    return { name, stoppedNodes: [...stoppedNodes], disarmsHa: ha.way !== 'none', why: ha.why }
-  })
+function assessTimer({ configuration, state }: AuditSources, name: string | undefined): NodeFacts['timer'] {
+  const host = configuration.hosts.find((candidate) => candidate.name === name)
+  if (host === undefined) return undefined
+  if (state !== undefined && findTimerProof(state, host.name) !== undefined) return 'proved'
+  return host.levels.length === 0 ? 'needed' : undefined
 }

@@ -60,5 +60,6 @@ async function auditFromConfiguration(cli: Cli): Promise<AuditResult> {
   const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded
   const { auditOffline } = await import('../../app/proxmox/audit-offline.ts')
-  return { ok: true, findings: await auditOffline(loaded.configuration) }
+  const { toAuditJson } = await import('../../core/risk-catalog/released.ts')
+  return { ok: true, findings: (await auditOffline(loaded.configuration)).map(toAuditJson) }
 }

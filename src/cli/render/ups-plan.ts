@@ -7,29 +7,24 @@ import {
 } from '../../api/text/ups-plan.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { Forecast, ForecastCluster, ForecastHost, UpsForecast } from '../../core/plan/ups/types.ts'
-import type { PlanRisk } from '../../core/ups/risks.ts'
+import { describeRisk, groupRisks, type Risk } from '../../core/risk-catalog/risk.ts'
 import { sanitizeLine } from '../text/paint.ts'
 import { renderTable, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
 
 /** Renders the power failure plan with its risks. If `isSummary` is true, the timeline and assumptions are omitted. */
-export function renderUpsPlan(
-  forecast: Forecast,
-  risks: readonly PlanRisk[],
-  canvas: Canvas,
-  isSummary = false,
-): string {
+export function renderUpsPlan(forecast: Forecast, risks: readonly Risk[], canvas: Canvas, isSummary = false): string {
   const { paint, columns } = canvas
-  const seriousRisks = risks.filter((risk) => risk.grave)
+  const seriousRisks = risks.filter(({ severity }) => severity === 'critical')
+  // The reasons why the site may stay off are among the risks.
+  const verdict = forecast.comesBack?.sentences.slice(0, forecast.comesBack.byItself ? undefined : 1)
   const reasons = forecast.order.map((sentence) => wrap(`  - ${sanitizeLine(sentence)}`, columns, '    '))
   const summary = [
     paint('bold', formatForecastTitle(forecast)),
-    ...(forecast.comesBack === undefined
-      ? []
-      : ['', wrap(sanitizeLine(forecast.comesBack.sentences.join(' ')), columns, '')]),
+    ...(verdict === undefined ? [] : ['', wrap(sanitizeLine(verdict.join(' ')), columns, '')]),
     ...(risks.length === 0 ? [] : ['', paint(seriousRisks.length > 0 ? 'red' : 'bold', 'Risks')]),
-    ...risks.map(({ sentence, grave: isSerious }) =>
-      wrap(`  ${isSerious ? '!' : '-'} ${sanitizeLine(sentence)}`, columns, '    '),
+    ...groupRisks(risks).map((risk) =>
+      wrap(`  ${risk.severity === 'critical' ? '!' : '-'} ${sanitizeLine(describeRisk(risk))}`, columns, '    '),
     ),
     '',
     ...upsTableLines(forecast.units, canvas),

@@ -1,4 +1,5 @@
 import type { PlanCheckResponse } from '../../api/ups.ts'
+import { formatCount } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -22,9 +23,15 @@ export function renderUpsRehearsal(checks: readonly PlanCheckResponse[], { paint
         return wrap(`  ${paint(style, mark)}  ${sanitizeLine(sentence)}`, columns, ' '.repeat(8))
       }),
   ])
-  const summary =
-    failedCount === 0
+  const riskCount = new Set(checks.flatMap(({ risk }) => risk ?? [])).size
+  const passed =
+    riskCount === 0
       ? paint('green', 'All checks passed. Nothing was changed.')
-      : paint('red', `${failedCount} ${failedCount === 1 ? 'check' : 'checks'} failed.`)
+      : paint(
+          'yellow',
+          `No check failed, but ${formatCount(riskCount, 'risk remains', 'risks remain')}. Nothing was changed.`,
+        )
+  const summary =
+    failedCount === 0 ? passed : paint('red', `${failedCount} ${failedCount === 1 ? 'check' : 'checks'} failed.`)
   return [...lines, '', summary].join('\n')
 }

@@ -2,10 +2,11 @@ import { addUser, setPassword } from '../../app/access/manage-accounts.ts'
 import { diffLines } from '../../app/setup/draft.ts'
 import { removePendingToken } from '../../app/setup/pending-token.ts'
 import type { Configuration } from '../../config/configuration.ts'
-import type { RiskCode } from '../../config/risks/risk.ts'
 import { findConfigurationRisks } from '../../config/risks/risks.ts'
 import { decodeConfigurationFile } from '../../config/text-encoding.ts'
 import { formatList } from '../../core/format.ts'
+import type { RiskCode } from '../../core/risk-catalog/catalog.ts'
+import { describeRisk } from '../../core/risk-catalog/risk.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { passSettingsToNodes } from './node-package.ts'
@@ -27,7 +28,7 @@ import { buildWebUiUrl } from './web-ui.ts'
  * `status` checklist.
  */
 const SUPPRESSED_RISK_CODES: readonly RiskCode[] = [
-  'nothing-to-cycle',
+  'no-power-device',
   'never-recovered',
   'one-channel',
   'nobody-outside',
@@ -141,7 +142,7 @@ function showChanges(session: SetupSession, before: Configuration): void {
   )
   for (const [first, ...similarRisks] of Map.groupBy(newRisks, ({ code }) => code).values()) {
     const note = similarRisks.length === 0 ? '' : ` \`config check\` lists ${similarRisks.length} more like this.`
-    dialogue.print('warning', `${first?.sentence} ${first?.remedy}${note}`)
+    dialogue.print('warning', `${first && describeRisk(first)}${note}`)
   }
 }
 

@@ -3,7 +3,8 @@ import { NO_UPS_MESSAGE } from '../../api/text/ups.ts'
 import type { StateSnapshot } from '../../core/plan/snapshot.ts'
 import type { Forecast, ForecastAssumptions } from '../../core/plan/ups/types.ts'
 import type { Result } from '../../core/result.ts'
-import type { PlanRisk } from '../../core/ups/risks.ts'
+import { isPlanObstacle, toPlanJson } from '../../core/risk-catalog/released.ts'
+import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
@@ -27,7 +28,7 @@ export async function showPowerFailurePlan(
   const plan = await simulatePowerFailure(found.snapshot, options)
   if (!plan.ok) return fail(cli, plan)
   const { forecast, risks } = plan
-  if (options.json === true) cli.terminal.out(JSON.stringify({ ...forecast, risks }, null, 2))
+  if (options.json === true) cli.terminal.out(JSON.stringify({ ...forecast, risks: risks.map(toPlanJson) }, null, 2))
   else {
     const { renderUpsPlan } = await import('../render/ups-plan.ts')
     cli.terminal.out(renderUpsPlan(forecast, risks, createCanvas(cli.terminal), options.summary))
@@ -71,7 +72,8 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
   if (!plan.ok) return fail(cli, plan)
   const { parts } = reply.value
   const { forecast, risks } = plan
-  if (options.json === true) cli.terminal.out(JSON.stringify({ parts, plan: { ...forecast, risks } }, null, 2))
+  if (options.json === true)
+    cli.terminal.out(JSON.stringify({ parts, plan: { ...forecast, risks: risks.map(toPlanJson) } }, null, 2))
   else {
     const canvas = createCanvas(cli.terminal)
     const { renderUpsRehearsal } = await import('../render/ups-rehearsal.ts')
@@ -85,7 +87,7 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
 export type PlanForecast = {
   readonly ok: true
   readonly forecast: Forecast
-  readonly risks: readonly PlanRisk[]
+  readonly risks: readonly Risk[]
   /**
    * The exit status. It is `no` (exit code 1) if the plan has a serious risk, or if a running host would lose power.
    */
@@ -105,12 +107,12 @@ async function simulatePowerFailure(
   )
   if (!parsed.ok) return parsed
   const { forecastOutage } = await import('../../core/plan/ups/forecast.ts')
-  const { listPlanRisks } = await import('../../core/ups/risks.ts')
+  const { listPowerRisks } = await import('../../core/ups/return-risks.ts')
   const forecast = forecastOutage(state, at, parsed.assumptions)
   if (forecast === undefined) return { ok: false, exit: 'no', sentence: NO_UPS_MESSAGE }
-  const risks = listPlanRisks(state, ups)
+  const risks = listPowerRisks(state)
   const losesPower = forecast.hosts.some(({ lostPowerAfterMs }) => lostPowerAfterMs !== undefined)
-  return { ok: true, forecast, risks, exit: losesPower || risks.some(({ grave }) => grave) ? 'no' : 'ok' }
+  return { ok: true, forecast, risks, exit: losesPower || risks.some(isPlanObstacle) ? 'no' : 'ok' }
 }
 
 type SimulationOptions = {

@@ -1,45 +1,25 @@
+import { listChannelRisks } from '../../core/audit/notification-findings.ts'
+import type { AlertingTargets } from '../../core/audit/types.ts'
 import { formatTruncatedList } from '../../core/format.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
+import type { Configuration } from '../configuration.ts'
 import { URL_CHANNEL_TYPE } from '../schema/channels.ts'
 import type { Secret } from '../secret.ts'
-import type { Risk, RiskRule } from './risk.ts'
+import type { RiskRule } from './rule.ts'
 
-export const noChannelRisk: RiskRule = ({ mode, alerting }) => {
-  if (mode !== 'act' || alerting.channels.length > 0) return []
-  return [
-    {
-      code: 'acting-untold',
-      sentence:
-        'The mode is set to act, but no notification channel is configured: you will not be notified when a host is power-cycled.',
-      remedy: 'Add `channels:` (docs/alerting.md), or stay in `mode: dry-run`.',
-    },
-  ]
+export function listAlertingTargets({ alerting }: Configuration): AlertingTargets {
+  return {
+    channels: alerting.channels.map(({ name }) => name),
+    heartbeats: alerting.heartbeats.map(({ name }) => name),
+    hasRelay: alerting.relay !== undefined,
+  }
 }
 
-export const singleChannelRisk: RiskRule = ({ mode, alerting }) => {
-  const [channel, ...others] = alerting.channels
-  if (mode !== 'act' || channel === undefined || others.length > 0) return []
-  return [
-    {
-      code: 'one-channel',
-      sentence: `${channel.name} is the only notification channel: if it fails, you will get no alerts.`,
-      remedy: 'Add a second channel that uses another service, and put both in a chain under `alerts.receivers`.',
-    },
-  ]
-}
-
-export const noHeartbeatRisk: RiskRule = ({ mode, alerting }) => {
-  if (mode !== 'act' || alerting.channels.length === 0 || alerting.heartbeats.length > 0) return []
-  return [
-    {
-      code: 'nobody-outside',
-      sentence: 'No external service monitors the watchdog itself: if its machine fails, you will not be alerted.',
-      remedy: 'Configure `heartbeats:` to ping an external service or a second watchdog at another location.',
-    },
-  ]
-}
+export const fewChannelsRisk: RiskRule = (configuration) =>
+  configuration.mode === 'act' ? listChannelRisks(listAlertingTargets(configuration)) : []
 
 /** Warns about routes that match critical alerts but have no receivers. Such alerts are recorded but never sent. */
-export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
+export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }) => {
   const { routes } = alerting.alerts
   const droppingRoutes = routes.flatMap(({ receivers, severities }, index) => {
     const matchesCritical =
@@ -47,48 +27,31 @@ export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
     return receivers.length === 0 && matchesCritical ? [`route ${index + 1}`] : []
   })
   if (droppingRoutes.length === 0) return []
-  return [
-    {
-      code: 'critical-to-nobody',
-      sentence: `Alerts that match ${formatTruncatedList(droppingRoutes)} will not be sent anywhere, even if they are critical.`,
-      remedy: 'Add a receiver to the route, or limit the route with `severity: [info, warning]`.',
-    },
-  ]
+  const sentence = `Alerts that match ${formatTruncatedList(droppingRoutes)} will not be sent anywhere, even if they are critical.`
+  return [createRisk('critical-to-nobody', sentence, { subjects: droppingRoutes })]
 }
 
 /** Warns about channels that no receiver uses. Such channels only receive emergency alerts and test messages. */
-export const unusedChannelRisk: RiskRule = ({ alerting }): Risk[] => {
+export const unusedChannelRisk: RiskRule = ({ alerting }) => {
   const { channels, alerts } = alerting
   if (alerts.receivers.length === 0) return []
   const usedChannels = new Set(alerts.receivers.flatMap(({ chain }) => chain.flat()))
   const unusedChannels = channels.filter(({ name }) => !usedChannels.has(name)).map(({ name }) => name)
   if (unusedChannels.length === 0) return []
-  return [
-    {
-      code: 'channel-unused',
-      sentence: `No receiver sends alerts to ${formatTruncatedList(unusedChannels)}.`,
-      remedy: 'Add each unused channel to a `chain` under `alerts.receivers`, or remove it.',
-    },
-  ]
+  return [createRisk('channel-unused', `No receiver sends alerts to ${formatTruncatedList(unusedChannels)}.`)]
 }
 
 /**
  * Warns about invalid channel URLs. The schema cannot validate the URLs, because they are secrets and are not read
  * during loading. A missing secret is reported by a separate rule.
  */
-export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = false, findUrlProblem }): Risk[] => {
+export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = false, findUrlProblem }) => {
   if (!revealSecrets || findUrlProblem === undefined) return []
-  return alerting.channels.flatMap(({ name, type, settings }): Risk[] => {
+  return alerting.channels.flatMap(({ name, type, settings }) => {
     const url = type === URL_CHANNEL_TYPE ? (settings as { readonly url?: Secret }).url : undefined
     const urlError = url === undefined || isSecretMissing(url) ? undefined : findUrlProblem(url)
     if (urlError === undefined) return []
-    return [
-      {
-        code: 'channel-url',
-        sentence: `The channel ${name} cannot be used: ${urlError}.`,
-        remedy: 'Correct its URL; docs/configuration.md lists the formats.',
-      },
-    ]
+    return [createRisk('channel-url', `The channel ${name} cannot be used: ${urlError}.`)]
   })
 }
 

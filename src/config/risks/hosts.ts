@@ -1,39 +1,28 @@
 import { isIP } from 'node:net'
 import { IN_NO_GUEST } from '../../core/dependencies/detect.ts'
-import { describeUnmatchedRunsIn } from '../../core/dependencies/queries.ts'
 import { formatTruncatedList } from '../../core/format.ts'
+import { createRisk, type Risk } from '../../core/risk-catalog/risk.ts'
+import { createNoPowerDeviceRisk, createUnmatchedRunsInRisk } from '../../core/risks/installation.ts'
 import { NOT_A_NODE } from '../../core/state/policy.ts'
 import { defaultGatewayProbe, isOwnAddress } from '../addresses.ts'
 import type { Configuration, HostConfiguration } from '../configuration.ts'
 import type { ProxmoxConfiguration } from '../proxmox.ts'
 import { resolveRunsIn } from '../runs-in.ts'
-import type { MachineFacts, Risk, RiskRule } from './risk.ts'
+import type { MachineFacts, RiskRule } from './rule.ts'
 
-const joinHostNames = (hosts: readonly HostConfiguration[]) => formatTruncatedList(hosts.map(({ name }) => name))
+const listNames = (hosts: readonly HostConfiguration[]) => hosts.map(({ name }) => name)
+const joinHostNames = (hosts: readonly HostConfiguration[]) => formatTruncatedList(listNames(hosts))
 const canBePowerCycled = ({ levels, runsHere }: HostConfiguration) => levels.length > 0 && !runsHere
 
 export const noHostsRisk: RiskRule = ({ hosts, alerting }) => {
   // An instance that only receives heartbeats or forwards alerts does not need any hosts.
   if (hosts.length > 0 || alerting.expectations.length > 0 || alerting.hooks !== undefined) return []
-  return [
-    {
-      code: 'no-hosts',
-      sentence: 'No hosts are configured, so there is nothing to monitor.',
-      remedy: 'Add machines under `hosts`.',
-    },
-  ]
+  return [createRisk('no-hosts', 'No hosts are configured, so there is nothing to monitor.')]
 }
 
 export const noPowerDeviceRisk: RiskRule = ({ hosts, mode }) => {
   if (mode !== 'act' || hosts.length === 0 || hosts.some(({ levels }) => levels.length > 0)) return []
-  return [
-    {
-      code: 'nothing-to-cycle',
-      sentence: 'The mode is set to act, but no host has a power device, so hosts will only be monitored.',
-      remedy:
-        'Add `power` to each host that should be power-cycled, or let a node reset itself with its hardware timer (docs/proving-recovery.md).',
-    },
-  ]
+  return [createNoPowerDeviceRisk(listNames(hosts))]
 }
 
 export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) => {
@@ -50,7 +39,7 @@ export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = []
     const remedy = host.runsHere
       ? 'Run the watchdog on a separate machine, such as a small single-board computer.'
       : 'Run the watchdog on a separate machine, or set `runsHere: true` for the host.'
-    return [{ code: 'runs-here', sentence, remedy }]
+    return [createRisk('runs-here', sentence, { subjects: [host.name], remedy })]
   })
 }
 
@@ -63,14 +52,8 @@ export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox, runsIn, recove
   const canIdentifyHost = hosts.some((host) => host.runsHere) || proxmox.length > 0 || runsIn === IN_NO_GUEST
   if (guest === undefined || cyclableHosts.length === 0 || canIdentifyHost) return []
   if (recovery.acceptSelfCut === true) return []
-  return [
-    {
-      code: 'carrier-unknown',
-      sentence: `The watchdog runs in a ${guest}, and cannot tell whether that is on one of its hosts (${joinHostNames(cyclableHosts)}). It will not power-cycle them, because it could cut its own power.`,
-      remedy:
-        'Set `runsHere: true` for the host that runs the watchdog, or `runsIn: none` if none of them does, or configure `proxmox` so that the host is detected automatically. For a pod that moves, `recovery.acceptSelfCut` (ACCEPT_SELF_CUT=true) accepts the risk instead.',
-    },
-  ]
+  const sentence = `The watchdog runs in a ${guest}, and cannot tell whether that is on one of its hosts (${joinHostNames(cyclableHosts)}). It will not power-cycle them, because it could cut its own power.`
+  return [createRisk('carrier-unknown', sentence)]
 }
 
 export const unmatchedRunsInRisk: RiskRule = (configuration, { unmatchedRunsIn }) => {
@@ -78,33 +61,23 @@ export const unmatchedRunsInRisk: RiskRule = (configuration, { unmatchedRunsIn }
   if (runsIn === undefined || runsIn === IN_NO_GUEST || hosts.some(({ runsHere }) => runsHere)) return []
   const guest = resolveRunsIn(configuration)
   if (guest !== undefined && guest !== unmatchedRunsIn) return []
-  return [{ code: 'runs-in-unmatched', ...describeUnmatchedRunsIn(runsIn) }]
+  return [createUnmatchedRunsInRisk(runsIn)]
 }
 
 export const weakProbesRisk: RiskRule = ({ hosts }) => {
   const cyclableHosts = hosts.filter(canBePowerCycled)
   const kernelOnlyHosts = cyclableHosts.filter(({ channels }) => channels.every(({ proves }) => proves !== 'userland'))
   const singleProbeHosts = cyclableHosts.filter((host) => host.channels.length === 1 && !kernelOnlyHosts.includes(host))
+  const sentence = `The probes for ${joinHostNames(kernelOnlyHosts)} only check that the kernel is running: a host whose services have hung would look healthy.`
   return [
-    ...(kernelOnlyHosts.length === 0
-      ? []
-      : [
-          {
-            code: 'kernel-only' as const,
-            sentence: `The probes for ${joinHostNames(kernelOnlyHosts)} only check that the kernel is running: a host whose services have hung would look healthy.`,
-            remedy: 'Add a probe that tests a service, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
-          },
-        ]),
-    ...(singleProbeHosts.length === 0
-      ? []
-      : [
-          {
-            code: 'single-probe' as const,
-            sentence: `Only one probe checks ${joinHostNames(singleProbeHosts)}: a single failed service would look like a dead host and trigger a power cycle.`,
-            remedy: 'Add a second probe of a different type, such as `icmp`.',
-          },
-        ]),
-  ]
+    createRisk('kernel-only', sentence, { subjects: listNames(kernelOnlyHosts) }),
+
+    createRisk(
+      'single-probe',
+      `Only one probe checks ${joinHostNames(singleProbeHosts)}: a single failed service would look like a dead host and trigger a power cycle.`,
+      { subjects: listNames(singleProbeHosts) },
+    ),
+  ].filter(({ subjects }) => subjects.length > 0)
 }
 
 export const sharedAddressRisk: RiskRule = ({ hosts }) => {
@@ -115,13 +88,8 @@ export const sharedAddressRisk: RiskRule = ({ hosts }) => {
     // Hosts may share an address if their ports differ, as with port forwarding.
     const probes = hostsAtAddress.flatMap((host) => host.channels.map(({ name }) => name))
     if (new Set(probes).size === probes.length) return []
-    return [
-      {
-        code: 'shared-address',
-        sentence: `${joinHostNames(hostsAtAddress)} have the same address ${address}: a reply from one counts as a reply from the other.`,
-        remedy: 'Give each host its own address.',
-      },
-    ]
+    const sentence = `${joinHostNames(hostsAtAddress)} have the same address ${address}: a reply from one counts as a reply from the other.`
+    return [createRisk('shared-address', sentence, { subjects: listNames(hostsAtAddress) })]
   })
 }
 
@@ -133,32 +101,24 @@ export const similarNamesRisk: RiskRule = ({ hosts, powerDevices }) => [
 
 function findCaseConflicts(entityLabel: string, entries: readonly { readonly name: string }[]): Risk[] {
   const seen = new Map<string, string>()
-  return entries.flatMap(({ name }): Risk[] => {
+  return entries.flatMap(({ name }) => {
     const first = seen.get(name.toLowerCase())
     seen.set(name.toLowerCase(), name)
     if (first === undefined) return []
-    return [
-      {
-        code: 'names-alike',
-        sentence: `The ${entityLabel} ${first} and ${name} differ only in case and are easy to confuse.`,
-        remedy: `If they are the same, remove one; otherwise rename one, for example with \`name: ${name}-2\`.`,
-      },
-    ]
+    const sentence = `The ${entityLabel} ${first} and ${name} differ only in case and are easy to confuse.`
+    const remedy = `If they are the same, remove one; otherwise rename one, for example with \`name: ${name}-2\`.`
+    return [createRisk('names-alike', sentence, { remedy })]
   })
 }
 
 /** Warns about typos such as `192.168.1.1O5` (with the letter O), which would be resolved as a host name. */
 export const mistypedAddressRisk: RiskRule = (configuration) =>
-  hostsAndReferences(configuration).flatMap(({ name, address }): Risk[] => {
+  hostsAndReferences(configuration).flatMap(({ name, address }) => {
     const correctedAddress = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
     if (isIP(address) !== 0 || isIP(correctedAddress) !== 4) return []
-    return [
-      {
-        code: 'address-mistyped',
-        sentence: `The address of ${name} (${address}) looks like an IP address with a letter in place of a digit, so it is treated as a host name.`,
-        remedy: `Write \`address: ${correctedAddress}\`.`,
-      },
-    ]
+    const sentence = `The address of ${name} (${address}) looks like an IP address with a letter in place of a digit, so it is treated as a host name.`
+    const remedy = `Write \`address: ${correctedAddress}\`.`
+    return [createRisk('address-mistyped', sentence, { subjects: [name], remedy })]
   })
 
 function hostsAndReferences({
@@ -170,28 +130,17 @@ function hostsAndReferences({
 
 export const noReferenceRisk: RiskRule = ({ references, hosts }) => {
   if (references.length > 0 || !hosts.some(({ levels }) => levels.length > 0)) return []
-  return [
-    {
-      code: 'no-reference',
-      sentence:
-        'No reference target is configured: a fault in the watchdog’s own network would make the hosts look dead.',
-      remedy:
-        'Add the gateway and a device beyond the network switch under `references`: `- { name: gateway, address: ADDRESS }`.',
-    },
-  ]
+  const sentence =
+    'No reference target is configured: a fault in the watchdog’s own network would make the hosts look dead.'
+  return [createRisk('no-reference', sentence)]
 }
 
 export const referenceIsHostRisk: RiskRule = ({ references, hosts }) => {
   return references.flatMap((reference) => {
     const host = hosts.find(({ address, levels }) => address === reference.address && levels.length > 0)
     if (host === undefined) return []
-    return [
-      {
-        code: 'reference-is-host',
-        sentence: `The reference target ${reference.name} points to host ${host.name}: if that host fails, the watchdog will assume that its own network is down.`,
-        remedy: 'Choose a reference that is not power-cycled, such as the gateway.',
-      },
-    ]
+    const sentence = `The reference target ${reference.name} points to host ${host.name}: if that host fails, the watchdog will assume that its own network is down.`
+    return [createRisk('reference-is-host', sentence, { subjects: [host.name] })]
   })
 }
 
@@ -209,16 +158,17 @@ export const unrecoverableHostRisk: RiskRule = (configuration, machine) => [
  * may really have only one node.
  */
 function soleEndpointRisks({ proxmox, hosts }: Configuration): Risk[] {
-  return proxmox.flatMap((entry): Risk[] => {
+  return proxmox.flatMap((entry) => {
     const nodes = hosts.filter(({ cluster }) => cluster === entry.cluster)
     if (nodes.length < 2) return []
     return nodes
       .filter((host) => canBePowerCycled(host) && entry.endpoints.every((endpoint) => isEndpointOf(endpoint, host)))
-      .map(({ name }) => ({
-        code: 'never-recovered',
-        sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If ${name} hangs, it will not be power-cycled, because the watchdog cannot query another node to confirm the failure (except in a single-node cluster).`,
-        remedy: 'Add the other nodes to the cluster’s `endpoints` under `proxmox`.',
-      }))
+      .map(({ name }) =>
+        createRisk(
+          'never-recovered',
+          `${name} is the only API endpoint of cluster ${entry.cluster}. If ${name} hangs, it will not be power-cycled, because the watchdog cannot query another node to confirm the failure (except in a single-node cluster).`,
+        ),
+      )
   })
 }
 
@@ -248,13 +198,9 @@ function missingReferenceRisks(configuration: Configuration, { gateway }: Machin
   })
   if (unrecoverableHosts.length === 0) return []
   const affectsLastHostOnly = references.length === 0 && hosts.length > 1
-  return [
-    {
-      code: 'never-recovered',
-      sentence: affectsLastHostOnly
-        ? 'If the last running host fails, it will not be power-cycled, because the watchdog has no other target to probe to verify that its own network is working.'
-        : `If ${formatTruncatedList(unrecoverableHosts.map(({ name }) => name))} fails, it will never be power-cycled, because the watchdog has no other target to probe to verify that its own network is working.`,
-      remedy: 'Add another target that always responds, such as the gateway, under `references`.',
-    },
-  ]
+  const sentence = affectsLastHostOnly
+    ? 'If the last running host fails, it will not be power-cycled, because the watchdog has no other target to probe to verify that its own network is working.'
+    : `If ${formatTruncatedList(unrecoverableHosts.map(({ name }) => name))} fails, it will never be power-cycled, because the watchdog has no other target to probe to verify that its own network is working.`
+  const remedy = 'Add another target that always responds, such as the gateway, under `references`.'
+  return [createRisk('never-recovered', sentence, { remedy })]
 }

@@ -1,4 +1,5 @@
-import type { RiskRule } from './risk.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
+import type { RiskRule } from './rule.ts'
 
 const LOOPBACK = /^https?:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/
 
@@ -13,13 +14,8 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
     (url) => !LOOPBACK.test(url) && !(hasCredentials && url.startsWith('https:')),
   )
   if (unprotectedUrl === undefined) return []
-  return [
-    {
-      code: 'etcd-open',
-      sentence: `The watchdog connects to etcd at ${unprotectedUrl} without ${hasCredentials ? 'encryption' : 'a login or a client certificate'}: anyone who can write to etcd can make the watchdog switch outlets.`,
-      remedy: 'Use https with `pair.tls` or `pair.login`, as described in docs/pair.md.',
-    },
-  ]
+  const sentence = `The watchdog connects to etcd at ${unprotectedUrl} without ${hasCredentials ? 'encryption' : 'a login or a client certificate'}: anyone who can write to etcd can make the watchdog switch outlets.`
+  return [createRisk('etcd-open', sentence)]
 }
 
 /**
@@ -28,13 +24,7 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
  */
 export const etcdShutdownRisk: RiskRule = ({ pair, ups }) => {
   if (pair === undefined || ups === undefined || ups.policy.hosts.length === 0) return []
-  return [
-    {
-      code: 'plan-needs-etcd',
-      sentence:
-        'Every step of the power failure plan requires etcd, so the plan will stall once a majority of the etcd members have been shut down.',
-      remedy:
-        'Run a majority of the etcd members and one watchdog instance on machines that the plan does not shut down.',
-    },
-  ]
+  const sentence =
+    'Every step of the power failure plan requires etcd, so the plan will stall once a majority of the etcd members have been shut down.'
+  return [createRisk('plan-needs-etcd', sentence)]
 }

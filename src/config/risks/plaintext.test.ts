@@ -86,14 +86,14 @@ describe('unencrypted secrets', () => {
 describe('the API', () => {
   it('an API open to the network is a risk, and so are tokens sent to it over HTTP', () => {
     const hosts = 'hosts: [{ name: pve1, address: 10.0.0.1 }]\n'
-    expect(reported(hosts)).toEqual([expect.stringMatching(/^api-open: .* port 8000 .*0\.0\.0\.0/)])
+    expect(reported(hosts)).toEqual([expect.stringMatching(/^api-open: .* port 8000 /)])
     for (const own of ['127.0.0.1', 'localhost', '"::1"']) {
       expect(reported(`${hosts}http: { listen: ${own} }\nhooks: { token: ${SECRET} }`)).toEqual([])
     }
     const [read, sent, ...more] = reported(`${hosts}http: { listen: 10.0.0.50 }\nhooks: { token: ${SECRET} }`)
     expect([read, sent, more]).toEqual([
-      expect.stringContaining('api-open'),
       expect.stringContaining('secret-in-clear: The secrets for hooks are sent to the watchdog'),
+      expect.stringContaining('api-open'),
       [],
     ])
   })

@@ -1,9 +1,12 @@
+import { createOpenApiRisk } from '../../core/audit/notification-findings.ts'
+import type { AlertingPath } from '../../core/audit/types.ts'
 import { formatTruncatedList } from '../../core/format.ts'
 import { isRecord } from '../../core/json.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
 import type { Configuration } from '../configuration.ts'
 import { arrayOrEmpty } from '../path.ts'
 import { MissingSecretError, Secret } from '../secret.ts'
-import { configuredComponents, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
+import { configuredComponents, type MachineFacts, type RiskRule } from './rule.ts'
 
 const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
 /** The configuration keys that hold addresses to which the watchdog may send secrets. */
@@ -20,10 +23,10 @@ export const plaintextSecretRisk: RiskRule = (configuration, machine) => {
   const others = configuredComponents({ ...configuration, powerDevices: [] }).map(({ name, settings }) => {
     return { name, transport: findPlaintextTransport(expandChannelUrl(settings, machine), machine) }
   })
-  return [...devices, ...others].flatMap(({ name, transport }): Risk[] => {
+  return [...devices, ...others].flatMap(({ name, transport }) => {
     if (transport === undefined) return []
     const sentence = `The secret for ${name} is sent ${transport.how}: anyone who can intercept the traffic can read it.`
-    return [{ code: 'secret-in-clear', sentence, remedy: transport.remedy }]
+    return [createRisk('secret-in-clear', sentence, { remedy: transport.remedy })]
   })
 }
 
@@ -86,22 +89,18 @@ function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 
  * Returns the port or URL that exposes the read-only API to other machines without a login. Returns undefined if the
  * API requires a login or is only reachable locally.
  */
-export function findUnauthenticatedApiAddress({ listen, port, read, url }: Configuration['http']): string | undefined {
+export function findApiExposure({ listen, port, read, url }: Configuration['http']): AlertingPath['openApi'] {
   if (read === 'login') return undefined
-  if (!LOOPBACK.test(listen)) return `port ${port}`
-  return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : url
+  const withPage = read === 'everybody'
+  if (!LOOPBACK.test(listen)) return { address: `port ${port}`, withPage }
+  return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : { address: url, withPage }
 }
 
 /** Warns if other machines can read the API without a login, or must send their tokens over plain HTTP. */
-export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
-  const location = findUnauthenticatedApiAddress(http)
-  if (LOOPBACK.test(http.listen)) {
-    if (location === undefined) return []
-    const sentence = `Anyone who can reach ${location} (http.url) can view hosts, outlets and alerts without a login, unless the proxy at that address requires one.`
-    return [
-      { code: 'api-open', sentence, remedy: 'Set `http: { read: login }`, and add a user with `users add NAME`.' },
-    ]
-  }
+export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration) => {
+  const exposure = findApiExposure(http)
+  const openApiRisks = exposure === undefined ? [] : [createOpenApiRisk(exposure)]
+  if (LOOPBACK.test(http.listen)) return openApiRisks
   const { hooks, relay, expectations } = alerting
   const callers = [
     ...(hooks === undefined ? [] : ['hooks']),
@@ -109,18 +108,8 @@ export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Ris
     ...(arrayOrEmpty(expectations).some(containsSecret) ? ['deadman'] : []),
     ...(http.proxy === undefined ? [] : ['http.proxy']),
   ]
-  const openApiRisk: Risk = {
-    code: 'api-open',
-    sentence: `Anyone who can reach port ${http.port} on this machine can view hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
-    remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` if only this machine needs access.',
-  }
-  const openApiRisks = location === undefined ? [] : [openApiRisk]
   if (callers.length === 0 || http.tls !== undefined) return openApiRisks
-  const plaintextRisk: Risk = {
-    code: 'secret-in-clear',
-    sentence: `The secrets for ${formatTruncatedList(callers)} are sent to the watchdog over plain HTTP: anyone who can intercept the traffic can read them.`,
-    remedy:
-      'Set `http.tls`, or listen on 127.0.0.1 behind a TLS proxy. Otherwise, make sure that the network is trusted.',
-  }
+  const sentence = `The secrets for ${formatTruncatedList(callers)} are sent to the watchdog over plain HTTP: anyone who can intercept the traffic can read them.`
+  const plaintextRisk = createRisk('secret-in-clear', sentence)
   return [...openApiRisks, plaintextRisk]
 }

@@ -1,85 +1,69 @@
+import { compareSeverity } from '../../core/alert-catalog/severity.ts'
+import type { Risk } from '../../core/risk-catalog/risk.ts'
+import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import type { Configuration } from '../configuration.ts'
-import {
-  droppedCriticalAlertsRisk,
-  invalidChannelUrlRisk,
-  noChannelRisk,
-  noHeartbeatRisk,
-  singleChannelRisk,
-  unusedChannelRisk,
-} from './alerting.ts'
-import {
-  mistypedAddressRisk,
-  noHostsRisk,
-  noPowerDeviceRisk,
-  noReferenceRisk,
-  referenceIsHostRisk,
-  runsOnProtectedHostRisk,
-  sharedAddressRisk,
-  similarNamesRisk,
-  unknownHypervisorRisk,
-  unmatchedRunsInRisk,
-  unrecoverableHostRisk,
-  weakProbesRisk,
-} from './hosts.ts'
-import { etcdShutdownRisk, unprotectedEtcdRisk } from './pair.ts'
-import { exposedApiRisk, plaintextSecretRisk } from './plaintext.ts'
-import type { MachineFacts, Risk, RiskRule } from './risk.ts'
-import {
-  malformedSecretRisk,
-  missingSecretRisk,
-  unverifiedTlsRisk,
-  worldReadableSecretRisk,
-  worldWritableConfigRisk,
-} from './security.ts'
-import { ignoredEnvironmentLinesRisk, missingFileRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
-import { unsetTimeZoneRisk } from './time-zone.ts'
-import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionTimeRisk, shortPowerOffTimeRisk } from './timing.ts'
-import { noShutdownMethodRisk, noStartMethodRisk, ownShutdownRisk, upsWithoutHostsRisk } from './ups.ts'
+import * as alerting from './alerting.ts'
+import * as hosts from './hosts.ts'
+import * as pair from './pair.ts'
+import * as plaintext from './plaintext.ts'
+import type { MachineFacts, RiskRule } from './rule.ts'
+import * as security from './security.ts'
+import * as service from './service.ts'
+import * as timeZone from './time-zone.ts'
+import * as timing from './timing.ts'
+import * as ups from './ups.ts'
 
-const RULES: readonly RiskRule[] = [
-  unwritableStateRisk,
-  unreadableFileRisk,
-  missingFileRisk,
-  ignoredEnvironmentLinesRisk,
-  noHostsRisk,
-  noPowerDeviceRisk,
-  noChannelRisk,
-  singleChannelRisk,
-  noHeartbeatRisk,
-  droppedCriticalAlertsRisk,
-  unusedChannelRisk,
-  invalidChannelUrlRisk,
-  unrecoverableHostRisk,
-  noReferenceRisk,
-  referenceIsHostRisk,
-  runsOnProtectedHostRisk,
-  unmatchedRunsInRisk,
-  unknownHypervisorRisk,
-  upsWithoutHostsRisk,
-  noShutdownMethodRisk,
-  noStartMethodRisk,
-  ownShutdownRisk,
-  etcdShutdownRisk,
-  unprotectedEtcdRisk,
-  sharedAddressRisk,
-  similarNamesRisk,
-  mistypedAddressRisk,
-  weakProbesRisk,
-  shortDetectionTimeRisk,
-  shortBootGraceRisk,
-  shortPowerOffTimeRisk,
-  dailyLimitTooLowRisk,
-  unsetTimeZoneRisk,
-  missingSecretRisk,
-  malformedSecretRisk,
-  unverifiedTlsRisk,
-  plaintextSecretRisk,
-  exposedApiRisk,
-  worldReadableSecretRisk,
-  worldWritableConfigRisk,
+/** The running watchdog lists the results of these rules too. */
+const SETTING_RULES: readonly RiskRule[] = [
+  hosts.noHostsRisk,
+  alerting.droppedCriticalAlertsRisk,
+  hosts.referenceIsHostRisk,
+  hosts.runsOnProtectedHostRisk,
+  ups.upsWithoutHostsRisk,
+  pair.etcdShutdownRisk,
+  hosts.sharedAddressRisk,
+  hosts.mistypedAddressRisk,
+  hosts.weakProbesRisk,
+  timing.shortDetectionTimeRisk,
+  timing.shortBootGraceRisk,
+  timing.shortPowerOffTimeRisk,
 ]
 
-/** Returns the risks of a valid configuration, with the most serious kinds first. */
+/** These rules are about the machine, security or tidiness, or estimate something that the running watchdog knows. */
+const OFFLINE_RULES: readonly RiskRule[] = [
+  service.unwritableStateRisk,
+  service.unreadableFileRisk,
+  service.missingFileRisk,
+  service.ignoredEnvironmentLinesRisk,
+  hosts.noPowerDeviceRisk,
+  alerting.fewChannelsRisk,
+  alerting.unusedChannelRisk,
+  alerting.invalidChannelUrlRisk,
+  hosts.unrecoverableHostRisk,
+  hosts.noReferenceRisk,
+  hosts.unmatchedRunsInRisk,
+  hosts.unknownHypervisorRisk,
+  ups.noShutdownMethodRisk,
+  ups.noStartMethodRisk,
+  ups.ownShutdownRisk,
+  pair.unprotectedEtcdRisk,
+  hosts.similarNamesRisk,
+  timing.dailyLimitTooLowRisk,
+  timeZone.unsetTimeZoneRisk,
+  security.missingSecretRisk,
+  security.malformedSecretRisk,
+  security.unverifiedTlsRisk,
+  plaintext.plaintextSecretRisk,
+  plaintext.exposedApiRisk,
+  security.worldReadableSecretRisk,
+  security.worldWritableConfigRisk,
+]
+
+/** Returns the risks of a valid configuration, the gravest first. */
 export function findConfigurationRisks(configuration: Configuration, machine: MachineFacts = {}): Risk[] {
-  return RULES.flatMap((rule) => rule(configuration, machine))
+  return [...SETTING_RULES, ...OFFLINE_RULES].flatMap((rule) => rule(configuration, machine)).sort(compareSeverity)
 }
+
+export const findSettingRisks = memoizeByIdentity((configuration: Configuration) =>
+  SETTING_RULES.flatMap((rule) => rule(configuration, {})),
+)

@@ -1,21 +1,17 @@
 import { isRecord } from '../../core/json.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
 import { arrayOrEmpty } from '../path.ts'
 import { collectSecrets, findSecretProblem, MissingSecretError, type Secret } from '../secret.ts'
-import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
+import { configuredComponents, type RiskRule } from './rule.ts'
 
 const WORLD_WRITABLE_BIT = 0o002
 const WORLD_READABLE_BIT = 0o004
 
 export const unverifiedTlsRisk: RiskRule = (configuration) => {
-  return configuredComponents(configuration).flatMap(({ name, settings }): Risk[] => {
+  return configuredComponents(configuration).flatMap(({ name, settings }) => {
     if (collectSecrets(settings).length === 0 || !skipsVerification(settings)) return []
-    return [
-      {
-        code: 'tls-unverified',
-        sentence: `The secret for ${name} could be sent to an impostor, because the server’s certificate is not verified.`,
-        remedy: 'Pin the server’s certificate, or configure the CA that signed it.',
-      },
-    ]
+    const sentence = `The secret for ${name} could be sent to an impostor, because the server’s certificate is not verified.`
+    return [createRisk('tls-unverified', sentence)]
   })
 }
 
@@ -31,7 +27,7 @@ function skipsVerification(settings: unknown): boolean {
 export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = false }) => {
   if (!revealSecrets) return []
   return configuredComponents(configuration).flatMap(({ name, settings }) =>
-    collectSecrets(settings).flatMap(({ path, secret }): Risk[] => {
+    collectSecrets(settings).flatMap(({ path, secret }) => {
       try {
         secret.reveal()
         return []
@@ -40,7 +36,7 @@ export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = fal
         const sentence = `The ${path} for ${name} is missing: ${error.message}.`
         const envHint = 'env' in secret.source ? ` as a line \`${secret.source.env}=...\`, without \`export\`` : ''
         const remedy = `Set it on the watchdog’s machine, in the systemd unit or its environment file${envHint}.`
-        return [{ code: 'secret-missing', sentence, remedy }]
+        return [createRisk('secret-missing', sentence, { remedy })]
       }
     }),
   )
@@ -52,17 +48,12 @@ export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = fal
 export const malformedSecretRisk: RiskRule = (configuration, { revealSecrets = false }) => {
   if (!revealSecrets) return []
   return configuredComponents(configuration).flatMap(({ name, settings }) =>
-    collectSecrets(settings).flatMap(({ path, secret }): Risk[] => {
+    collectSecrets(settings).flatMap(({ path, secret }) => {
       const problem = inspectSecret(secret)
       if (problem === undefined) return []
       const sourceName = 'env' in secret.source ? secret.source.env : secret.source.file
-      return [
-        {
-          code: problem.isUsable ? 'secret-blank' : 'secret-unusable',
-          sentence: `The ${path} for ${name} (from ${sourceName}) ${problem.description}.`,
-          remedy: problem.remedy,
-        },
-      ]
+      const sentence = `The ${path} for ${name} (from ${sourceName}) ${problem.description}.`
+      return [createRisk(problem.isUsable ? 'secret-blank' : 'secret-unusable', sentence, { remedy: problem.remedy })]
     }),
   )
 }
@@ -80,25 +71,15 @@ export const worldReadableSecretRisk: RiskRule = (configuration, { getFileMode }
   const files = configuredComponents(configuration).flatMap(({ settings }) =>
     collectSecrets(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
   )
-  return [...new Set(files)].flatMap((file): Risk[] => {
+  return [...new Set(files)].flatMap((file) => {
     if (((getFileMode?.(file) ?? 0) & WORLD_READABLE_BIT) === 0) return []
-    return [
-      {
-        code: 'secret-readable',
-        sentence: `The secret in ${file} can be read by every user on this machine.`,
-        remedy: `chmod o= ${file}`,
-      },
-    ]
+    const sentence = `The secret in ${file} can be read by every user on this machine.`
+    return [createRisk('secret-readable', sentence, { remedy: `chmod o= ${file}` })]
   })
 }
 
 export const worldWritableConfigRisk: RiskRule = ({ file }, { getFileMode }) => {
   if (file === undefined || ((getFileMode?.(file) ?? 0) & WORLD_WRITABLE_BIT) === 0) return []
-  return [
-    {
-      code: 'file-writable',
-      sentence: `Every user on this machine can write to ${file}, and can therefore cut power to hosts and run programs as the watchdog.`,
-      remedy: `chmod o-w ${file}`,
-    },
-  ]
+  const sentence = `Every user on this machine can write to ${file}, and can therefore cut power to hosts and run programs as the watchdog.`
+  return [createRisk('file-writable', sentence, { remedy: `chmod o-w ${file}` })]
 }

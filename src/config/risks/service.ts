@@ -1,8 +1,9 @@
 import { dirname, resolve, sep } from 'node:path'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
 import type { Configuration } from '../configuration.ts'
 import { DEFAULT_STATE_DIRECTORY, SERVICE_CONFIG_FILE } from '../locate.ts'
 import { collectSecrets } from '../secret.ts'
-import type { Risk, RiskRule } from './risk.ts'
+import type { RiskRule } from './rule.ts'
 
 /** The systemd unit hides these directories from the service (ProtectHome, PrivateTmp). */
 const HIDDEN_DIRECTORIES = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
@@ -16,13 +17,9 @@ const isWithin = (path: string, folder: string) => path === folder || path.start
 export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
   const isInConfigDirectory = file !== undefined && isWithin(stateDirectory, resolve(dirname(file)))
   if (!isInConfigDirectory && !HIDDEN_DIRECTORIES.some((folder) => isWithin(stateDirectory, folder))) return []
-  return [
-    {
-      code: 'state-out-of-reach',
-      sentence: `The state directory is ${stateDirectory}. That is fine for a trial run, but the service cannot write there and will not start.`,
-      remedy: `Remove \`stateDirectory\` before you start the service, which keeps its state in ${DEFAULT_STATE_DIRECTORY}.`,
-    },
-  ]
+  const sentence = `The state directory is ${stateDirectory}. That is fine for a trial run, but the service cannot write there and will not start.`
+  const remedy = `Remove \`stateDirectory\` before you start the service, which keeps its state in ${DEFAULT_STATE_DIRECTORY}.`
+  return [createRisk('state-out-of-reach', sentence, { remedy })]
 }
 
 /**
@@ -35,7 +32,7 @@ export const unreadableFileRisk: RiskRule = (configuration, { canServiceUserRead
   const secrets = collectSecrets(configuration).flatMap(({ secret }) =>
     'file' in secret.source ? [secret.source.file] : [],
   )
-  return [...new Set([file, ...secrets, ...listNonSecretFiles(configuration)])].flatMap((path): Risk[] => {
+  return [...new Set([file, ...secrets, ...listNonSecretFiles(configuration)])].flatMap((path) => {
     const isHidden = HIDDEN_DIRECTORIES.some((folder) => isWithin(resolve(path), folder))
     if (!isHidden && canServiceUserRead(path) !== false) return []
     // ssh refuses a private key that its group can read, so the service has to own the key.
@@ -43,7 +40,7 @@ export const unreadableFileRisk: RiskRule = (configuration, { canServiceUserRead
       ? `sudo chown proxmox-watchdog ${path} && sudo chmod 600 ${path}`
       : `sudo chgrp proxmox-watchdog ${path} && sudo chmod g+r ${path}`
     const remedy = isHidden ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.` : grantCommand
-    return [{ code: 'file-out-of-reach', sentence: `The service cannot read ${path}.`, remedy }]
+    return [createRisk('file-out-of-reach', `The service cannot read ${path}.`, { remedy })]
   })
 }
 
@@ -51,11 +48,7 @@ export const unreadableFileRisk: RiskRule = (configuration, { canServiceUserRead
 export const missingFileRisk: RiskRule = (configuration, { isMissing }) =>
   [...new Set(listNonSecretFiles(configuration))]
     .filter((file) => isMissing?.(file))
-    .map((file) => ({
-      code: 'file-missing',
-      sentence: `The configuration refers to ${file}, which does not exist.`,
-      remedy: 'Create it, or correct the path.',
-    }))
+    .map((file) => createRisk('file-missing', `The configuration refers to ${file}, which does not exist.`))
 
 const listSshKeyFiles = ({ proxmox, ups, images }: Configuration) => {
   const logins = [...proxmox.map(({ ssh }) => ssh), ...(ups?.logins ?? []), ...(images?.dockerHosts ?? [])]
@@ -74,11 +67,6 @@ export const ignoredEnvironmentLinesRisk: RiskRule = ({ file }, { findEnvironmen
   const problem =
     file !== undefined && resolve(file) === SERVICE_CONFIG_FILE ? findEnvironmentFileProblem?.() : undefined
   if (problem === undefined) return []
-  return [
-    {
-      code: 'environment-passed-over',
-      sentence: `The service is missing variables from ${problem.file}: systemd ignores ${problem.message}.`,
-      remedy: 'Save the file as UTF-8 without a byte order mark.',
-    },
-  ]
+  const sentence = `The service is missing variables from ${problem.file}: systemd ignores ${problem.message}.`
+  return [createRisk('environment-passed-over', sentence)]
 }

@@ -1,5 +1,6 @@
 import { formatList } from '../../core/format.ts'
-import type { RiskRule } from './risk.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
+import type { RiskRule } from './rule.ts'
 
 /** Warns if times of day are read as UTC only because a container does not inherit the time zone of its machine. */
 export const unsetTimeZoneRisk: RiskRule = ({ updates, alerting, report }, { lacksTimeZone }) => {
@@ -10,11 +11,6 @@ export const unsetTimeZoneRisk: RiskRule = ({ updates, alerting, report }, { lac
     ...(report?.weekly ? ['the weekly report'] : []),
   ]
   if (!lacksTimeZone || schedules.length === 0) return []
-  return [
-    {
-      code: 'time-zone-unset',
-      sentence: `This container has no time zone, so it uses UTC for ${formatList(schedules)}.`,
-      remedy: 'Set its variable TZ, such as TZ=Europe/Berlin in `.env` for Compose. TZ=UTC ends this warning too.',
-    },
-  ]
+  const sentence = `This container has no time zone, so it uses UTC for ${formatList(schedules)}.`
+  return [createRisk('time-zone-unset', sentence)]
 }

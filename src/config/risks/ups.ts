@@ -1,8 +1,10 @@
 import { IN_NO_GUEST } from '../../core/dependencies/detect.ts'
 import { formatTruncatedList } from '../../core/format.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
 import { computeRestartMethods } from '../../core/start/start.ts'
+import { createNoShutdownRisk, listStartRisks } from '../../core/ups/risks.ts'
 import { toPolicy } from '../policy.ts'
-import type { RiskRule } from './risk.ts'
+import type { RiskRule } from './rule.ts'
 
 /**
  * Warns if no host is listed under `ups.hosts`. The watchdog then does not know which hosts a UPS powers, so it
@@ -12,30 +14,22 @@ export const upsWithoutHostsRisk: RiskRule = ({ ups, hosts }) => {
   if (ups === undefined || ups.policy.hosts.length > 0) return []
   const units = ups.units.map(({ name }) => name)
   const host = hosts[0]?.name ?? 'HOST'
-  return [
-    {
-      code: 'power-failure-watched',
-      sentence: `${formatTruncatedList(units)} ${units.length === 1 ? 'is' : 'are'} monitored, but nothing will be shut down in a power failure, because no host is listed under \`ups.hosts\`.`,
-      remedy: `List the UPS-powered hosts under \`ups\`, for example \`hosts: [{ host: ${host}, units: [${units[0]}] }]\`.`,
-    },
-  ]
+  const sentence = `${formatTruncatedList(units)} ${units.length === 1 ? 'is' : 'are'} monitored, but nothing will be shut down in a power failure, because no host is listed under \`ups.hosts\`.`
+  const remedy = `List the UPS-powered hosts under \`ups\`, for example \`hosts: [{ host: ${host}, units: [${units[0]}] }]\`.`
+  return [createRisk('power-failure-watched', sentence, { subjects: units, remedy })]
 }
 
 export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
   const affectedHosts =
     ups?.policy.hosts.filter(({ shutdownBy }) => shutdownBy.length === 0).map(({ host }) => host) ?? []
-  const remedy =
-    'For a Proxmox node, configure its cluster’s API under `proxmox`, with `ssh` as a fallback in case the cluster loses quorum. For a NAS or any other host, add `ssh` to its entry under `ups.hosts`.'
-  const sentences = (ups?.ignoredMethods ?? [])
-    .filter(({ host }) => !affectedHosts.includes(host))
-    .map(
-      ({ host, method }) => `${host} cannot be shut down by \`${method}\`, although \`shutdownBy\` lists that method.`,
-    )
-  if (affectedHosts.length > 0)
-    sentences.unshift(
-      `${formatTruncatedList(affectedHosts)} cannot be shut down in a power failure and will run until the battery is empty.`,
-    )
-  return sentences.map((sentence) => ({ code: 'no-way-down', sentence, remedy }))
+  const ignoredMethods = (ups?.ignoredMethods ?? []).filter(({ host }) => !affectedHosts.includes(host))
+  return [
+    ...affectedHosts.map(createNoShutdownRisk),
+    ...ignoredMethods.map(({ host, method }) => {
+      const sentence = `${host} cannot be shut down by \`${method}\`, although \`shutdownBy\` lists that method.`
+      return createRisk('no-way-down', sentence, { subjects: [host], cause: method })
+    }),
+  ]
 }
 
 /**
@@ -48,11 +42,7 @@ export const noStartMethodRisk: RiskRule = (configuration, { ownAddresses }) => 
   const clusters = configuration.proxmox.map(({ cluster }) => ({
     nodes: hosts.filter((host) => host.cluster === cluster).map(({ name }) => ({ node: name, host: name })),
   }))
-  return [...computeRestartMethods(ups, hosts, clusters).values()].flatMap((restartMethod) => {
-    if (restartMethod.kind !== 'nothing') return []
-    const { sentence, remedy } = restartMethod
-    return [{ code: 'no-way-back' as const, sentence: `After a power failure, ${sentence}`, remedy }]
-  })
+  return [...computeRestartMethods(ups, hosts, clusters)].flatMap(([host, method]) => listStartRisks(host, method))
 }
 
 /**
@@ -79,11 +69,7 @@ export const ownShutdownRisk: RiskRule = (configuration, { ownAddresses, guest }
     isInGuest && nodes.length > 1
       ? 'Proxmox starts guests only with quorum, so set the firmware of the nodes'
       : 'Set the firmware'
-  return [
-    {
-      code: 'plan-stops-watchdog',
-      sentence: `${location} shuts down last in a power failure, whatever its stage, and the watchdog cannot start it or any other host again.`,
-      remedy: `Set \`ups.stayUp: true\`, so that it stays up until the battery is low. ${firmware} to boot when power returns, and let upsmon turn the UPS off after the shutdown (POWERDOWNFLAG).`,
-    },
-  ]
+  const sentence = `${location} shuts down last in a power failure, whatever its stage, and the watchdog cannot start it or any other host again.`
+  const remedy = `Set \`ups.stayUp: true\`, so that it stays up until the battery is low. ${firmware} to boot when power returns, and let upsmon turn the UPS off after the shutdown (POWERDOWNFLAG).`
+  return [createRisk('plan-stops-watchdog', sentence, { remedy })]
 }

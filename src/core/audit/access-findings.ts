@@ -1,60 +1,41 @@
 import { formatList, formatShortList } from '../format.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import { oldestMajorVersion, withHaFeature } from './access/features.ts'
 import { findMissingPrivileges, findSurplusPrivileges } from './access/privileges.ts'
 import { formatFeaturesFlag } from './access/role-commands.ts'
-import { createFinding } from './finding.ts'
-import type { AuditedCluster, AuditFinding } from './types.ts'
+import type { AuditedCluster } from './types.ts'
 
 /** Audits the endpoints of a cluster and the privileges of its token. */
-export function accessFindings(auditedCluster: AuditedCluster): readonly AuditFinding[] {
+export function accessFindings(auditedCluster: AuditedCluster): readonly Risk[] {
   return [...endpointFindings(auditedCluster), ...tokenFindings(auditedCluster)]
 }
 
-function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditFinding[] {
+function endpointFindings({ cluster, endpoints, model }: AuditedCluster): Risk[] {
   const scope = { cluster }
   const members = model?.nodes.filter(({ online }) => online !== false) ?? []
   const unqueriedNodes = members.filter(({ hasResponded, errors }) => !hasResponded && Object.keys(errors).length === 0)
   const unverifiedUrls = endpoints.filter(({ trust }) => trust === 'nothing').map(({ url }) => url)
-  const found: AuditFinding[] = []
+  const found: Risk[] = []
   if (endpoints.length === 0) {
-    found.push(
-      createFinding(
-        'no-endpoint',
-        `Cluster ${cluster} has no endpoint.`,
-        'Configure an endpoint for each node.',
-        scope,
-      ),
-    )
+    found.push(createRisk('no-endpoint', `Cluster ${cluster} has no endpoint.`, scope))
   }
   if (endpoints.length === 1 && members.length > 1) {
     const sentence = `Cluster ${cluster} has only one endpoint: ${endpoints[0]?.url}.`
-    found.push(createFinding('one-endpoint', sentence, 'Configure an endpoint for each node.', scope))
+    found.push(createRisk('one-endpoint', sentence, scope))
   } else {
     for (const { name } of endpoints.length === 0 ? [] : unqueriedNodes) {
       const sentence = `${name} in cluster ${cluster} has no working endpoint of its own.`
-      found.push(
-        createFinding('node-without-endpoint', sentence, 'Add the node’s address to the cluster’s endpoints.', {
-          cluster,
-          node: name,
-        }),
-      )
+      found.push(createRisk('node-without-endpoint', sentence, { cluster, node: name }))
     }
   }
   if (unverifiedUrls.length > 0) {
     const sentence = `Certificate verification is off for ${formatList(unverifiedUrls)}.`
-    found.push(
-      createFinding(
-        'certificate-unchecked',
-        sentence,
-        'Pin the fingerprint shown by proxmox-watchdog proxmox check.',
-        scope,
-      ),
-    )
+    found.push(createRisk('certificate-unchecked', sentence, scope))
   }
   return found
 }
 
-function tokenFindings({ cluster, features: configured, permissions, model }: AuditedCluster): AuditFinding[] {
+function tokenFindings({ cluster, features: configured, permissions, model }: AuditedCluster): Risk[] {
   if (permissions === undefined) return []
   const features = withHaFeature(
     configured,
@@ -71,21 +52,15 @@ function tokenFindings({ cluster, features: configured, permissions, model }: Au
   const excessPrivileges = Object.entries(findSurplusPrivileges(features, permissions, major)).map(
     ([privilege, paths]) => `${privilege} on ${shortestPath(paths)}`,
   )
-  const found: AuditFinding[] = []
+  const found: Risk[] = []
   if (missingPrivileges.length > 0) {
     const sentence = `The token for cluster ${cluster} lacks ${formatList(missingPrivileges)}.`
-    found.push(createFinding('token-lacks', sentence, `Run the commands printed by ${roleCommand}.`, scope))
+    found.push(createRisk('token-lacks', sentence, { ...scope, remedy: `Run the commands printed by ${roleCommand}.` }))
   }
   if (excessPrivileges.length > 0) {
     const sentence = `The token for cluster ${cluster} has more privileges than it needs: ${formatShortList(excessPrivileges, 6)}.`
-    found.push(
-      createFinding(
-        'token-too-strong',
-        sentence,
-        `Create a new token with the commands printed by ${roleCommand}.`,
-        scope,
-      ),
-    )
+    const remedy = `Create a new token with the commands printed by ${roleCommand}.`
+    found.push(createRisk('token-too-strong', sentence, { ...scope, remedy }))
   }
   return found
 }

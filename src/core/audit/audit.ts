@@ -1,7 +1,7 @@
 import { compareSeverity } from '../alert-catalog/severity.ts'
 import { findQdeviceProvider } from '../dependencies/order.ts'
+import type { Risk } from '../risk-catalog/risk.ts'
 import { accessFindings } from './access-findings.ts'
-import type { FindingSeverity } from './codes.ts'
 import { disarmedHaFindings } from './disarm-findings.ts'
 import { failoverFindings } from './failover-findings.ts'
 import { guestFindings } from './guest-findings.ts'
@@ -9,10 +9,10 @@ import { nodeFindings, softdogFindings } from './node-findings.ts'
 import { notificationFindings } from './notification-findings.ts'
 import { alertingPathFindings } from './path-findings.ts'
 import { quorumFindings } from './quorum-findings.ts'
-import type { AuditFinding, AuditInput } from './types.ts'
+import type { AuditInput } from './types.ts'
 
 /** Returns the problems that could reset a node, cause a loss of quorum or block notifications, most severe first. */
-export function audit(input: AuditInput): readonly AuditFinding[] {
+export function audit(input: AuditInput): readonly Risk[] {
   const { clusters, path } = input
   const found = [
     ...clusters.flatMap((cluster) => [
@@ -30,6 +30,6 @@ export function audit(input: AuditInput): readonly AuditFinding[] {
   return found.toSorted(compareSeverity)
 }
 
-export function worstSeverity(findings: readonly Pick<AuditFinding, 'severity'>[]): FindingSeverity | undefined {
+export function worstSeverity(findings: readonly Pick<Risk, 'severity'>[]): Risk['severity'] | undefined {
   return findings.toSorted(compareSeverity)[0]?.severity
 }

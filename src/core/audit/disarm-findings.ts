@@ -1,7 +1,7 @@
 import { formatDurationText, formatList } from '../format.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import { elapsedMs } from '../time.ts'
-import { createFinding } from './finding.ts'
-import type { AuditedCluster, AuditFinding } from './types.ts'
+import type { AuditedCluster } from './types.ts'
 
 const REARM_OVERDUE_MS = 900_000
 
@@ -9,16 +9,15 @@ const REARM_OVERDUE_MS = 900_000
  * Returns a finding if HA is disarmed in the cluster, regardless of who disarmed it. Also returns a finding for each
  * node that should have been re-armed by now.
  */
-export function disarmedHaFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
+export function disarmedHaFindings({ cluster, model, disarmed }: AuditedCluster): readonly Risk[] {
   const scope = { cluster }
   const overdueRows = disarmed.filter(
     (row) => row.goal === 'armed' && model !== undefined && elapsedMs(row.since, model.at) > REARM_OVERDUE_MS,
   )
   const found = overdueRows.map((row) =>
-    createFinding(
+    createRisk(
       'rearm-overdue',
       `${row.node} should have been re-armed ${formatDurationText(elapsedMs(row.since, model?.at ?? row.since))} ago: ${row.note}`,
-      'The watchdog will keep retrying. See proxmox-watchdog proxmox check, or run ha-manager crm-command arm-ha on a node.',
       { cluster, node: row.node },
     ),
   )
@@ -29,15 +28,7 @@ export function disarmedHaFindings({ cluster, model, disarmed }: AuditedCluster)
   if (overdueRows.length > 0 && disarmedRows.length === 0) return found
   if (disarmedRows.length === 0) {
     const sentence = `HA is ${ha.armed} in cluster ${cluster}. The watchdog did not disarm it and will not re-arm it.`
-    return [
-      ...found,
-      createFinding(
-        'ha-disarmed',
-        sentence,
-        'When maintenance is finished, run proxmox-watchdog node-watchdog arm NODE.',
-        scope,
-      ),
-    ]
+    return [...found, createRisk('ha-disarmed', sentence, scope)]
   }
   const requesters = formatList([...new Set(disarmedRows.map(({ by, node }) => `${by} (${node})`))])
   const remainingTimesMs = timedRows.map(({ rearmAt }) => (rearmAt && model ? elapsedMs(model.at, rearmAt) : 0))
@@ -49,9 +40,10 @@ export function disarmedHaFindings({ cluster, model, disarmed }: AuditedCluster)
   const severity = disarmedRows.length > timedRows.length ? ('warning' as const) : ('info' as const)
   return [
     ...found,
-    createFinding('ha-disarmed', sentence, 'To arm it now, run proxmox-watchdog node-watchdog arm NODE.', {
+    createRisk('ha-disarmed', sentence, {
       ...scope,
       severity,
+      remedy: 'To arm it now, run proxmox-watchdog node-watchdog arm NODE.',
     }),
   ]
 }

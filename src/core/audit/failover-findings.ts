@@ -1,29 +1,23 @@
 import { formatGuestName } from '../format.ts'
 import { explainFailedFailover, type Failover, predictAllFailovers } from '../placement/failover.ts'
-import { createFinding } from './finding.ts'
-import type { AuditedCluster, AuditFinding } from './types.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
+import type { AuditedCluster } from './types.ts'
 
 /** Reports the HA guests that would not be restarted, or might not be, if their node failed. */
-export function failoverFindings({ cluster, failover: facts }: AuditedCluster): readonly AuditFinding[] {
+export function failoverFindings({ cluster, failover: facts }: AuditedCluster): readonly Risk[] {
   if (facts?.model.trusted !== true || facts.model.ha?.fresh !== true) return []
   return predictAllFailovers(facts).flatMap((failover) => {
     const { guest, outcome, reason } = failover
-    const scope = { cluster, node: guest.node }
+    const scope = { cluster, node: guest.node, subjects: [formatGuestName(guest)] }
     const prefix = `If ${guest.node} fails, HA`
     if (outcome === 'fails' || outcome === 'no-node') {
       const sentence = `${prefix} will not be able to restart ${formatGuestName(guest)}: ${explainFailedFailover(failover)}.`
-      return createFinding('ha-unrecoverable', sentence, suggestFailoverRemedy(failover), scope)
+      return createRisk('ha-unrecoverable', sentence, { ...scope, remedy: suggestFailoverRemedy(failover) })
     }
     const risk = reason ?? failover.findLatentRisk?.()
     if (risk === undefined) return []
-    const remedy =
-      'Run proxmox-watchdog what-if for details. A strict HA rule keeps a guest on the nodes that can run it.'
-    return createFinding(
-      'ha-recovery-uncertain',
-      `${prefix} may fail to restart ${formatGuestName(guest)}: ${risk}.`,
-      remedy,
-      scope,
-    )
+    const sentence = `${prefix} may fail to restart ${formatGuestName(guest)}: ${risk}.`
+    return createRisk('ha-recovery-uncertain', sentence, scope)
   })
 }
 

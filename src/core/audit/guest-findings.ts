@@ -1,17 +1,21 @@
 import { formatGuestName, formatShortList } from '../format.ts'
-import { createFinding } from './finding.ts'
-import type { AuditedCluster, AuditFinding } from './types.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
+import type { AuditedCluster } from './types.ts'
 
 /** Reports VMs whose watchdog device does not protect them or cannot be checked. */
-export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster): AuditFinding[] {
+export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster): Risk[] {
   const found = guestWatchdogs
     .filter(({ verdict }) => verdict === 'unfed' || verdict === 'pending')
     .map(({ guest, sentence }) =>
-      createFinding(
+      createRisk(
         'guest-watchdog-unfed',
         `${formatGuestName(guest)} has a watchdog device that is not being fed. ${sentence}`,
-        `Run proxmox-watchdog guests watchdog status ${guest.vmid} to see what to do.`,
-        { cluster, node: guest.node },
+        {
+          cluster,
+          node: guest.node,
+          subjects: [formatGuestName(guest)],
+          remedy: `Run proxmox-watchdog guests watchdog status ${guest.vmid} to see what to do.`,
+        },
       ),
     )
   const uncheckedGuests = guestWatchdogs
@@ -19,6 +23,5 @@ export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster):
     .map(({ guest }) => formatGuestName(guest))
   if (uncheckedGuests.length === 0) return found
   const sentence = `Could not determine whether the watchdog device is being fed in ${formatShortList(uncheckedGuests)}.`
-  const remedy = 'Run proxmox-watchdog guests watchdog status GUEST to see why.'
-  return [...found, createFinding('guest-watchdog-unseen', sentence, remedy, { cluster })]
+  return [...found, createRisk('guest-watchdog-unseen', sentence, { cluster, subjects: uncheckedGuests })]
 }

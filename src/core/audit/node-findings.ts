@@ -1,5 +1,5 @@
 import { formatList } from '../format.ts'
-import { createFinding } from './finding.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import {
   describeWatchdogDevice,
   hasWatchdogMuxClient,
@@ -7,10 +7,10 @@ import {
   isWatchdogDeviceOpen,
   usesSoftdog,
 } from './node-watchdog-state.ts'
-import type { AuditedCluster, AuditFinding, NodeFacts } from './types.ts'
+import type { AuditedCluster, NodeFacts } from './types.ts'
 
 /** Returns findings if a node is about to be reset or could be reset by accident. */
-export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly AuditFinding[] {
+export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly Risk[] {
   const { node, online } = facts
   if (online === false) return []
   const scope = { cluster, node }
@@ -21,27 +21,13 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
   if (isDeviceOpen === undefined && hasClient !== true) {
     const errors = [facts.journalError, facts.inspectionError].filter((error) => error !== undefined)
     const errorText = errors.length > 0 ? ` ${errors.join(' ')}` : ''
-    const remedy =
-      'Grant Sys.Syslog on /nodes (see proxmox-watchdog proxmox check), and configure ssh for the node’s cluster.'
-    return [
-      ...found,
-      createFinding(
-        'watchdog-unseen',
-        `The state of the watchdog device on ${node} is unknown.${errorText}`,
-        remedy,
-        scope,
-      ),
-    ]
+    const sentence = `The state of the watchdog device on ${node} is unknown.${errorText}`
+    return [...found, createRisk('watchdog-unseen', sentence, scope)]
   }
   if (isSelfFencingActive(facts) === true) {
-    found.push(
-      createFinding(
-        'self-fence-active',
-        `HA is active on ${node}, so the node will reset itself if it loses quorum for about a minute.`,
-        `Before you work on its network, run proxmox-watchdog node-watchdog disarm ${node} --for 2h.`,
-        scope,
-      ),
-    )
+    const sentence = `HA is active on ${node}, so the node will reset itself if it loses quorum for about a minute.`
+    const remedy = `Before you work on its network, run proxmox-watchdog node-watchdog disarm ${node} --for 2h.`
+    found.push(createRisk('self-fence-active', sentence, { ...scope, remedy }))
   } else if (isDeviceOpen === true || hasClient === true)
     found.push(openWatchdogDeviceFinding(facts, hasClient, hasHaServices, scope))
   return [...found, ...nowayoutFindings(facts, isDeviceOpen === true, scope)]
@@ -62,8 +48,8 @@ function openWatchdogDeviceFinding(
   hasClient: boolean | undefined,
   hasHaServices: boolean,
   scope: NodeRef,
-): AuditFinding {
-  const { node } = facts
+): Risk {
+  const { node, timer } = facts
   const idleText = hasHaServices
     ? 'HA is idle on that node'
     : hasClient === false
@@ -71,100 +57,65 @@ function openWatchdogDeviceFinding(
       : 'no connected client was detected'
   const usageText =
     hasClient === true ? 'its only client is the HA manager, which disconnects if quorum is lost' : idleText
-  return createFinding(
-    'time-bomb',
-    `watchdog-mux on ${node} holds ${describeWatchdogDevice(facts)} open, and ${usageText}.`,
-    hasHaServices
-      ? 'Never kill or stop watchdog-mux manually.'
-      : `If you do not use HA, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
-    hasHaServices ? { ...scope, severity: 'info' } : scope,
-  )
+  const sentence = `watchdog-mux on ${node} holds ${describeWatchdogDevice(facts)} open, and ${usageText}.`
+  if (hasHaServices || timer === 'proved') return createRisk('time-bomb', sentence, { ...scope, severity: 'info' })
+  // Disarming would also stop a hardware timer, which may be all that ends a hang.
+  const remedy =
+    timer === 'needed' || usesSoftdog(facts) === false
+      ? `Keep it running, so that a hardware timer can reset the node after a hang: see proxmox-watchdog node-watchdog hardware ${node}.`
+      : `If you do not use HA, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`
+  return createRisk('time-bomb', sentence, { ...scope, remedy })
 }
 
-function imminentResetFindings({ node, journal, inside }: NodeFacts, scope: NodeRef): AuditFinding[] {
+function imminentResetFindings({ node, journal, inside }: NodeFacts, scope: NodeRef): Risk[] {
   const isMuxRunning = (inside?.units['watchdog-mux']?.pid ?? 0) > 0
   const hasNoHolders = inside?.root === true && inside.holders.length === 0
   const unfedDevice = hasNoHolders ? inside.devices.find(({ state }) => state === 'active') : undefined
+  const identity = unfedDevice?.identity === undefined ? '' : ` (${unfedDevice.identity})`
   return [
-    ...(journal?.fence === undefined
-      ? []
-      : [
-          createFinding(
-            'fence-near',
-            journal.fence.sentence,
-            'Check the node’s network and corosync now. This is the last chance to move important guests off the node.',
-            scope,
-          ),
-        ]),
-    ...(inside?.marker === true && !isMuxRunning
-      ? [
-          createFinding(
-            'stale-marker',
-            `/run/watchdog-mux.active exists on ${node}, but watchdog-mux is not running.`,
-            'Migrate the guests off the node and reboot it. Do not start anything that opens the watchdog device.',
-            scope,
-          ),
-        ]
-      : []),
-    ...(unfedDevice === undefined
-      ? []
-      : [
-          createFinding(
-            'device-unfed',
-            `${unfedDevice.name} on ${node}${unfedDevice.identity === undefined ? '' : ` (${unfedDevice.identity})`} is running, but no process is feeding it.`,
-            'Expect the node to reset when the device’s timeout expires. Find out which program opened the device.',
-            scope,
-          ),
-        ]),
-  ]
+    journal?.fence !== undefined && createRisk('fence-near', journal.fence.sentence, scope),
+    inside?.marker === true &&
+      !isMuxRunning &&
+      createRisk('stale-marker', `/run/watchdog-mux.active exists on ${node}, but watchdog-mux is not running.`, scope),
+    unfedDevice !== undefined &&
+      createRisk(
+        'device-unfed',
+        `${unfedDevice.name} on ${node}${identity} is running, but no process is feeding it.`,
+        scope,
+      ),
+  ].filter((risk) => risk !== false)
 }
 
 function stoppedWatchdogMuxFindings(
   { node, inside, journal }: NodeFacts,
   hasHaServices: boolean,
   scope: NodeRef,
-): AuditFinding[] {
+): Risk[] {
   const unit = inside?.units['watchdog-mux']
   const isMuxStopped = unit === undefined ? journal?.mux === 'ended' : unit.pid === 0
   if (!isMuxStopped || !hasHaServices) return []
   const masked = /^masked/.test(unit?.enabled ?? '')
   const sentence = `watchdog-mux on ${node} is not running${masked ? ' and is masked' : ''}, but the cluster has HA resources.`
-  return [
-    createFinding(
-      'mux-missing',
-      sentence,
-      `Run proxmox-watchdog node-watchdog arm ${node}, or take the node out of HA.`,
-      scope,
-    ),
-  ]
+  const remedy = `Run proxmox-watchdog node-watchdog arm ${node}, or take the node out of HA.`
+  return [createRisk('mux-missing', sentence, { ...scope, remedy })]
 }
 
-function nowayoutFindings(facts: NodeFacts, isDeviceOpen: boolean, scope: NodeRef): AuditFinding[] {
+function nowayoutFindings(facts: NodeFacts, isDeviceOpen: boolean, scope: NodeRef): Risk[] {
   if (!isDeviceOpen) return []
   const { node, inside, journal } = facts
   const hasNowayout = inside?.devices.some(({ nowayout }) => nowayout === true) ?? journal?.softdog?.nowayout === true
-  return [
-    ...(hasNowayout
-      ? [
-          createFinding(
-            'nowayout',
-            `The watchdog device on ${node} has nowayout set: once it is open it cannot be stopped.`,
-            'Do not stop watchdog-mux on this node except to reboot. Remove nowayout from the kernel module options.',
-            scope,
-          ),
-        ]
-      : []),
-  ]
+  const sentence = `The watchdog device on ${node} has nowayout set: once it is open it cannot be stopped.`
+  return hasNowayout ? [createRisk('nowayout', sentence, scope)] : []
 }
 
 /** Reports all nodes that use softdog in a single finding, because most clusters use it everywhere. */
-export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly AuditFinding[] {
+export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly Risk[] {
   const softdogNodes = nodes.filter(
     (facts) => facts.online !== false && isWatchdogDeviceOpen(facts) === true && usesSoftdog(facts) === true,
   )
   if (softdogNodes.length === 0) return []
-  const names = formatList(softdogNodes.map(({ node }) => node))
+  const names = softdogNodes.map(({ node }) => node)
   const remedy = `A power cycle can still recover a hung node. To see whether its board has a timer that can, run proxmox-watchdog node-watchdog hardware ${softdogNodes[0]?.node}.`
-  const sentence = `The watchdog device on ${names} is softdog, which cannot reset a node whose kernel panics or hangs.`
-  return [createFinding('softdog', sentence, remedy, { cluster })]
+  const sentence = `The watchdog device on ${formatList(names)} is softdog, which cannot reset a node whose kernel panics or hangs.`
+  return [createRisk('softdog', sentence, { cluster, subjects: names, remedy })]
 }

@@ -1,96 +1,53 @@
 import { formatDurationText } from '../format.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import { DAY_MS } from '../time.ts'
-import { createFinding } from './finding.ts'
-import type { AlertingPath, AuditFinding } from './types.ts'
+import type { AlertingPath, AlertingTargets } from './types.ts'
 
 /** Checks that alerts would reach a user, and that a failure of the watchdog itself would be noticed. */
-export function notificationFindings(path: AlertingPath): readonly AuditFinding[] {
-  return [
-    ...channelFindings(path),
-    ...externalMonitorFindings(path),
-    ...drillFindings(path),
-    ...localMachineFindings(path),
-  ]
+export function notificationFindings(path: AlertingPath): readonly Risk[] {
+  return [...listChannelRisks(path), ...drillFindings(path), ...localMachineFindings(path)]
 }
 
-function channelFindings({ channels: names }: AlertingPath): AuditFinding[] {
-  if (names.length === 0) {
-    return [
-      createFinding(
-        'no-channel',
-        'No notification channel is configured.',
-        'Configure two channels of different kinds; see docs/alerting.md.',
+/** Returns the risks that follow from the number of channels and heartbeats. */
+export function listChannelRisks({ channels, heartbeats, hasRelay }: AlertingTargets): Risk[] {
+  return [
+    channels.length === 0 &&
+      createRisk('no-channel', 'No notification channel is configured, so you will get no alerts.'),
+    channels.length === 1 &&
+      createRisk(
+        'one-channel',
+        `${channels[0]} is the only notification channel: if it fails, you will get no alerts.`,
       ),
-    ]
-  }
-  if (names.length > 1) return []
-  const sentence = `Only one notification channel is configured: ${names[0]}.`
-  return [
-    createFinding('one-channel', sentence, 'Add a second channel of a different kind, from a different provider.'),
-  ]
+    heartbeats.length === 0 &&
+      !hasRelay &&
+      createRisk('nobody-outside', 'No heartbeat is configured, so you will not be alerted if the watchdog stops.'),
+  ].filter((risk) => risk !== false)
 }
 
-function externalMonitorFindings({ heartbeats, hasRelay }: AlertingPath): AuditFinding[] {
-  if (heartbeats.length > 0 || hasRelay) return []
-  const sentence = 'You will not be notified if the watchdog itself fails.'
-  return [
-    createFinding(
-      'nobody-outside',
-      sentence,
-      'Configure a heartbeat to an external service, or a second watchdog as a relay.',
-    ),
-  ]
-}
-
-function drillFindings({ drill, nowMs, channels: names }: AlertingPath): AuditFinding[] {
+function drillFindings({ drill, nowMs, channels: names }: AlertingPath): Risk[] {
   if (drill === undefined || names.length === 0) return []
-  const remedy = 'Run proxmox-watchdog alerts drill to test every channel.'
-  if (drill.lastOk === false) return [createFinding('drill-failed', 'The last alert delivery drill failed.', remedy)]
+  if (drill.lastOk === false) return [createRisk('drill-failed', 'The last alert delivery drill failed.')]
   if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= 7 * DAY_MS) return []
   const sentence =
     drill.lastOkMs === undefined
       ? 'The notification channels have not been tested with a drill yet.'
       : `The last successful drill was ${formatDurationText(nowMs - drill.lastOkMs)} ago.`
-  return [createFinding('no-drill', sentence, remedy)]
+  return [createRisk('no-drill', sentence)]
 }
 
-function localMachineFindings({
-  hasFping,
-  stateDirectory,
-  stateOnTmpfs,
-  image,
-  openApi,
-}: AlertingPath): AuditFinding[] {
+function localMachineFindings({ hasFping, stateDirectory, stateOnTmpfs, image, openApi }: AlertingPath): Risk[] {
   return [
-    ...(hasFping
-      ? []
-      : [createFinding('fping-missing', 'fping is not installed on this machine.', 'apt install fping')]),
-    ...(stateOnTmpfs
-      ? [
-          createFinding(
-            'state-on-tmpfs',
-            `${stateDirectory} is on tmpfs and does not survive a reboot of this machine.`,
-            'Move stateDirectory to persistent storage.',
-          ),
-        ]
-      : []),
-    ...(image === undefined || image.pinned
-      ? []
-      : [
-          createFinding(
-            'image-unpinned',
-            `The container image ${image.reference} is not pinned by its digest.`,
-            'Reference the image by digest: image@sha256:...',
-          ),
-        ]),
-    ...(openApi === undefined
-      ? []
-      : [
-          createFinding(
-            'api-open',
-            `Anyone who can reach ${openApi.address} can read ${openApi.withPage ? 'the web page, ' : ''}the API and the metrics without a login.`,
-            'Set `http: { read: login }`, and give Prometheus a token from `tokens add`.',
-          ),
-        ]),
-  ]
+    !hasFping && createRisk('fping-missing', 'fping is not installed on this machine.'),
+    stateOnTmpfs &&
+      createRisk('state-on-tmpfs', `${stateDirectory} is on tmpfs and does not survive a reboot of this machine.`),
+    image?.pinned === false &&
+      createRisk('image-unpinned', `The container image ${image.reference} is not pinned by its digest.`),
+    openApi !== undefined && createOpenApiRisk(openApi),
+  ].filter((risk) => risk !== false)
+}
+
+export function createOpenApiRisk({ address, withPage }: NonNullable<AlertingPath['openApi']>): Risk {
+  const exception = address.startsWith('http') ? ', unless the proxy at that address requires one' : ''
+  const sentence = `Anyone who can reach ${address} can read ${withPage ? 'the web page, ' : ''}the API and the metrics without a login${exception}.`
+  return createRisk('api-open', sentence)
 }

@@ -1,11 +1,11 @@
 import { listServices } from '../dependencies/queries.ts'
 import { formatGuestOnNode, formatList } from '../format.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { DependencyMap, Service } from '../state/features/dependencies.ts'
-import { createFinding } from './finding.ts'
-import type { AlertingPath, AuditFinding, AuditInput } from './types.ts'
+import type { AlertingPath, AuditInput } from './types.ts'
 
 /** Finds single points of failure that could prevent users from being notified when a host goes down. */
-export function alertingPathFindings({ path, dependencies }: AuditInput): readonly AuditFinding[] {
+export function alertingPathFindings({ path, dependencies }: AuditInput): readonly Risk[] {
   return [...colocationFindings(path, dependencies), ...dependencyFindings(path, dependencies)]
 }
 
@@ -16,7 +16,7 @@ function findOwner(service: Service | undefined) {
   return { cluster, node, label: guest ? formatGuestOnNode(guest, node) : `node ${node}` }
 }
 
-function colocationFindings(path: AlertingPath, map: DependencyMap): AuditFinding[] {
+function colocationFindings(path: AlertingPath, map: DependencyMap): Risk[] {
   const owner = findOwner(listServices(map, 'watchdog')[0])
   if (owner === undefined) return []
   const hasExternalMonitor = path.heartbeats.length > 0 || path.hasRelay
@@ -26,10 +26,11 @@ function colocationFindings(path: AlertingPath, map: DependencyMap): AuditFindin
     : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'
   const { cluster, node } = owner
   return [
-    createFinding('runs-on-cluster', sentence, remedy, {
+    createRisk('runs-on-cluster', sentence, {
       cluster,
       node,
       ...(hasExternalMonitor ? {} : { severity: 'critical' }),
+      remedy,
     }),
   ]
 }
@@ -51,28 +52,32 @@ const DEPENDENCY_NAMES: Readonly<Record<keyof typeof REMEDIES, string>> = {
   heartbeat: 'The heartbeat',
 }
 
-function dependencyFindings(path: AlertingPath, map: DependencyMap): AuditFinding[] {
+function dependencyFindings(path: AlertingPath, map: DependencyMap): Risk[] {
   const hostedDependencies = map.services.flatMap((relied) => {
     const owner = relied.kind in REMEDIES ? findOwner(relied) : undefined
     return owner === undefined ? [] : [{ relied, place: owner }]
   })
   const nameServerCount = listServices(map, 'name-server').length
-  const findings = hostedDependencies.flatMap(({ relied, place: owner }): AuditFinding[] => {
+  const findings = hostedDependencies.flatMap(({ relied, place: owner }): Risk[] => {
     const { name } = relied
     const kind = relied.kind as keyof typeof REMEDIES
     const sentence = `${DEPENDENCY_NAMES[kind]} ${name} depends on ${owner.label} in cluster ${owner.cluster}.`
     const scope = { cluster: owner.cluster, node: owner.node }
-    if (kind === 'power-device') return [createFinding('power-device-on-cluster', sentence, REMEDIES[kind], scope)]
-    if (kind === 'gateway') return [createFinding('gateway-on-cluster', sentence, REMEDIES[kind], scope)]
-    if (kind !== 'name-server') return [createFinding('channel-on-cluster', sentence, REMEDIES[kind], scope)]
+    if (kind === 'power-device')
+      return [createRisk('power-device-on-cluster', sentence, { ...scope, remedy: REMEDIES[kind] })]
+    if (kind === 'gateway') return [createRisk('gateway-on-cluster', sentence, { ...scope, remedy: REMEDIES[kind] })]
+    if (kind !== 'name-server')
+      return [createRisk('channel-on-cluster', sentence, { ...scope, remedy: REMEDIES[kind] })]
     // Lower the severity to `info` if there is also a name server outside the cluster. Name resolution then survives a
     // cluster outage, although it is slower.
     const hasExternalNameServer =
       nameServerCount > hostedDependencies.filter((candidate) => candidate.relied.kind === 'name-server').length
+    const remedy = REMEDIES[kind]
     return [
-      createFinding('name-server-on-cluster', sentence, REMEDIES[kind], {
+      createRisk('name-server-on-cluster', sentence, {
         ...scope,
         ...(hasExternalNameServer ? { severity: 'info' as const } : {}),
+        remedy,
       }),
     ]
   })
@@ -81,5 +86,5 @@ function dependencyFindings(path: AlertingPath, map: DependencyMap): AuditFindin
     .map(({ relied }) => relied.name)
   if (path.channels.length === 0 || !path.channels.every((name) => hostedChannels.includes(name))) return findings
   const sentence = `Every notification channel (${formatList(path.channels)}) depends on the monitored cluster.`
-  return [...findings, createFinding('all-channels-on-cluster', sentence, REMEDIES.channel)]
+  return [...findings, createRisk('all-channels-on-cluster', sentence, { remedy: REMEDIES.channel })]
 }

@@ -3,24 +3,12 @@ import type { LrmStatus } from '../cluster/types.ts'
 import type { Diagnosis } from '../guests/diagnosis.ts'
 import type { NodeWatchdogFacts } from '../node-watchdog/inspection.ts'
 import type { FailoverFacts } from '../placement/failover-context.ts'
+import type { Risk } from '../risk-catalog/risk.ts'
 import type { DependencyMap } from '../state/features/dependencies.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import type { ProxmoxFeature } from './access/features.ts'
 import type { Permissions } from './access/privileges.ts'
-import type { AuditCode, FindingSeverity } from './codes.ts'
 import type { WatchdogMuxJournalState } from './mux-journal.ts'
-
-export type AuditFinding = {
-  readonly code: AuditCode
-  readonly severity: FindingSeverity
-  readonly cluster?: string
-  readonly node?: string
-  /** A description of the problem. */
-  readonly sentence: string
-  readonly why: string
-  /** The recommended fix. */
-  readonly remedy: string
-}
 
 /** The facts about one node's watchdog. Fields that could not be read are omitted. */
 export type NodeFacts = {
@@ -34,23 +22,13 @@ export type NodeFacts = {
   readonly journalError?: string
   readonly inside?: NodeWatchdogFacts
   readonly inspectionError?: string
+  /** Whether a hardware timer has passed its test, or is needed because the node has no outlet. */
+  readonly timer?: 'proved' | 'needed'
 }
 
 export type AuditedEndpoint = {
   readonly url: string
   readonly trust: 'fingerprint' | 'ca' | 'system' | 'nothing'
-}
-
-/**
- * A shutdown stage of the power failure plan. `stoppedNodes` lists the nodes that are off by the end of the stage.
- * `disarmsHa` is true if HA can be disarmed before they shut down.
- */
-export type UpsStage = {
-  readonly name: string
-  readonly stoppedNodes: readonly string[]
-  readonly disarmsHa: boolean
-  /** The reason why HA cannot be disarmed. */
-  readonly why?: string
 }
 
 export type AuditedGuest = Diagnosis & { readonly guest: GuestModel }
@@ -66,7 +44,7 @@ export type AuditedCluster = {
   readonly disarmed: readonly DisarmRow[]
   readonly guestWatchdogs?: readonly AuditedGuest[]
   readonly failover?: FailoverFacts
-  readonly upsStages?: readonly UpsStage[]
+  readonly armedHaRisks?: readonly Risk[]
 }
 
 /**
@@ -88,6 +66,8 @@ export type AlertingPath = {
   /** The container image that the watchdog runs from, if known. */
   readonly image?: { readonly reference: string; readonly pinned: boolean }
 }
+
+export type AlertingTargets = Pick<AlertingPath, 'channels' | 'heartbeats' | 'hasRelay'>
 
 export type AuditInput = {
   readonly clusters: readonly AuditedCluster[]

@@ -43,7 +43,7 @@ function assess(services: readonly Service[]) {
   return {
     hosts: [...hosts],
     kept: [...(alertPath?.guests.values() ?? [])].map(({ provider }) => provider.guest?.name),
-    isWarned: listPlanRisks(state, ups).some(({ code }) => code === 'no-alert-path'),
+    isWarned: listPlanRisks(state, ups).some(({ code }) => code === 'no-alert-on-battery'),
     explanation: explainOrder(state, ups).join(' '),
   }
 }

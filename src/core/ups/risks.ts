@@ -8,6 +8,7 @@ import {
 } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
 import { formatDurationText, formatGuestName, formatList, stripFinalPeriod } from '../format.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import { computeRestartMethods, type RestartMethod, withExperience } from '../start/start.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import type { PowerPlanCluster } from '../state/features/ups-observation.ts'
@@ -20,33 +21,13 @@ import { withOrderedStages } from './order.ts'
 import { findRemaining } from './remaining.ts'
 import { computeBatteryBudget, estimateStayingHostsMs } from './timing/budget.ts'
 
-/** A problem that would keep the power failure plan from working as intended if mains power failed. */
-export type PlanRisk = {
-  readonly code: PlanRiskCode
-  /** The affected cluster, host or UPS. */
-  readonly subject: string
-  readonly sentence: string
-  /** True if a node would be reset, or would fail to shut down or start. False if the risk is only informational. */
-  readonly grave: boolean
-}
-
-export type PlanRiskCode =
-  | 'ha-stays-armed'
-  | 'no-access'
-  | 'no-way-down'
-  | 'login-failed'
-  | 'no-way-up'
-  | 'carries-us'
-  | 'no-alert-path'
-  | 'too-short'
-
 /** Returns the current risks of all clusters, hosts and UPSes. */
-export function listPlanRisks(state: State, configured: UpsPolicy): readonly PlanRisk[] {
+export function listPlanRisks(state: State, configured: UpsPolicy): readonly Risk[] {
   const policy = withOrderedStages(state, configured)
   const sites = Object.values(state.powerSites)
   const restartMethods = findRestartMethods(state, configured)
   return [
-    ...sites.flatMap((site) => [...haRisks(site, policy), ...accessRisks(site)]),
+    ...sites.flatMap((site) => [...listArmedHaRisks(site, policy), ...accessRisks(site)]),
     ...policy.hosts.flatMap((hostPlan) => hostRisks(state, policy, hostPlan, restartMethods.get(hostPlan.host))),
     ...listEssentialRisks(state, configured),
     ...listAlertPathRisks(state),
@@ -58,7 +39,7 @@ export function listPlanRisks(state: State, configured: UpsPolicy): readonly Pla
  * Returns a risk if HA cannot be disarmed and a shutdown stage would leave the cluster without quorum. The remaining
  * nodes would then fence themselves.
  */
-function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[] {
+export function listArmedHaRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly Risk[] {
   const { ha, cluster } = site
   if (ha.quiet || ha.way !== 'none') return []
   const stoppedNodes: string[] = []
@@ -77,7 +58,7 @@ function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[]
     )
       continue
     const sentence = `Cluster ${cluster} would lose quorum without ${formatList(stageNodes)} in stage ${name} (${votes.remaining} of ${votes.required} required votes), and HA cannot be disarmed: ${stripFinalPeriod(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
-    return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
+    return [createRisk('ha-stays-armed', sentence, { cluster, subjects: remainingNodes.map(({ node }) => node) })]
   }
   return []
 }
@@ -89,10 +70,11 @@ const MISSING_PRIVILEGE_EFFECTS = {
   ha: 'HA cannot be disarmed',
 } as const
 
-function accessRisks({ cluster, lacks = [] }: PowerPlanCluster): readonly PlanRisk[] {
+function accessRisks({ cluster, lacks = [] }: PowerPlanCluster): readonly Risk[] {
   if (lacks.length === 0) return []
-  const sentence = `${cluster}: ${formatList(lacks.map((privilege) => `${MISSING_PRIVILEGE_EFFECTS[privilege.for]} (${privilege.sentence})`))}. Run proxmox-watchdog proxmox role to print the commands that grant access.`
-  return [{ code: 'no-access', subject: cluster, sentence, grave: lacks.some((privilege) => privilege.for !== 'ceph') }]
+  const sentence = `If the power of cluster ${cluster} fails, ${formatList(lacks.map((privilege) => `${MISSING_PRIVILEGE_EFFECTS[privilege.for]} (${privilege.sentence})`))}.`
+  const severity = lacks.some((privilege) => privilege.for !== 'ceph') ? 'critical' : 'warning'
+  return [createRisk('no-access', sentence, { cluster, severity })]
 }
 
 function hostRisks(
@@ -100,26 +82,25 @@ function hostRisks(
   policy: UpsPolicy,
   { host, shutdownBy, hasOwnSsh }: UpsHostPolicy,
   restartMethod: RestartMethod | undefined,
-): readonly PlanRisk[] {
+): readonly Risk[] {
   const isStaged = policy.stages.some(({ hosts }) => hosts.includes(host))
   if (!isStaged) return []
-  const risks: PlanRisk[] = []
-  if (shutdownBy.length === 0) {
-    const sentence = `There is no way to shut ${host} down, so it will run until the UPS battery is empty.`
-    risks.push({ code: 'no-way-down', subject: host, sentence, grave: true })
-  } else if (hasOwnSsh !== true && isKnownNotToBeNode(state, host)) {
-    const sentence = `${host} is not a Proxmox node, so it cannot be shut down through its cluster. Add \`ssh\` to its entry under \`ups.hosts\`.`
-    risks.push({ code: 'no-way-down', subject: host, sentence, grave: true })
+  const risks: Risk[] = []
+  const subjects = [host]
+  if (shutdownBy.length === 0) risks.push(createNoShutdownRisk(host))
+  else if (hasOwnSsh !== true && isKnownNotToBeNode(state, host)) {
+    const sentence = `${host} is not a Proxmox node, so it cannot be shut down through its cluster.`
+    risks.push(createRisk('no-way-down', sentence, { subjects, remedy: 'Add `ssh` to its entry under `ups.hosts`.' }))
   }
   const loginFailure = getClusterFeeds(state).loginFailures?.[host]
   if (loginFailure !== undefined) {
     const sentence = `${host} could not be shut down in a power failure, because the test of its SSH login failed: ${loginFailure}`
-    risks.push({ code: 'login-failed', subject: host, sentence, grave: true })
+    risks.push(createRisk('login-failed', sentence, { subjects }))
   }
   const isOwn = runsWatchdog(state, host)
   if (isOwn === 'unknown') {
     const sentence = `The watchdog may run in a guest on ${host}, so ${host} will shut down last. Set \`runsIn\` to the ID of the watchdog’s guest, or to \`none\`.`
-    risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
+    risks.push(createRisk('carries-us', sentence, { subjects }))
   }
   if (isOwn === 'yes') {
     const finalMs = estimateStayingHostsMs(state)
@@ -128,34 +109,39 @@ function hostRisks(
         ? 'last.'
         : `last, when the battery is low. That takes ${formatDurationText(finalMs)}, which the HOSTSYNC of the primary upsmon must cover.`
     const sentence = `${host} runs the watchdog, so it will shut down ${when} It can only restart automatically if its power is cut and restored. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
-    risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
-  } else if (restartMethod?.kind === 'nothing') {
-    risks.push({
-      code: 'no-way-up',
-      subject: host,
-      sentence: `${restartMethod.sentence} ${restartMethod.remedy}`,
-      grave: true,
-    })
-  }
+    risks.push(createRisk('carries-us', sentence, { subjects }))
+  } else risks.push(...listStartRisks(host, restartMethod))
   return risks
 }
 
+export function createNoShutdownRisk(host: string): Risk {
+  const sentence = `There is no way to shut ${host} down in a power failure, so it will run until the UPS battery is empty.`
+  return createRisk('no-way-down', sentence, { subjects: [host] })
+}
+
+export function listStartRisks(host: string, method: RestartMethod | undefined): Risk[] {
+  if (method?.kind !== 'nothing') return []
+  const sentence = `A power failure may leave a host off: ${method.sentence}`
+  return [createRisk('no-way-up', sentence, { subjects: [host], remedy: method.remedy })]
+}
+
 /** Returns the risks that the plan has because the watchdog runs in, or needs, a guest of the hosts that it stops. */
-export function listEssentialRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
+export function listEssentialRisks(state: State, policy: UpsPolicy): readonly Risk[] {
   const risks = listEssentials(getDependencies(state)).flatMap((essential) => essentialRisks(state, policy, essential))
   // One guest may be the hub of many devices.
   return [...new Map(risks.map((risk) => [risk.sentence, risk])).values()]
 }
 
 /** Returns the risks of a guest that the watchdog runs in or needs. The plan cannot start such a guest by itself. */
-function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider }: Essential): readonly PlanRisk[] {
+function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider }: Essential): readonly Risk[] {
   const { host = '', cluster = '', node = '' } = provider
   const site = state.powerSites[cluster]
   const guest = site?.guests.find((candidate) => candidate.guest === provider.guest?.id)
   const stagedHosts = stages.flatMap(({ hosts }) => hosts)
   if (site === undefined || guest === undefined || !stagedHosts.includes(host)) return []
   const title = formatGuestName(guest)
-  const risk = (sentence: string, grave = false): PlanRisk => ({ code: 'carries-us', subject: host, sentence, grave })
+  const risk = (cause: string, sentence: string, remedy: string, isGrave = false) =>
+    createRisk(isGrave ? 'plan-cannot-finish' : 'carries-us', sentence, { subjects: [host, title], cause, remedy })
   const otherNodes = site.nodes.filter((other) => other.node !== node && stagedHosts.includes(other.host ?? ''))
   const votes = countRemainingVotes(
     site,
@@ -184,40 +170,48 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
       guest.storages !== undefined &&
       (isOwn || routedHosts.length > 0) &&
       risk(
-        `${title} runs ${describeService(service)}, but does not start at boot, so the plan could not finish. Turn on its onboot option, even if HA manages it.`,
+        'onboot',
+        `${title} runs ${describeService(service)}, but does not start at boot, so the plan could not finish.`,
+        'Turn on its onboot option, even if HA manages it.',
         true,
       ),
     isOwn &&
       votes !== undefined &&
       votes.remaining < votes.required &&
       risk(
-        `Proxmox starts ${title} only once the cluster has quorum, so this watchdog cannot start the first nodes${findRemaining(state) === undefined ? '' : ' once it has stopped'}. Set the firmware of ${formatList(otherNodes.map((other) => other.node))} to boot when power returns too.`,
+        'quorum',
+        `Proxmox starts ${title} only once the cluster has quorum, so this watchdog cannot start the first nodes${findRemaining(state) === undefined ? '' : ' once it has stopped'}.`,
+        `Set the firmware of ${formatList(otherNodes.map((other) => other.node))} to boot when power returns too.`,
       ),
     service.kind === 'power-device' &&
       runsWatchdog(state, host) !== 'yes' &&
       findRemaining(state) === undefined &&
       risk(
-        `The plan shuts down ${title}, so no outlet behind it can start a host until the cluster is back. Set \`mac\` in \`ups.hosts\` to use Wake-on-LAN, or set the firmware to boot when power returns.`,
+        'hub',
+        `The plan shuts down ${title}, so no outlet behind it can start a host until the cluster is back.`,
+        'Set `mac` in `ups.hosts` to use Wake-on-LAN, or set the firmware to boot when power returns.',
       ),
     routedHosts.length > 0 &&
       risk(
-        `The watchdog reaches ${formatList(routedHosts)} only through ${title}. While that guest is down, it cannot wake a host there, and uses its outlet only if a meter shows that it is off. Set the firmware to boot when power returns, or give the watchdog an address in that subnet.`,
+        'gateway',
+        `The watchdog reaches ${formatList(routedHosts)} only through ${title}. While that guest is down, it cannot wake a host there, and uses its outlet only if a meter shows that it is off.`,
+        'Set the firmware to boot when power returns, or give the watchdog an address in that subnet.',
         isGatewayStranded,
       ),
     isOwn &&
       hostedStorages.length > 0 &&
       risk(
-        `${title} runs the watchdog from the storage ${formatList(hostedStorages)}, which stops at the same time and may start later. Move its disk to local storage.`,
+        'storage',
+        `${title} runs the watchdog from the storage ${formatList(hostedStorages)}, which stops at the same time and may start later.`,
+        'Move its disk to local storage.',
       ),
   ].filter((entry) => entry !== false)
 }
 
 /** Returns a risk if the watchdog would stay up, but could not send an alert. */
-export function listAlertPathRisks(state: State): readonly PlanRisk[] {
+function listAlertPathRisks(state: State): readonly Risk[] {
   const loss = findRemaining(state)?.alertPath.loss
-  return loss === undefined
-    ? []
-    : [{ code: 'no-alert-path', subject: loss.host, sentence: loss.sentence, grave: false }]
+  return loss === undefined ? [] : [createRisk('no-alert-on-battery', loss.sentence, { subjects: [loss.host] })]
 }
 
 /** Reports whether every node of the host's cluster is known to be another host. */
@@ -227,11 +221,14 @@ function isKnownNotToBeNode({ policy, powerSites }: State, host: string): boolea
 }
 
 /** Returns a risk if the runtime that the UPS reports is too short for the shutdown. */
-export function findInsufficientRuntimeRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
+export function findInsufficientRuntimeRisk(state: State, policy: UpsPolicy, unit: string): Risk | undefined {
   const { requiredMs = 0, runtimeMs = 0, marginMs } = computeBatteryBudget(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
   const sentence = `UPS ${unit} has ${formatDurationText(runtimeMs)} of runtime, but shutting down its hosts takes ${formatDurationText(requiredMs)} plus a margin of ${formatDurationText(policy.marginMs)}. The shutdown will start as soon as mains fails, and may not finish.`
-  return { code: 'too-short', subject: unit, sentence, grave: true }
+  return createRisk('too-short', sentence, {
+    subjects: [unit],
+    alerts: [{ alertname: 'UpsBudgetTooSmall', ups: unit }],
+  })
 }
 
 /** Returns the restart method of each host. An outlet does not count if the plan takes its hub down, but not the watchdog. */

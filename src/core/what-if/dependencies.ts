@@ -5,14 +5,19 @@ import {
   listLostServices,
   listServices,
 } from '../dependencies/queries.ts'
+import { listCircleRisks } from '../dependencies/risks.ts'
 import { formatGuestName, formatList } from '../format.ts'
 import type { FailoverFacts } from '../placement/failover-context.ts'
+import { RISKS } from '../risk-catalog/catalog.ts'
+import { describeRisk } from '../risk-catalog/risk.ts'
 import type { Provider, ServiceKind } from '../state/features/dependencies.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
+import { memoizeByIdentity } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { ALERT_PATH_REMEDY, listCircleRisks, listPlanObstacles } from './dependency-risks.ts'
+import type { State } from '../state/types.ts'
+import { listEssentialRisks } from '../ups/risks.ts'
 import { formatTruncatedNames, type GuestPrediction } from './guests.ts'
-import { describeObstacle, type Obstacle } from './obstacles.ts'
+import { createObstacleRisk, type Obstacle } from './obstacles.ts'
 import type { PredictionLine, SimulatedFailure, WhatIfInput } from './types.ts'
 
 /** The nodes and services that fail together with a host. */
@@ -71,6 +76,10 @@ const ROLE_DESCRIPTIONS: Readonly<Partial<Record<ServiceKind, (name: string) => 
   heartbeat: (name) => `receives the heartbeat ${name}`,
 }
 
+const listPlanDependencies = memoizeByIdentity((state: State) =>
+  state.policy.ups === undefined ? [] : listEssentialRisks(state, state.policy.ups),
+)
+
 /** Describes which of the watchdog's own dependencies would fail together with the host, and the ways out. */
 export function describeDependencies(
   input: WhatIfInput,
@@ -97,22 +106,21 @@ export function describeDependencies(
   })
   const cause = findLostAlertPath(map, lost)
   if (cause !== undefined) {
-    const outcome = input.path.heartbeats.length > 0 ? 'Only the missing heartbeat could alert you.' : ALERT_PATH_REMEDY
+    const outcome =
+      input.path.heartbeats.length > 0 ? 'Only the missing heartbeat could alert you.' : RISKS['no-alert-path'].remedy
     const sentence = `No notification channel would be available without ${describeProvider(cause)}, so no alerts would be sent. ${outcome}`
     statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'no alerts are sent' })
   }
-  for (const obstacle of obstacles.slice(0, 1))
-    statements.push({ topic: 'watchdog', severity: 'warning', sentence: describeObstacle([host.name], obstacle) })
-  for (const { hosts, sentence } of interrupted.size === 0 ? [] : listCircleRisks(map)) {
-    if (hosts.includes(host.name))
+  for (const risk of obstacles.slice(0, 1).map((obstacle) => createObstacleRisk([host.name], obstacle)))
+    statements.push({ topic: 'watchdog', severity: 'warning', sentence: describeRisk(risk) })
+  for (const risk of interrupted.size === 0 ? [] : listCircleRisks(map)) {
+    const sentence = describeRisk(risk)
+    if (risk.subjects.includes(host.name))
       statements.push({ topic: 'storage', severity: 'critical', sentence, brief: 'a guest cannot start again' })
   }
-  for (const { sentence, grave } of listPlanObstacles(state).filter(({ subject }) => subject === host.name)) {
-    statements.push({
-      topic: 'watchdog',
-      severity: grave ? 'warning' : 'info',
-      sentence: `After a power failure: ${sentence}`,
-    })
+  for (const risk of listPlanDependencies(state).filter(({ subjects }) => subjects.includes(host.name))) {
+    const severity = risk.severity === 'info' ? 'info' : 'warning'
+    statements.push({ topic: 'watchdog', severity, sentence: `After a power failure: ${describeRisk(risk)}` })
   }
   return statements
 }

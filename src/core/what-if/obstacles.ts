@@ -3,6 +3,7 @@ import { describeProvider, findHostSubnet, getDependencies, listLostServices } f
 import { ROUTED } from '../dependencies/subnets.ts'
 import { formatShortList } from '../format.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { Provider, ServiceKind } from '../state/features/dependencies.ts'
 import type { State } from '../state/types.ts'
 import { GUARDS_BY_PRECEDENCE, getGuardPersistence } from './guard-persistence.ts'
@@ -22,8 +23,13 @@ export type Obstacle = {
 
 type Explanation = Pick<Obstacle, 'reason' | 'remedy' | 'provider'>
 
-export function describeObstacle(hosts: readonly string[], { reason, remedy }: Explanation): string {
-  return `If ${formatShortList(hosts, 5, 5, 'or')} hangs, it cannot be power-cycled, because ${reason}. ${remedy}`
+const LAYOUT_CAUSES: readonly Obstacle['cause'][] = ['runs-here', 'watchdog-stops']
+
+export function createObstacleRisk(hosts: readonly string[], { cause, reason, remedy, provider }: Obstacle): Risk {
+  const sentence = `If ${formatShortList(hosts, 5, 5, 'or')} hangs, it cannot be power-cycled, because ${reason}.`
+  // A lost reference target is no limit, because any device in the subnet can be added as another.
+  const isLimit = LAYOUT_CAUSES.includes(cause) || (provider !== undefined && cause !== 'self-isolated')
+  return createRisk('unrecoverable-host', sentence, { subjects: hosts, cause, remedy, ...(isLimit && { isLimit }) })
 }
 
 /** Lists the obstacles behind the holds of a simulated failure. The one to remove first comes first. */

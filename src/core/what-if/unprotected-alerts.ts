@@ -1,4 +1,5 @@
 import { formatShortList, limitLines } from '../format.ts'
+import { describeRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { Input, State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { type Assessment, dependsOnOutlet, groupUnprotectedHosts } from './unprotected-hosts.ts'
@@ -31,11 +32,7 @@ export function decideUnprotectedAlerts(
     sightings.set(what, since)
     return elapsedMs(since, now) >= ms
   }
-  const open = Object.values(state.alerts).flatMap(({ name, subject, raised }) =>
-    name === NAME && raised?.holds === true
-      ? [{ subject, cause: raised.labels?.reason, hosts: raised.facts?.hosts ?? [] }]
-      : [],
-  )
+  const open = listOpenAlerts(state)
   if (state.policy.mode !== 'act') {
     const sentence = 'The watchdog is now in dry-run mode, so it does not power-cycle any host.'
     return { inputs: open.map(({ subject }) => buildResolution(subject, sentence)), sightings }
@@ -71,8 +68,30 @@ export function decideUnprotectedAlerts(
   return { inputs: [...resolutions, ...alerts], sightings }
 }
 
+function listOpenAlerts({ alerts }: State) {
+  return Object.values(alerts).flatMap(({ name, subject, raised }) =>
+    name === NAME && raised?.holds === true
+      ? [{ subject, cause: raised.labels?.reason, hosts: raised.facts?.hosts ?? [] }]
+      : [],
+  )
+}
+
+/** Adds to each risk the labels of the alerts that report it, or that will once it has lasted. */
+export function withAlertLabels(state: State, risks: readonly Risk[]): Risk[] {
+  return risks.map((risk) => {
+    const { cause = '' } = risk
+    const told = listOpenAlerts(state).flatMap((alert) => (alert.cause === cause ? [new Set(alert.hosts)] : []))
+    const affected = risks.flatMap((other) => (other.cause === cause ? other.subjects : []))
+    const untold = new Set(affected.filter((host) => !told.some((hosts) => hosts.has(host))))
+    const groups = [...told, untold].filter((hosts) => risk.subjects.some((host) => hosts.has(host)))
+    return { ...risk, alerts: groups.map((hosts) => ({ alertname: NAME, ...buildLabels(cause, [...hosts]) })) }
+  })
+}
+
+const buildLabels = (cause: string, hosts: readonly string[]) => ({ reason: cause, hosts: formatShortList(hosts) })
+
 function describeObstacles(assessed: readonly Assessed[]): string {
-  const sentences = groupUnprotectedHosts(assessed).map(({ sentence }) => sentence)
+  const sentences = groupUnprotectedHosts(assessed).map(describeRisk)
   return limitLines(sentences, MAX_SENTENCES).join(' ')
 }
 
@@ -80,7 +99,7 @@ function buildAlert(cause: string, assessed: readonly Assessed[]): Observation {
   const hosts = assessed.map(([host]) => host)
   return {
     ...{ kind: 'observed', name: NAME, subject: `${cause}/${hosts[0]}`, holds: true },
-    labels: { reason: cause, hosts: formatShortList(hosts) },
+    labels: buildLabels(cause, hosts),
     facts: { hosts },
     sentence: describeObstacles(assessed),
   }

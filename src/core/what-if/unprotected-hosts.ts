@@ -8,6 +8,7 @@ import { isAlive } from '../power/presence/presence.ts'
 import { getRequestExpiry, requestsForTarget } from '../power/requests.ts'
 import { findTimerProof } from '../queries/hardware-timer.ts'
 import { activePowerOutage } from '../queries/supply.ts'
+import type { Risk } from '../risk-catalog/risk.ts'
 import { processUptimeMs } from '../state/elapsed.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
@@ -16,7 +17,7 @@ import { getPolicyIndex, listHostOutlets } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { HOUR_MS, type Instant, MINUTE_MS } from '../time.ts'
 import { getGuardPersistence } from './guard-persistence.ts'
-import { describeObstacle, type Obstacle } from './obstacles.ts'
+import { createObstacleRisk, type Obstacle } from './obstacles.ts'
 import type { WhatIfInput } from './types.ts'
 import { simulateHostFailure } from './what-if.ts'
 
@@ -143,28 +144,13 @@ function isExpectedBack(state: State, host: HostPolicy, now: Instant, unresponsi
   )
 }
 
-/** Hosts that share their first obstacle. `sentence` names them, and ends with the way out. */
-export type UnprotectedHosts = {
-  readonly hosts: readonly string[]
-  readonly sentence: string
-  /** Whether the obstacle follows from where the watchdog and the services that it needs are running. */
-  readonly isLimit?: boolean
-}
-
-const LAYOUT_CAUSES: readonly Obstacle['cause'][] = ['runs-here', 'watchdog-stops']
-
-export function groupUnprotectedHosts(assessments: Iterable<readonly [string, Assessment]>): UnprotectedHosts[] {
+/** Returns one risk for each group of hosts that share their first obstacle. */
+export function groupUnprotectedHosts(assessments: Iterable<readonly [string, Assessment]>): Risk[] {
   const blocked = [...assessments].flatMap(([host, { obstacles }]) =>
     obstacles.slice(0, 1).map((obstacle) => ({ host, obstacle })),
   )
   return [...Map.groupBy(blocked, ({ obstacle }) => obstacle.reason + obstacle.remedy).values()].flatMap((group) => {
     const hosts = group.map(({ host }) => host)
-    return group.slice(0, 1).map(({ obstacle }) => {
-      // A lost reference target is no limit, because any device in the subnet can be added as another.
-      const isLimit =
-        LAYOUT_CAUSES.includes(obstacle.cause) ||
-        (obstacle.provider !== undefined && obstacle.cause !== 'self-isolated')
-      return { hosts, sentence: describeObstacle(hosts, obstacle), ...(isLimit && { isLimit }) }
-    })
+    return group.slice(0, 1).map(({ obstacle }) => createObstacleRisk(hosts, obstacle))
   })
 }

@@ -16,7 +16,7 @@ import { describeSelfReset, findTimerProof } from '../queries/hardware-timer.ts'
 import { findLatestRecoveryProof } from '../queries/proofs.ts'
 import type { Event, State } from '../state/types.ts'
 import { DAY_MS, type Instant } from '../time.ts'
-import { assessReturn } from '../ups/return-outlook.ts'
+import { summarizeReturn } from '../ups/return-risks.ts'
 import { listPlanRisks } from '../ups/risks.ts'
 import { computeBatteryBudget } from '../ups/timing/budget.ts'
 import { formatTruncatedNames } from './guests.ts'
@@ -87,7 +87,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     ['down', 'wedged'].includes(state.liveHosts[name]?.verdict ?? ''),
   )
   const awayHosts = downHosts.filter((host) => getPresence(state, host, input.now).excuse !== undefined)
-  const outlook = assessReturn(state)
+  const outlook = summarizeReturn(state)
   // An owner who has set `stayUp: false` has made the choice, and is only reminded of it.
   const needsAttention = outlook?.byItself === false && state.policy.ups?.stayUp !== false
   const concerns = [
@@ -96,8 +96,8 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
       .map(({ name }) => ({ severity: 'critical', sentence: `${name} is down.` })),
     ...listAlertConcerns(input),
     ...listPredictedConcerns(input.predictions.filter(({ host }) => !downHosts.some(({ name }) => name === host))),
-    ...risks.flatMap(({ grave, sentence }) => (grave ? [{ severity: 'critical', sentence }] : [])),
-    ...(needsAttention ? [{ severity: 'warning', sentence: outlook.sentences[0] }] : []),
+    ...risks.filter(({ severity }) => severity === 'critical'),
+    ...(needsAttention ? [{ severity: 'warning', sentence: outlook.sentences[0] ?? '' }] : []),
     ...findings.filter((finding) => !isUnwanted(finding)),
   ]
   const attention = toSentences(

@@ -85,5 +85,5 @@ test('a host that is not one of its cluster’s nodes needs its own SSH settings
   const main = state.powerSites.main!
   const onlyPve1 = { ...state, powerSites: { main: { ...main, nodes: main.nodes.slice(0, 1) } } }
   const risks = listPlanRisks(onlyPve1, state.policy.ups!).filter(({ code }) => code === 'no-way-down')
-  expect(risks.map(({ subject }) => subject)).toEqual(['pve3'])
+  expect(risks.flatMap(({ subjects }) => subjects)).toEqual(['pve3'])
 })

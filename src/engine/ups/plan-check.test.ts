@@ -39,11 +39,13 @@ const wake = { startBy: ['firmware', 'wake'] } as const
 test('a rehearsal does not promise waking if no node will be running or no MAC address is known', async () => {
   expect(await waysBack({ pve1: wake }, true)).toEqual([
     expect.stringMatching(
-      /^pve1 failed: pve1 cannot be started by Wake-on-LAN: no other node in its cluster would be running/,
+      /^pve1 failed: .* pve1 cannot be started by Wake-on-LAN: no other node in its cluster would be running/,
     ),
   ])
   expect(await waysBack({ pve2: wake }, false)).toEqual([
-    expect.stringMatching(/^pve2 failed: pve2 cannot be started by Wake-on-LAN: Proxmox does not know its MAC address/),
+    expect.stringMatching(
+      /^pve2 failed: .* pve2 cannot be started by Wake-on-LAN: Proxmox does not know its MAC address/,
+    ),
   ])
 })
 

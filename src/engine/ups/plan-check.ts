@@ -1,5 +1,7 @@
 import { formatDurationText, formatGuestName, formatList } from '../../core/format.ts'
 import { findUpsUnitPolicy, getStatusReading, hasFreshStatus } from '../../core/queries/supply.ts'
+import { toPlanJson } from '../../core/risk-catalog/released.ts'
+import { getRiskId, type Risk } from '../../core/risk-catalog/risk.ts'
 import { canWakeDirectly, isWakeableByProxmox, listDestinations, type RestartMethod } from '../../core/start/start.ts'
 import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'
 import type { State } from '../../core/state/types.ts'
@@ -7,7 +9,8 @@ import type { UpsHostPolicy, UpsPolicy } from '../../core/state/ups-policy.ts'
 import { UPS_PROBLEMS } from '../../core/ups/battery/units.ts'
 import { runningGuestsOfHost } from '../../core/ups/guests/progress.ts'
 import { listReleaseBlockers } from '../../core/ups/ha/quorum.ts'
-import { findRestartMethods, listPlanRisks, type PlanRisk } from '../../core/ups/risks.ts'
+import { listPowerRisks } from '../../core/ups/return-risks.ts'
+import { findRestartMethods } from '../../core/ups/risks.ts'
 import { estimateHostShutdown } from '../../core/ups/timing/budget.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -35,9 +38,16 @@ export async function checkPowerFailurePlan(deps: UpsPlanCheckDeps): Promise<rea
   await Promise.all(deps.watches().map((watch) => deps.refresh(watch)))
   const units = policy.units.flatMap(({ name }) => checkUps(deps, policy, name))
   const clusters = deps.watches().flatMap((watch) => checkCluster(deps.state(), policy, watch))
-  const risks = listPlanRisks(deps.state(), policy)
-  const hosts = await Promise.all(policy.hosts.map((hostPlan) => checkHost(deps, policy, hostPlan, risks)))
-  return [...units, ...clusters, ...hosts.flat()]
+  // The checks above and below report these two from fresh data.
+  const risks = listPowerRisks(deps.state()).filter(({ code }) => code !== 'no-access' && code !== 'login-failed')
+  const hosts = await Promise.all(policy.hosts.map((hostPlan) => checkHost(deps, policy, hostPlan)))
+  return [...units, ...clusters, ...hosts.flat(), ...risks.map(toRiskResult)]
+}
+
+function toRiskResult(risk: Risk): PlanCheckResult {
+  const { subject, sentence, grave } = toPlanJson(risk)
+  const result = (grave ? failedResult : hintResult)(subject, sentence)
+  return risk.code === 'carries-us' ? result : { ...result, risk: getRiskId(risk) }
 }
 
 function checkUps({ state, clock, ups }: UpsPlanCheckDeps, policy: UpsPolicy, name: string): PlanCheckResult[] {
@@ -141,7 +151,6 @@ async function checkHost(
   deps: UpsPlanCheckDeps,
   policy: UpsPolicy,
   hostPlan: UpsHostPolicy,
-  risks: readonly PlanRisk[],
 ): Promise<PlanCheckResult[]> {
   const state = deps.state()
   const { host } = hostPlan
@@ -149,13 +158,11 @@ async function checkHost(
   const guestsText =
     guests === 0 ? '' : `${formatDurationText(guestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
   const sourceLabel = learned ? 'measured' : 'based on the configuration; not measured yet'
-  const hostRisks = risks.filter(({ subject, code }) => subject === host && code !== 'login-failed')
   const restartMethod = findRestartMethods(state, policy).get(host)
   return [
     ...(await Promise.all(hostPlan.shutdownBy.map((method) => checkShutdownMethod(deps, host, method)))),
     ...hostPlan.startBy.flatMap((method) => checkStartMethod(state, hostPlan, method, restartMethod)),
     okResult(host, `Shutdown takes ${guestsText}${formatDurationText(nodeMs)} for the node (${sourceLabel}).`),
-    ...hostRisks.map(({ grave, sentence }) => (grave ? failedResult : hintResult)(host, sentence)),
   ]
 }
 

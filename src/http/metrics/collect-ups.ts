@@ -5,6 +5,7 @@ import {
   hasFreshStatus,
   reportsOutputOff,
 } from '../../core/queries/supply.ts'
+import { isPlanObstacle } from '../../core/risk-catalog/released.ts'
 import type { OutageHostStep, PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsPolicy } from '../../core/state/ups-policy.ts'
@@ -32,7 +33,7 @@ export function collectUps(state: State, now: Instant, put: SampleRecorder): voi
   const { ups } = state.policy
   if (ups === undefined) return
   for (const { name } of ups.units) collectUpsUnit(state, ups, name, now, put)
-  put('proxmox_watchdog_power_plan_obstacles', {}, listPlanRisks(state, ups).filter(({ grave }) => grave).length)
+  put('proxmox_watchdog_power_plan_obstacles', {}, listPlanRisks(state, ups).filter(isPlanObstacle).length)
   const outage = activePowerOutage(state)
   for (const phase of OUTAGE_PHASES) put('proxmox_watchdog_power_failure', { phase }, asNumber(outage?.phase === phase))
   const durationMs = outage === undefined ? 0 : elapsedMs(outage.startedAt, now)

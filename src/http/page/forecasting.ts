@@ -6,7 +6,8 @@ import {
   ROUTINE_EVENT_CODES,
 } from '../../api/text/ups-plan.ts'
 import { forecastOutage } from '../../core/plan/ups/forecast.ts'
-import { listPlanRisks } from '../../core/ups/risks.ts'
+import { describeRisk, groupRisks } from '../../core/risk-catalog/risk.ts'
+import { listPowerRisks } from '../../core/ups/return-risks.ts'
 import { serveParentRequest } from '../../io/process/run-in-child.ts'
 import type { ForecastInput } from './plan.ts'
 
@@ -19,12 +20,7 @@ function buildPowerPlan({ state, at }: ForecastInput): PowerPlan {
   return {
     title: formatForecastTitle(forecast),
     risks: [
-      ...(forecast.comesBack?.byItself === false
-        ? [{ tone: 'warning', sentence: forecast.comesBack.sentences.join(' ') } as const]
-        : []),
-      ...listPlanRisks(state, ups).map(
-        ({ grave, sentence }) => ({ tone: grave ? 'critical' : 'warning', sentence }) as const,
-      ),
+      ...groupRisks(listPowerRisks(state)).map((risk) => ({ tone: risk.severity, sentence: describeRisk(risk) })),
       ...(forecast.ends === 'over' ? [] : [{ tone: 'warning', sentence: FORECAST_TRUNCATED_MESSAGE } as const]),
     ],
     timeline: forecast.timeline

@@ -22,6 +22,8 @@ import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import { formatDurationText, formatList, stripFinalPeriod } from '../../core/format.ts'
 import { formatNameList } from '../../core/problems/format.ts'
+import { isPlanObstacle } from '../../core/risk-catalog/released.ts'
+import { describeRisk } from '../../core/risk-catalog/risk.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import { listPlanRisks } from '../../core/ups/risks.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
@@ -252,7 +254,7 @@ function previewForcedShutdown(daemon: Daemon, unit: string): PreviewDetails {
         : [
             'In dry-run mode the watchdog will not shut anything down, but the forced shutdown command will still be sent to the UPS. Running hosts may lose power.',
           ]),
-      ...listPlanRisks(state, ups).flatMap(({ grave, sentence }) => (grave ? [sentence] : [])),
+      ...listPlanRisks(state, ups).filter(isPlanObstacle).map(describeRisk),
     ],
     typeToConfirm: unit,
     facts: [hosts, mode],

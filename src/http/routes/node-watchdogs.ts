@@ -7,6 +7,7 @@ import {
   nodeWatchdogQuery,
 } from '../../api/audit.ts'
 import { ROUTES } from '../../api/routes.ts'
+import { toAuditJson } from '../../core/risk-catalog/released.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type {
@@ -23,7 +24,7 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
     if (daemon.audit === undefined)
       return errorResponse(context, 'unavailable', 'The audit is not available on this watchdog instance.')
-    return context.json({ findings: await daemon.audit() })
+    return context.json({ findings: (await daemon.audit()).map(toAuditJson) })
   })
   app.get(ROUTES.nodeWatchdog.path, (context) =>
     withNode(context, daemon, async (watchdogs, name) => {
@@ -136,6 +137,6 @@ function toStatusResponse(status: NodeWatchdogStatus, now: Instant): NodeWatchdo
       configuredModule: inspection.configuredModule,
     })),
     trouble: [facts.journalError, facts.inspectionError].filter((error) => error !== undefined),
-    findings: [...findings],
+    findings: findings.map(toAuditJson),
   }
 }

@@ -1,15 +1,16 @@
 import type { Problem } from '../../api/problems.ts'
 import type { Health, Status } from '../../api/status.ts'
 import type { SiteProblem } from '../../api/values.ts'
+import { toUnprotectedJson } from '../../core/risk-catalog/released.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { toAlertingSummary } from './alerts.ts'
-import { currentClusters } from './cluster-models.ts'
 import { toEventsView } from './events.ts'
 import { createViewContext, isHealthy, toHostView, type ViewContext } from './hosts.ts'
 import { toPairView } from './instances.ts'
 import { listDeviceViews, listOperationViews, toRequestView } from './power.ts'
 import { listProblemViews } from './problems.ts'
+import { toRiskViews } from './risks.ts'
 import { mapDefined, toIsoTimestamp, toPastTime } from './timestamps.ts'
 
 /** The number of recent events that the status includes. */
@@ -23,6 +24,7 @@ export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEve
     toHostView(host, isHealthy(host.name, context) ? undefined : daemon.explain(host.name), context),
   )
   const problems = listProblemViews(daemon)
+  const risks = daemon.risks?.()
   return {
     version: daemon.info.version,
     at: toIsoTimestamp(now.wallMs),
@@ -43,7 +45,8 @@ export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEve
     brokenProbes: [...(round?.brokenProbes ?? [])],
     problems,
     troubles: toLegacyProblems(problems),
-    unprotected: daemon.protectionGaps?.(currentClusters(daemon).map(({ model }) => model)).slice(),
+    risks: mapDefined(risks, toRiskViews),
+    unprotected: risks?.flatMap(toUnprotectedJson),
     hosts,
     references: listReferenceViews(context),
     devices: listDeviceViews(state, now),

@@ -1,6 +1,5 @@
 import type { AuditFinding } from '../../api/audit.ts'
 import { formatFindingCounts, formatFindingLocation, groupFindings } from '../../api/text/audit.ts'
-import { getAuditTitle } from '../../api/text/audit-titles.ts'
 import { formatServerAge } from '../data/live.ts'
 import { DefinitionList } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
@@ -45,7 +44,7 @@ function FindingGroupCard({ group }: { group: readonly AuditFinding[] }) {
   return (
     <article class="card">
       <h2 class="row">
-        <Badge tone={first.severity}>{first.severity}</Badge> {getAuditTitle(first.code)}
+        <Badge tone={first.severity}>{first.severity}</Badge> {first.title}
       </h2>
       <ul class="tight">
         {group.map((finding, index) => (

@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import type { AuditFinding } from '../../../src/api/audit.ts'
 import { audit, worstSeverity } from '../../../src/core/audit/audit.ts'
-import { AUDIT_CODES } from '../../../src/core/audit/codes.ts'
-import type { AuditFinding } from '../../../src/core/audit/types.ts'
+import { RISKS } from '../../../src/core/risk-catalog/catalog.ts'
+import { toAuditJson } from '../../../src/core/risk-catalog/released.ts'
 import { inputOf, type Situation } from './situation.ts'
 
 const FOLDER = new URL('.', import.meta.url)
@@ -18,13 +19,13 @@ describe('audit', () => {
   it.each(names)('the audit of %s matches its golden file', async (name) => {
     const situation = read(name)
     const findings = audit(inputOf(situation))
-    const text = `${situation.about}\nThe worst: ${worstSeverity(findings) ?? 'nothing'}\n\n${findings.map(shown).join('\n')}`
+    const text = `${situation.about}\nThe worst: ${worstSeverity(findings) ?? 'nothing'}\n\n${findings.map(toAuditJson).map(shown).join('\n')}`
     await expect(text).toMatchFileSnapshot(new URL(`${name}.txt`, FOLDER).pathname)
   })
 
   it('every audit code appears in at least one golden case', () => {
     const found = new Set(names.flatMap((name) => audit(inputOf(read(name))).map(({ code }) => code)))
-    const never = Object.keys(AUDIT_CODES).filter((code) => !found.has(code as keyof typeof AUDIT_CODES))
+    const never = Object.entries(RISKS).filter(([code, { impact }]) => impact !== undefined && !found.has(code))
     expect(never).toEqual([])
   })
 })

@@ -8,6 +8,9 @@ import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inspecti
 import { parseGuestRequirements } from '../../../src/core/placement/guest-needs.ts'
 import type { ServiceIdentity } from '../../../src/core/state/features/dependencies.ts'
 import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
+import type { UpsPolicy } from '../../../src/core/state/ups-policy.ts'
+import { listArmedHaRisks } from '../../../src/core/ups/risks.ts'
+import { toPowerPlanCluster } from '../../../src/core/ups/site.ts'
 import {
   buildClusterViews,
   buildGuestConfig,
@@ -38,7 +41,8 @@ export type Situation = {
   readonly permissions?: Readonly<Record<string, readonly string[]>>
   readonly features?: AuditInput['clusters'][number]['features']
   readonly disarmed?: readonly DisarmRow[]
-  readonly upsStages?: AuditInput['clusters'][number]['upsStages']
+  /** The stages of a power failure plan whose token may not disarm HA. */
+  readonly upsStages?: UpsPolicy['stages']
   /** The keys are the VMIDs of entries in `guests`. */
   readonly guestWatchdogs?: Readonly<Record<string, Omit<AuditedGuest, 'guest'>>>
   readonly path?: Partial<AlertingPath> & {
@@ -97,7 +101,12 @@ export function inputOf(situation: Situation): AuditInput {
           const diagnosis = situation.guestWatchdogs?.[each.vmid]
           return diagnosis === undefined ? [] : [{ ...diagnosis, guest: each }]
         }),
-        ...(situation.upsStages === undefined ? {} : { upsStages: situation.upsStages }),
+        armedHaRisks:
+          situation.upsStages &&
+          listArmedHaRisks(
+            toPowerPlanCluster(model, (node) => node, {}),
+            { stages: situation.upsStages },
+          ),
       },
     ],
     dependencies: mapDependencies(

@@ -6,6 +6,7 @@ import { parseConfiguration } from '../../../src/config/load.ts'
 import { formatProblems } from '../../../src/config/problem.ts'
 import { findConfigurationRisks } from '../../../src/config/risks/risks.ts'
 import { showConfiguration } from '../../../src/config/show.ts'
+import { toConfigurationWarning } from '../../../src/core/risk-catalog/released.ts'
 
 /**
  * Each `CASE.yaml` is loaded, and the output is compared with `CASE.txt`. A line `# env: NAME=VALUE` sets a variable,
@@ -32,9 +33,9 @@ function answer(text: string): string {
   const loaded = parseConfiguration(source, REGISTRIES)
   if (!loaded.ok) return `refused\n${formatProblems(loaded.problems)}\n`
   const warned = loaded.warnings.map(({ code, sentence }) => `warning ${code}: ${sentence}\n`)
-  const risky = findConfigurationRisks(loaded.configuration, SURROUNDINGS).map(
-    ({ code, sentence, remedy }) => `risk ${code}: ${sentence}\n  ${remedy}\n`,
-  )
+  const risky = findConfigurationRisks(loaded.configuration, SURROUNDINGS)
+    .map(toConfigurationWarning)
+    .map(({ code, sentence, remedy }) => `risk ${code}: ${sentence}\n  ${remedy}\n`)
   // The state directory is absolute, so a relative one would put the path of the checkout into the output.
   const shown = showConfiguration(loaded.configuration, loaded.rawConfiguration, REGISTRIES)
   return `accepted\n${warned.join('')}${risky.join('')}${shown}`

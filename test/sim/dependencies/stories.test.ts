@@ -1,5 +1,6 @@
 import os from 'node:os'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { toUnprotectedJson } from '../../../src/core/risk-catalog/released.ts'
 import type { GuestSpec } from '../../../src/lab/world/index.ts'
 import { Audience, settingsWith } from '../problems/audience.ts'
 import { addressOf, GATEWAY, usualSurroundings } from '../together/layout.ts'
@@ -70,7 +71,8 @@ function home({ nodes: count = 3, isRouted = false, container, hasHa, sections }
     refusals: (host: string) => watchdog.daemon?.state().liveHosts[host]?.refusals.map(({ code }) => code),
     gaps: () =>
       watchdog.daemon
-        ?.protectionGaps()
+        ?.risks()
+        .flatMap(toUnprotectedJson)
         .map(({ code, sentence }) => `${code}: ${sentence}`)
         .join('\n'),
   }

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import { forecastOutage } from '../../../src/core/plan/ups/forecast.ts'
+import { describeRisk } from '../../../src/core/risk-catalog/risk.ts'
 import type { DependencyMap } from '../../../src/core/state/features/dependencies.ts'
 import type { UpsPolicy } from '../../../src/core/state/ups-policy.ts'
 import { listPlanRisks } from '../../../src/core/ups/risks.ts'
@@ -36,7 +37,7 @@ function comesBackByFirmware(site: PowerNight): void {
 const hostsIn = (names: readonly string[]) => names.filter((name) => !name.includes('/'))
 const risksOf = ({ state }: PowerNight) =>
   listPlanRisks(state, state.policy.ups as UpsPolicy)
-    .map(({ sentence }) => sentence)
+    .map(describeRisk)
     .join('\n')
 
 about('the order of the plan', () => {

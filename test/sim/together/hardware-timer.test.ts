@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { activeUpdateRun } from '../../../src/core/queries/active-update.ts'
+import { toUnprotectedJson } from '../../../src/core/risk-catalog/released.ts'
 import { buildHostReport } from '../../../src/http/views/hosts.ts'
 import type { ClusterNode } from '../../../src/lab/world/index.ts'
 import { Audience } from '../problems/audience.ts'
@@ -48,7 +49,8 @@ async function open(spec: SiteSpec) {
     selfReset: () => buildHostReport(daemon(), 'pve1')?.host.selfReset,
     gaps: () =>
       daemon()
-        .protectionGaps()
+        .risks()
+        .flatMap(toUnprotectedJson)
         .filter(({ code }) => code === 'no-reset' || code === 'no-power-device'),
     posts: (sinceMs = 0) =>
       audience

@@ -4,11 +4,13 @@ import { readFailoverFacts } from '../../../src/app/proxmox/failover-facts.ts'
 import { failoverFindings } from '../../../src/core/audit/failover-findings.ts'
 import { haRecovery } from '../../../src/core/checks/cluster/ha-recovery.ts'
 import { createClusterContext } from '../../../src/core/checks/frame/context.ts'
+import { listAlertPathRisks } from '../../../src/core/dependencies/risks.ts'
+import { describeRisk } from '../../../src/core/risk-catalog/risk.ts'
 import { Draft } from '../../../src/core/state/draft.ts'
 import type { ServiceKind } from '../../../src/core/state/features/dependencies.ts'
 import type { State } from '../../../src/core/state/types.ts'
 import { addMs } from '../../../src/core/time.ts'
-import { listDependencyRisks } from '../../../src/core/what-if/dependency-risks.ts'
+import { listPowerRisks } from '../../../src/core/ups/return-risks.ts'
 import type { WhatIfInput, WhatIfResult } from '../../../src/core/what-if/types.ts'
 import { assessHost, createAssessmentKeys, groupUnprotectedHosts } from '../../../src/core/what-if/unprotected-hosts.ts'
 import { predictHostFailure, sortWorstFirst } from '../../../src/core/what-if/what-if.ts'
@@ -46,7 +48,11 @@ const withConfig = (more: object) => (path: string, data: unknown) =>
   /\d\/config$/.test(path) ? { ...(data as object), ...more } : data
 
 const listUnprotected = (input: WhatIfInput) =>
-  groupUnprotectedHosts(input.state.policy.hosts.map((host) => [host.name, assessHost(input, host)]))
+  groupUnprotectedHosts(input.state.policy.hosts.map((host) => [host.name, assessHost(input, host)])).map((risk) => ({
+    hosts: risk.subjects,
+    sentence: describeRisk(risk),
+    isLimit: risk.isLimit,
+  }))
 
 function predictIn(site: LabSite, change: (state: State) => Partial<State>): WhatIfResult {
   const input = site.input()
@@ -261,7 +267,7 @@ describe('what-if', () => {
     const site = siteWith([{ vmid: 110, name: 'nas', node: 'pve2' }], { storages })
     const sentence = 'the storage nas (guest nas (110) on pve2) cannot start, because it needs itself.'
     expect(textOf(site.predict('pve2'))).toContain(sentence)
-    expect(listDependencyRisks(site.input().state)).toMatchObject([{ code: 'circular-dependency', hosts: ['pve2'] }])
+    expect(listPowerRisks(site.input().state)).toMatchObject([{ code: 'circular-dependency', subjects: ['pve2'] }])
   })
 
   test('guests on every node hang if the host serves their storage', () => {
@@ -302,8 +308,7 @@ describe('the predicted power cycle', () => {
       relying('gateway', '192.0.2.254', '192.0.2.254'),
       { kind: 'channel', name: 'slack', addresses: [] } as const,
     ]
-    const risksOf = (site: LabSite, path: Parameters<LabSite['input']>[0]) =>
-      listDependencyRisks(site.input(path).state)
+    const risksOf = (site: LabSite, path: Parameters<LabSite['input']>[0]) => listAlertPathRisks(site.input(path).state)
 
     test('its host is power-cycled if it is in the subnet of the watchdog, but no alert can leave', () => {
       const [site, path] = [siteWith([ROUTER]), { relied, subnets: ['192.0.2.50/24'] }]
@@ -311,7 +316,7 @@ describe('the predicted power cycle', () => {
       expect(textOf(site.predict('pve2', path))).toContain(
         'without guest c4 (104) on pve2, so no alerts would be sent. Add a heartbeat',
       )
-      expect(risksOf(site, path)).toMatchObject([{ code: 'no-alert-path', hosts: ['pve2'] }])
+      expect(risksOf(site, path)).toMatchObject([{ code: 'no-alert-path', subjects: ['pve2'] }])
       expect(risksOf(site, { ...path, relied: [...relied, relying('heartbeat', 'outside', '203.0.113.1')] })).toEqual(
         [],
       )

@@ -11,6 +11,8 @@ import {
   hasFreshStatus,
   reportsOutputOff,
 } from '../../queries/supply.ts'
+import { isPlanObstacle } from '../../risk-catalog/released.ts'
+import { describeRisk } from '../../risk-catalog/risk.ts'
 import type { HostProgress, LiveUpsState } from '../../state/features/ups.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
@@ -348,9 +350,9 @@ export const POWER_ALERTS = {
 function seriousPlanRisks(state: State): readonly string[] {
   const { ups } = state.policy
   if (ups === undefined) return []
-  return listPlanRisks(state, ups).flatMap(({ code, grave, sentence }) =>
-    grave && code !== 'too-short' ? [sentence] : [],
-  )
+  return listPlanRisks(state, ups)
+    .filter((risk) => isPlanObstacle(risk) && risk.code !== 'too-short')
+    .map(describeRisk)
 }
 
 /** The runtime follows the load. The alert would flap if it ended with less than this share of the runtime to spare. */

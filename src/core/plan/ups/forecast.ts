@@ -11,7 +11,7 @@ import { runningGuestsOfHost } from '../../ups/guests/progress.ts'
 import { countRemainingVotes } from '../../ups/ha/quorum.ts'
 import { explainOrder, withOrderedStages } from '../../ups/order.ts'
 import { findRemaining } from '../../ups/remaining.ts'
-import { assessReturn } from '../../ups/return-outlook.ts'
+import { summarizeReturn } from '../../ups/return-risks.ts'
 import { estimateHostShutdown } from '../../ups/timing/budget.ts'
 import { bootDurationKey, guestDurationKey, longestRecentDurationMs } from '../../ups/timing/measured-durations.ts'
 import { ASSUMED_CHARGING_MS } from './battery-model.ts'
@@ -48,7 +48,7 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
     hosts: ups.hosts.map(({ host }) => buildHostForecast(state, ups, run, host)),
     clusters: buildClusterForecasts(state, ups),
     order: explainOrder(state, ups),
-    comesBack: assessReturn(state),
+    comesBack: summarizeReturn(state),
     timeline: buildForecastTimeline(run, simulation),
     mainsBackAfterMs: simulation.mainsRestoredAtMs,
     ends: simulation.hasEnded ? 'over' : 'horizon',

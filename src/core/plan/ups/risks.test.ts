@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import type { NightOptions, PowerNight } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, night, three } from '../../../../test/sim/power/story.ts'
+import { toPlanJson } from '../../risk-catalog/released.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import { assessReturn } from '../../ups/return-outlook.ts'
+import { summarizeReturn } from '../../ups/return-risks.ts'
 import { listPlanRisks } from '../../ups/risks.ts'
 
-const risksOf = (site: PowerNight) => listPlanRisks(site.state, site.policy.ups as UpsPolicy)
+const risksOf = (site: PowerNight) => listPlanRisks(site.state, site.policy.ups as UpsPolicy).map(toPlanJson)
 const of = (options: Partial<NightOptions>) => risksOf(night(options))
 const codes = (options: Partial<NightOptions>) => of(options).map(({ code, subject }) => `${code} ${subject}`)
 
@@ -20,7 +21,7 @@ describe('risks of the power failure plan', () => {
     const [risk] = of({ world: { ...haTwo, haMethod: 'none' } })
     expect(risk).toMatchObject({ code: 'ha-stays-armed', subject: 'main', grave: true })
     expect(risk?.sentence).toBe(
-      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage will be delayed until the last one, so all nodes will shut down together.',
+      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage will be delayed until the last one, so all nodes will shut down together. Allow the watchdog to disarm HA. Run proxmox-watchdog proxmox check to see what is missing.',
     )
     expect(codes({ world: { ...haTwo, haMethod: 'none', qdevice: true } })).toEqual([])
     const all = [{ name: 'all', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
@@ -37,7 +38,7 @@ describe('risks of the power failure plan', () => {
         subject: 'main',
         grave: true,
         sentence:
-          'main: no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run proxmox-watchdog proxmox role to print the commands that grant access.',
+          'If the power of cluster main fails, no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run sudo proxmox-watchdog proxmox role.',
       },
     ])
   })
@@ -63,7 +64,7 @@ describe('risks of the power failure plan', () => {
     expect(codes({ fed: { pve2: wake, pve3: wake } })).toEqual([])
     const [first] = of({ fed: all })
     expect(first?.sentence).toBe(
-      'pve1 cannot be started by Wake-on-LAN: no other node in its cluster would be running to send the packet. Set the host’s `mac` in `ups.hosts`, or assign it an outlet (`power`).',
+      'A power failure may leave a host off: pve1 cannot be started by Wake-on-LAN: no other node in its cluster would be running to send the packet. Set the host’s `mac` in `ups.hosts`, or assign it an outlet (`power`).',
     )
     // A node that stays up can wake all others, and so can the one that runs the watchdog.
     const stages = [{ name: 'some', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
@@ -88,13 +89,16 @@ describe('risks of the power failure plan', () => {
 })
 
 describe('whether the site comes back by itself', () => {
-  const outlookOf = (options: Partial<NightOptions>) => assessReturn(night(options).state)
+  const outlookOf = (options: Partial<NightOptions>) => summarizeReturn(night(options).state)
 
   it('a watchdog outside the site starts it, unless nothing can start a host', () => {
     expect(outlookOf({})?.byItself).toBe(true)
     expect(outlookOf({ fed: { pve2: { startBy: ['firmware'] } } })).toMatchObject({
       byItself: false,
-      sentences: [expect.any(String), 'If mains power returns before the UPS cuts its output, nothing starts pve2.'],
+      sentences: [
+        expect.any(String),
+        expect.stringContaining('pve2 can only restart automatically if its power is cut'),
+      ],
     })
   })
 

@@ -1,5 +1,4 @@
 import type { EventCode } from '../../codes.ts'
-import type { ReturnOutlook } from '../../ups/return-outlook.ts'
 import type { ShutdownEstimate } from '../../ups/timing/budget.ts'
 
 /** The assumptions that a forecast is based on. The forecast's output lists them. */
@@ -24,7 +23,7 @@ export type Forecast = {
   /** Why hosts and guests go in another order than the configured stages suggest, or why they must keep it. */
   readonly order: readonly string[]
   /** Whether the site comes back by itself, whenever mains power returns. Undefined if no host is shut down. */
-  readonly comesBack?: ReturnOutlook
+  readonly comesBack?: { readonly byItself: boolean; readonly sentences: readonly string[] }
   readonly timeline: readonly ForecastTimelineEntry[]
   /** The assumed time at which mains power returns. */
   readonly mainsBackAfterMs?: number

@@ -1,6 +1,7 @@
 import { inspectMachine } from '../../../../src/app/configuration/machine-facts.ts'
 import type { RunningDaemon } from '../../../../src/app/daemon.ts'
 import { findConfigurationRisks } from '../../../../src/config/risks/risks.ts'
+import { describeRisk } from '../../../../src/core/risk-catalog/risk.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
 import { requestGuestStop, shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
 import { canRunGuests } from '../../../../src/lab/world/cluster/guests.ts'
@@ -32,10 +33,10 @@ export class Owner {
     const { watchdog } = this.#site
     const warnings = watchdog.inProcess(() => [
       ...findConfigurationRisks(watchdog.configuration(), inspectMachine()),
-      ...(watchdog.daemon?.protectionGaps() ?? []),
+      ...(watchdog.daemon?.risks() ?? []),
     ])
     for (const { sentence } of warnings) this.#site.note(`WARNING ${sentence}`)
-    return warnings.map(({ sentence }) => sentence)
+    return warnings.map(describeRisk)
   }
 
   /** Gives each node a timer that has passed its test, and looks at it with `node-watchdog hardware`. */

@@ -71,7 +71,7 @@ export class PredictionRules {
     if (calmMs < UNSEEN_MS || !world.mainsOn) return
 
     const warning = new RegExp(`If [^.]*\\b${node.name}\\b[^.]* hangs, it cannot`)
-    const isListed = watchdog.inProcess(() => daemon.protectionGaps()).some(({ sentence }) => warning.test(sentence))
+    const isListed = watchdog.inProcess(() => daemon.risks()).some(({ sentence }) => warning.test(sentence))
     const isPosted = this.#audience.on('slack').some(({ text }) => warning.test(text))
     const isOwnNode = watchdog.guest?.node === node.name
     const isTold = calmMs < POSTED_AFTER_MS || isOwnNode ? isListed : isPosted

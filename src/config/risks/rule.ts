@@ -1,60 +1,6 @@
+import type { Risk } from '../../core/risk-catalog/risk.ts'
 import type { Configuration } from '../configuration.ts'
 import type { Revealable } from '../secret.ts'
-
-/** A warning about a configuration that is valid but may cause harm. */
-export type Risk = {
-  readonly code: RiskCode
-  /** The description of the risk. */
-  readonly sentence: string
-  /** The advice on how to remove the risk. */
-  readonly remedy: string
-}
-
-export const RISK_CODES = [
-  'no-hosts',
-  'nothing-to-cycle',
-  'acting-untold',
-  'one-channel',
-  'nobody-outside',
-  'critical-to-nobody',
-  'channel-unused',
-  'channel-url',
-  'never-recovered',
-  'no-reference',
-  'reference-is-host',
-  'runs-here',
-  'carrier-unknown',
-  'runs-in-unmatched',
-  'no-way-back',
-  'no-way-down',
-  'etcd-open',
-  'plan-needs-etcd',
-  'plan-stops-watchdog',
-  'power-failure-watched',
-  'single-probe',
-  'kernel-only',
-  'shared-address',
-  'names-alike',
-  'address-mistyped',
-  'quick-to-cut',
-  'boot-grace-short',
-  'off-hold-short',
-  'day-limit-first',
-  'tls-unverified',
-  'secret-in-clear',
-  'api-open',
-  'secret-missing',
-  'secret-unusable',
-  'secret-blank',
-  'secret-readable',
-  'file-writable',
-  'file-out-of-reach',
-  'file-missing',
-  'state-out-of-reach',
-  'environment-passed-over',
-  'time-zone-unset',
-] as const
-export type RiskCode = (typeof RISK_CODES)[number]
 
 /** Facts about the machine that the watchdog runs on. Unknown facts are omitted. */
 export type MachineFacts = {

@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest'
-import { healthySiteState } from '../../test/faces/situation.ts'
-import { listProtectionGaps } from './protection.ts'
-import { outletKey } from './state/features/power.ts'
-import type { Obstacle } from './what-if/obstacles.ts'
-import { groupUnprotectedHosts } from './what-if/unprotected-hosts.ts'
+import { healthySiteState } from '../../../test/faces/situation.ts'
+import { toUnprotectedJson } from '../risk-catalog/released.ts'
+import { outletKey } from '../state/features/power.ts'
+import type { State } from '../state/types.ts'
+import type { Obstacle } from '../what-if/obstacles.ts'
+import { groupUnprotectedHosts } from '../what-if/unprotected-hosts.ts'
+import { listRisks, type RiskFacts } from './list.ts'
 
-const COMPLETE = { hasProxmox: true, channelCount: 1, heartbeatCount: 1, needsRestart: [] }
+const COMPLETE = { hasProxmox: true, channels: ['slack', 'mail'], heartbeats: ['outside'], needsRestart: [] }
+
+const listUnprotected = (state: State, facts: RiskFacts) => listRisks(state, facts).flatMap(toUnprotectedJson)
 
 /** Returns a site in `act` mode whose outlets are all proven, except for those of the named hosts. */
 function site(...unproven: string[]) {
@@ -18,20 +22,20 @@ function site(...unproven: string[]) {
 }
 
 test('a complete set-up has an empty checklist', () => {
-  expect(listProtectionGaps(site(), COMPLETE)).toEqual([])
+  expect(listRisks(site(), COMPLETE)).toEqual([])
 })
 
 test('a new installation lists every missing part with its command, and acting comes last', () => {
   const state = site()
   const hosts = state.policy.hosts.map((host) => ({ ...host, levels: [] }))
-  const bare = { hasProxmox: false, channelCount: 0, heartbeatCount: 0, needsRestart: ['http.listen'] }
-  const gaps = listProtectionGaps({ ...state, policy: { ...state.policy, mode: 'dry-run', hosts } }, bare)
+  const bare = { hasProxmox: false, channels: [], heartbeats: [], needsRestart: ['http.listen'] }
+  const gaps = listUnprotected({ ...state, policy: { ...state.policy, mode: 'dry-run', hosts } }, bare)
   expect(gaps.map(({ code, command }) => `${code}: ${command}`)).toEqual([
+    'no-channel: sudo proxmox-watchdog setup notifications',
     'restart-needed: sudo systemctl restart proxmox-watchdog',
     'no-proxmox: sudo proxmox-watchdog setup proxmox',
-    'no-channel: sudo proxmox-watchdog setup notifications',
-    'no-heartbeat: sudo proxmox-watchdog setup notifications',
     'no-power-device: sudo proxmox-watchdog setup power',
+    'no-heartbeat: sudo proxmox-watchdog setup notifications',
     'dry-run: sudo proxmox-watchdog setup act',
   ])
 })
@@ -39,7 +43,7 @@ test('a new installation lists every missing part with its command, and acting c
 test('the proof of a former outlet does not count, and the host that runs the watchdog needs none', () => {
   const state = site('pve1', 'pve2', 'pve3')
   const hosts = state.policy.hosts.map((host) => ({ ...host, runsHere: host.name === 'pve1' }))
-  expect(listProtectionGaps({ ...state, policy: { ...state.policy, hosts } }, COMPLETE)).toEqual([
+  expect(listUnprotected({ ...state, policy: { ...state.policy, hosts } }, COMPLETE)).toEqual([
     {
       code: 'outlet-unproven',
       sentence:
@@ -53,7 +57,7 @@ test('the gentlest outlet test is recommended, and after a load test only a limi
   const state = site('pve2')
   const gapsOf = (mode: 'act' | 'dry-run', changes: object = {}) => {
     const policy = { ...state.policy, mode, updates: { hosts: ['pve2'] } }
-    return listProtectionGaps({ ...state, policy, ...changes } as never, COMPLETE)
+    return listUnprotected({ ...state, policy, ...changes } as never, COMPLETE)
       .filter(({ code }) => code === 'outlet-unproven')
       .map(({ command, isLimit }) => [command.replace(/.* verify /, ''), isLimit])
   }
@@ -71,18 +75,20 @@ test('the watchdog’s own node is a limit of the installation, and an unreachab
     const obstacles = [{ cause, reason: cause, remedy: '', isKnownToOwner: false }]
     return { obstacles, isComplete: true, maxAgeMs: 0 }
   }
-  const unprotectedHosts = groupUnprotectedHosts([
+  const found = groupUnprotectedHosts([
     ['pve1', assess('runs-here')],
     ['pve2', assess('power-device-unreachable')],
   ])
-  const gaps = listProtectionGaps(site(), { ...COMPLETE, unprotectedHosts })
+  const gaps = listUnprotected(site(), { ...COMPLETE, found })
   expect(gaps.map(({ isLimit }) => isLimit)).toEqual([true, undefined])
 })
 
 test('restarts and resets are offered until the owner decides, and only if a guest would benefit', () => {
   const listOffers = (guest: object, undecidedRepairs = ['restart', 'recover']) => {
-    const clusters = [{ cluster: 'main', guests: [{ id: 'qemu/100', running: true, agent: true, tags: [], ...guest }] }]
-    return listProtectionGaps(site(), { ...COMPLETE, clusters, undecidedRepairs }).map(({ command }) => command)
+    const clusters = [
+      { cluster: 'main', nodes: [], guests: [{ id: 'qemu/100', running: true, agent: true, tags: [], ...guest }] },
+    ]
+    return listUnprotected(site(), { ...COMPLETE, clusters, undecidedRepairs }).map(({ command }) => command)
   }
   const restart = 'sudo proxmox-watchdog setup proxmox --restart-guests'
   const reset = 'sudo proxmox-watchdog setup proxmox --reset-hung-vms'

@@ -1,5 +1,9 @@
-import { runsWatchdog } from '../dependencies/queries.ts'
+import { getDependencies, runsWatchdog } from '../dependencies/queries.ts'
+import { listCircleRisks } from '../dependencies/risks.ts'
 import { formatDurationText, formatList } from '../format.ts'
+import { createRisk, describeRisk, groupRisks, type Risk } from '../risk-catalog/risk.ts'
+import { outletKey } from '../state/features/power.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import type { UpsPolicy } from '../state/ups-policy.ts'
 import { computeUpsLoadShares } from './battery/load.ts'
@@ -12,37 +16,34 @@ import {
   listStagedHosts,
   type Remaining,
 } from './remaining.ts'
-import { findRestartMethods, listEssentialRisks } from './risks.ts'
+import { listPlanRisks } from './risks.ts'
 import { computeBatteryBudget, estimateFinalShutdownMs } from './timing/budget.ts'
 
-/** Whether the site comes back without a person after a power failure, and when it would not. */
-export type ReturnOutlook = {
-  /** False if there is a time at which mains power could return without everything being started. */
-  readonly byItself: boolean
-  /** The first sentence is the verdict, and the others say when the site would not come back. */
-  readonly sentences: readonly [string, ...string[]]
+/** Lists everything that would go wrong in a power failure, with or without a UPS. */
+export function listPowerRisks(state: State): Risk[] {
+  const { ups } = state.policy
+  return [
+    ...(ups === undefined ? [] : listPlanRisks(state, ups)),
+    ...listEarlyStopRisks(state),
+    ...listUnknownOwnHostRisks(state),
+    ...listCircleRisks(getDependencies(state)),
+    ...listOutletRisks(state),
+  ]
 }
 
-/** Why the watchdog would stop before the battery is low, and whether `ups.stayUp` would prevent that. */
-export type EarlyStop = { readonly sentence: string; readonly isCuredByStayingUp: boolean }
-
-/** Returns undefined if the plan shuts no host down. */
-export function assessReturn(state: State): ReturnOutlook | undefined {
+/**
+ * Says whether the site comes back without a person, given its risks. An accepted risk counts too. The first sentence is
+ * the verdict. Returns undefined if the plan shuts no host down.
+ */
+export function summarizeReturn(state: State, risks: readonly Risk[] = listPowerRisks(state)) {
   const { ups } = state.policy
-  const stagedHosts = listStagedHosts(state)
-  if (ups === undefined || stagedHosts.length === 0) return undefined
-  const unstartableHosts = [...findRestartMethods(state, ups)].flatMap(([host, { kind }]) =>
-    kind === 'nothing' ? [host] : [],
-  )
-  const obstacles = [
-    findEarlyStop(state)?.sentence,
-    describeUnknownOwnHost(state),
-    unstartableHosts.length > 0 &&
-      `If mains power returns before the UPS cuts its output, nothing starts ${formatList(unstartableHosts)}.`,
-    listEssentialRisks(state, ups).some(({ grave }) => grave) && 'A guest that the watchdog needs may not start again.',
-  ].filter((sentence) => typeof sentence === 'string')
+  if (ups === undefined || listStagedHosts(state).length === 0) return undefined
+  const obstacles = groupRisks(risks.filter(({ topic, severity }) => topic === 'return' && severity !== 'info'))
   if (obstacles.length > 0)
-    return { byItself: false, sentences: ['The site may stay off after a power failure.', ...obstacles] }
+    return {
+      byItself: false,
+      sentences: ['The site may stay off after a power failure.', ...obstacles.map(describeRisk)],
+    }
   const remaining = findRemaining(state)
   const how =
     remaining === undefined
@@ -51,33 +52,50 @@ export function assessReturn(state: State): ReturnOutlook | undefined {
   return { byItself: true, sentences: ['The site comes back by itself after a power failure.', how] }
 }
 
-/** Returns a warning if the plan may shut down the watchdog's host without knowing it. */
-export function describeUnknownOwnHost(state: State): string | undefined {
-  const mayBeStaged = listStagedHosts(state).some((host) => runsWatchdog(state, host) === 'unknown')
-  if (!mayBeStaged || findStagedOwnHost(state) !== undefined) return undefined
-  return 'In a power failure, the watchdog may stop with one of the hosts, and everything would then stay off unless the UPS cuts its output. Set `runsIn`.'
+function listOutletRisks({ liveDevices, policy }: State): Risk[] {
+  return Object.values(liveDevices).flatMap(({ device, faults = {} }) =>
+    Object.entries(faults).flatMap(([outlet, outletFaults]) => {
+      const fault = outletFaults.find(({ code }) => code === 'outlet-stays-off')
+      const [host] = getPolicyIndex(policy).hostsOnOutlet(outletKey({ device, outlet }))
+      if (fault === undefined || host === undefined) return []
+      const alerts = [{ alertname: 'OutletStaysOff', device, outlet }]
+      return createRisk('outlet-stays-off', fault.sentence, { subjects: [host.name], remedy: fault.remedy, alerts })
+    }),
+  )
+}
+
+/** Returns a risk if the plan may shut down the watchdog's host without knowing it. */
+function listUnknownOwnHostRisks(state: State): Risk[] {
+  const subjects = listStagedHosts(state).filter((host) => runsWatchdog(state, host) === 'unknown')
+  if (subjects.length === 0 || findStagedOwnHost(state) !== undefined) return []
+  const sentence =
+    'In a power failure, the watchdog may stop with one of the hosts, and everything would then stay off unless the UPS cuts its output.'
+  return [createRisk('stays-off', sentence, { subjects, cause: 'runs-in', remedy: 'Set `runsIn`.', isLimit: true })]
 }
 
 /**
- * Returns why the plan would stop the watchdog before the battery is low. The UPS may then never cut its output, so no
+ * Returns a risk if the plan would stop the watchdog before the battery is low. The UPS may then never cut its output, so no
  * firmware sees its power return, and nothing starts the hosts.
  */
-export function findEarlyStop(state: State): EarlyStop | undefined {
+function listEarlyStopRisks(state: State): Risk[] {
   const { ups } = state.policy
   const assessment = assessStayingUp(state)
-  if (ups === undefined || assessment === undefined) return undefined
+  if (ups === undefined || assessment === undefined) return []
   const ownHost = findStagedOwnHost(state)
   const consequence =
     ownHost === undefined
       ? `Once ${findStagedUpsdHost(state)} has shut down with upsd, the watchdog cannot see mains power return, and may leave everything off for hours.`
       : `If mains power returns after ${ownHost} has shut down with the watchdog, but before the battery is empty, everything stays off.`
-  if (!assessment.ok) return { sentence: `${consequence} ${assessment.sentence}`, isCuredByStayingUp: false }
-  if (ups.stayUp !== true) {
-    const sentence = `${consequence} With \`ups.stayUp\`, it stays up until the battery is low.`
-    return { sentence, isCuredByStayingUp: true }
+  // An owner who has set `stayUp: false` has made the choice.
+  const details = { subjects: [ownHost ?? findStagedUpsdHost(state) ?? ''], isAccepted: ups.stayUp === false }
+  if (assessment.ok && ups.stayUp !== true) {
+    const remedy = 'With `ups.stayUp`, it stays up until the battery is low.'
+    return [createRisk('stays-off', consequence, { ...details, remedy, command: 'setup ups' })]
   }
-  const reason = explainSlowHaRelease(state, ups, assessment) ?? explainLateLowMark(state, ups, assessment)
-  return reason === undefined ? undefined : { sentence: `${consequence} ${reason}`, isCuredByStayingUp: false }
+  const remedy = assessment.ok
+    ? (explainSlowHaRelease(state, ups, assessment) ?? explainLateLowMark(state, ups, assessment))
+    : assessment.sentence
+  return remedy === undefined ? [] : [createRisk('stays-off', consequence, { ...details, remedy, isLimit: true })]
 }
 
 /** Explains that the nodes on another UPS would have to go while HA still holds the watchdogs, and take the rest along. */

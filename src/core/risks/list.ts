@@ -1,0 +1,52 @@
+import { compareSeverity } from '../alert-catalog/severity.ts'
+import { listChannelRisks } from '../audit/notification-findings.ts'
+import { listQuorumLossRisks } from '../audit/quorum-findings.ts'
+import type { AlertingTargets } from '../audit/types.ts'
+import type { ClusterModel } from '../cluster/model-types.ts'
+import { findQdeviceProvider } from '../dependencies/order.ts'
+import { getDependencies } from '../dependencies/queries.ts'
+import { listAlertPathRisks } from '../dependencies/risks.ts'
+import { formatList } from '../format.ts'
+import { createRisk, type Risk } from '../risk-catalog/risk.ts'
+import type { State } from '../state/types.ts'
+import { listPowerRisks } from '../ups/return-risks.ts'
+import { createUnmatchedRunsInRisk, listRepairRisks, listResetRisks, listUnprovenOutletRisks } from './installation.ts'
+
+/** The facts about the configuration and the running process that are not part of the state. */
+export type RiskFacts = AlertingTargets & {
+  readonly hasProxmox: boolean
+  /** The changed settings that take effect only after a restart. */
+  readonly needsRestart: readonly string[]
+  /** The keys under `guests` that the owner has set neither to true nor to false. */
+  readonly undecidedRepairs?: readonly ('restart' | 'recover')[]
+  readonly clusters?: readonly ClusterModel[]
+  /** The risks that were found beforehand, in the configuration and by predicting the failure of each host. */
+  readonly found?: readonly Risk[]
+}
+
+/** Lists what would go wrong in a failure tonight. The gravest come first, and otherwise the ones to fix first. */
+export function listRisks(state: State, facts: RiskFacts): Risk[] {
+  const { hasProxmox, needsRestart, undecidedRepairs = [], clusters = [], found = [] } = facts
+  const dependencies = getDependencies(state)
+  const restartSentence = `Changes to ${formatList(needsRestart)} take effect only after a restart.`
+  const risks = [
+    needsRestart.length > 0 && createRisk('restart-needed', restartSentence, { subjects: needsRestart }),
+    !hasProxmox && createRisk('no-proxmox', 'Guests, storage, quorum and backups are not monitored.'),
+    dependencies.unmatchedRunsIn !== undefined && createUnmatchedRunsInRisk(dependencies.unmatchedRunsIn),
+    ...listResetRisks(state),
+    ...found,
+    // These notes explain the order of the plan, and only `ups plan` shows them.
+    ...listPowerRisks(state).filter(({ code }) => code !== 'carries-us'),
+    ...listRepairRisks(state, clusters, undecidedRepairs),
+    ...listUnprovenOutletRisks(state),
+    ...clusters.flatMap((model) => {
+      const nodes = model.nodes.map(({ name, online, lrm }) => ({ node: name, online, lrm, master: false }))
+      return listQuorumLossRisks(model, nodes, findQdeviceProvider(dependencies, model.cluster)?.node)
+    }),
+    ...listAlertPathRisks(state),
+    ...listChannelRisks(facts),
+    state.policy.mode === 'dry-run' &&
+      createRisk('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.'),
+  ]
+  return risks.filter((risk) => risk !== false).sort(compareSeverity)
+}
