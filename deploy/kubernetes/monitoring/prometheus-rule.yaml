@@ -239,7 +239,7 @@ spec:
             severity: warning
           annotations:
             summary: Network bond {{ $labels.bond }} on {{ $labels.node }} has lost its link on {{ $labels.port }}
-            description: The kernel has logged that a member of a network bond has no link. Run cat /proc/net/bonding/* on the node, then check the cable, the switch port and the network card.
+            description: A member of a network bond has no link, has left the bond or is missing. Run cat /proc/net/bonding/* on the node, then check the cable, the switch port and the network card.
             runbook_url: docs/runbook.md#pvebonddegraded
         - alert: PveCertificateExpiring
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
@@ -346,6 +346,15 @@ spec:
             summary: The disk of container {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
             description: A container's root disk usage exceeds `thresholds.containerDiskFull`, or a file system in a VM exceeds `thresholds.vmDiskFull`. Delete files in the guest, or enlarge its disk.
             runbook_url: docs/runbook.md#pveguestdiskfull
+        - alert: PveGuestMemoryStalled
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestMemoryStalled"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: Container {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is stalled for lack of memory
+            description: A container is running, but spends much of its time waiting for memory. Give the container more memory, which takes effect at once, or restart it.
+            runbook_url: docs/runbook.md#pveguestmemorystalled
         - alert: PveGuestLeftDown
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestLeftDown"})
           for: 1m
@@ -628,7 +637,7 @@ spec:
             severity: warning
           annotations:
             summary: Job {{ $labels.server_job }} on {{ $labels.server }} failed
-            description: The last run of a verify, sync, prune or garbage collection job failed. Check the job’s latest task log on the Backup Server.
+            description: The last run of a verify, sync, prune or garbage collection job failed, or warned of work that it left undone. Check the job’s latest task log on the Backup Server.
             runbook_url: docs/runbook.md#pbsjobfailed
         - alert: PbsJobOverdue
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsJobOverdue"})

@@ -40,6 +40,7 @@ const ALERTS_SAFE_TO_DRAIN: ReadonlySet<string> = new Set<BuiltInAlertName>([
   'PveDiskWorn',
   'PveGuestDown',
   'PveGuestLeftDown',
+  'PveGuestMemoryStalled',
   'PveGuestNotStarted',
   'PveGuestOomKilled',
   'PveNodeMemoryHigh',

@@ -19,12 +19,15 @@ const RUNNING = { ...DONE, 'last-run-state': undefined }
 const LATE = { ...DONE, 'next-run': NOW_S - DAY_S }
 type Seen = readonly [minutesAgo: number, job: object | undefined]
 
-function judgeJob(kind: 'prune' | 'gc', seen: readonly Seen[], open?: string, store = TANK) {
+function judgeJob(kind: ServerJob['kind'], seen: readonly Seen[], open?: string, store = TANK) {
   let jobs: readonly ServerJob[] | undefined
   for (const [minutesAgo, job] of seen) {
     const context = { previous: jobs, now: addMs(NOW, -minutesAgo * 60_000) }
-    jobs = runReadingWithResponses(JOB_READINGS[kind], { [`/admin/${kind}`]: job ? [job] : [] }, context)
-      .value as ServerJob[]
+    const responses = {
+      [`/admin/${kind}`]: job ? [job] : [],
+      '/access/permissions': { '/remote': { 'Remote.Audit': true } },
+    }
+    jobs = runReadingWithResponses(JOB_READINGS[kind], responses, context).value as ServerJob[]
   }
   const subject = `vault/${kind}/${kind === 'gc' ? 'tank' : 'a'}`
   return evaluateCheck(serverJobs, {
@@ -39,11 +42,43 @@ function judgeJob(kind: 'prune' | 'gc', seen: readonly Seen[], open?: string, st
 test.each([
   ['prune', 'OK', false],
   ['prune', 'WARNINGS: 2', false],
+  ['prune', 'WARNINGS: 3', true],
+  ['sync', 'WARNINGS: 3', false],
+  ['verify', 'WARNINGS: 3', false],
   ['gc', 'WARNINGS: 2', true],
   ['prune', 'unknown', true],
   ['prune', 'disk quota exceeded', true],
 ] as const)('a %s job that ended with "%s" counts as failed: %s', (kind, status, isFailed) => {
   expect(judgeJob(kind, [[0, { ...DONE, 'last-run-state': status }]]).failing).toHaveLength(Number(isFailed))
+})
+
+test('a push job that skipped a group has failed, also while it runs again', () => {
+  const push = { ...DONE, 'sync-direction': 'push', 'last-run-state': 'WARNINGS: 1' }
+  const { observations } = judgeJob('sync', [
+    [5, push],
+    [0, { ...push, ...RUNNING }],
+  ])
+  expect(observations[0]?.sentence).toContain('with 1 warning. Backups may be missing on the remote.')
+})
+
+describe('a prune job with one warning', () => {
+  const run = (hoursAgo: number, more: object = { 'keep-daily': 7 }): Seen => [
+    hoursAgo * 60,
+    { ...DONE, 'last-run-state': 'WARNINGS: 1', 'last-run-endtime': NOW_S - hoursAgo * 3_600, ...more },
+  ]
+
+  test.each<[string, number, Seen[]]>([
+    ['on two days in a row', 1, [run(24), run(0)]],
+    ['for two hours', 0, [run(2), run(1), run(0)]],
+    ['before and after a good run', 0, [run(48), run(24, DONE), run(0)]],
+    ['that it has no retention options', 0, [run(24, {}), run(0, {})]],
+  ])('a prune job that warns %s raises %i alerts', (_, alerts, seen) => {
+    expect(judgeJob('prune', seen).failing).toHaveLength(alerts)
+  })
+
+  test('a restart does not end the alert about a prune job that still warns', () => {
+    expect(judgeJob('prune', [run(0)], 'PbsJobFailed').resolved).toEqual([])
+  })
 })
 
 test('a failure lasts while the job runs again, also after a restart, and ends with its success', () => {

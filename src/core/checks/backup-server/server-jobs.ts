@@ -1,3 +1,4 @@
+import { formatCount } from '../../format.ts'
 import { asBoolean, asRows, asText, maybeLine, maybeNumber, maybeText, type Row } from '../../lenient-parse.ts'
 import { failure } from '../../result.ts'
 import { computeLongestGapSeconds, formatTimestamp } from '../backups/calendar.ts'
@@ -18,6 +19,11 @@ export type ServerJob = {
   readonly schedule?: string
   /** The last finished run. `status` is `OK`, `WARNINGS: n`, `unknown`, or the text of an error. */
   readonly last?: { readonly status: string; readonly endS?: number }
+  /**
+   * The warnings of the last run, if they can mean that work was left undone. `sinceS` is the end of the first run in
+   * the current series of such runs.
+   */
+  readonly warnings?: { readonly count: number; readonly sinceS: number }
   readonly isRunning: boolean
   /**
    * The time at which the next run is due. The server calculates it from the last run, so it is in the past if the job
@@ -38,6 +44,29 @@ const POLL_INTERVAL_MS = 5 * MINUTE
  * may need time to catch up on its jobs.
  */
 const MAX_POLL_GAP_S = (3 * POLL_INTERVAL_MS) / 1000
+
+const WARNINGS_STATUS = /^WARNINGS: (\d+)$/
+/** A restore, sync or verification locks the snapshot that it reads, so a prune job may have to leave a few for later. */
+const MAX_BUSY_SNAPSHOTS = 2
+/** This is less than a day, so that the second run of a daily job exceeds it. */
+const MAX_BUSY_S = (20 * HOUR) / 1000
+const WARNING_EXPLANATIONS: Partial<Record<JobKind, string>> = {
+  sync: 'Backups may be missing on the remote. A push skips every group that another user or token owns there.',
+  prune: 'It could not remove some snapshots, so the datastore may fill up.',
+  gc: 'Chunks of some backups may be missing.',
+}
+
+/**
+ * Counts the warnings that can mean that a run left work undone. Pull and verify jobs end with an error in that case
+ * (proxmox-backup 4.2.3, src/server/push.rs, pull.rs and prune_job.rs). The token may not read the task's log.
+ */
+function countSeriousWarnings(kind: JobKind, job: Row, status = ''): number {
+  const count = Number(WARNINGS_STATUS.exec(status)?.[1] ?? 0)
+  if (kind !== 'prune') return kind === 'gc' || job['sync-direction'] === 'push' ? count : 0
+  // A prune job without retention options warns once in every run that it keeps everything.
+  const hasRetention = Object.keys(job).some((key) => key.startsWith('keep-'))
+  return count === 1 && !hasRetention ? 0 : count
+}
 
 /**
  * Returns when a garbage collection is really due. The server calculates `next-run` differently for it than for other
@@ -63,10 +92,12 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readA
   const runKey = `${job.upid} ${job['last-run-endtime']}`
   const reported = { schedule, runKey, readAtS, dueAtS: maybeNumber(job['next-run']) }
   const dueAtS = kind === 'gc' && previousJob ? correctGcDueTime(reported, previousJob) : reported.dueAtS
+  // The server omits the result of the last run while the job is running.
+  const last = status === undefined ? previousJob?.last : { status, endS: maybeNumber(job['last-run-endtime']) }
+  const count = countSeriousWarnings(kind, job, last?.status)
   return {
-    ...{ kind, id, store: asText(job.store), ...reported, dueAtS },
-    // The server omits the result of the last run while the job is running.
-    last: status === undefined ? previousJob?.last : { status, endS: maybeNumber(job['last-run-endtime']) },
+    ...{ kind, id, store: asText(job.store), ...reported, dueAtS, last },
+    warnings: count === 0 ? undefined : { count, sinceS: previousJob?.warnings?.sinceS ?? last?.endS ?? readAtS },
     isRunning: status === undefined && (job['last-run-upid'] ?? job.upid) != null,
     isDueTimeStable:
       previousJob !== undefined && previousJob.dueAtS === dueAtS && readAtS - previousJob.readAtS <= MAX_POLL_GAP_S,
@@ -129,12 +160,11 @@ const jobSubject = ({ kind, id }: ServerJob) => `${kind}/${id}`
 const formatJobName = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
 const jobTitle = ({ kind, id }: ServerJob) => formatJobName(kind, id)
 
-/**
- * Reports whether the job's last run failed. Warnings are treated as a failure only for a garbage collection, which
- * warns when chunks are missing. Other jobs warn about harmless conditions, such as a busy backup group.
- */
-function hasFailed({ kind, last }: ServerJob): boolean {
-  return last !== undefined && last.status !== 'OK' && (kind === 'gc' || !/^WARNINGS: \d+$/.test(last.status))
+/** Reports whether the job's last run ended with an error, or with warnings that need attention. */
+function hasFailed({ kind, last, warnings }: ServerJob): boolean {
+  if (last === undefined || last.status === 'OK') return false
+  if (warnings === undefined) return !WARNINGS_STATUS.test(last.status)
+  return kind !== 'prune' || warnings.count > MAX_BUSY_SNAPSHOTS || (last.endS ?? 0) - warnings.sinceS > MAX_BUSY_S
 }
 
 function isLate({ dueAtS, readAtS, store }: ServerJob, context: BackupServerContext): boolean {
@@ -152,7 +182,8 @@ function describeFailure(job: ServerJob, { source }: BackupServerContext): strin
   const { status, endS } = job.last ?? {}
   const timeSuffix = endS === undefined ? '' : ` at ${formatTimestamp(endS)}`
   if (status === 'unknown') return `${jobTitle(job)} on ${source} was interrupted${timeSuffix}.`
-  return `${jobTitle(job)} on ${source} ${status?.startsWith('WARNINGS') ? 'finished' : 'failed'}${timeSuffix}: ${status}`
+  if (job.warnings === undefined) return `${jobTitle(job)} on ${source} failed${timeSuffix}: ${status}`
+  return `${jobTitle(job)} on ${source} finished${timeSuffix} with ${formatCount(job.warnings.count, 'warning')}. ${WARNING_EXPLANATIONS[job.kind]}`
 }
 
 /** Builds an `isKnown` function that lets an alert resolve once its job has been removed or satisfies `isResolved`. */
@@ -185,7 +216,8 @@ export const serverJobs: BackupServerCheck = {
     PbsJobFailed: {
       severity: 'warning',
       subjectKind: ['kind', 'server_job'],
-      description: 'The last run of a verify, sync, prune or garbage collection job failed.',
+      description:
+        'The last run of a verify, sync, prune or garbage collection job failed, or warned of work that it left undone.',
       firstStep: 'Check the job’s latest task log on the Backup Server.',
       forMs: 0,
       keepFiringMs: 0,
@@ -198,7 +230,7 @@ export const serverJobs: BackupServerCheck = {
             sentence: describeFailure(job, context),
             suppressedBy: unpluggedReason(job, job.last?.endS ?? 0, context),
           })),
-      isKnown: createResolutionPredicate(({ last }) => last !== undefined),
+      isKnown: createResolutionPredicate(({ last, warnings }) => last !== undefined && warnings === undefined),
       describeResolution: jobResolutionMessage('has succeeded'),
     },
     PbsJobOverdue: {
