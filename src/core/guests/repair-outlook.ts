@@ -6,7 +6,7 @@ import type { GuestRepair, LossCause, RepairOutlook } from '../state/features/gu
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 import { isExcludedFromRecovery } from './recover.ts'
-import { findRepairPurpose, SOON_MS } from './start/repair-holds.ts'
+import { findRepairPurpose, SOON_MS, wasReplaced } from './start/repair-holds.ts'
 
 // This file predicts whether the watchdog will bring a guest back, for messages and for `what-if`. It decides nothing.
 
@@ -29,8 +29,11 @@ export function predictRepair(
   const repair = state.guestRepairs[`${cluster}/${guest.id}`]
   const purpose = findRepairPurpose(state.policy, { cause }, repair)
   if (purpose === undefined) return { kind: 'off', reason: '`guests.restart` is off.' }
-  if (repair?.hold?.code === 'copy' || repair?.hold?.code === 'device')
-    return { kind: 'refused', reason: `${repair.hold.sentence} Stop that guest before you start this one.` }
+  if (repair?.hold !== undefined && wasReplaced(repair))
+    return {
+      kind: 'refused',
+      reason: `${repair.hold.sentence} Make sure that guest is stopped before you start this one.`,
+    }
   if (repair?.hold?.lasting) return { kind: 'refused', reason: repair.hold.sentence }
   const reason =
     (purpose === 'guest-repair' ? describeExclusion(guest) : undefined) ??

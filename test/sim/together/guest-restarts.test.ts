@@ -90,10 +90,12 @@ describe('a guest that went down with its node', () => {
   test.each([
     ['same MAC address', { seed: 'qemu/101' }],
     ['device that is passed through', { devices: { usb0: 'host=1a86:55d4' } }],
-  ])('a lost guest is not started beside one with the %s', async (reason, fields) => {
+  ])('a lost guest is not started beside one with the %s, nor once that one stops', async (reason, fields) => {
     const prepare = (_, guest) => ['postgres', 'minecraft'].map((name) => Object.assign(guest(name), fields))
     const night = await open(LONE, { prepare })
     night.crash()
+    expect(await night.comesBack('minecraft')).toBe(false)
+    night.act('guest-stop', { guest: 'postgres' })
     expect(await night.comesBack('minecraft')).toBe(false)
     expect(night.lines('guest-not-started')).toEqual([expect.stringContaining(reason)])
   })

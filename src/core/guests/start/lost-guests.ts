@@ -173,11 +173,11 @@ function findRival(guest: GuestModel, { model, runs }: RepairEvidence): Hold | u
     const isJustStarted = task?.kind === 'start' && (task.endS ?? 0) > (stop?.atS ?? Infinity)
     if (other.id === guest.id || !((other.running ?? stoppedMs === undefined) || isJustStarted)) continue
     if (overlap(guest.macs, other.macs) || (guest.uuid !== undefined && guest.uuid === other.uuid)) {
-      const sentence = `${formatGuestName(other)} is running with the same MAC address or UUID.`
+      const sentence = `${formatGuestName(other)} was found running with the same MAC address or UUID.`
       return { code: 'copy', sentence, lasting: true }
     }
     if (other.node === guest.node && overlap(guest.devices, other.devices)) {
-      const sentence = `${formatGuestName(other)} is using a device that is passed through to both.`
+      const sentence = `${formatGuestName(other)} was found using a device that is passed through to both.`
       return { code: 'device', sentence, lasting: true }
     }
     if (other.running === true && other.onboot === undefined)

@@ -44,7 +44,8 @@ export type RepairCase = {
 
 /** Returns the first reason not to repair a guest. Dry-run is the reason only if there is no other. */
 export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
-  const { observed, purpose } = repairCase
+  const { observed, purpose, repair } = repairCase
+  if (purpose === 'guest-repair' && wasReplaced(repair)) return repair.hold
   const { node, host, guestHost, patching, obstacle, lock } = observed
   const [hold] = listActiveHolds(
     draft.state,
@@ -56,6 +57,11 @@ export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostG
   if (obstacle !== undefined) return obstacle
   if (purpose === 'guest-repair') return findRestartHold(draft, repairCase, lost) ?? hold
   return lock === undefined ? hold : { code: 'locked', sentence: `It is locked (${lock}).` }
+}
+
+/** Reports whether another guest has run in this one's place. When that one stops, only a person can choose between them. */
+export function wasReplaced({ hold }: GuestRepair): boolean {
+  return hold?.code === 'copy' || hold?.code === 'device'
 }
 
 function findRestartHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
