@@ -57,6 +57,8 @@ export class Chronicle {
   readonly rebootedByUpdate = new Set<string>()
   /** The nodes that reboot by themselves after a panic, until they are up again or lose power. */
   readonly panicked = new Set<string>()
+  /** The nodes whose button the owner has pressed before the plan started them, until that boot ends. */
+  readonly startedAheadOfPlan = new Set<string>()
   /** The wedged nodes that have reset themselves, until that boot ends. */
   readonly resetWhileWedged = new Set<string>()
   /** The nodes whose outlet had just been turned off when another node hung. */
@@ -177,6 +179,9 @@ export class Chronicle {
       if (node.host.state === 'up' || by !== undefined) this.panicked.delete(node.name)
       if (node.host.state !== 'booting') this.resetWhileWedged.delete(node.name)
       else if (before?.state === 'wedged') this.resetWhileWedged.add(node.name)
+      if (node.host.state !== 'booting') this.startedAheadOfPlan.delete(node.name)
+      else if (before?.state === 'standby' && this.#actor === 'owner' && this.absenceOf(node)?.by === 'watchdog')
+        this.startedAheadOfPlan.add(node.name)
       if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }

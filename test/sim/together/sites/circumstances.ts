@@ -89,6 +89,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       .entries()
       .some(([{ name }, stop]) => name === subject && stop.isInPowerFailure),
     'watchdog in a guest under HA fencing': ownNode !== undefined && spec.ha === 'yes',
+    'started ahead of the plan, without a meter':
+      spec.outlets === 'unmetered' && chronicle.startedAheadOfPlan.has(subject),
     'reset by hand': chronicle.resetInMorning.has(subject),
     'upsd lost on battery': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === true,
     'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,

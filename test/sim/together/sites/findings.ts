@@ -54,6 +54,7 @@ export type Circumstance =
   | 'no way to tell'
   | 'own guest without quorum'
   | 'reset by hand'
+  | 'started ahead of the plan, without a meter'
   | 'card dead'
   | 'rebooting after a panic'
   | 'reset by HA while wedged'

@@ -280,4 +280,15 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     story: { site: { ha: 'yes', bootSeconds: '120' }, episodes: [[0.2, 'wedge', 'pve3']] },
     matches: (finding) => is(finding, 'cut while booting', 'reset by HA while wedged'),
   },
+  {
+    title: 'without a meter, the plan cuts a node that its owner has just started and that does not reply yet',
+    story: {
+      site: { nodes: '1', upses: 'one', outlets: 'unmetered', bootSeconds: '240' },
+      episodes: [
+        [0, 'blackout', '', 17],
+        [20, 'button'],
+      ],
+    },
+    matches: (finding) => is(finding, 'cut while booting', 'started ahead of the plan, without a meter'),
+  },
 ]
