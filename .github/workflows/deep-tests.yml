@@ -22,7 +22,11 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          # Some tests run older releases, and are skipped without their commits.
+          fetch-depth: 0
           persist-credentials: false
+      - name: Let git read the runner-owned workspace
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Get python-kasa's recordings of real devices
         uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

@@ -47,6 +47,12 @@ describe.each(workflows)('%s', (path, text, workflow) => {
   })
 })
 
+test.each(['tests.yml', 'deep-tests.yml'])('%s lets git read the older releases that tests run', (file) => {
+  const steps = stepsOf(parse(read(`${FOLDER}/${file}`)).jobs)
+  expect(steps[0].with['fetch-depth']).toBe(0)
+  expect(steps.some(({ run }) => run?.includes('safe.directory'))).toBe(true)
+})
+
 describe.each(parts)('%s', (_, text, steps) => {
   const commands = steps.flatMap(({ run }) => (run === undefined ? [] : [run]))
 
