@@ -10,8 +10,7 @@ import type { HttpServers } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
 import { type BreadcrumbFolder, openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import type { StoreFailure } from '../store/failure.ts'
-import { acquireLock, type StateLock } from '../store/lock.ts'
-import { openOffline } from '../store/offline.ts'
+import { acquireLock, acquireReadOnlyLock, type StateLock } from '../store/lock.ts'
 import { openStore } from '../store/open.ts'
 import { RecordingFolder } from '../store/recordings.ts'
 import { stateFilePath } from '../store/state-directory.ts'
@@ -71,12 +70,13 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
     return { ok: false, code: 'configuration', messages: [sentence] }
   }
   for (const warning of loaded.warnings) options.log.warn({ code: warning.code }, warning.sentence)
-  const lockResult = acquireLock(configuration.stateDirectory)
-  if (!lockResult.ok && !mustGuardUpsFromMemory(lockResult, configuration))
-    return stateDirectoryFailure(lockResult, configuration)
-  const lock = lockResult.ok ? lockResult.lock : { release: () => undefined }
-  const opened = !lockResult.ok
-    ? lockResult
+  const writeLock = acquireLock(configuration.stateDirectory)
+  const isReadOnly = !writeLock.ok && mustGuardUpsFromMemory(writeLock, configuration)
+  const lockResult = isReadOnly ? acquireReadOnlyLock(configuration.stateDirectory) : writeLock
+  if (!lockResult.ok) return stateDirectoryFailure(lockResult, configuration)
+  const { lock } = lockResult
+  const opened = !writeLock.ok
+    ? writeLock
     : openStore({
         directory: configuration.stateDirectory,
         retentionMs: configuration.history.keepMs,
@@ -190,15 +190,11 @@ function mustRunWithoutStore(failure: StoreFailure, breadcrumbs: BreadcrumbFolde
 
 /**
  * Reports whether the daemon must start on a disk that has become read-only, as it may after a blackout, so that the
- * next power failure still ends in a clean shutdown. It cannot take the lock there, but it cannot turn an outlet off
- * either. In a pair, another instance takes over instead.
+ * next power failure still ends in a clean shutdown. In a pair, another instance takes over instead.
  */
 function mustGuardUpsFromMemory({ code }: StoreFailure, { mode, ups, pair, stateDirectory }: Configuration): boolean {
   const hasPlan = mode === 'act' && ups !== undefined && pair === undefined
-  if (code !== 'read-only' || !hasPlan || !existsSync(stateFilePath(stateDirectory))) return false
-  const stored = openOffline(stateDirectory)
-  if (stored.ok) stored.state.close()
-  return stored.ok || stored.code !== 'in-use'
+  return code === 'read-only' && hasPlan && existsSync(stateFilePath(stateDirectory))
 }
 
 async function createDaemon(

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { createStoreTempDirectory, removeDirectory } from '../../test/support/store/samples.ts'
-import { acquireLock } from './lock.ts'
+import { acquireLock, acquireReadOnlyLock } from './lock.ts'
 
 let directory: string
 beforeEach(() => {
@@ -27,6 +27,22 @@ describe('the lock of a state directory', () => {
     expect(third.ok).toBe(true)
     if (third.ok) third.lock.release()
     expect(readdirSync(directory)).toEqual(['lock.sqlite'])
+  })
+
+  test('the read-only lock is exclusive without a lock file, and can be taken again after release', () => {
+    for (const _turn of [1, 2]) {
+      const first = acquireReadOnlyLock(directory)
+      expect([first, acquireReadOnlyLock(directory)]).toMatchObject([{ ok: true }, { code: 'in-use' }])
+      if (first.ok) first.lock.release()
+    }
+    expect(readdirSync(directory)).toEqual([])
+  })
+
+  test('a damaged lock file and a missing flock do not prevent a read-only start', () => {
+    writeFileSync(join(directory, 'lock.sqlite'), 'garbage '.repeat(1_000))
+    vi.stubEnv('PATH', directory)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    expect(acquireReadOnlyLock(directory).ok).toBe(true)
   })
 
   test('different directories have independent locks', () => {

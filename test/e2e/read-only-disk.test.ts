@@ -36,19 +36,26 @@ test('a daemon that starts on a read-only disk shuts the nodes down on battery, 
   expect(await daemon.stop()).toEqual({ code: 0, signal: null })
 })
 
-test('known failure: a second daemon refuses to start on a read-only disk that the first one uses', async (context) => {
+test('a second daemon refuses to start if either sees the disk read-only, until the first is killed', async (context) => {
   context.skip(!canMount, 'a folder cannot be made read-only in a namespace here')
   const site = await openSite(context, { spec: homeLabWithUps(), timeScale: 20 })
   const { upsd } = site.lab.state()
   if (upsd === undefined) throw new Error('the lab has no upsd')
   configurePower(site, { server: upsd.address, port: upsd.port, ...LAB_UPSD_USER }, '20m')
-  await (await site.startWatching()).stop()
+  const readOnly = { wrapper: withReadOnly(site.stateDirectory), ownMounts: true }
+  const expectRefusal = async (options = {}) => {
+    const second = site.start(options)
+    await expect.poll(() => !second.running || second.output.includes('The watchdog started')).toBe(true)
+    expect([second.running, second.output]).toEqual([false, expect.stringContaining('is already using the state')])
+  }
+  const writer = await site.startWatching()
+  await expectRefusal(readOnly)
+  await writer.stop()
 
-  const options = { wrapper: withReadOnly(site.stateDirectory), ownMounts: true }
-  const first = site.start(options)
+  const first = site.start(readOnly)
   await first.logs('The watchdog started')
-  const second = site.start(options)
-  await expect.poll(() => !second.running || second.output.includes('The watchdog started')).toBe(true)
-  expect(first.running).toBe(true)
-  expect(second.running, 'This story no longer fails. Turn it into an ordinary test.').toBe(true)
+  await expectRefusal(readOnly)
+  await expectRefusal()
+  await first.kill()
+  await site.start(readOnly).logs('The watchdog started')
 })
