@@ -12,7 +12,7 @@ import type { Clock } from '../ports/clock.ts'
 import { OFF_COMMAND_SEND_DEADLINE_MS, type PowerDevice } from '../ports/power-device.ts'
 import type { Probe } from '../ports/probe.ts'
 import { listLocalAddresses } from './configuration/machine-facts.ts'
-import { defaultGateway } from './default-gateway.ts'
+import { defaultGateway, defaultIpv6Gateway } from './default-gateway.ts'
 import { lookUpDriver, REGISTRIES } from './registry.ts'
 
 export type DaemonComponents = {
@@ -85,7 +85,10 @@ const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy =>
  * it distinguishes a local network fault from a dead host. A gateway that ignores pings can block a power cycle, but
  * can never cause one.
  */
-export function withGatewayReference(configuration: Configuration, gateway = defaultGateway()): Configuration {
+export function withGatewayReference(
+  configuration: Configuration,
+  gateway = defaultGateway() ?? defaultIpv6Gateway(),
+): Configuration {
   const icmp = defaultGatewayProbe(configuration, gateway)
   if (gateway === undefined || icmp === undefined) return configuration
   return { ...configuration, references: [{ name: 'default gateway', address: gateway, channels: [icmp] }] }

@@ -8,7 +8,7 @@ const OTHER_ROUTES = route('60', '20010db8000000000000000000000002') + route('00
 
 test.each([
   ['20010db8000000000000000000000001', '2001:db8::1'],
-  ['fe8000000000000000fc00fffe000001', 'fe80::fc:ff:fe00:1'],
+  ['fe8000000000000000fc00fffe000001', 'fe80::fc:ff:fe00:1%eth0'],
 ])('the IPv6 default route through %s gives the gateway %s', (nextHop, address) => {
   expect(defaultIpv6Gateway(OTHER_ROUTES + route('00', nextHop))).toBe(address)
 })

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { SocketAddress } from 'node:net'
+import { isLinkLocal } from '../core/dependencies/subnets.ts'
 
 /** Returns the IPv4 address of the default gateway from the Linux routing table, or undefined if there is none. */
 export function defaultGateway(table = readRoutingTable('/proc/net/route')): string | undefined {
@@ -10,13 +11,18 @@ export function defaultGateway(table = readRoutingTable('/proc/net/route')): str
   return undefined
 }
 
-/** Returns the address of the IPv6 default gateway, which is often link-local, or undefined if there is none. */
+/**
+ * Returns the address of the IPv6 default gateway, or undefined if there is none. A link-local address includes its
+ * interface, as in `fe80::1%eth0`, because it cannot be reached without that.
+ */
 export function defaultIpv6Gateway(table = readRoutingTable('/proc/net/ipv6_route')): string | undefined {
   for (const line of table.split('\n')) {
-    const [, prefixLength, , , nextHop = ''] = line.split(' ')
+    const fields = line.split(' ')
+    const [, prefixLength, , , nextHop = ''] = fields
     if (prefixLength !== '00' || !/^(?!0+$)[\da-f]{32}$/.test(nextHop)) continue
     // The short form is the one that the addresses of guests are compared with.
-    return new SocketAddress({ family: 'ipv6', address: nextHop.match(/.{4}/g)?.join(':') }).address
+    const { address } = new SocketAddress({ family: 'ipv6', address: nextHop.match(/.{4}/g)?.join(':') })
+    return isLinkLocal(address) ? `${address}%${fields.at(-1)}` : address
   }
   return undefined
 }

@@ -33,6 +33,7 @@ export function isOwnAddress(address: string, ownAddresses: readonly string[]): 
  * Returns undefined in any of these cases:
  * - `references` is not empty.
  * - The gateway is unknown or is a monitored host.
+ * - The gateway has an IPv6 address, but some host does not. Its reply would hide the loss of an IPv4 lease.
  * - No host uses ICMP.
  * - All hosts have loopback addresses.
  */
@@ -42,6 +43,7 @@ export function defaultGatewayProbe(
 ): ProbeConfiguration | undefined {
   if (references.length > 0 || gateway === undefined || hosts.some(({ address }) => address === gateway))
     return undefined
+  if (gateway.includes(':') && hosts.some(({ address }) => isIP(address) !== 6)) return undefined
   if (hosts.every(({ address }) => isLoopback(address))) return undefined
   return hosts.flatMap(({ channels }) => channels).find(({ kind }) => kind === 'icmp')
 }

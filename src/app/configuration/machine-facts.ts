@@ -4,7 +4,7 @@ import { hostname, networkInterfaces, release } from 'node:os'
 import type { MachineFacts } from '../../config/risks/rule.ts'
 import { localTimeZone } from '../alerting/local-time.ts'
 import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
-import { defaultGateway } from '../default-gateway.ts'
+import { defaultGateway, defaultIpv6Gateway } from '../default-gateway.ts'
 import { checkEnvironmentFile, serviceUserCanRead } from './systemd-service.ts'
 
 /** Returns the IP addresses of this machine's network interfaces, excluding loopback. */
@@ -21,7 +21,7 @@ export function inspectMachine(): MachineFacts {
     hostName: hostname(),
     guest: detectGuestType(),
     lacksTimeZone: process.env.container === 'oci' && !process.env.TZ && localTimeZone() === undefined,
-    gateway: defaultGateway() ?? 'none',
+    gateway: defaultGateway() ?? defaultIpv6Gateway() ?? 'none',
     getFileMode: fileMode,
     isMissing,
     canServiceUserRead: serviceUserCanRead,

@@ -12,11 +12,14 @@ import { extractHosts, listChannelHosts, listDeviceHosts, listHeartbeatHosts } f
 import { detectGuestType, isApplicationContainer, readOuterIdentity } from '../configuration/machine-facts.ts'
 import { defaultGateway, defaultIpv6Gateway } from '../default-gateway.ts'
 import { readArpTable } from '../setup/arp-table.ts'
+import { readIpv6Neighbours } from './ipv6-neighbours.ts'
 
 /** Calico gives this MAC address to its interfaces on every Kubernetes node, so it identifies no machine. */
 const CALICO_MAC = 'ee:ee:ee:ee:ee:ee'
 /** Every link has the same link-local prefix, and an address from DHCPv6 does not show the prefix of its link. */
 const IPV6_WITHOUT_SUBNET = /^fe80:|\/128$/
+
+const withoutZone = (address: string) => address.replace(/%.*$/, '')
 
 /** Lists the services that the watchdog uses, from the configuration and this machine's network settings. It asks no name server. */
 export function readDependencySources(configuration: Configuration): DependencySources {
@@ -24,10 +27,15 @@ export function readDependencySources(configuration: Configuration): DependencyS
   const { channels, heartbeats, relay } = alerting
   const interfaces = Object.values(networkInterfaces()).flatMap((entries) => entries ?? [])
   const external = interfaces.filter(({ internal }) => !internal)
-  const macByAddress = readArpTable()
   const ipv4Gateway = defaultGateway()
   // A site with IPv4 hosts keeps its remembered gateway while a lost DHCP lease leaves only the IPv6 route.
-  const gateway = ipv4Gateway ?? (hosts.some(({ address }) => isIP(address) === 6) ? defaultIpv6Gateway() : undefined)
+  const usesIpv6 = ipv4Gateway === undefined && hosts.some(({ address }) => isIP(address) === 6)
+  const ipv6Gateway = usesIpv6 ? defaultIpv6Gateway() : undefined
+  const gateway = ipv6Gateway === undefined ? ipv4Gateway : withoutZone(ipv6Gateway)
+  const macByAddress = new Map([
+    ...readArpTable(),
+    ...(ipv6Gateway === undefined ? [] : readIpv6Neighbours(ipv6Gateway)),
+  ])
   const service = (kind: ServiceKind, name: string, at: string | readonly string[]): ServiceIdentity => {
     const servers = typeof at === 'string' ? extractHosts([at]) : at
     const hostNames = servers.filter((server) => isIP(server) === 0).map((server) => concealName(kind, server))
@@ -56,10 +64,8 @@ export function readDependencySources(configuration: Configuration): DependencyS
       ...powerDevices.map((device) => service('power-device', device.name, listDeviceHosts(device))),
       ...listNameServers().map((address) => service('name-server', address, address)),
       ...(gateway === undefined ? [] : [service('gateway', gateway, gateway)]),
-      ...references.map(({ name, address }) => service('reference', name, address)),
-      ...(ipv4Gateway === undefined || references.length > 0
-        ? []
-        : [service('reference', 'default gateway', ipv4Gateway)]),
+      ...references.map(({ name, address }) => service('reference', name, withoutZone(address))),
+      ...(gateway === undefined || references.length > 0 ? [] : [service('reference', 'default gateway', gateway)]),
       ...(ups?.units ?? []).map(({ name, server }) => service('upsd', name, server)),
       ...channels.map((channel) => service('channel', channel.name, listChannelHosts(channel))),
       ...heartbeats.map((heartbeat) => service('heartbeat', heartbeat.name, listHeartbeatHosts(heartbeat))),

@@ -9,6 +9,9 @@ export const DOCKER_BRIDGE_ADDRESS = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
 const IPV4_ADDRESS = /^\d+(?:\.\d+){3}$/
 const IPV6_ADDRESS = /^[\da-f]*:[\da-f:]*$/i
 
+/** Every link has the same link-local prefix, so such an IPv6 address shows no subnet, and is never routed. */
+export const isLinkLocal = (address: string) => /^fe80:/i.test(address)
+
 /** Returns the 32 or 128 bits of an IP address as a string of zeros and ones, or undefined if the text is no address. */
 function toBits(address: string): string | undefined {
   const join = (parts: readonly string[], radix: number, width: number) =>
@@ -27,7 +30,7 @@ export function findSubnet(
   { subnets }: Pick<DependencyMap, 'subnets'>,
   addresses: readonly string[],
 ): string | undefined {
-  const candidates = addresses.flatMap((address) => toBits(address) ?? [])
+  const candidates = addresses.filter((address) => !isLinkLocal(address)).flatMap((address) => toBits(address) ?? [])
   let isComparable = false
   for (const subnet of subnets) {
     const [address = '', prefixLength] = subnet.split('/')

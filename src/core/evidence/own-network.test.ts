@@ -6,7 +6,7 @@ import { EMPTY_SNAPSHOT, getClusterFeeds, getRoundState, initialState } from '..
 import type { HostPolicy } from '../state/policy.ts'
 import type { PeerReports, State } from '../state/types.ts'
 import { HOUR_MS } from '../time.ts'
-import { isLostBesideCarrier } from './own-network.ts'
+import { isLostBesideCarrier, isRoutingInDoubt } from './own-network.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 const NOW_MS = HOUR_MS
@@ -65,4 +65,19 @@ test.each<[string, Partial<Situation>]>([
   ['the report came within a round of its last reply', { lastReplyMs: NOW_MS - POLICY.intervalMs }],
 ])('a host is not lost beside the carrier of the references if %s', (_title, change) => {
   expect(isLost({ ...CONFIRMED, ...change })).toBe(false)
+})
+
+test.each([
+  ['its link-local address is silent', 'fe80::1', 'router', 'silence', [], true],
+  ['its global address is silent', '2001:db8::1', 'router', 'silence', [], true],
+  ['it is a guest whose global address replies', '2001:db8::1', 'router', 'life', [{ host: 'pve1' }], false],
+  ['it is a guest and only a link-local switch replies', 'fe80::9', 'switch', 'life', [{ host: 'pve1' }], true],
+])('a link-local gateway is judged by its own replies if %s', (_title, address, mac, says, providers, isInDoubt) => {
+  const services = [
+    { kind: 'gateway', name: 'fe80::1', addresses: ['fe80::1'], macs: ['router'], providers },
+    { kind: 'reference', name: 'target', addresses: [address], macs: [mac], providers: [] },
+  ]
+  const site = { key: 'site', services, subnets: ['2001:db8::50/64'], hostAddresses: {} }
+  const state = { ...initialState(EMPTY_SNAPSHOT, POLICY, at(0)), dependencies: { site } } as State
+  expect(isRoutingInDoubt(state, new Map([['reference:target', [{ says } as Evidence]]]))).toBe(isInDoubt)
 })

@@ -1,6 +1,6 @@
 import { findReferenceCarrier, provesOwnNetwork } from '../dependencies/network-proof.ts'
 import { findHostSubnet, getDependencies, listServices } from '../dependencies/queries.ts'
-import { findSubnet, ROUTED } from '../dependencies/subnets.ts'
+import { findSubnet, isLinkLocal, ROUTED } from '../dependencies/subnets.ts'
 import type { Service } from '../state/features/dependencies.ts'
 import type { EvidenceByHost } from '../state/features/evidence.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
@@ -85,7 +85,9 @@ export function isRoutingInDoubt(state: State, byHost: EvidenceByHost): boolean 
   const [gateway] = listServices(map, 'gateway')
   if (gateway === undefined) return false
   const references = listServices(map, 'reference').filter(({ name }) => byHost.has(REFERENCE_PREFIX + name))
-  const isGateway = ({ addresses }: Service) => addresses.includes(gateway.name)
+  // The route usually has a router's link-local address, while a reference target has its global one.
+  const isGateway = ({ addresses, macs = [] }: Service) =>
+    addresses.includes(gateway.name) || (isLinkLocal(gateway.name) && macs.some((mac) => gateway.macs?.includes(mac)))
   if (gateway.providers.length === 0 && !references.some(isGateway)) return false
   const referenceReplies = references.some(
     (reference) =>
