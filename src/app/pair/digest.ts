@@ -17,7 +17,7 @@ const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
  */
 export function computeConfigDigests(configuration: Configuration): Record<string, string> {
   const { file, stateDirectory, runsIn, http, log, history, netconsole, references, alerting, pair, ...shared } =
-    configuration
+    toReleasedShape(configuration)
   const { witnesses, aloneForMs, whenAlone, leaseMs } = pair ?? {}
   const sections = {
     ...shared,
@@ -31,6 +31,26 @@ export function computeConfigDigests(configuration: Configuration): Record<strin
       .filter(([, value]) => value !== undefined)
       .map(([path, value]) => [path, digest(value)]),
   )
+}
+
+/**
+ * Leaves out the defaults and derived fields that older versions do not have, so that the same file has the same digests
+ * while the instances are upgraded one by one. test/released/pair-settings.test.ts fails if a field is missing here.
+ */
+function toReleasedShape({ undecidedRepairs, ...configuration }: Configuration) {
+  const { proxmox, ups, hosts } = configuration
+  const isInCluster = (name: string) =>
+    hosts.some((host) => host.name === name && proxmox.some(({ cluster }) => cluster === host.cluster))
+  const poweredHosts = ups?.policy.hosts.map(({ hasOwnStartBy, ...plan }) => {
+    if (hasOwnStartBy || plan.mac !== undefined || isInCluster(plan.host)) return plan
+    // This `wake` follows from the host's `wakeOnLan`, which is compared under `hosts`.
+    return { ...plan, startBy: plan.startBy.filter((method) => method !== 'wake') }
+  })
+  return {
+    ...configuration,
+    proxmox: proxmox.map((cluster) => ({ ...cluster, restart: cluster.restart || undefined })),
+    ups: ups && { ...ups, policy: { ...ups.policy, hosts: poweredHosts } },
+  }
 }
 
 const toConfigKey = (field: string) => field.replace(/Ms$/, '')
