@@ -1047,7 +1047,7 @@ paths:
       tags: [ alerts ]
       operationId: ignore
       description: |-
-        Ignores an alert for its guest, disk, storage or node, until the rule is ended like a silence.
+        Ignores an alert for its guest, disk, storage or node, until the rule is ended like a silence. With the ID of a risk, it accepts that risk.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1056,7 +1056,8 @@ paths:
         - name: id
           in: path
           required: true
-          schema: { type: integer }
+          schema:
+            type: [ integer, string ]
       requestBody:
         required: true
         content:
@@ -1521,6 +1522,7 @@ paths:
                     type: array
                     items: { $ref: "#/components/schemas/AuditFinding" }
                     description: the audit findings, most severe first
+                  note: { description: "how many other risks the status lists, if any", type: string }
                 required: [ findings ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/nodes/{node}/watchdog:
@@ -1963,7 +1965,29 @@ paths:
                                 type: string
                                 enum: [ ok, info, warning, critical ]
                               sentence: { type: string }
+                              risk: { description: the code of the risk that the line describes, type: string }
                             required: [ topic, severity, sentence ]
+                        risks:
+                          description: the other risks of the host, accepted or not
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              id: { type: string, description: the name under which the risk can be accepted }
+                              code: { type: string, description: a stable code }
+                              severity:
+                                type: string
+                                enum: [ info, warning, critical ]
+                              subjects:
+                                type: array
+                                items: { type: string }
+                                description: the hosts, guests, UPSes or clusters that it concerns
+                              sentence: { type: string, description: what would happen }
+                              remedy: { type: string }
+                              command: { description: the command that removes the risk, type: string }
+                              isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
+                              accepted: { description: true if the owner has accepted it, type: boolean }
+                            required: [ id, code, severity, subjects, sentence ]
                         unseen:
                           type: array
                           items: { type: string }
@@ -2040,6 +2064,11 @@ paths:
                   unknown:
                     readOnly: true
                     description: what could not be checked
+                    type: array
+                    items: { type: string }
+                  riskIds:
+                    description: the names of the risks under `attention`
+                    readOnly: true
                     type: array
                     items: { type: string }
                   ignored:
@@ -2160,7 +2189,29 @@ paths:
                           type: string
                           enum: [ ok, info, warning, critical ]
                         sentence: { type: string }
+                        risk: { description: the code of the risk that the line describes, type: string }
                       required: [ topic, severity, sentence ]
+                  risks:
+                    description: the other risks of the host, accepted or not
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string, description: the name under which the risk can be accepted }
+                        code: { type: string, description: a stable code }
+                        severity:
+                          type: string
+                          enum: [ info, warning, critical ]
+                        subjects:
+                          type: array
+                          items: { type: string }
+                          description: the hosts, guests, UPSes or clusters that it concerns
+                        sentence: { type: string, description: what would happen }
+                        remedy: { type: string }
+                        command: { description: the command that removes the risk, type: string }
+                        isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
+                        accepted: { description: true if the owner has accepted it, type: boolean }
+                      required: [ id, code, severity, subjects, sentence ]
                   unseen:
                     type: array
                     items: { type: string }

@@ -58,6 +58,27 @@ describe.skipIf(reason)('import directions', () => {
     expect(places(others, /do: 'wake'|kind: 'wake-on-lan'|\.wakeOnLan\b|\bwakeable\b|\bwaking:/)).toEqual([])
   })
 
+  test('there is one type of risk, and no further screen or command goes around the list', () => {
+    const others = sources.filter((path) => !/^src\/(?:core\/risk-catalog|api)\//.test(path))
+    expect(places(others, /\btype (?!AcceptedRisk)\w*(?:Risk|ProtectionGap|AuditFinding|ReturnOutlook) =/)).toEqual([])
+    const screens = sources.filter((path) => /^src\/(?:cli|web|http|api)\//.test(path))
+    expect(places(screens, /\bcreateRisk\b/)).toEqual([])
+    const finder = /(?:core|config)\/(?:risks\/(?!acceptance|rule)|.*(?:risks|-findings)\.ts$)/
+    expect(screens.filter((path) => importsOf(text(path)).some((from) => finder.test(from))).sort()).toEqual([
+      'src/cli/commands/config.ts',
+      'src/cli/setup/finish.ts',
+      'src/cli/ups/plan.ts',
+      'src/http/metrics/collect-ups.ts',
+      'src/http/page/forecasting.ts',
+      'src/http/page/preview.ts',
+    ])
+  })
+
+  test('no decision can know that a risk was accepted', () => {
+    const deciders = sources.filter((path) => /^src\/core\/(?!risks\/|risk-catalog\/|alerts\/routing\/)/.test(path))
+    expect(places(deciders, /risks\/acceptance\.ts|\bparseAcceptedRisk\b/)).toEqual([])
+  })
+
   test('only presence reads the evidence that it stores about a host', () => {
     const readers = sources.filter((path) => !/^src\/(?:core\/(?:power\/presence|state|support)|store)\//.test(path))
     expect(places(readers, /\b(?:standbySince|startingSince|isSilenceWatched)\b/)).toEqual([])

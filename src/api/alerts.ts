@@ -390,7 +390,8 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/alerts/:id/ignore',
     on: 'socket',
-    description: 'Ignores an alert for its guest, disk, storage or node, until the rule is ended like a silence.',
+    description:
+      'Ignores an alert for its guest, disk, storage or node, until the rule is ended like a silence. With the ID of a risk, it accepts that risk.',
     body: acknowledgeRequest,
     response: silenceResponse,
     refusalStatus: 409,

@@ -18,6 +18,7 @@ export type AuditFinding = z.infer<typeof auditFindingSchema>
 
 const auditResponse = z.object({
   findings: z.array(auditFindingSchema).describe('the audit findings, most severe first'),
+  note: z.string().optional().describe('how many other risks the status lists, if any'),
 })
 
 const clusterParameter = z

@@ -256,7 +256,8 @@ function buildErrorResponse(): object {
 function buildParameters(path: string, query: z.ZodType = z.object({})): object[] {
   const { properties = {}, required = [] } = toInputSchema(query)
   const pathParameters = [...path.matchAll(/:(\w+)/g)].map(([, name]) => {
-    return { name, in: 'path', required: true, schema: { type: name === 'id' ? 'integer' : 'string' } }
+    const idType = path === ROUTES.ignore.path ? ['integer', 'string'] : 'integer'
+    return { name, in: 'path', required: true, schema: { type: name === 'id' ? idType : 'string' } }
   })
   const queryParameters = Object.entries(properties as Record<string, Schema>).map(
     ([name, { description, ...schema }]) => {

@@ -82,8 +82,8 @@ export type OverviewSections = {
   readonly pair: { readonly instances: readonly StatusMessage[]; readonly leaderUrl?: string } | null
   /** The summary at the top of the page. `problem` is the ID of the problem that the summary describes, if any. */
   readonly headline: StatusMessage & { readonly problem?: string }
-  /** The setup steps that the user has not completed yet, each with the command to run. */
-  readonly unprotected: readonly { readonly code: string; readonly sentence: string; readonly command: string }[]
+  /** The risks that the owner has not accepted, the gravest first. */
+  readonly risks: readonly RiskRow[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
   readonly undelivered: readonly StatusMessage[]
   readonly mode: {
@@ -526,7 +526,8 @@ export type Action =
       readonly forMs: number
       readonly comment?: string
     }
-  | { readonly order: 'ignore'; readonly id: number; readonly name: string; readonly comment?: string }
+  /** Ignores an alert for the subject `name`, or accepts a risk. */
+  | { readonly order: 'ignore'; readonly id: number | string; readonly name?: string; readonly comment?: string }
   | { readonly order: 'end-silence' | 'unignore'; readonly id: number }
   | { readonly order: 'drill'; readonly channel?: string }
   | (NodeSelector & {
@@ -560,4 +561,12 @@ export type ActionPreview = {
   readonly basis: string
   /** The POST request that carries out the action. The server adds the `by` field, which identifies the caller. */
   readonly call: { readonly path: string; readonly body: object }
+}
+
+/** A risk that the owner has not accepted. If the page can carry out the remedy, `actions` has its buttons. */
+export type RiskRow = {
+  readonly id: string
+  readonly sentence: string
+  readonly command?: string
+  readonly actions: readonly Action[]
 }

@@ -1,5 +1,7 @@
 import { z } from 'zod'
 
+export const riskIdSchema = z.string().regex(/^[a-z][\w./-]{0,200}$/)
+
 export const riskSchema = z.object({
   id: z.string().describe('the name under which the risk can be accepted'),
   code: z.string().describe('a stable code'),

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { GUEST_OUTCOMES, RECOVERY_OUTCOMES, WHAT_IF_SEVERITIES, WHAT_IF_TOPICS } from '../core/what-if/types.ts'
+import { riskSchema } from './risks.ts'
 import type { Route } from './route.ts'
 
 const sentencesSchema = z.array(z.string()).readonly()
@@ -15,7 +16,15 @@ export const whatIfSchema = z.object({
   host: z.string(),
   severity: severitySchema.describe('the highest severity in `lines`'),
   summary: z.string().describe('a one-line summary for use in host lists'),
-  lines: z.array(z.object({ topic: z.enum(WHAT_IF_TOPICS), severity: severitySchema, sentence: z.string() })),
+  lines: z.array(
+    z.object({
+      topic: z.enum(WHAT_IF_TOPICS),
+      severity: severitySchema,
+      sentence: z.string(),
+      risk: z.string().optional().describe('the code of the risk that the line describes'),
+    }),
+  ),
+  risks: z.array(riskSchema).optional().describe('the other risks of the host, accepted or not'),
   unseen: z.array(z.string()).describe('information that was unavailable for the prediction'),
   recovery: z.object({
     outcome: z.enum(RECOVERY_OUTCOMES),
@@ -88,6 +97,7 @@ export const WHAT_IF_ROUTES = {
       title: z.string(),
       attention: sentencesSchema.describe('what needs attention, the most severe first'),
       unknown: sentencesSchema.describe('what could not be checked'),
+      riskIds: sentencesSchema.optional().describe('the names of the risks under `attention`'),
       ignored: sentencesSchema.describe(
         'the alerts that are ignored, silenced or disabled, but whose cause is present',
       ),

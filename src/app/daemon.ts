@@ -8,6 +8,7 @@ import { toExportedSnapshot } from '../core/plan/snapshot.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
 import type { Risk } from '../core/risk-catalog/risk.ts'
+import { markAccepted } from '../core/risks/acceptance.ts'
 import { listRisks } from '../core/risks/list.ts'
 import { initialState } from '../core/state/initial.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
@@ -120,6 +121,8 @@ export class RunningDaemon implements Daemon {
   #wakeOnLan: DaemonComponents['wakeOnLan']
   #configuration: Configuration
   #needsRestart: readonly string[] = []
+  #auditedRisks: readonly Risk[] = []
+  #predictedRisks: readonly Risk[] = []
   /**
    * The power devices that a reload created but has not activated yet. Each one replaces the old device of the same
    * name as soon as the old device is idle.
@@ -358,7 +361,7 @@ export class RunningDaemon implements Daemon {
 
   risks(): readonly Risk[] {
     const configuration = this.#configuration
-    return listRisks(this.#engine.state, {
+    const risks = listRisks(this.#engine.state, {
       ...listAlertingTargets(configuration),
       hasProxmox: configuration.proxmox.length > 0,
       needsRestart: this.#needsRestart,
@@ -366,6 +369,11 @@ export class RunningDaemon implements Daemon {
       clusters: currentClusters(this).map(({ model }) => model),
       found: [...(this.#services.unprotectedHosts?.risks ?? []), ...findSettingRisks(configuration)],
     })
+    return markAccepted(risks, this.alerting.silences())
+  }
+
+  knownRisks(): readonly Risk[] {
+    return [...this.risks(), ...this.#auditedRisks, ...this.#predictedRisks]
   }
 
   images(): ImageCheck | undefined {
@@ -382,12 +390,16 @@ export class RunningDaemon implements Daemon {
 
   async audit(): Promise<readonly Risk[]> {
     await this.loaded
-    return this.#services.audit()
+    this.#auditedRisks = await this.#services.audit()
+    return markAccepted(this.#auditedRisks, this.alerting.silences())
   }
 
   async weeklyReport() {
     await this.loaded
-    return (await import('./report/gather.ts')).gatherReport(this, this.#configuration)
+    const { gatherReport } = await import('./report/gather.ts')
+    return gatherReport(this, this.#configuration, (risks) => {
+      this.#predictedRisks = risks
+    })
   }
 
   async whatIf(request: WhatIfRequest) {

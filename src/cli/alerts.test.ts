@@ -141,9 +141,11 @@ describe('alerts', () => {
     const { out } = await ask('ignore', '11', '--comment', 'a test VM')
     expect(out).toBe('Done. To undo this, run `alerts unignore 7`.\n')
     await ask('unignore', '7')
+    await ask('ignore', 'unrecoverable-host.runs-here')
     expect(alerting.asked).toEqual([
       ['ignore', 11, 'cli:anna', 'a test VM'],
       ['endSilence', 7, 'cli:anna'],
+      ['acceptRisk', 'unrecoverable-host.runs-here', 'cli:anna', ''],
     ])
     const matchers = ['ignored', 'alertname="PveGuestDown"', 'guest="qemu/104"']
     alerting.silenced = [{ id: 7, matchers, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: 'a test VM' }]

@@ -106,7 +106,7 @@ export async function createSilence(
 
 export async function ignoreAlert(
   cli: Cli,
-  id: number,
+  id: number | string,
   { comment }: { readonly comment?: string },
 ): Promise<ExitStatus> {
   const found = await resolveClient(cli)

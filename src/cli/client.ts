@@ -26,7 +26,7 @@ export type CallOptions = {
   /** Replaces `:node` in the route's path. */
   readonly node?: string
   /** Replaces `:id` in the route's path. */
-  readonly id?: number
+  readonly id?: number | string
   readonly query?: Readonly<Record<string, string | number | undefined>>
   readonly body?: unknown
   readonly timeoutMs?: number
@@ -95,7 +95,7 @@ export function buildRequestPath(path: string, { host, cluster, node, id, query 
     .replace(':host', encodeURIComponent(host ?? ''))
     .replace(':cluster', encodeURIComponent(cluster ?? ''))
     .replace(':node', encodeURIComponent(node ?? ''))
-    .replace(':id', `${id ?? ''}`)
+    .replace(':id', encodeURIComponent(id ?? ''))
   const queryParams = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]]))
   return queryParams.length === 0
     ? resolvedPath

@@ -1,5 +1,6 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence, TimelineEntry } from '../core/alert-catalog/types.ts'
 import type { ProblemRecord } from '../core/problems/record.ts'
+import type { Risk } from '../core/risk-catalog/risk.ts'
 import type { ChannelQueue, DeliveryQuery, IncidentQuery } from './alert-store.ts'
 import type { CommitOutcome } from './journal.ts'
 import type { EventDeliveryState } from './relay-peer.ts'
@@ -129,6 +130,12 @@ export interface Alerting {
   silences(): readonly Silence[]
   createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number }
   ignore(alertId: number, by: string, comment: string): AlertingResponse & { readonly id?: number }
+  acceptRisk(
+    id: string,
+    risks: readonly Risk[],
+    by: string,
+    comment: string,
+  ): AlertingResponse & { readonly id?: number }
   endSilence(id: number, by: string): AlertingResponse
   /** Requeues dead letters. `filter` selects them by ID or by channel, and an empty filter selects all of them. */
   replay(filter: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertingResponse

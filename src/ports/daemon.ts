@@ -91,6 +91,8 @@ export interface Daemon {
   reload(): Promise<ReloadResult>
   /** Lists what would go wrong in a failure, the gravest first. It includes the risks that the owner has accepted. */
   risks?(): readonly Risk[]
+  /** Adds to `risks` those that only the latest audit and the latest report have found. */
+  knownRisks?(): readonly Risk[]
   /** Writes a consistent copy of the database to `file`. The path must be absolute, and the file must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
   /** Exports the current state, without secrets, in the format that the `plan FILE` command reads. */

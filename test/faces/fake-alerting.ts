@@ -1,4 +1,5 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../src/core/alert-catalog/types.ts'
+import type { Risk } from '../../src/core/risk-catalog/risk.ts'
 import type { DeliveryQuery, IncidentQuery } from '../../src/ports/alert-store.ts'
 import type {
   Alerting,
@@ -92,6 +93,16 @@ export class FakeAlerting implements Alerting {
 
   ignore(id: number, by: string, comment: string): AlertingResponse & { readonly id?: number } {
     this.asked.push(['ignore', id, by, comment])
+    return this.answer.ok ? { ...this.answer, id: 7 } : this.answer
+  }
+
+  acceptRisk(
+    id: string,
+    _risks: readonly Risk[],
+    by: string,
+    comment: string,
+  ): AlertingResponse & { readonly id?: number } {
+    this.asked.push(['acceptRisk', id, by, comment])
     return this.answer.ok ? { ...this.answer, id: 7 } : this.answer
   }
 

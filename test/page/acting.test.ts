@@ -124,6 +124,18 @@ test('a problem is ignored for its guest, is listed with who did it, and returns
   await site().lab.applyAction({ kind: 'guest-start', guest: 'app3' })
 })
 
+test('a risk leaves the overview when it is accepted, and returns when that is undone', async () => {
+  const page = await visit('', { as: 'deputy' })
+  const risk = card(page, 'Not protected yet').getByRole('listitem').first()
+  const sentence = (await risk.locator('p').textContent()) ?? ''
+  expect(await act(risk, 'Accept risk')).toContain('is now accepted')
+  await page.getByText(sentence).waitFor({ state: 'detached' })
+  await page.goto(`${site().url}#/alerts`)
+  await act(row(card(page, 'Silences and ignored alerts'), 'Risk '), 'Stop ignoring')
+  await page.goto(`${site().url}#/`)
+  await page.getByText(sentence).waitFor()
+})
+
 test('a login at the identity provider returns to the original screen, with the role of the group', async () => {
   const arrive = async (name: string) => {
     const page = await visit('#/hosts/pve2', { leavesFor: provider.issuer })

@@ -22,7 +22,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
     await shows(main(page), says)
     expect.soft(await accessibilityProblems(page), page.url()).toEqual([])
   }
-  await check(/Pool tank is degraded\. for \d.*Acknowledge Silence.*Not protected yet.*setup act/)
+  await check(/Pool tank is degraded\. for \d.*Acknowledge Silence.*Not protected yet.*Accept risk/)
   await link(card(page, 'Status'), 'Details').tap()
   await check(/^Pool tank is degraded for \d.*Acknowledge Silence What happened(?!.*discord)/)
   await card(page, 'Details').locator('summary').tap()
@@ -39,7 +39,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   for (const [screen, says] of [
     ['UPS', /How long each host stays up.*pve1/],
     ['Events', /The watchdog started/],
-    ['Audit', /Notifications have no fallback.*Only one notification channel is configured/],
+    ['Audit', /Notifications have no fallback.*is the only notification channel/],
   ] as const) {
     await link(page.getByRole('navigation'), 'More').tap()
     await link(main(page), screen).tap()

@@ -15,7 +15,9 @@ export function formatFindingCounts(findings: readonly AuditFinding[]): string {
  */
 export function groupFindings(findings: readonly AuditFinding[]): AuditFinding[][] {
   const ordered = findings.toSorted(compareSeverity)
-  return [...Map.groupBy(ordered, ({ severity, code, why }) => [severity, code, why].join('\n')).values()]
+  return [
+    ...Map.groupBy(ordered, ({ severity, code, why, accepted }) => [severity, code, why, accepted].join('\n')).values(),
+  ]
 }
 
 export function formatFindingLocation({ cluster, node }: AuditFinding): string {

@@ -5,8 +5,15 @@ import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
 import { buildCheckResult } from '../../core/checks/frame/results.ts'
 import { describeUncheckedHosts } from '../../core/images/containers.ts'
+import type { Risk } from '../../core/risk-catalog/risk.ts'
+import { markAccepted } from '../../core/risks/acceptance.ts'
 import { DAY_MS } from '../../core/time.ts'
-import { buildWeeklyReport, REPORTED_EVENT_CODES, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
+import {
+  buildWeeklyReport,
+  listPredictedRisks,
+  REPORTED_EVENT_CODES,
+  type WeeklyReport,
+} from '../../core/what-if/weekly-report.ts'
 import { predictHostFailure } from '../../core/what-if/what-if.ts'
 import { currentClusters, runClusterChecks } from '../../http/views/cluster-models.ts'
 import { loadDryRunRecord } from '../../http/views/dry-run-record.ts'
@@ -21,7 +28,11 @@ const MAX_EVENTS_PER_CODE = 200
 const MAX_DECISIONS = 2
 
 /** Collects the facts for the report. It works in small steps, so that a large cluster does not delay a round. */
-export async function gatherReport(daemon: Daemon, configuration: Configuration): Promise<WeeklyReport> {
+export async function gatherReport(
+  daemon: Daemon,
+  configuration: Configuration,
+  onPredicted: (risks: readonly Risk[]) => void,
+): Promise<WeeklyReport> {
   const isIgnored = createIgnoreFilter(daemon.alerting?.silences() ?? [])
   const isGuestIgnored = (cluster: string, guest: string) =>
     isIgnored({ alertname: 'PveHaUnrecoverable', cluster, guest })
@@ -48,8 +59,13 @@ export async function gatherReport(daemon: Daemon, configuration: Configuration)
     daemon.pair?.getRefusalReason() !== undefined && 'Only the leader knows all alerts. Ask it for the report.',
   ]
   const record = await loadDryRunRecord(daemon)
+  const risks = daemon.risks?.() ?? []
+  const predictedRisks = listPredictedRisks(predictions, risks)
+  onPredicted(predictedRisks)
   const report = buildWeeklyReport({
     ...{ state: daemon.state(), now, week: getIsoWeek(now.wallMs), predictions, checks, firing },
+    risks,
+    predictedRisks: markAccepted(predictedRisks, daemon.alerting?.silences() ?? []),
     problems: listProblemViews(daemon),
     backups: backups.flat(),
     nodes: models.flatMap(({ nodes }) => nodes),

@@ -16,6 +16,7 @@ Examples:
   proxmox-watchdog alerts silence host=nas --for 2h --comment "new disks"
   proxmox-watchdog alerts silence alertname=PveGuestDown guest=104 --for 1h
   proxmox-watchdog alerts ignore 17 --comment "a test VM that needs no backup"
+  proxmox-watchdog alerts ignore one-channel
   proxmox-watchdog alerts drill`
 
 export function alertsCommand(cli: Cli): Command {
@@ -75,10 +76,12 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('ignore')
-    .description('stop reporting an alert for its guest, disk, storage or node, until you undo it')
-    .argument('<id>', 'the ID of the alert', parseId)
+    .description('stop reporting an alert for its guest, disk, storage or node, or accept a risk, until you undo it')
+    .argument('<id>', 'the ID of the alert, or the name of a risk', (text) =>
+      /^[a-z]/.test(text) ? text : parseId(text),
+    )
     .option('--comment <text>', 'why it is fine')
-    .action(async (id: number, options) => {
+    .action(async (id: number | string, options) => {
       const { ignoreAlert } = await import('../alerts.ts')
       cli.setExitStatus(await ignoreAlert(cli, id, options))
     })

@@ -6,7 +6,7 @@ import type { CliFailure } from '../client.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = { readonly all?: boolean; readonly json?: boolean; readonly offline?: boolean }
-type AuditResult = Result<{ findings: readonly AuditFinding[] }, CliFailure>
+type AuditResult = Result<{ findings: readonly AuditFinding[]; note?: string }, CliFailure>
 
 /** The timeout is long because the audit inspects every node and reads its journal. */
 const TIMEOUT_MS = 120_000
@@ -38,6 +38,7 @@ async function runAudit(cli: Cli, options: Options): Promise<ExitStatus> {
     const { createCanvas } = await import('../text/canvas.ts')
     const canvas = createCanvas(cli.terminal)
     cli.terminal.out(renderAudit(findings, canvas, options.all))
+    if (result.note !== undefined) cli.terminal.out(result.note)
   }
   if (severity === 'critical') return 'critical'
   return severity === 'warning' ? 'no' : 'ok'
@@ -49,7 +50,7 @@ async function fetchAuditFindings(cli: Cli, offline: boolean): Promise<AuditResu
   const found = await resolveClient(cli)
   if (!found.ok) return found
   const reply = await found.client.call('audit', { timeoutMs: TIMEOUT_MS })
-  if (reply.ok) return { ok: true, findings: reply.value.findings }
+  if (reply.ok) return { ok: true, ...reply.value }
   if (reply.exit !== 'unavailable') return reply
   cli.terminal.err(`${reply.sentence} Auditing directly from the configuration.`)
   return auditFromConfiguration(cli)

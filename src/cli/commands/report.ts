@@ -18,7 +18,7 @@ async function printReport(cli: Cli, asJson: boolean): Promise<ExitStatus> {
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('report', { timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
-  const { title, attention, summary, unknown, ignored } = reply.value
+  const { title, attention, summary, unknown, ignored, riskIds = [] } = reply.value
   const toItem = (sentence: string) => `- ${sentence}`
   const section = (heading: string, items: readonly string[]) =>
     items.length > 0 ? ['', heading, ...items.map(toItem)] : []
@@ -26,6 +26,7 @@ async function printReport(cli: Cli, asJson: boolean): Promise<ExitStatus> {
     ...[title, ...attention.map(toItem), ...summary],
     ...section('Not checked:', unknown),
     ...section('Ignored or silenced:', ignored),
+    ...section('To accept a risk, run `alerts ignore` with its name:', riskIds),
   ]
   cli.terminal.out(asJson ? JSON.stringify(reply.value, null, 2) : lines.map(sanitizeLine).join('\n'))
   return 'ok'

@@ -2,11 +2,12 @@ import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 
-type Options = { readonly watch?: boolean; readonly json?: boolean }
+type Options = { readonly all?: boolean; readonly watch?: boolean; readonly json?: boolean }
 
 export function statusCommand(cli: Cli): Command {
   return new Command('status')
     .description('show an overview of hosts, outlets, running operations and recent events')
+    .option('--all', 'list every risk, including the accepted ones')
     .option('-w, --watch', 'refresh every second, until Ctrl-C')
     .option('--json', 'print JSON; with --watch, one line per refresh')
     .addHelpText(
@@ -23,7 +24,12 @@ async function showStatus(cli: Cli, options: Options): Promise<ExitStatus> {
   if (options.watch === true) {
     const { watch } = await import('../interruption.ts')
     const { renderStatus } = await import('../render/status.ts')
-    return watch(cli, () => found.client.call('status'), options, renderStatus)
+    return watch(
+      cli,
+      () => found.client.call('status'),
+      options,
+      (status, canvas) => renderStatus(status, canvas, options.all),
+    )
   }
   const reply = await found.client.call('status')
   if (!reply.ok) return fail(cli, reply)
@@ -34,6 +40,6 @@ async function showStatus(cli: Cli, options: Options): Promise<ExitStatus> {
   const { renderStatus } = await import('../render/status.ts')
   const { createCanvas } = await import('../text/canvas.ts')
   const { terminal } = cli
-  terminal.out(renderStatus(reply.value, createCanvas(terminal)))
+  terminal.out(renderStatus(reply.value, createCanvas(terminal), options.all))
   return 'ok'
 }

@@ -25,17 +25,17 @@ export function findingLines(findings: readonly AuditFinding[], canvas: Canvas, 
 function findingGroupLines(group: readonly AuditFinding[], { paint, columns }: Canvas, all: boolean): string[] {
   const [first] = group
   if (first === undefined) return []
-  const { severity, code, why } = first
+  const { severity, code, why, accepted } = first
   const titles = group.map((finding) => {
     const location = formatFindingLocation(finding)
     const locationPrefix = location === '' ? '' : `${sanitizeLine(location)} `
     return wrap(
-      `${paint(SEVERITY_STYLE[severity] ?? 'cyan', severity)} ${locationPrefix}${code}: ${sanitizeLine(finding.sentence)}`,
+      `${paint(SEVERITY_STYLE[severity] ?? 'cyan', severity)} ${locationPrefix}${code}${accepted ? ' (accepted)' : ''}: ${sanitizeLine(finding.sentence)}`,
       columns,
       '  ',
     )
   })
-  if (severity === 'info' && !all) return titles
+  if ((severity === 'info' || accepted) && !all) return titles
   // Findings with the same explanation can have different remedies, because a remedy may include the node name.
   const remedies = new Set(group.map(({ remedy }) => remedy))
   return [

@@ -6,9 +6,11 @@ import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
 import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../../test/faces/situation.ts'
 import { statusResponse as statusSchema } from '../../api/status.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
 import type { State } from '../../core/state/types.ts'
 import { buildHostReport } from '../../http/views/hosts.ts'
 import { listDeviceViews, listOutletViews } from '../../http/views/power.ts'
+import { toRiskViews } from '../../http/views/risks.ts'
 import { buildStatusView } from '../../http/views/status.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -159,15 +161,30 @@ describe('rendering of status and explain', () => {
     await expect(atEveryWidth((canvas) => renderExplanation(report!, canvas))).toMatchFileSnapshot(golden(name))
   })
 
-  it('status lists what is not protected yet with its command, but does not repeat the dry-run mode', () => {
+  it('status shows the three gravest risks, one row for each cause, and counts the rest', () => {
     const status = buildStatusView(daemonWith(healthySiteState()), [])
-    status.unprotected = [
-      { code: 'unrecoverable-host', sentence: 'If pve1 hangs, it cannot be power-cycled.', command: 'what-if pve1' },
-      { code: 'dry-run', sentence: 'The watchdog is in dry-run mode.', command: 'setup act' },
-    ]
-    expect(renderStatus(status, { paint, columns: 0 })).toMatch(
-      /\n\nNot protected yet\n {2}If pve1 hangs, it cannot be power-cycled\.\n +what-if pve1$/,
-    )
+    status.risks = toRiskViews([
+      createRisk('no-vm-reset', 'Minor.'),
+      createRisk('no-channel', 'Accepted.', { isAccepted: true }),
+      createRisk('no-proxmox', 'Second.'),
+      createRisk('dry-run', 'Third.'),
+      ...['pve1', 'pve2'].map((host) => createRisk('no-way-up', `${host} stays off.`, { subjects: [host] })),
+    ])
+    expect(renderStatus(status, { paint, columns: 0 }).split('Not protected yet\n')[1]?.split('\n')).toEqual([
+      '  pve1 stays off. This risk also concerns pve2. [no-way-up]',
+      '  Second. [no-proxmox]',
+      '    sudo proxmox-watchdog setup proxmox',
+      '  Third. [dry-run]',
+      '    sudo proxmox-watchdog setup act',
+      '  `status --all` lists 1 more. To accept a risk, run `alerts ignore NAME`.',
+    ])
+    expect(renderStatus(status, { paint, columns: 0 }, true)).toMatch(/Minor\..*Accepted risks\n {2}Accepted\./s)
+  })
+
+  it('status lists the risks of a watchdog that has not been restarted since an upgrade', () => {
+    const status = buildStatusView(daemonWith(healthySiteState()), [])
+    status.unprotected = [{ code: 'unrecoverable-host', sentence: 'It would stay down.', command: 'what-if pve1' }]
+    expect(renderStatus(status, { paint, columns: 0 })).toMatch(/It would stay down\..*\n +what-if pve1/)
   })
 
   it('an outlet counts as verified once it has recovered its host', () => {

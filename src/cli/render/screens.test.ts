@@ -8,6 +8,7 @@ import { parseStateSnapshot } from '../../api/state-snapshot.ts'
 import type { UpsStatusResponse } from '../../api/ups.ts'
 import { previewNextDecision } from '../../core/plan/plan.ts'
 import type { Forecast } from '../../core/plan/ups/types.ts'
+import { createRisk } from '../../core/risk-catalog/risk.ts'
 import { toPastTime } from '../../http/views/timestamps.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { renderAlertmanagerReport } from './alertmanager.ts'
@@ -124,7 +125,9 @@ const FORECAST = {
   ],
 } as unknown as Forecast
 const RISKS = [
-  { grave: true, sentence: 'pve2 loses its power while it runs: the battery of rack is empty before it is down.' },
+  createRisk('too-short', 'pve2 loses its power while it runs: the battery of rack is empty before it is down.', {
+    remedy: undefined,
+  }),
 ]
 
 const EVENTS: readonly Event[] = [

@@ -5,6 +5,7 @@ import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
 import { describeInstances } from '../../api/text/pair.ts'
 import { describePowerRequests, formatOutletName, formatOutletNotes, formatWatts } from '../../api/text/power.ts'
 import { describePresence } from '../../api/text/presence.ts'
+import { formatRisk, listOpenRisks, MAX_SHOWN_RISKS } from '../../api/text/risks.ts'
 import {
   formatDryRunNotice,
   formatHealthySummary,
@@ -35,7 +36,7 @@ const MAX_SHOWN_CONSEQUENCES = 5
 /**
  * Renders the output of the `status` command. Problems come first, and details about healthy components are omitted.
  */
-export function renderStatus(status: Status, canvas: Canvas): string {
+export function renderStatus(status: Status, canvas: Canvas, showsAllRisks = false): string {
   const { paint } = canvas
   const sections = [
     [...siteProblemLines(status, canvas), ...watchdogHealthLines(status, canvas)],
@@ -46,7 +47,8 @@ export function renderStatus(status: Status, canvas: Canvas): string {
     renderSection('References', renderUnresponsiveReferences(status, paint), canvas),
     renderSection('Power devices', deviceLines(status.devices.filter(needsAttention), { paint, columns: 0 }), canvas),
     renderSection('Other outlets', unmappedOutletLines(status, paint), canvas),
-    renderSection('Not protected yet', protectionGapLines(status, paint), canvas),
+    renderSection('Not protected yet', riskLines(status, paint, showsAllRisks), canvas),
+    renderSection('Accepted risks', showsAllRisks ? acceptedRiskLines(status) : [], canvas),
   ].filter((lines) => lines.length > 0)
   const usedRows = sections.reduce((sum, lines) => sum + lines.join('\n').split('\n').length + 1, 0)
   const events = renderSection('Recent events', recentEventLines(status, canvas, usedRows), canvas)
@@ -244,11 +246,23 @@ function unmappedOutletLines(status: Status, paint: Paint): string[] {
   })
 }
 
-/** Lists the gaps in the protection with their commands. Dry-run mode is left out, because it has a line at the top. */
-function protectionGapLines({ unprotected = [] }: Status, paint: Paint): string[] {
-  return unprotected
-    .filter(({ code }) => code !== 'dry-run')
-    .flatMap(({ sentence, command }) => [sanitizeLine(sentence), `  ${paint('dim', command)}`])
+/** Lists the gravest risks with their remedies, and counts the rest. */
+function riskLines(status: Status, paint: Paint, showsAll: boolean): string[] {
+  const risks = listOpenRisks(status)
+  if (risks.length === 0) return []
+  const shown = showsAll ? risks : risks.slice(0, MAX_SHOWN_RISKS)
+  const rest = shown.length === risks.length ? '' : `\`status --all\` lists ${risks.length - shown.length} more. `
+  return [
+    ...shown.flatMap((risk) => [
+      `${sanitizeLine(formatRisk(risk))} ${paint('dim', `[${sanitizeLine(risk.id)}]`)}`,
+      ...(risk.command === undefined ? [] : [`  ${paint('dim', sanitizeLine(risk.command))}`]),
+    ]),
+    paint('dim', `${rest}To accept a risk, run \`alerts ignore NAME\`.`),
+  ]
+}
+
+function acceptedRiskLines({ risks = [] }: Status): string[] {
+  return risks.flatMap(({ accepted, sentence, id }) => (accepted ? sanitizeLine(`${sentence} [${id}]`) : []))
 }
 
 /** The number of terminal lines reserved for the section title and the shell prompt. */

@@ -1,8 +1,15 @@
+import type { RiskResponse } from '../../api/risks.ts'
+import { formatRisk, listOpenRisks } from '../../api/text/risks.ts'
+import { RISK_CATALOG } from '../../core/risk-catalog/catalog.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { createSessionClient } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 
-const OPTIONAL_GAP_CODES = ['no-guest-restart', 'no-vm-reset']
+/** Only gaps are a reason to stay in dry-run mode. */
+function classifyRisk({ code, severity, isLimit }: RiskResponse) {
+  if (isLimit) return 'limits'
+  return severity === 'info' || code in RISK_CATALOG.guests || code === 'one-channel' ? 'offers' : 'gaps'
+}
 
 /**
  * Prints the record of dry-run mode, the limits of the installation, and the unfinished setup tasks, such as unverified
@@ -26,18 +33,21 @@ export async function turnOffDryRun(session: SetupSession): Promise<{ readonly i
     limits = [],
     offers = [],
   } = Object.groupBy(
-    (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run'),
-    ({ code, isLimit }) => (OPTIONAL_GAP_CODES.includes(code) ? 'offers' : isLimit ? 'limits' : 'gaps'),
+    listOpenRisks(status.value).filter(({ code }) => code !== 'dry-run'),
+    classifyRisk,
   )
   const adaptCommand = (command: string) => {
     const [, args] = /^(?:sudo )?proxmox-watchdog (.*)/.exec(command) ?? []
     return args === undefined ? command : session.command(args)
   }
   const formatList = (title: string, entries: typeof gaps) =>
-    [title, ...entries.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)].join('\n')
+    [
+      title,
+      ...entries.map((risk) => formatRisk(risk) + (risk.command ? `\n    ${adaptCommand(risk.command)}` : '')),
+    ].join('\n')
   if (limits.length > 0)
     dialogue.print('plain', formatList('This installation has limits, which are no reason to stay in dry-run:', limits))
-  if (offers.length > 0) dialogue.print('plain', formatList('These repairs are optional:', offers))
+  if (offers.length > 0) dialogue.print('plain', formatList('These steps are optional:', offers))
   if (gaps.length > 0) dialogue.print('warning', formatList('The following still need attention:', gaps))
   else dialogue.print('good', 'Nothing is left to set up before act mode.')
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')

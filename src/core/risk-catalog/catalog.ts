@@ -26,6 +26,7 @@ export const RISK_CATALOG = {
     'no-power-device': { severity: 'warning', command: 'setup power', isLimit: true },
     'no-reset': { severity: 'warning', command: 'setup updates', isLimit: true },
     'unrecoverable-host': { severity: 'warning' },
+    'host-failure': { severity: 'warning' },
     'outlet-unproven': { severity: 'warning' },
     'runs-in-unmatched': { severity: 'warning' },
     'never-recovered': {

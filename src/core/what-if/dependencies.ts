@@ -109,18 +109,35 @@ export function describeDependencies(
     const outcome =
       input.path.heartbeats.length > 0 ? 'Only the missing heartbeat could alert you.' : RISKS['no-alert-path'].remedy
     const sentence = `No notification channel would be available without ${describeProvider(cause)}, so no alerts would be sent. ${outcome}`
-    statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'no alerts are sent' })
+    statements.push({
+      topic: 'watchdog',
+      severity: 'critical',
+      sentence,
+      brief: 'no alerts are sent',
+      risk: 'no-alert-path',
+    })
   }
   for (const risk of obstacles.slice(0, 1).map((obstacle) => createObstacleRisk([host.name], obstacle)))
-    statements.push({ topic: 'watchdog', severity: 'warning', sentence: describeRisk(risk) })
+    statements.push({ topic: 'watchdog', severity: 'warning', sentence: describeRisk(risk), risk: risk.code })
   for (const risk of interrupted.size === 0 ? [] : listCircleRisks(map)) {
     const sentence = describeRisk(risk)
     if (risk.subjects.includes(host.name))
-      statements.push({ topic: 'storage', severity: 'critical', sentence, brief: 'a guest cannot start again' })
+      statements.push({
+        topic: 'storage',
+        severity: 'critical',
+        sentence,
+        brief: 'a guest cannot start again',
+        risk: risk.code,
+      })
   }
   for (const risk of listPlanDependencies(state).filter(({ subjects }) => subjects.includes(host.name))) {
     const severity = risk.severity === 'info' ? 'info' : 'warning'
-    statements.push({ topic: 'watchdog', severity, sentence: `After a power failure: ${describeRisk(risk)}` })
+    statements.push({
+      topic: 'watchdog',
+      severity,
+      sentence: `After a power failure: ${describeRisk(risk)}`,
+      risk: risk.code,
+    })
   }
   return statements
 }

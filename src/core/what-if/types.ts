@@ -5,6 +5,7 @@ import type { GuardCode, Hold } from '../codes.ts'
 import type { LostServices } from '../dependencies/queries.ts'
 import type { CephPrediction } from '../placement/ceph.ts'
 import type { FailoverFacts } from '../placement/failover-context.ts'
+import type { RiskCode } from '../risk-catalog/catalog.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
@@ -56,6 +57,8 @@ export type WhatIfLine = {
   readonly topic: (typeof WHAT_IF_TOPICS)[number]
   readonly severity: WhatIfSeverity
   readonly sentence: string
+  /** The code under which the list of risks may have the same finding. */
+  readonly risk?: RiskCode
 }
 
 /**

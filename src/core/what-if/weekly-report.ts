@@ -14,10 +14,11 @@ import { getPresence } from '../power/presence/presence.ts'
 import type { Problem } from '../problems/types.ts'
 import { describeSelfReset, findTimerProof } from '../queries/hardware-timer.ts'
 import { findLatestRecoveryProof } from '../queries/proofs.ts'
+import type { RiskCode } from '../risk-catalog/catalog.ts'
+import { createRisk, describeRisk, getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
 import type { Event, State } from '../state/types.ts'
 import { DAY_MS, type Instant } from '../time.ts'
 import { summarizeReturn } from '../ups/return-risks.ts'
-import { listPlanRisks } from '../ups/risks.ts'
 import { computeBatteryBudget } from '../ups/timing/budget.ts'
 import { formatTruncatedNames } from './guests.ts'
 import { WHAT_IF_SEVERITIES, type WhatIfLine, type WhatIfResult } from './types.ts'
@@ -40,6 +41,9 @@ export type WeeklyReportInput = {
   /** The ISO week number. */
   readonly week: number
   readonly predictions: readonly WhatIfResult[]
+  readonly risks: readonly Risk[]
+  /** The result of `listPredictedRisks`. */
+  readonly predictedRisks: readonly Risk[]
   readonly checks: readonly ReturnType<typeof buildCheckResult>[]
   readonly backups: ReturnType<typeof buildBackupReport>['guests']
   readonly nodes: readonly NodeModel[]
@@ -57,7 +61,7 @@ export type WeeklyReportInput = {
 
 /** `attention` is ordered by severity, and `summary` counts the entries of `unknown` and `ignored`. */
 export type WeeklyReport = { readonly title: string } & Readonly<
-  Record<'attention' | 'unknown' | 'ignored' | 'summary', readonly string[]>
+  Record<'attention' | 'unknown' | 'ignored' | 'summary' | 'riskIds', readonly string[]>
 >
 
 type Concern = { readonly severity: string; readonly sentence: string }
@@ -72,7 +76,9 @@ const MAX_MESSAGE_CONCERN_LENGTH = 150
 
 /** Says whether the site would get through a failure now. Whatever is unknown or ignored is counted. */
 export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
-  const { state, firing, disabledAlerts } = input
+  const { state, disabledAlerts } = input
+  const riskAlerts = new Set(input.risks.flatMap(({ alerts = [] }) => alerts.map(({ alertname }) => alertname)))
+  const firing = input.firing.filter(({ labels }) => !riskAlerts.has(labels.alertname))
   // A finding has no alert while the alert's delay runs, or if the alert is disabled.
   const firingNames = new Set(firing.map(({ labels }) => labels.alertname))
   const isIgnored = createIgnoreFilter(input.silences ?? [])
@@ -82,23 +88,25 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
   const findings = input.checks
     .flatMap(({ source, findings }) => findings.map((finding) => ({ ...finding, source })))
     .filter(({ alert, suppressedBy }) => suppressedBy === undefined && !firingNames.has(alert))
-  const risks = state.policy.ups === undefined ? [] : listPlanRisks(state, state.policy.ups)
+  const {
+    accepted = [],
+    minor = [],
+    open = [],
+  } = Object.groupBy([...groupRisks(input.risks), ...input.predictedRisks], ({ isAccepted, severity }) =>
+    isAccepted ? 'accepted' : severity === 'info' ? 'minor' : 'open',
+  )
   const downHosts = state.policy.hosts.filter(({ name }) =>
     ['down', 'wedged'].includes(state.liveHosts[name]?.verdict ?? ''),
   )
   const awayHosts = downHosts.filter((host) => getPresence(state, host, input.now).excuse !== undefined)
-  const outlook = summarizeReturn(state)
-  // An owner who has set `stayUp: false` has made the choice, and is only reminded of it.
-  const needsAttention = outlook?.byItself === false && state.policy.ups?.stayUp !== false
+  const outlook = summarizeReturn(state, input.risks)
   const concerns = [
     ...downHosts
       .filter((host) => !awayHosts.includes(host))
       .map(({ name }) => ({ severity: 'critical', sentence: `${name} is down.` })),
-    ...listAlertConcerns(input),
-    ...listPredictedConcerns(input.predictions.filter(({ host }) => !downHosts.some(({ name }) => name === host))),
-    ...risks.filter(({ severity }) => severity === 'critical'),
-    ...(needsAttention ? [{ severity: 'warning', sentence: outlook.sentences[0] ?? '' }] : []),
+    ...listAlertConcerns({ ...input, firing }),
     ...findings.filter((finding) => !isUnwanted(finding)),
+    ...open.map((risk) => ({ severity: risk.severity, sentence: describeRisk(risk) })),
   ]
   const attention = toSentences(
     ['emergency', 'critical', 'warning'].flatMap((level) => concerns.filter(({ severity }) => severity === level)),
@@ -112,10 +120,12 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     [
       unknown.length > 0 && `${formatCount(unknown.length, 'thing')} could not be checked.`,
       ignored.length > 0 && `${formatCount(ignored.length, 'alert is', 'alerts are')} ignored or silenced.`,
+      minor.length > 0 && `The status lists ${formatCount(minor.length, 'minor risk')}.`,
+      accepted.length > 0 && `${formatCount(accepted.length, 'risk is', 'risks are')} accepted.`,
       awayHosts.length > 0 && `Expected to be off: ${formatTruncatedNames(awayHosts)}.`,
     ],
-    [describeProofs(state), describeTimers(input), ...describeBatteries(state)],
-    outlook?.sentences.slice(needsAttention ? 1 : 0) ?? [],
+    [describeProofs(state), describeUnrecoverableHosts(input), describeTimers(input), ...describeBatteries(state)],
+    outlook?.sentences.slice(0, outlook.byItself ? undefined : 1) ?? [],
     [describeBackups(input), describeUpdates(input.nodes), summarizeContainers(input.containers)],
     [`This week: ${describeEvents(input.events)}.`],
   ].flatMap((sentences) => sentences.filter(Boolean).join(' ') || [])
@@ -124,8 +134,15 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
       ? `${formatCount(attention.length, 'thing needs', 'things need')} attention`
       : unknown.length > 0
         ? 'no problem was found, but not everything could be checked'
-        : `nothing ${ignored.length > 0 ? 'else ' : ''}needs attention`
-  return { title: `Week ${input.week}: ${verdict}.`, attention, unknown, ignored, summary }
+        : `nothing ${minor.length > 0 ? 'serious ' : ignored.length + accepted.length > 0 ? 'else ' : ''}needs attention`
+  return {
+    title: `Week ${input.week}: ${verdict}.`,
+    attention,
+    unknown,
+    ignored: [...ignored, ...toSentences(accepted)],
+    summary,
+    riskIds: [...new Set(open.map(getRiskId))],
+  }
 }
 
 /** Returns the lines below the title, shortened so that they fit on the screen of a phone. */
@@ -167,27 +184,45 @@ function listAlertConcerns({ firing, problems }: WeeklyReportInput): Concern[] {
   })
 }
 
-/** Keeps the most severe line about each cause. `what-if` shows them all. */
-function pickMainLines({ lines, quorum, recovery }: WhatIfResult): readonly WhatIfLine[] {
+/** Keeps the most severe line about each cause, unless the list of risks has it. `what-if` shows them all. */
+function pickMainLines(
+  { host, lines, quorum, recovery }: WhatIfResult,
+  isListed: (code: RiskCode, host: string) => boolean,
+) {
   const rank = ({ severity }: WhatIfLine) => WHAT_IF_SEVERITIES.indexOf(severity)
   const findCause = (line: WhatIfLine) => {
     if (line.topic === 'watchdog' || (line.topic === 'power' && recovery.outcome === 'blocked')) return 'watchdog'
     return quorum === 'lost' && ['quorum', 'guests'].includes(line.topic) ? 'quorum' : line
   }
-  return [...Map.groupBy(lines, findCause).values()].map((group) => group.reduce((a, b) => (rank(b) > rank(a) ? b : a)))
+  return [...Map.groupBy(lines, findCause)].flatMap(([cause, group]) => {
+    const line = group.reduce((a, b) => (rank(b) > rank(a) ? b : a))
+    const codes = line.risk !== undefined ? [line.risk] : typeof cause === 'string' ? RISKS_BY_CAUSE[cause] : []
+    const isDryRun = line.topic === 'power' && recovery.outcome === 'blocked' && isListed('dry-run', '')
+    return isDryRun || codes.some((code) => isListed(code, host)) ? [] : line
+  })
 }
 
-/** Lists what would go wrong if a host failed. A consequence that several hosts share is listed once. */
-function listPredictedConcerns(predictions: readonly WhatIfResult[]): Concern[] {
-  const lines = predictions.flatMap((result) => pickMainLines(result).map((line) => ({ ...line, host: result.host })))
+const RISKS_BY_CAUSE = {
+  watchdog: ['unrecoverable-host', 'runs-here', 'no-reset', 'no-power-device'],
+  quorum: ['next-loss-fences', 'next-loss-costs-quorum'],
+} as const
+
+/** Returns the risks that only a full prediction finds. A consequence that several hosts share is listed once. */
+export function listPredictedRisks(predictions: readonly WhatIfResult[], listed: readonly Risk[]): Risk[] {
+  const keys = new Set(listed.flatMap(({ code, subjects }) => ['', ...subjects].map((subject) => `${code} ${subject}`)))
+  const running = predictions.filter(({ recovery }) => recovery.outcome !== 'already-down')
+  const lines = running.flatMap((result) =>
+    pickMainLines(result, (code, host) => keys.has(`${code} ${host}`)).map((line) => ({ ...line, result })),
+  )
   return [...Map.groupBy(lines, ({ sentence }) => sentence).values()].flatMap((group) =>
-    group.slice(0, 1).map(({ severity, sentence }) => {
-      const names = formatTruncatedNames(
-        group.map((line) => ({ name: line.host })),
-        'or',
-      )
-      const subject = group.length > 1 && group.length === predictions.length ? 'any host' : names
-      return { severity, sentence: `If ${subject} failed: ${sentence}` }
+    group.slice(0, 1).flatMap(({ topic, severity, sentence, result }) => {
+      if (severity === 'ok' || severity === 'info') return []
+      const hosts = group.map((line) => ({ name: line.result.host }))
+      const guests =
+        topic === 'guests' ? result.guests.filter(({ outcome }) => outcome !== 'restarts' && outcome !== 'waits') : []
+      const subjects = [...hosts, ...guests].map(({ name }) => name)
+      const who = group.length > 1 && group.length === running.length ? 'any host' : formatTruncatedNames(hosts, 'or')
+      return createRisk('host-failure', `If ${who} failed: ${sentence}`, { severity, subjects, cause: topic })
     }),
   )
 }
@@ -209,6 +244,12 @@ function listUnknowns({ state, checks, predictions, backups, nodes, caveats }: W
     ),
   ]
   return [...new Set(sentences)]
+}
+
+/** A proof from the past must not read as an all-clear, even if the owner has accepted the risk. */
+function describeUnrecoverableHosts({ risks }: WeeklyReportInput): string | undefined {
+  const { size } = new Set(risks.flatMap(({ code, subjects }) => (code === 'unrecoverable-host' ? subjects : [])))
+  return size === 0 ? undefined : `${formatCount(size, 'host')} would not be power-cycled now.`
 }
 
 function describeProofs(state: State): string | undefined {

@@ -1,6 +1,7 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { composeReportMessage, type ReportContent } from '../../core/alerts/delivery/compose.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
+import type { Risk } from '../../core/risk-catalog/risk.ts'
 import type { AlertStore, ChannelQueue, DeliveryQuery, DueTimeLimits, IncidentQuery } from '../../ports/alert-store.ts'
 import {
   type Alerting,
@@ -25,6 +26,7 @@ import { Dispatcher } from './dispatcher.ts'
 import { MutingSweep } from './intake/incidents.ts'
 import { MuteTracker } from './intake/muting.ts'
 import {
+  executeAccept,
   executeAcknowledge,
   executeIgnore,
   executeReplay,
@@ -318,6 +320,15 @@ export class AlertPath implements Alerting {
 
   ignore(alertId: number, by: string, comment: string): AlertingResponse & { readonly id?: number } {
     return unwrapCommandResult(this.#transactions.run((tx) => executeIgnore(tx, alertId, by, comment)))
+  }
+
+  acceptRisk(
+    id: string,
+    risks: readonly Risk[],
+    by: string,
+    comment: string,
+  ): AlertingResponse & { readonly id?: number } {
+    return unwrapCommandResult(this.#transactions.run((tx) => executeAccept(tx, id, risks, by, comment)))
   }
 
   /** Returns a sentence for each ignore rule that ended or moved, or undefined if nothing could be saved. */

@@ -8,6 +8,8 @@ import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { failure } from '../../core/result.ts'
+import type { Risk } from '../../core/risk-catalog/risk.ts'
+import { buildAcceptance } from '../../core/risks/acceptance.ts'
 import { DAY_MS } from '../../core/time.ts'
 import type { AlertStore, TransactionResult } from '../../ports/alert-store.ts'
 import type { AlertingResponse, SilenceRequest } from '../../ports/alerting.ts'
@@ -89,6 +91,22 @@ export function executeIgnore(tx: AlertTransaction, alertId: number, by: string,
   const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
   tx.afterCommit(() => effects.reevaluateMuting('firing'))
   return { ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now ignored.`), id }
+}
+
+/** Accepts the risk with this ID among `risks`, and ignores the alerts that report it. */
+export function executeAccept(
+  tx: AlertTransaction,
+  riskId: string,
+  risks: readonly Risk[],
+  by: string,
+  comment: string,
+): SilenceResult {
+  const { rows, nowMs, effects } = tx
+  const built = buildAcceptance(riskId, risks, rows.silences(nowMs))
+  if (!built.ok) return built
+  const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
+  tx.afterCommit(() => effects.reevaluateMuting('firing'))
+  return { ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now accepted.`), id }
 }
 
 /** Ends or moves the ignore rules whose subjects have gone or have new labels. Returns a sentence for each. */

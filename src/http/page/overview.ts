@@ -19,6 +19,7 @@ import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
 import { buildHeadline, buildProblemRows, findProblemRequest, getReleaseAction } from './problems.ts'
+import { buildRiskRows, describeAutomaticRecovery } from './risks.ts'
 import {
   buildAlertRows,
   buildClusterRow,
@@ -58,7 +59,7 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
     const sources = [
       daemon.state(),
       daemon.health().live,
-      JSON.stringify([alerting.firing, alerting.alerts]),
+      JSON.stringify([alerting.firing, alerting.alerts, alerting.silences]),
       ...(daemon.clusters?.() ?? []).map((watch) => watch.views()),
     ]
     const isUnchanged = sources.every((source, index) => source === cached?.sources[index])
@@ -89,7 +90,7 @@ function buildSiteOverview(daemon: Daemon, { alerts, firing }: Pick<Overview, 'a
   return {
     headline: buildHeadline(status, problems, firing - alerts.length),
     problems,
-    unprotected: (status.unprotected ?? []).map(({ code, sentence, command }) => ({ code, sentence, command })),
+    risks: buildRiskRows(status),
     mode: buildModeSection(status),
     watchdog: {
       version,
@@ -143,11 +144,7 @@ function buildModeSection(status: Status): OverviewSections['mode'] {
   const [dryRunText] = formatDryRunNotice(status, 'Dry-run')
   if (dryRunText !== undefined) return { state: 'dry-run', sentence: dryRunText, resumable }
   if (holds.length > 0) return { state: 'paused', sentence: 'Recovery of all hosts is paused.', resumable }
-  return {
-    state: 'armed',
-    sentence: 'A host that stops responding is power-cycled automatically when it is safe to do so.',
-    resumable,
-  }
+  return { state: 'armed', sentence: describeAutomaticRecovery(status), resumable }
 }
 
 function toDisarmRequestRow(

@@ -11,6 +11,7 @@ import { armRequest, disarmRequest } from '../../api/audit.ts'
 import { guestOrderRequest } from '../../api/guest-orders.ts'
 import type { ActionPreview } from '../../api/page.ts'
 import { orderRequestSchema } from '../../api/power.ts'
+import { riskIdSchema } from '../../api/risks.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
 import { formatDisarmWarning, formatForcedShutdownWarning } from '../../api/text/actions.ts'
 import { drainRequest, UPDATE_REQUEST_SCHEMAS } from '../../api/updates.ts'
@@ -24,6 +25,7 @@ import { formatDurationText, formatList, stripFinalPeriod } from '../../core/for
 import { formatNameList } from '../../core/problems/format.ts'
 import { isPlanObstacle } from '../../core/risk-catalog/released.ts'
 import { describeRisk } from '../../core/risk-catalog/risk.ts'
+import { buildAcceptance } from '../../core/risks/acceptance.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import { listPlanRisks } from '../../core/ups/risks.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
@@ -53,7 +55,11 @@ const actionSchema = z.discriminatedUnion('order', [
   guestOrderRequest.extend({ order: z.enum(['start-guest', 'resume-guest']), name: z.string().optional() }),
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   silenceRequest.extend({ order: z.literal('silence') }),
-  acknowledgeRequest.extend({ order: z.literal('ignore'), id: rowIdSchema, name: z.string().optional() }),
+  acknowledgeRequest.extend({
+    order: z.literal('ignore'),
+    id: rowIdSchema.or(riskIdSchema),
+    name: z.string().optional(),
+  }),
   endSilenceRequest.extend({ order: z.enum(['end-silence', 'unignore']), id: rowIdSchema }),
   channelTestRequest.extend({ order: z.literal('drill'), by: callerSchema }),
   disarmRequest.extend({ order: z.literal('disarm'), node: nodeNameSchema }),
@@ -87,7 +93,10 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
     case 'silence':
       return ['silence', previewSilence(daemon, action.matchers, action.forMs)]
     case 'ignore':
-      return ['ignore', previewIgnore(daemon, action.id)]
+      return [
+        'ignore',
+        typeof action.id === 'string' ? previewAcceptance(daemon, action.id) : previewIgnore(daemon, action.id),
+      ]
     case 'unignore':
     case 'end-silence':
       return ['endSilence', previewEndSilence(daemon, action.id)]
@@ -165,6 +174,19 @@ function previewIgnore({ alerting }: Daemon, alertId: number): PreviewDetails {
       `${describeIgnoreRule(built.rule)} will be neither sent nor listed as a problem, until you undo this under Alerts.`,
       'Safety checks and updates still take it into account, and the weekly report counts it.',
     ],
+  }
+}
+
+function previewAcceptance(daemon: Daemon, riskId: string): PreviewDetails {
+  const built = buildAcceptance(riskId, daemon.knownRisks?.() ?? [], daemon.alerting?.silences() ?? [])
+  if (!built.ok) return refusedPreview(built.code, built.sentence)
+  return {
+    will: [
+      built.risk.sentence,
+      'This risk will leave the list until it concerns another host or guest, or until you undo this under Alerts.',
+      'The watchdog will act exactly as before.',
+    ],
+    facts: built.risk.subjects,
   }
 }
 

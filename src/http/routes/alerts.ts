@@ -9,6 +9,7 @@ import {
   replayRequest,
   silenceRequest,
 } from '../../api/alerts.ts'
+import { riskIdSchema } from '../../api/risks.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { type Alerting, type AlertingResponse, configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -94,6 +95,9 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
   }
   for (const name of ['acknowledge', 'ignore'] as const) {
     post(ROUTES[name].path, acknowledgeRequest, (alerting, { by, comment }, context) => {
+      const riskId = name === 'ignore' ? riskIdSchema.safeParse(context.req.param('id')).data : undefined
+      if (riskId !== undefined)
+        return alertMutationResponse(context, alerting.acceptRisk(riskId, daemon.knownRisks?.() ?? [], by, comment))
       const id = parseRowId(context.req.param('id'))
       return id === undefined
         ? alertNotFoundResponse(context)

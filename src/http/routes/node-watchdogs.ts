@@ -7,7 +7,9 @@ import {
   nodeWatchdogQuery,
 } from '../../api/audit.ts'
 import { ROUTES } from '../../api/routes.ts'
+import { formatCount } from '../../core/format.ts'
 import { toAuditJson } from '../../core/risk-catalog/released.ts'
+import { groupRisks } from '../../core/risk-catalog/risk.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type {
@@ -24,7 +26,12 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
     if (daemon.audit === undefined)
       return errorResponse(context, 'unavailable', 'The audit is not available on this watchdog instance.')
-    return context.json({ findings: (await daemon.audit()).map(toAuditJson) })
+    const findings = await daemon.audit()
+    const { length } = groupRisks(daemon.risks?.() ?? []).filter(
+      (risk) => !risk.isAccepted && !findings.some(({ code }) => code === risk.code),
+    )
+    const note = length === 0 ? undefined : `The status lists ${formatCount(length, 'other risk')}.`
+    return context.json({ findings: findings.map(toAuditJson), note })
   })
   app.get(ROUTES.nodeWatchdog.path, (context) =>
     withNode(context, daemon, async (watchdogs, name) => {

@@ -7,14 +7,16 @@ import { listCutWarnings } from '../../core/what-if/manual-cut.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { errorResponse, validateInput } from '../responses.ts'
 import { currentClusters } from '../views/cluster-models.ts'
+import { withHostRisks } from '../views/risks.ts'
 
 export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
   const respond = async (context: Context, host: string | undefined) => {
     const query = validateInput(whatIfQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
-    const hosts = await daemon.whatIf?.({ host, fresh: query.value.fresh === 'true' })
-    if (hosts === undefined)
+    const predictions = await daemon.whatIf?.({ host, fresh: query.value.fresh === 'true' })
+    if (predictions === undefined)
       return errorResponse(context, 'unavailable', 'What-if analysis is not available on this watchdog instance.')
+    const hosts = withHostRisks(predictions, daemon.risks?.() ?? [])
     if (host === undefined) return context.json({ hosts })
     const [found] = hosts
     return found ? context.json(found) : errorResponse(context, 'no-such-host', describeUnknownHost(host))

@@ -1,5 +1,6 @@
 import type { RiskResponse } from '../../api/risks.ts'
 import { formatRiskCommand, getRiskId, groupRisks, type Risk } from '../../core/risk-catalog/risk.ts'
+import type { WhatIfResult } from '../../core/what-if/types.ts'
 
 /** Returns one row for each cause, the gravest first. */
 export function toRiskViews(risks: readonly Risk[]): RiskResponse[] {
@@ -17,5 +18,17 @@ export function toRiskViews(risks: readonly Risk[]): RiskResponse[] {
       isLimit,
       accepted,
     }
+  })
+}
+
+/** Adds to each prediction the risks of its host's recovery that its lines do not state. */
+export function withHostRisks(predictions: readonly WhatIfResult[], risks: readonly Risk[]) {
+  const relevant = risks.flatMap((risk) =>
+    risk.topic === 'hang' || risk.topic === 'quorum' ? { risk, hosts: new Set(risk.subjects) } : [],
+  )
+  return predictions.map((prediction) => {
+    const { host, lines } = prediction
+    const own = relevant.filter(({ risk, hosts }) => hosts.has(host) && !lines.some((line) => line.risk === risk.code))
+    return { ...prediction, risks: toRiskViews(own.map(({ risk }) => ({ ...risk, subjects: [host] }))) }
   })
 }

@@ -50,9 +50,10 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'silence':
       return ['Silence', 'Silence matching alerts']
     case 'ignore':
+      if (action.name === undefined) return ['Accept risk', 'Accept this risk']
       return [`Ignore for this ${action.name}`, `Ignore this alert for this ${action.name}`]
     case 'unignore':
-      return ['Stop ignoring', 'Stop ignoring this alert']
+      return ['Stop ignoring', 'Stop ignoring this']
     case 'end-silence':
       return ['End silence', 'End this silence']
     case 'drill':

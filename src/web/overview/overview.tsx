@@ -4,13 +4,13 @@ import { Card } from '../parts/card.tsx'
 import { StatusList } from '../parts/text.tsx'
 import { stripProbeDetails } from '../parts/timeline.tsx'
 import { EventList } from '../screens/events.tsx'
-import { SetupChecklist } from './checklist.tsx'
 import { ClusterCard } from './cluster.tsx'
 import { DryRunCard } from './dry-run.tsx'
 import { HostsCard } from './hosts.tsx'
 import { PowerStrips } from './power-strip.tsx'
 import { Notices, Problems } from './problems.tsx'
 import { RecoveryCard } from './recovery.tsx'
+import { RisksCard } from './risks.tsx'
 import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
 
@@ -81,8 +81,8 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
         <div class="stack">
           {strips}
           {recovery}
-          {overview.unprotected.some(({ code }) => code === 'dry-run') && <DryRunCard events={events} />}
-          <SetupChecklist {...overview} />
+          {mode.state === 'dry-run' && <DryRunCard events={events} />}
+          <RisksCard {...overview} />
           {patching && <PatchingCard {...patching} />}
           <Card title="Recent events" aside={renderMoreLink('events', 'All events')}>
             <EventList events={events.slice(0, MAX_EVENTS).map(stripProbeDetails)} />

@@ -1,5 +1,6 @@
 import type { AuditFinding } from '../../api/audit.ts'
 import { formatFindingCounts, formatFindingLocation, groupFindings } from '../../api/text/audit.ts'
+import { ActionButton } from '../actions/button.tsx'
 import { formatServerAge } from '../data/live.ts'
 import { DefinitionList } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
@@ -8,7 +9,7 @@ import { Badge } from '../parts/tone.tsx'
 
 /** The audit screen. An audit inspects every node, so it runs on request and not on a timer. */
 export function AuditScreen() {
-  const audit = useFetch<{ findings: AuditFinding[] }>('/api/v1/audit', { useLongTimeout: true })
+  const audit = useFetch<{ findings: AuditFinding[]; note?: string }>('/api/v1/audit', { useLongTimeout: true })
   return (
     <>
       <div class="row spread">
@@ -18,10 +19,10 @@ export function AuditScreen() {
         </button>
       </div>
       <FetchedContent state={audit} loadingText="Checking every node. This can take a minute…">
-        {({ findings }) => (
+        {({ findings, note }) => (
           <>
             <p class="dim">
-              Checked {formatServerAge(audit.fetchedAt ?? 0)} ago: {formatFindingCounts(findings)}.
+              Checked {formatServerAge(audit.fetchedAt ?? 0)} ago: {formatFindingCounts(findings)}. {note}
             </p>
             {groupFindings(findings).map((group, index) => (
               <FindingGroupCard key={index} group={group} />
@@ -36,6 +37,7 @@ export function AuditScreen() {
 function FindingGroupCard({ group }: { group: readonly AuditFinding[] }) {
   const [first] = group
   if (first === undefined) return null
+  const { code, cluster, node, accepted } = first
   const remedies = [...new Set(group.map(({ remedy }) => remedy))].map((text) => (
     <p key={text}>
       <InlineText text={text} />
@@ -60,6 +62,15 @@ function FindingGroupCard({ group }: { group: readonly AuditFinding[] }) {
           ['What to do', remedies],
         ]}
       />
+      <div class="row">
+        {['no-drill', 'drill-failed'].includes(code) && <ActionButton action={{ order: 'drill' }} />}
+        {code === 'mux-missing' && node && <ActionButton isNamed action={{ order: 'arm', cluster, node }} />}
+        {accepted ? (
+          <span class="dim">Accepted</span>
+        ) : (
+          <ActionButton isLinkStyle action={{ order: 'ignore', id: code }} />
+        )}
+      </div>
     </article>
   )
 }

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { buildWeeklyReport, toMessageLines, type WeeklyReportInput } from '../../../src/core/what-if/weekly-report.ts'
+import {
+  buildWeeklyReport,
+  listPredictedRisks,
+  toMessageLines,
+  type WeeklyReportInput,
+} from '../../../src/core/what-if/weekly-report.ts'
 import { NOON } from '../../faces/clock.ts'
 import { healthySiteState } from '../../faces/situation.ts'
 
@@ -11,6 +16,11 @@ function build(facts: Partial<Record<keyof WeeklyReportInput, unknown>> = {}) {
     week: 52,
     events: [],
     problems: [],
+    risks: [],
+    predictedRisks: listPredictedRisks(
+      (facts.predictions ?? []).map((result) => ({ recovery: {}, guests: [], ...result })),
+      [],
+    ),
     ...nothing,
     ...facts,
   } as WeeklyReportInput)

@@ -1,24 +1,26 @@
 import type { Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { CHECK_ALERTS } from '../../checks/catalog.ts'
 import type { SubjectChange } from '../../cluster/identities.ts'
+import { formatShortList } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import { matchesAll, parseMatcher } from './matchers.ts'
-import { IGNORE_MARK, isIgnoreRule, parseSilence } from './muting.ts'
+import { IGNORE_MARK, isIgnoreRule, parseAcceptedRisk, parseSilence, parseSilences } from './muting.ts'
 
 /** These alerts mean that guests are stopping or that the watchdog is blind, which is never a matter of taste. */
 const NEVER_IGNORED =
   /^Pve(NodeOffline|QuorumLost|HaFence|FenceCountdown|PoolStopped|ViewStale|ApiUnreadable|Unwatched)$/
-const IGNORABLE_POWER_ALERTS = /^(OutletStaysOff|KasaOutletHighPower|Ups(ReplaceBattery|TestFailed|BudgetTooSmall))$/
+const IGNORABLE_POWER_ALERTS =
+  /^(ProxmoxHostUnprotected|OutletStaysOff|KasaOutletHighPower|Ups(ReplaceBattery|TestFailed|BudgetTooSmall))$/
 
 /** Maps labels to the noun for an alert's subject. The first label that the alert has decides. */
 const SUBJECT_NOUNS = Object.entries({
   ...{ guest: 'guest', vmid: 'guest', disk: 'disk', pool: 'pool', array: 'array', datastore: 'datastore' },
   ...{ storage: 'storage', job: 'job', backup_job: 'job', server_job: 'job', link: 'link', service: 'service' },
-  ...{ outlet: 'outlet', ups: 'UPS', node: 'node' },
+  ...{ outlet: 'outlet', ups: 'UPS', node: 'node', hosts: 'host' },
 })
 
 /** Ignoring has no end time, but every silence needs one. This is the start of the year 9000. */
-const NEVER_MS = 221_845_392_000_000
+export const NEVER_MS = 221_845_392_000_000
 
 type Alert = Pick<Incident, 'labels' | 'source'>
 
@@ -78,12 +80,15 @@ export function listChangedRules(silences: readonly Silence[], changes: readonly
 
 /** Describes what is ignored, such as `PveGuestDown for cluster home, guest qemu/104`. */
 export function describeIgnoreRule({ matchers }: Pick<Silence, 'matchers'>): string {
+  const risk = parseAcceptedRisk({ matchers })
+  if (risk !== undefined)
+    return `Risk ${risk.id}${risk.subjects.length === 0 ? '' : ` for ${formatShortList(risk.subjects)}`}`
   const [name, ...subject] = matchers.map(parseMatcher).flatMap((parsed) => (parsed.ok ? parsed.matcher : []))
   return `${name?.value} for ${subject.flatMap(({ label, value }) => (value === '' ? [] : `${label} ${value}`)).join(', ')}`
 }
 
 /** Returns a test for whether an alert is ignored. It also works for alerts that have no incident yet. */
 export function createIgnoreFilter(silences: readonly Silence[]): (labels: Labels) => boolean {
-  const rules = silences.filter(isIgnoreRule).flatMap((silence) => parseSilence(silence) ?? [])
+  const rules = parseSilences(silences.filter(isIgnoreRule))
   return (labels) => rules.some(({ matchers }) => matchesAll(matchers, labels))
 }

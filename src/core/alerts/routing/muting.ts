@@ -1,5 +1,7 @@
 import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { formatCount, formatShortList, stripFinalPeriod } from '../../format.ts'
+import { parseJsonObject } from '../../json.ts'
+import type { Risk } from '../../risk-catalog/risk.ts'
 import { getAlertSummary, type IncidentChange, type NewIncident } from '../incidents/incident.ts'
 import type { InhibitionPolicy } from '../policy.ts'
 import { getMatchLabels, type Matcher, matchesAll } from './matchers.ts'
@@ -30,6 +32,15 @@ export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
 export const IGNORE_MARK = 'ignored'
 
 export const isIgnoreRule = ({ matchers }: Silence) => matchers[0] === IGNORE_MARK
+
+/** An accepted risk is stored as an ignore rule, with this object as JSON in place of the matchers. */
+export type AcceptedRisk = Required<Pick<Risk, 'severity' | 'subjects' | 'alerts'>> & { readonly id: string }
+
+export function parseAcceptedRisk({ matchers: [mark, json] }: Pick<Silence, 'matchers'>): AcceptedRisk | undefined {
+  const value = mark === IGNORE_MARK && json?.startsWith('{') ? parseJsonObject(json) : undefined
+  const isValid = Array.isArray(value?.subjects) && Array.isArray(value.alerts)
+  return isValid ? (value as AcceptedRisk) : undefined
+}
 
 /** The reason why notifications for an incident are suppressed. */
 export type MuteCause =
@@ -112,6 +123,16 @@ export type ParsedSilence = { readonly silence: Silence; readonly matchers: read
 export function parseSilence(silence: Silence): ParsedSilence | undefined {
   const matchers = parseMatcherList(silence.matchers.slice(isIgnoreRule(silence) ? 1 : 0))
   return matchers === undefined || matchers.length === 0 ? undefined : { silence, matchers }
+}
+
+/** Parses the valid silences. An accepted risk yields one for each alert that reports it. */
+export function parseSilences(silences: readonly Silence[]): ParsedSilence[] {
+  const toMatchers = (labels: Labels) =>
+    Object.entries(labels).map(([label, value]): Matcher => ({ label, op: '=', value }))
+  return silences.flatMap((silence) => {
+    const alerts = parseAcceptedRisk(silence)?.alerts
+    return alerts?.map((labels) => ({ silence, matchers: toMatchers(labels) })) ?? parseSilence(silence) ?? []
+  })
 }
 
 export function isSilenceActive({ startsMs, endsMs }: Silence, nowMs: number): boolean {

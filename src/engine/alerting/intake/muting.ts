@@ -6,7 +6,7 @@ import {
   inhibitionSourceKeys,
   inhibitionTargetKeys,
   type ParsedSilence,
-  parseSilence,
+  parseSilences,
 } from '../../../core/alerts/routing/muting.ts'
 import type { Routing } from '../../../core/alerts/routing/routing.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
@@ -77,7 +77,7 @@ export class MuteTracker {
   /** Reloads the silences, and returns true if a previously active silence has ended. */
   readSilences(rows: AlertRows, nowMs: number): boolean {
     const previousIds = this.#silenceIds
-    this.#silences = rows.silences(nowMs).flatMap((silence) => parseSilence(silence) ?? [])
+    this.#silences = parseSilences(rows.silences(nowMs))
     this.#silenceIds = new Set(
       this.#silences.filter(({ silence }) => silence.endsMs > nowMs).map(({ silence }) => silence.id),
     )

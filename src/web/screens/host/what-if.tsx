@@ -10,9 +10,11 @@ export function WhatIfCard({ host }: { host: string }) {
   return (
     <Card title={`If ${host} fails now`}>
       <FetchedContent state={prediction}>
-        {({ lines, unseen }) => (
+        {({ lines, unseen, risks = [] }) => (
           <>
-            <StatusList messages={lines.map(({ severity, sentence }) => ({ tone: severity, sentence }))} />
+            <StatusList
+              messages={[...lines, ...risks].map(({ severity, sentence }) => ({ tone: severity, sentence }))}
+            />
             {unseen.length > 0 && (
               <div class="tight dim">
                 <b>Not checked</b>

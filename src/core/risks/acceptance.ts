@@ -1,0 +1,41 @@
+import { compareSeverity } from '../alert-catalog/severity.ts'
+import type { Silence } from '../alert-catalog/types.ts'
+import { createIgnoreFilter, NEVER_MS } from '../alerts/routing/ignoring.ts'
+import { type AcceptedRisk, IGNORE_MARK, parseAcceptedRisk } from '../alerts/routing/muting.ts'
+import { failure } from '../result.ts'
+import { RELEASED_CODES } from '../risk-catalog/released.ts'
+import { getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
+
+// Accepted risks are kept with the silences and not in the state, so no guard can see them.
+
+/**
+ * Marks the risks that the owner has accepted, or whose alerts they ignore. A risk returns if it becomes graver, or comes
+ * to concern another subject.
+ */
+export function markAccepted(risks: readonly Risk[], silences: readonly Silence[]): Risk[] {
+  const accepted = silences.flatMap((silence) => parseAcceptedRisk(silence) ?? [])
+  const isIgnored = createIgnoreFilter(silences.filter((silence) => parseAcceptedRisk(silence) === undefined))
+  return risks.map((risk) => {
+    const { subjects, alerts = [] } = risk
+    const rules = accepted.filter((rule) => rule.id === getRiskId(risk) && compareSeverity(rule, risk) <= 0)
+    const covered = new Set(rules.flatMap((rule) => rule.subjects))
+    const isCovered = rules.length > 0 && subjects.every((subject) => covered.has(subject))
+    return isCovered || (alerts.length > 0 && alerts.every(isIgnored)) ? { ...risk, isAccepted: true } : risk
+  })
+}
+
+/** Builds the ignore rule that accepts one of `risks` for its current subjects. `id` may also be its code in the audit. */
+export function buildAcceptance(id: string, risks: readonly Risk[], silences: readonly Silence[]) {
+  const named = risks.filter((risk) => getRiskId(risk) === id || RELEASED_CODES[risk.code]?.audit === id)
+  if (named.length === 0)
+    return failure(
+      'unknown-risk',
+      `No risk ${id} is listed. Run \`status --all\`, \`audit\` or \`report\` to see the current ones.`,
+    )
+  const open = markAccepted(named, silences).filter(({ isAccepted }) => !isAccepted)
+  const [risk] = groupRisks(open)
+  if (risk === undefined) return failure('already-ignored', `Risk ${id} has already been accepted.`)
+  const alerts = open.flatMap((each) => each.alerts ?? [])
+  const accepted: AcceptedRisk = { id: getRiskId(risk), severity: risk.severity, subjects: risk.subjects, alerts }
+  return { ok: true, risk, rule: { matchers: [IGNORE_MARK, JSON.stringify(accepted)], endsMs: NEVER_MS } } as const
+}

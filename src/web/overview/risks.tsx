@@ -1,0 +1,43 @@
+import type { Overview } from '../../api/page.ts'
+import { MAX_SHOWN_RISKS } from '../../api/text/risks.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { Card } from '../parts/card.tsx'
+import { InlineText } from '../parts/text.tsx'
+
+/** Shows the gravest risks with their remedies, and counts the rest. */
+export function RisksCard({ risks }: Pick<Overview, 'risks'>) {
+  if (risks.length === 0) return null
+  const rest = risks.slice(MAX_SHOWN_RISKS)
+  return (
+    <Card title="Not protected yet">
+      <RiskList risks={risks.slice(0, MAX_SHOWN_RISKS)} />
+      {rest.length > 0 && (
+        <details>
+          <summary>{rest.length} more</summary>
+          <RiskList risks={rest} />
+        </details>
+      )}
+    </Card>
+  )
+}
+
+function RiskList({ risks }: Pick<Overview, 'risks'>) {
+  return (
+    <ul class="checklist sentences">
+      {risks.map(({ id, sentence, command, actions }) => (
+        <li key={id}>
+          <p>
+            <InlineText text={sentence} />
+          </p>
+          {command && <pre>{command}</pre>}
+          <div class="row">
+            {actions.map((action, index) => (
+              <ActionButton key={index} isNamed action={action} />
+            ))}
+            <ActionButton isLinkStyle action={{ order: 'ignore', id }} />
+          </div>
+        </li>
+      ))}
+    </ul>
+  )
+}
