@@ -210,6 +210,10 @@ describe.skipIf(reason)('the Debian package', () => {
       ['Repeat the password', pagePassword + enter],
       ['Who should be able to reach', enter],
       ['Save these changes and start', enter],
+      // The token of the cancelled run is used again, and has none of the privileges for restarting guests.
+      ['How do you want to grant them', enter],
+      ['Administrator', enter],
+      ['Password for root@pam', LAB_ROOT.password + enter],
     ])
     expect({ code, output }).toMatchObject({
       code: 0,
