@@ -59,7 +59,7 @@ test.for([1, 2])(
       await rig.pass(300_000)
     }
     expect(alertsOf(rig)).toContain('OutletTripped')
-    expect(JSON.stringify(rig.events)).not.toContain('someone else')
+    expect(JSON.stringify(rig.events)).not.toContain('without a command')
     expect(rig.relayChanges).toEqual(['0 off by person'])
   },
 )

@@ -32,3 +32,8 @@ test('a long cut follows if a host goes off again right after its BMC has turned
 test.each(['refused', 'not-applied'] as const)('a long cut follows if the ON through the BMC is %s', (kind) => {
   expectLongCut(playUntilBmcIsAsked((sim) => sim.fault({ kind, op: 'on', device: 'bmc', times: 999 })))
 })
+
+test('a host that its BMC is about to start is not said to be left off', () => {
+  const events = playUntilBmcIsAsked().events.filter(({ code }) => code === 'person-switched-off')
+  expect(events.map(({ sentence }) => sentence)).toEqual(['The BMC bmc reports that fall is off.'])
+})

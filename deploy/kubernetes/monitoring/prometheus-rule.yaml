@@ -105,7 +105,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Some API requests to {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} are failing
+            summary: API requests to {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} are failing
             description: A node is rejecting the API token or denying access to some data, or a different server is responding at its address. Run `proxmox-watchdog proxmox check` to see what is missing.
             runbook_url: docs/runbook.md#pveapiunreadable
         - alert: PveHaError

@@ -28,7 +28,7 @@ export function formatOutletNotes(outlet: Outlet): string {
 }
 
 function describePowerOffCause({ tripped }: Outlet): string {
-  return tripped === undefined ? 'by hand' : `by the power device (${tripped})`
+  return tripped === undefined ? 'externally' : `by the power device (${tripped})`
 }
 
 export function describeDeviceState({ reachable, lastError }: Device): string {

@@ -28,7 +28,7 @@ export const GUARD_REASON_CLAUSES: Readonly<Record<GuardCode, string>> = {
   'identity-mismatch': 'the identity of its power device has changed',
   'runs-here': 'the watchdog runs on it',
   'may-run-here': 'the watchdog may be running on it',
-  'switched-off-by-operator': 'someone else turned its outlet off',
+  'switched-off-by-operator': 'its outlet is off',
   maintenance: 'it is in maintenance',
   updating: 'it is being updated',
   'ups-on-battery': 'the UPS is on battery',

@@ -50,7 +50,10 @@ export function detectUnexpectedPowerOn(draft: Draft, { outlets }: PowerOperatio
     const reading = device?.identityOk === false ? undefined : device?.readings[ref.outlet]
     if (step !== 'off' || reading?.state !== 'on' || offConfirmedAt === undefined) continue
     if (reading.at.bootId === offConfirmedAt.bootId && reading.at.monoMs <= offConfirmedAt.monoMs) continue
-    return { code: 'switched-on', sentence: `Outlet ${outletKey(ref)} was turned back on by someone else.` }
+    return {
+      code: 'switched-on',
+      sentence: `Outlet ${outletKey(ref)} was turned back on without a command from the watchdog.`,
+    }
   }
   return undefined
 }

@@ -71,7 +71,9 @@ export function getTripCause(reading: TimedOutletReading | undefined): string | 
   return reading?.faults?.find(({ kind }) => kind === 'tripped')?.cause
 }
 
-/** Returns a phrase that says what turned an outlet off: `by someone else` or `by the device’s protection`. */
+/** Completes "The outlet was turned off". A restart of the device looks the same as a press of its button. */
 export function describeTurnOffCause(record: Pick<OutletRecord, 'tripped'> | undefined): string {
-  return record?.tripped === undefined ? 'by someone else' : `by the device’s protection (${record.tripped})`
+  return record?.tripped === undefined
+    ? 'without a command from the watchdog'
+    : `by the device’s protection (${record.tripped})`
 }

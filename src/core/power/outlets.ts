@@ -302,14 +302,7 @@ function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: TimedOutlet
   if (reading.state === 'off') {
     draft.put('outlets', key, { ...before, manuallyOffSince: draft.now, lastState: 'off', tripped })
     const isMapped = eventFields.host !== undefined || findOutletPolicy(draft.state, ref) !== undefined
-    if (isMapped) {
-      const hostSuffix = eventFields.host === undefined ? '' : ` of ${eventFields.host}`
-      draft.report(
-        'person-switched-off',
-        `Outlet ${key}${hostSuffix} was turned off ${describeTurnOffCause({ tripped })}. The watchdog will leave it off.`,
-        eventFields,
-      )
-    }
+    if (isMapped) draft.report('person-switched-off', describeExternalOff(draft.state, ref), eventFields)
     return
   }
   startBootGrace(draft, ref)
@@ -317,12 +310,27 @@ function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: TimedOutlet
     endRequest(draft, before.offOnPurpose.request)
     draft.report(
       'person-switched-on',
-      `Outlet ${key} was turned back on by someone else: the request by ${before.offOnPurpose.by} to keep it off has ended.`,
+      `Outlet ${key} was turned back on externally: the request by ${before.offOnPurpose.by} to keep it off has ended.`,
       eventFields,
     )
   } else if (before.manuallyOffSince !== undefined && eventFields.host !== undefined) {
     draft.report('person-switched-on', `Outlet ${key} of ${eventFields.host} is on again.`, eventFields)
   }
+}
+
+const BMC_DRIVERS: readonly string[] = ['ipmi', 'redfish']
+
+export function isBmc(state: State, { device }: DeviceRef): boolean {
+  return BMC_DRIVERS.includes(findDevicePolicy(state, device)?.driver ?? '')
+}
+
+/** Describes an outlet that was found off. A BMC shows only the state of its host, which the watchdog may yet start. */
+export function describeExternalOff(state: State, ref: DeviceRef): string {
+  const key = outletKey(ref)
+  const host = hostsOnOutlet(state, ref)[0]?.name
+  if (isBmc(state, ref)) return `The BMC ${ref.device} reports that ${host ?? 'its host'} is off.`
+  const hostSuffix = host === undefined ? '' : ` of ${host}`
+  return `Outlet ${key}${hostSuffix} was turned off ${describeTurnOffCause(state.outlets[key])}. The watchdog will leave it off.`
 }
 
 /** Gives the hosts on an outlet time to boot after the outlet was turned on by hand. */

@@ -6,6 +6,7 @@ import { guestsNotStartedAtBoot } from '../cluster/missed-starts.ts'
 import { getDependencies, isAt, listServicesAt } from '../dependencies/queries.ts'
 import { formatCount, formatGuestName } from '../format.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import { hasRecentlyRecovered } from './alerts.ts'
 import {
   type CauseSelector,
@@ -217,6 +218,10 @@ function buildCauseMatcher(
         suspects.some(
           (host) => getCauseHostSet(cause).has(host) && (isCurrent(host) || startsMs - cause.sinceMs < SAME_EVENT_MS),
         )
+    }
+    case 'all-hosts': {
+      const hosts = getPolicyIndex(site.state.policy).clusters.get(labels.cluster ?? '')
+      return (cause) => isFailedHost(cause) && hosts?.every(({ name }) => getCauseHostSet(cause).has(name)) === true
     }
     case 'provider': {
       const providers = listProviders(site, labels)

@@ -6,6 +6,7 @@ import type { AlertRole, ProblemKind } from './types.ts'
 /**
  * Selects the causes that can explain an alert.
  * - `host`: a cause that affects the alert's host, its node, or the node of its guest or replication job.
+ * - `all-hosts`: the failure of every host of the alert's cluster, which may have only one.
  * - `cluster`: a cause that has taken a node out of the alert's cluster.
  * - `storage`: the failure of the alert's storage, or of a storage that the alert's guest depends on.
  * - `power` and `update`: the power failure or the rolling update.
@@ -14,6 +15,7 @@ import type { AlertRole, ProblemKind } from './types.ts'
  */
 export type CauseSelector =
   | 'host'
+  | 'all-hosts'
   | 'cluster'
   | 'storage'
   | 'power'
@@ -112,7 +114,7 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   PveMarginZero: MISSING_VOTES,
   PveVotesMissing: MISSING_VOTES,
   PveQDeviceDown: { role: 'effect', by: ['provider', QDEVICE_GUEST_DOWN], service: 'qdevice' },
-  PveViewStale: { role: 'effect', by: ['host'] },
+  PveViewStale: { role: 'effect', by: ['host', 'all-hosts'] },
 
   PveGuestDown: {
     role: 'effect',

@@ -66,7 +66,9 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
         hostsByNode.has(run.node) &&
         (wasRunningOn(run, run.node, firstMs) || isLeftDown(guest, context))
       const isExpected = !isMoved && shouldRun(guest) === true && !isSilenced(guest)
-      const isDeliberate = isManagedByHa(guest) || (run?.stop?.cause === 'person' && !outage.planned)
+      // The planned stop of a node stops its guests as a person would. The power failure plan records its own stops.
+      const isDeliberate =
+        isManagedByHa(guest) || (run?.stop?.cause === 'person' && (!outage.planned || id === 'power'))
       const isUnwanted = guest.template || (isDeliberate && shouldRun(guest) === false)
       if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
       const isDown = guest.running === false || isDead(guest.node)

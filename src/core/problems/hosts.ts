@@ -5,15 +5,17 @@ import { describeEvidence, initialLiveHostState } from '../evidence/observe.ts'
 import { stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost, formatReasons, isLastingGuard } from '../guards/remedies.ts'
 import { offPeriodEnd } from '../operations/off-period.ts'
+import { ASSUMED_BOOT_MS } from '../plan/ups/site-model.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
 import { findCondition, getPresence } from '../power/presence/presence.ts'
 import { findDrain } from '../queries/active-update.ts'
+import { lastMeasuredMs } from '../queries/proofs.ts'
 import type { PowerOperation, PowerRequest } from '../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { listOperations, listRequests } from '../state/rows.ts'
-import type { LiveHostState } from '../state/types.ts'
+import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState } from './format.ts'
@@ -131,14 +133,19 @@ function describeRecovery(
   if (operation?.phase === 'stuck' || operation?.onFailureReported === true)
     return { doing: 'The watchdog is still trying to turn its outlet on' }
   if (operation !== undefined) {
-    const due = estimateReturnTime(site, operation, host.bootGraceMs)
+    const due = estimateReturnTime(site, operation, estimateBootMs(state, host))
     if (operation.purpose !== 'recovery')
       return { doing: `${OPERATION_PROGRESS_LABELS[operation.kind]} on request`, due }
     return { doing: formatCycleProgress(operation.phase === 'checking' ? cycles + 1 : Math.max(1, cycles)), due }
   }
+  if (isWakingAfterBlackout(state, host.name))
+    return { doing: 'It seems to have lost power, and the watchdog is trying to wake it' }
   if (record?.bootGraceUntil !== undefined && !isReached(record.bootGraceUntil, now)) {
     const suffix = cycles === 0 ? '' : ` after power cycle ${cycles} of ${state.policy.maxCyclesPerOutage}`
-    return { doing: `Waiting for it to boot${suffix}`, due: toExpectedEvent('back', record.bootGraceUntil, now) }
+    return {
+      doing: `Waiting for it to boot${suffix}`,
+      due: expectBoot(state, host, toWallMs(record.bootGraceUntil, now) - host.bootGraceMs),
+    }
   }
   const codes = [...new Set(liveHost.refusals.map(({ code }) => code))]
   // An instance that is not the leader evaluates no guards.
@@ -157,6 +164,11 @@ function describeRecovery(
         ? 'A power cycle is about to begin'
         : `No power cycle yet, because ${formatReasons(state, host.name, codes)}`,
   }
+}
+
+function isWakingAfterBlackout({ hosts }: State, host: string): boolean {
+  const { occasion, sentAt } = hosts[host]?.waking ?? {}
+  return occasion === 'blackout' && sentAt !== undefined
 }
 
 /** Says what act mode would have done for a host whose only lasting guard is dry-run mode. */
@@ -189,8 +201,17 @@ function estimateReturnTime(
   return { what: 'back', atMs: now.wallMs + offMs + bootMs }
 }
 
-function toExpectedEvent(what: ExpectedEvent['what'], at: Instant, now: Instant): ExpectedEvent {
-  return { what, atMs: at.bootId === now.bootId ? now.wallMs + at.monoMs - now.monoMs : at.wallMs }
+/** The boot grace period is a limit, and most hosts need only a fraction of it. */
+function estimateBootMs(state: State, { name, bootGraceMs }: HostPolicy): number {
+  return Math.min(bootGraceMs, lastMeasuredMs(state, name, 'bootMs') ?? ASSUMED_BOOT_MS)
+}
+
+function expectBoot(state: State, host: HostPolicy, poweredAtMs: number): ExpectedEvent {
+  return { what: 'back', atMs: poweredAtMs + estimateBootMs(state, host) }
+}
+
+function toWallMs(at: Instant, now: Instant): number {
+  return at.bootId === now.bootId ? now.wallMs + at.monoMs - now.monoMs : at.wallMs
 }
 
 /**
@@ -241,13 +262,13 @@ function describeRequestedOperation(
 ): CauseDetails | undefined {
   const { state, now } = site
   const { name } = host
-  const switching = describeRunningOperation(site, name, requests, host.bootGraceMs)
+  const switching = describeRunningOperation(site, name, requests, estimateBootMs(state, host))
   if (switching !== undefined) return switching
   const { bootGraceUntil, outage } = state.hosts[name] ?? {}
   const isRecovery = outage !== undefined && outage.cycles > 0 && outage.recoveredAt === undefined
   if (bootGraceUntil !== undefined && !isReached(bootGraceUntil, now) && !isRecovery) {
-    const due = toExpectedEvent('back', bootGraceUntil, now)
-    const sinceMs = due.atMs - host.bootGraceMs
+    const sinceMs = toWallMs(bootGraceUntil, now) - host.bootGraceMs
+    const due = expectBoot(state, host, sinceMs)
     const { verdict, lastUserlandLifeAt } = state.liveHosts[name] ?? {}
     const hasFailedSince = (verdict === 'down' || verdict === 'wedged') && (lastUserlandLifeAt?.wallMs ?? 0) > sinceMs
     const title = hasFailedSince ? `${name} started, but has stopped responding` : `${name} is starting`
@@ -360,6 +381,11 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
       detail: 'They stopped responding at the same time, so there is probably a common cause.',
       doing: 'Power cycles are suspended',
       action: 'Check their shared network and power supply.',
+      ...(hosts.every((host) => isWakingAfterBlackout(state, host)) && {
+        detail: 'They seem to have lost power.',
+        doing: 'The watchdog is trying to wake them',
+        action: undefined,
+      }),
     }
     merged = [storm, ...merged.filter((cause) => !stormCauseSet.has(cause))]
   }

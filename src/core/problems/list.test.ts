@@ -55,7 +55,7 @@ test('a dead host explains its power cycle, its offline node, its storage and wh
     ['pve2 is down', 'PveStorageInactive', 'PveNodeOffline', 'ExporterDown'],
   ])
   expect(list(powerCyclingState(), ...alerts)).toMatchObject([
-    { doing: 'Power-cycling it (2 of 5)', due: { what: 'back', atMs: ahead(17 * MINUTE).wallMs }, needsPerson: false },
+    { doing: 'Power-cycling it (2 of 5)', due: { what: 'back', atMs: ahead(10 * MINUTE).wallMs }, needsPerson: false },
   ])
 })
 

@@ -70,13 +70,24 @@ export function isPrimaryAlert({ role }: Pick<ProblemMember, 'role'>): boolean {
 /** Reports whether the problem is a notice about several nodes, whose title says everything. */
 export const isStandingNotice = ({ isGroup, severity }: Cause) => isGroup === true && severity === 'info'
 
+/** Describes a problem whose cause has cleared. It is not called resolved while a guest or an urgent alert remains. */
+export function describeSettling({ kind }: Cause, members: readonly ProblemMember[]): string {
+  const remaining = members.filter(({ alert }) => alert.status === 'firing' && !alert.isLingering)
+  const isGuestAffected = remaining.some(({ alert }) => alert.labels.guest !== undefined)
+  if (kind === 'storage' && isGuestAffected)
+    return 'The storage appears to be back; waiting to confirm that its guests recover'
+  return isGuestAffected || remaining.some(isUrgentRole)
+    ? 'The original fault seems to be over, but some of its consequences remain'
+    : 'The problem appears to be resolved; waiting to confirm'
+}
+
 /** Builds a problem from a root cause and its alerts. Resolved alerts are ignored. */
 export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], nowMs: number): Problem {
   const { id, kind, doing, sinceMs, host, cluster, guest, storage } = cause
   const members = allMembers.filter(({ alert }) => alert.status !== 'resolved')
   const firing = members.filter(({ alert }) => alert.status === 'firing')
   const urgentAlerts = members.filter((member) => isCurrentlyUrgent(member, cause, nowMs)).map(({ alert }) => alert)
-  const operatorAlert = firing.findLast(({ role }) => role === 'person')?.alert
+  const operatorAlert = firing.findLast(({ alert, role }) => role === 'person' && !alert.isLingering)?.alert
   const planned = cause.planned && urgentAlerts.length === 0
   const title = (cause.planned ? urgentAlerts.at(-1)?.summary : undefined) ?? cause.title
   const severities = firing.flatMap(({ alert, role }) => (role === 'step' ? [] : [alert.severity]))

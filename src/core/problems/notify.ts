@@ -16,6 +16,7 @@ import {
   stripTitlePrefix,
 } from './format.ts'
 import {
+  describeSettling,
   isCurrentlyUrgent,
   isListedConsequence,
   isPrimaryAlert,
@@ -217,19 +218,14 @@ function isReminderDue(context: NotificationContext, { acknowledgedBy }: Problem
 
 function buildProblemText(context: NotificationContext): ProblemText {
   const { record, members, inhibitedCount, nowMs } = context
-  const isGuestAffected = members.some(({ alert }) => alert.status === 'firing' && alert.labels.guest !== undefined)
-  const settling =
-    record.cause.kind === 'storage' && isGuestAffected
-      ? 'The storage appears to be back; waiting to confirm that its guests recover'
-      : 'The problem appears to be resolved; waiting to confirm'
   const settlingFields = {
-    doing: record.cause.planned ? undefined : settling,
+    doing: record.cause.planned ? undefined : describeSettling(record.cause, members),
     due: undefined,
     action: undefined,
     effects: [],
     improvedMs: record.goneMs,
     ...(isFailedHost(record.cause) && {
-      title: `${formatNameList(record.cause.hosts ?? [])} had stopped responding`,
+      title: `${formatNameList(record.cause.hosts ?? ['Several hosts'])} had stopped responding`,
       detail: '',
     }),
   }
@@ -265,11 +261,14 @@ function buildProblemText(context: NotificationContext): ProblemText {
     isStandingNotice(record.cause)
       ? [findAlertDefinition(latest?.name ?? '')?.firstStep ?? '']
       : truncateLines(mergeGuestDescriptions(describedAlerts))
+  // The alerts of a group give the advice, unless they still belong to the problem that caused them.
+  const isAdviceMissing = urgent.length === 0 && record.goneMs === undefined
+  const groupAdvice = isAdviceMissing ? (detail ?? findAlertDefinition(cause.labels?.alertname ?? '')?.firstStep) : ''
   const lines = [
     ...(isOneOfMany ? mergeDescriptions() : descriptions.toReversed()).map((description) =>
       description === actionDescription ? `Action required: ${description}` : stripTitlePrefix(description, title),
     ),
-    record.cause.isGroup === true ? '' : background,
+    record.cause.isGroup === true ? (groupAdvice ?? '') : background,
     doing === undefined ? '' : formatProgressText(doing, due?.what, due && due.atMs - nowMs),
     action === undefined || actionDescription !== undefined ? '' : `Action required: ${action}`,
     ...formatBullets(rest.map(({ sentence }) => sentence)),

@@ -60,6 +60,8 @@ export type ProblemAlert = {
   readonly endsMs?: number
   /** True if the alert's condition is met but the alert has not fired yet. It may clear without ever firing. */
   readonly isPending?: boolean
+  /** True if the alert's condition has cleared, and the alert keeps firing only in case it returns. */
+  readonly isLingering?: boolean
   readonly muted?: Incident['muted']
   readonly acknowledgedBy?: string
 }

@@ -1,5 +1,5 @@
 import { findHostPolicy } from '../power/arbiter.ts'
-import { findDevicePolicy } from '../power/outlets.ts'
+import { isBmc } from '../power/outlets.ts'
 import { isIdle } from '../queries/plan-progress.ts'
 import { activePowerOutage, findUpsHostPolicy } from '../queries/supply.ts'
 import type { DeviceRef } from '../state/features/power.ts'
@@ -11,12 +11,6 @@ import type { UpsHostPolicy } from '../state/ups-policy.ts'
 import { getMacAddresses, listConfiguredDestinations, listDestinations } from './addresses.ts'
 
 // This file says which means a host has, and which of them can be relied on.
-
-const BMC_DRIVERS: readonly string[] = ['ipmi', 'redfish']
-
-export function isBmc(state: State, { device }: DeviceRef): boolean {
-  return BMC_DRIVERS.includes(findDevicePolicy(state, device)?.driver ?? '')
-}
 
 export function findBmc(state: State, host: HostPolicy): DeviceRef | undefined {
   return listHostOutlets(host).find((ref) => isBmc(state, ref))

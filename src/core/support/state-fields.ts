@@ -431,7 +431,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     run: { ...keep('paused', 'needsResume', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
   },
   guestRepairs: {
-    ...keep('lastAction', 'startedAt', 'mustEnable', 'isEnabling', 'wouldStart', 'orderedAt'),
+    ...keep('lastAction', 'startedAt', 'mustEnable', 'isEnabling', 'wouldStart', 'wasRefused', 'orderedAt'),
     ...keys('cluster', 'guest', 'node'),
     name: 'guest',
     loss: keep('cause', 'atS'),

@@ -97,6 +97,20 @@ test('a host in a power cycle comes first, and its problem says when it will be 
   expect(devices[0]?.outlets[1]).toMatchObject({ target: 'strip/1', state: 'off' })
 })
 
+test.each([
+  ['dry-run', { order: 'switch', target: 'pve2', goal: 'cycle' }],
+  ['wedged', { order: 'switch', target: 'pve2', goal: 'cycle' }],
+  ['switched-off-by-operator', { order: 'switch', target: 'pve2', goal: 'on' }],
+  ['cycle-limit', { order: 'clear-lockout', host: 'pve2' }],
+  ['paused', { order: 'resume', target: '*' }],
+] as const)(
+  'the problem of a dead host that is held by %s offers a button instead of a command',
+  async (code, remedy) => {
+    const { problems } = await look(pve2({ ...hostNow('pve2', 'down', 5), refusals: [{ code, sentence: '' }] }))
+    expect(problems).toMatchObject([{ remedy, action: expect.stringMatching(/button\.$/) }])
+  },
+)
+
 test('a host that is down for maintenance is shown calmly, with the action that ends the maintenance', async () => {
   const { hosts, problems } = await look({ current: inMaintenance() })
   expect(hosts[0]).toMatchObject({ id: 'pve2', state: 'offline', tone: 'info' })

@@ -1,8 +1,9 @@
 import { type ProblemReport, SEVERITY_TONE, type TimelineRow } from '../../api/page.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
-import { toProblemAlert } from '../../core/problems/alerts.ts'
+import { findLingeringAlerts, toProblemAlert } from '../../core/problems/alerts.ts'
 import { alertToCause } from '../../core/problems/causes.ts'
 import { findCorrelationRule } from '../../core/problems/correlation-rules.ts'
+import { describeSettling } from '../../core/problems/list.ts'
 import type { ProblemRecord } from '../../core/problems/record.ts'
 import { listAlertHosts } from '../../core/problems/subjects.ts'
 import type { Cause, ProblemAlert, ProblemContext } from '../../core/problems/types.ts'
@@ -33,7 +34,12 @@ type History = {
 export async function loadProblemReport(daemon: Daemon, alertId: number): Promise<ProblemReport | undefined> {
   const { incidents = [], records = [] } = daemon.alerting?.getProblems?.(alertId) ?? {}
   const site = { state: daemon.state(), now: daemon.now(), clusters: currentClusters(daemon).map(({ model }) => model) }
-  const alerts = incidents.map((incident) => ({ ...toProblemAlert(incident, site), id: incident.id }))
+  const lingering = findLingeringAlerts(site.state)
+  const alerts = incidents.map((incident) => ({
+    ...toProblemAlert(incident, site),
+    id: incident.id,
+    isLingering: lingering.has(incident.fingerprint),
+  }))
   const linked = alerts.find(({ id }) => id === alertId)
   if (linked === undefined) return undefined
   // An alert that outlasted its problem has its own ending, but the earlier problem is still part of its history.
@@ -71,8 +77,8 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
 }
 
 function describeState(
-  { title, detail, severity }: Cause,
-  { ending, goneMs, key }: Partial<ProblemRecord> = {},
+  cause: Cause,
+  { ending, goneMs, key, members = [] }: Partial<ProblemRecord> = {},
   { name, description, status, startsMs, endsMs = startsMs }: ProblemAlert,
   alerts: readonly ProblemAlert[],
 ): Pick<ProblemReport, 'tone' | 'title' | 'lines' | 'ended'> {
@@ -84,7 +90,9 @@ function describeState(
     ]
     return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.atMs }
   }
-  const lines = [goneMs === undefined ? (detail ?? []) : 'It appears to be resolved; waiting to confirm.'].flat()
+  const { title, detail, severity } = cause
+  const loaded = members.flatMap(({ id, role }) => alerts.flatMap((alert) => (alert.id === id ? { alert, role } : [])))
+  const lines = [goneMs === undefined ? (detail ?? []) : `${describeSettling(cause, loaded)}.`].flat()
   // The cause does not say why one of its consequences, such as a backup, has failed.
   const isConsequence = key !== undefined && status === 'firing' && findCorrelationRule(name)?.role === 'effect'
   if (isConsequence && description !== '' && !detail?.includes(description)) lines.push(description)

@@ -2,6 +2,7 @@ import { type Action, type AlertRow, type OverviewSections, type ProblemRow, SEV
 import type { PowerRequest } from '../../api/power.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
+import { DEFAULT_REASON } from '../../api/text/power.ts'
 import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
@@ -24,11 +25,13 @@ export function buildProblemRows(
   // That its node is offline would only repeat the title of a failed host.
   const offlineAlerts = new Set<unknown>(alerts.flatMap(({ id, name }) => (name === 'PveNodeOffline' ? id : [])))
   return (status.problems ?? []).map((problem) => {
-    const { id, kind, planned, title, detail, doing, due, action, acknowledgedBy, silenced, runbook } = problem
+    const { id, kind, planned, title, detail, doing, due, acknowledgedBy, silenced, runbook } = problem
     const alert = alerts.find((row) => row.id === problem.alerts[0])
     // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.
     const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
     const withoutTitle = (text: string | undefined) => text && stripTitlePrefix(text, stripFinalPeriod(title))
+    const advised = findAdvisedButton(problem)
+    const action = advised?.advice ?? problem.action
     return {
       ...{ id, kind, planned, title: stripFinalPeriod(title), doing, acknowledgedBy, silenced, runbook },
       // Omit the detail for a failed host, because the host's own screen shows its probe results.
@@ -45,7 +48,7 @@ export function buildProblemRows(
       alerts: problem.alerts,
       name: runbook ?? alert?.name,
       alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
-      remedy: findRemedy(problem, status, models),
+      remedy: advised?.remedy ?? findRemedy(problem, status, models),
       guestActions: listGuestActions(problem, models),
     }
   })
@@ -72,6 +75,24 @@ function listGuestActions(problem: Problem, models: readonly ClusterModel[]): Pr
     return model && guest && guest.id !== problem.guest ? (getGuestAction(guest, model) ?? []) : []
   })
   return actions?.slice(0, MAX_GUEST_ACTIONS)
+}
+
+/** If the advice for a failed host names a command, returns the equivalent button and advice that names the button. */
+function findAdvisedButton({ kind, host, action }: Problem): { advice: string; remedy: Action } | undefined {
+  if (kind !== 'host' || host === undefined || action === undefined) return undefined
+  const switching = { order: 'switch', target: host, reason: DEFAULT_REASON } as const
+  const buttons: readonly (readonly [command: string, label: string, remedy: Action])[] = [
+    [`outlets on ${host}`, 'Turn on', { ...switching, goal: 'on' }],
+    [`outlets cycle ${host}`, 'Power-cycle', { ...switching, goal: 'cycle' }],
+    [`lockout clear ${host}`, 'Clear lockout', { order: 'clear-lockout', host }],
+    [`resume ${host}`, 'Resume', { order: 'resume', target: host }],
+    ['resume', 'Resume', { order: 'resume', target: '*' }],
+  ]
+  for (const [command, label, remedy] of buttons) {
+    const phrase = `run proxmox-watchdog ${command}.`
+    if (action.includes(phrase)) return { advice: action.replace(phrase, `use the “${label}” button.`), remedy }
+  }
+  return undefined
 }
 
 function findRemedy(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {

@@ -10,7 +10,8 @@ async function begin(spec: SiteSpec) {
   const { site, wait, stateOf } = await openSite(spec, undefined, audience)
   const startMs = site.time.nowMs
   const posts = () => audience.on('slack', 'post').filter(({ atMs }) => atMs >= startMs)
-  return { site, wait, stateOf, posts, audience }
+  const texts = (pattern: RegExp) => posts().flatMap(({ text }) => (pattern.test(text) ? text : []))
+  return { site, wait, stateOf, posts, texts, audience }
 }
 
 test('while mains flaps, a channel that cannot edit gets few posts, and the last one is true', async () => {
@@ -30,7 +31,7 @@ test('while mains flaps, a channel that cannot edit gets few posts, and the last
   expect(titles().at(-1)).toBe('Mains power is back')
 })
 
-test('messages go out as soon as the router is back, and none says that the internet is down', async () => {
+test('the failure of the router’s node is told in one post soon after its return, which does not say that the internet is down', async () => {
   const { site, wait, posts } = await begin({ router: 'guest', outlets: 'none' })
   site.act({ kind: 'hang', host: 'pve1' })
   await wait(14)
@@ -40,7 +41,8 @@ test('messages go out as soon as the router is back, and none says that the inte
   expect(await wait(10, () => site.network.isRouting)).toBe(true)
   const backMs = site.time.nowMs
   await wait(3)
-  expect((posts()[0]?.atMs ?? Number.POSITIVE_INFINITY) - backMs).toBeLessThan(MINUTE_MS)
+  expect((posts()[0]?.atMs ?? Number.POSITIVE_INFINITY) - backMs).toBeLessThan(2 * MINUTE_MS)
+  expect(posts().map(({ message }) => message.title)).toEqual([expect.stringMatching(/^pve1 is back/)])
   expect(posts().filter(({ text }) => text.includes('internet connection is down'))).toEqual([])
 })
 
@@ -142,4 +144,62 @@ test('the report names a guest that is still down after its node was power-cycle
   expect(attention).toContainEqual(expect.stringMatching(/^minecraft \(103\) .*is still down/))
   for (const host of ['pve1', 'pve2'])
     expect(attention.filter((line) => line.startsWith(`If ${host} failed`))).toHaveLength(1)
+})
+
+test('the return of a node does not repeat an old warning, and is expected within minutes of a short cut', async () => {
+  const { site, wait, texts, audience } = await begin({})
+  site.act({ kind: 'backup-fail' })
+  await wait(2)
+  site.act({ kind: 'hang', host: 'pve3' })
+  await wait(6)
+  expect([texts(/pve3 is back/).length, texts(/backups have failed/).length]).toEqual([1, 1])
+  expect(audience.on('discord').find(({ text }) => text.includes('back in'))?.text).toContain('back in about 3 min')
+})
+
+test('each critical message about a guest that HA has given up says what to do, and none calls it resolved', async () => {
+  const { site, wait, audience } = await begin({ version: '8.4', ha: 'yes', storage: 'nas', bootSeconds: '120' })
+  Object.assign(site.cluster.guests.find(({ name }) => name === 'postgres') ?? {}, { storage: 'local' })
+  site.act({ kind: 'hang', host: 'pve3' })
+  await wait(8)
+  const texts = audience.arrivals.flatMap(({ text }) => (/CRITICAL HA has given up/.test(text) ? text : []))
+  expect(texts).toContainEqual(expect.stringContaining('some of its consequences remain'))
+  expect(texts.filter((text) => /to be resolved/.test(text) || !/must be moved|newer message/.test(text))).toEqual([])
+})
+
+test('hosts that are being woken after a blackout are not reported as a network failure', async () => {
+  const { site, wait, texts } = await begin({ firmware: 'stays off', outlets: 'unmetered' })
+  site.act({ kind: 'mains-off' })
+  await wait(0.2)
+  site.act({ kind: 'mains-on' })
+  await wait(5)
+  expect([texts(/trying to wake it/).length, texts(/too many hosts/i)]).toEqual([3, []])
+})
+
+test('a second unexpected reboot does not post the first one as resolved', async () => {
+  const { site, wait, texts } = await begin({ nodes: '1', watchdog: 'machine', bootSeconds: '30', outlets: 'none' })
+  for (let count = 0; count < 2; count += 1) {
+    site.act({ kind: 'hold-power-button', host: 'pve1' })
+    site.act({ kind: 'press-power-button', host: 'pve1' })
+    await wait(4)
+  }
+  expect([texts(/CRITICAL pve1 has rebooted/).length, texts(/RESOLVED/)]).toEqual([2, []])
+})
+
+test('a lone node that stays dead is one problem, and is not called partially monitored', async () => {
+  const { site, wait, texts } = await begin({ nodes: '1', outlets: 'none' })
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(33)
+  expect(site.watchdog.daemon?.state().alerts['PveUnwatched/main/pve1']).toBeUndefined()
+  expect(texts(/WARNING/)).toEqual([])
+})
+
+test('the end of a power failure does not miss a guest that its owner stopped meanwhile', async () => {
+  const { site, wait, texts } = await begin({ upses: 'one', guestStop: 'slow' })
+  site.act({ kind: 'mains-off' })
+  await wait(3)
+  site.act({ kind: 'guest-shutdown', guest: 'minecraft' })
+  await wait(7)
+  site.act({ kind: 'mains-on' })
+  await wait(15, () => texts(/power failure is over/).length > 0)
+  expect(texts(/power failure is over/)).toEqual([expect.not.stringContaining('still down')])
 })

@@ -1,9 +1,10 @@
 import type { ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import { MINUTE } from '../../checks/frame/check.ts'
 import { getDependencies, isAt, listServices } from '../../dependencies/queries.ts'
+import { findTargetOperation } from '../../power/arbiter.ts'
 import { getConflictRemedy, listOutletConflicts, type OutletConflict } from '../../power/outlet-conflicts.ts'
 import { describeTurnOffCause } from '../../power/outlet-faults.ts'
-import { findOutletPolicy, hostsOnOutlet } from '../../power/outlets.ts'
+import { describeExternalOff, findOutletPolicy, hostsOnOutlet, isBmc } from '../../power/outlets.ts'
 import type { OutletFault } from '../../state/features/power.ts'
 import type { LiveDeviceState } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
@@ -19,12 +20,13 @@ export const DEVICE_ALERTS = {
   OutletSwitchedByPerson: notice({
     severity: 'warning',
     about: 'outlet',
-    means: 'An outlet was switched by someone other than the watchdog. The watchdog will not switch it back.',
+    means:
+      'An outlet was switched without a command from the watchdog, for example by its button or by a restart of its device. The watchdog will not switch it back.',
     events: ['person-switched-on'],
     refine: (_context, { device, outlet }) => ({ subject: `${device}/${outlet}` }),
     find: findManualPowerOffs,
     summary: (outlet, _message, code) =>
-      `Outlet ${outlet} was switched ${code === 'person-switched-on' ? 'on' : 'off'} by someone else`,
+      `Outlet ${outlet} ${code === 'person-switched-on' ? 'is on again' : 'has turned off'}`,
   }),
   OutletMappingSuspect: {
     severity: 'critical',
@@ -296,17 +298,25 @@ function outletMismatchCondition(
   }
 }
 
-/** Finds the configured outlets that someone else has just turned off. Tripped outlets have their own alert. */
+/** Finds the configured outlets that have just been found off. Tripped outlets have their own alert. */
 function findManualPowerOffs({ state, previousState, draft }: AlertContext): Notice[] {
   if (state.outlets === previousState.outlets) return []
   return draft.changes.flatMap(({ collection, key }) => {
     if (collection !== 'outlets' || previousState.outlets[key]?.manuallyOffSince !== undefined) return []
     if (state.outlets[key]?.manuallyOffSince === undefined || state.outlets[key].tripped !== undefined) return []
-    const host = hostsOnOutlet(state, splitOutletKey(key))[0]?.name
-    if (host === undefined && findOutletPolicy(state, splitOutletKey(key)) === undefined) return []
-    const hostSuffix = host === undefined ? '' : ` of ${host}`
-    const message = `Outlet ${key}${hostSuffix} was turned off by someone else. The watchdog will leave it off.`
-    return [{ subject: key, message }]
+    const ref = splitOutletKey(key)
+    const host = hostsOnOutlet(state, ref)[0]?.name
+    if (host === undefined && findOutletPolicy(state, ref) === undefined) return []
+    const message = describeExternalOff(state, ref)
+    if (!isBmc(state, ref))
+      return [
+        {
+          subject: key,
+          message: `${message} If this was not intended, the device may have restarted: check its power-on state and its schedules.`,
+        },
+      ]
+    const isBeingStarted = host !== undefined && (state.hosts[host]?.waking ?? findTargetOperation(state, host))
+    return isBeingStarted ? [] : [{ subject: key, message }]
   })
 }
 

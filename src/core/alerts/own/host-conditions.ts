@@ -213,9 +213,17 @@ export const RECOVERY_ALERTS = {
     keepFiringMs: MINUTE,
     trigger: 'storm',
     hasInputChanged: (before, after) => before.liveRound !== after.liveRound,
-    evaluate({ state, now }, cluster) {
+    evaluate({ state, now }, cluster, record) {
       const round = getRoundState(state)
-      if (round.storms[cluster] !== undefined) return 'holds'
+      if (round.storms[cluster] !== undefined) {
+        if (record?.state === 'firing') return 'holds'
+        // Hosts that are booting, or being woken after a blackout, count only once that has failed.
+        const names = unresponsiveHostNames(state, cluster)
+        const isStarting = (name: string) =>
+          state.hosts[name]?.waking?.occasion === 'blackout' || state.liveHosts[name]?.bootingSince !== undefined
+        const startingCount = names.filter(isStarting).length
+        return startingCount > 0 && names.length - startingCount <= stormLimit(state, cluster) ? 'over' : 'holds'
+      }
       if (!getPolicyIndex(state.policy).clusters.has(cluster)) return 'ended'
       // Mass host failures are not detected during the startup grace period, so the alert must not resolve then.
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'

@@ -105,10 +105,10 @@ describe('manual switching', () => {
     const rig = new Rig()
     const { only } = off(rig, 'strip/1')
     expect(only.labels).toMatchObject({ alertname: 'OutletSwitchedByPerson', device: 'strip', outlet: '1', ...host })
-    expect(only.annotations.summary).toBe('Outlet strip/1 was switched off by someone else')
+    expect(only.annotations.summary).toBe('Outlet strip/1 has turned off')
     rig.pass(MINUTE)
     const on = rig.report('person-switched-on', 'Outlet strip/1 of pve2 is on again.', { device: 'strip', outlet: '1' })
-    expect(on.only.annotations.summary).toBe('Outlet strip/1 was switched on by someone else')
+    expect(on.only.annotations.summary).toBe('Outlet strip/1 is on again')
     expect(on.only.fingerprint).toBe(only.fingerprint)
   })
 

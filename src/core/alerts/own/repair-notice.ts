@@ -1,11 +1,10 @@
 import { describeStop } from '../../cluster/guest-stops.ts'
 import type { EventCode } from '../../codes.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
-import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { GuestRepair } from '../../state/features/guest-repairs.ts'
 import { findEventHost } from '../../state/node-hosts.ts'
 import type { State } from '../../state/types.ts'
-import { type Instant, MINUTE_MS, MINUTE_S } from '../../time.ts'
+import { MINUTE_S } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
 import type { Notice } from './declaration.ts'
 
@@ -13,8 +12,6 @@ import type { Notice } from './declaration.ts'
 const SAME_FAILURE_S = 5 * MINUTE_S
 /** The notice waits for this many attempts at each guest, which take about three minutes. */
 const AWAITED_ATTEMPTS = 3
-/** A guest that stays down is refused again after each reboot of its node, which must not repeat an old notice. */
-const MAX_AGE_AT_SETBACK_MS = 15 * MINUTE_MS
 const MAX_NAMES = 12
 const SETBACK_EVENTS: readonly EventCode[] = ['guest-start-failed', 'guest-not-started']
 /** The end of one of these alerts already says that its guest is back. */
@@ -34,9 +31,7 @@ export function findRepairNotices({ draft, state, previousState }: AlertContext)
   )
   // The others have been reported without a guest that took longer.
   const isLate = !isAwaitingTurn(previousState.guestRepairs[event?.facts?.guest ?? ''])
-  const isNews = (at: Instant) =>
-    event?.code === 'guest-started' || elapsedSinceMs(state, at, draft.now) < MAX_AGE_AT_SETBACK_MS
-  const repaired = (isLate ? [latest] : related).filter(({ startedAt }) => startedAt !== undefined && isNews(startedAt))
+  const repaired = (isLate ? [latest] : related).filter(({ startedAt }) => startedAt !== undefined)
   if (related.some(isAwaitingTurn) || repaired.every((repair) => hasFiringAlert(state, repair))) return []
   const subject = findEventHost(state, latest.cluster, latest.node) ?? latest.node
   return [{ subject, message: describeRepairs(repaired) }]
@@ -48,6 +43,8 @@ function getLostS({ loss, history }: GuestRepair): number {
 
 function isAwaitingTurn(repair: GuestRepair | undefined): boolean {
   if (repair?.loss === undefined || repair.startedAt !== undefined || repair.hold?.lasting) return false
+  // The others were announced at its first refusal, which is repeated after each reboot of its node.
+  if (repair.wasRefused) return false
   const { attempts, actionId, lastError } = repair.attempt
   const hasFailed = actionId === undefined && lastError !== undefined
   return attempts + Number(hasFailed) <= AWAITED_ATTEMPTS

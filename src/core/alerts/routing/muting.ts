@@ -68,19 +68,25 @@ export function applyMuteCause<I extends Incident | NewIncident>(
   return { ...incident, muted: { by: cause.kind, id, sinceMs: nowMs, ...(ignored && { ignored }) } }
 }
 
-/** Re-evaluates whether a firing incident is muted. Returns the resulting change, or undefined if there is none. */
+/**
+ * Re-evaluates whether a firing incident is muted. Returns the resulting change, or undefined if there is none.
+ * `hasMissedNews` reports whether an inhibition has withheld something from the incident's receivers.
+ */
 export function reevaluateMuting(
   incident: Incident,
   cause: MuteCause | undefined,
   nowMs: number,
+  hasMissedNews: () => boolean,
 ): IncidentChange | undefined {
   const next = applyMuteCause(incident, cause, nowMs)
   if (next === incident) return undefined
   if (cause !== undefined)
     return { incident: next, lines: [{ kind: 'muted', sentence: describeMuteCause(cause) }], events: [] }
-  // The incident is no longer muted. Send its first notification if none was sent before it was muted. Otherwise send a
-  // reminder, unless the incident has been acknowledged.
-  const events: AlertEventKind[] = !incident.told ? ['firing'] : incident.acknowledged === undefined ? ['reminder'] : []
+  // The incident is no longer muted. Send its first notification if none was sent before it was muted. The end of a
+  // silence brings a reminder, but an alert that was merely inhibited keeps its schedule.
+  const needsReminder = () =>
+    incident.acknowledged === undefined && (incident.muted?.by === 'silence' || hasMissedNews())
+  const events: AlertEventKind[] = !incident.told ? ['firing'] : needsReminder() ? ['reminder'] : []
   return {
     incident: next,
     lines: [{ kind: 'unmuted', sentence: 'It is no longer muted and is still firing.' }],

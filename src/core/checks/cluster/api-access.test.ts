@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { evaluateCheck } from '../../../../test/support/core/checks/scenario.ts'
 import { NOW } from '../../../../test/support/core/cluster/lab.ts'
 import { activeAlertKeys, evaluateClusterFindings } from '../../../../test/support/core/cluster/run-checks.ts'
+import { checkAlertSummary } from '../catalog.ts'
 import { apiAccess } from './api-access.ts'
 
 it('a response that was too large raises PveApiUnreadable', () => {
@@ -32,4 +33,10 @@ it('the nodes that rejected a deleted token first raise no alerts of their own, 
   expect(evaluateCheck(apiAccess, { cluster: { view: rejected }, open }).resolved).toEqual([
     'PveApiUnreadable home/pve1',
   ])
+})
+
+it('the title of a rejected token says what it stops', () => {
+  expect(checkAlertSummary('PveApiUnreadable', 'home')).toBe(
+    'Cluster home rejects the API token, so it is neither monitored nor recovered',
+  )
 })

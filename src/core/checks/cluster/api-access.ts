@@ -40,7 +40,10 @@ const apiUnreadableAlert: CheckAlert = {
   firstStep: 'Run `proxmox-watchdog proxmox check` to see what is missing.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
-  summary: (subjectName) => `Some API requests to ${subjectName} are failing`,
+  summary: (subjectName, { node }) =>
+    node === undefined
+      ? `${subjectName} rejects the API token, so it is neither monitored nor recovered`
+      : `API requests to ${subjectName} are failing`,
   findProblems({ model, source }) {
     if (isRejectedEverywhere(model)) {
       const sentence = `Proxmox rejects the watchdog’s credentials for cluster ${source}: the API token or its user was deleted, is disabled or has expired. Power cycles, shutdowns through the API and all checks are blocked until you run: proxmox-watchdog setup proxmox --replace-token`

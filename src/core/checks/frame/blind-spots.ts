@@ -120,6 +120,19 @@ function findUnreadableJournals({ journals = [] }: AnyCheck, cluster: ClusterCon
   })
 }
 
+/**
+ * The last requests to a dying node fail before it is known to be gone. Reports whether the alert that they opened has
+ * not fired yet, and the node or its cluster is now out of reach, which other alerts report.
+ */
+function isExplainedByOutage(context: CheckContext, subject: string): boolean {
+  const cluster = asClusterContext(context)
+  if (!cluster?.open('PveUnwatched').some((open) => open.subject === subject && !open.firing)) return false
+  const { trusted, nodes } = cluster.model
+  return (
+    !trusted || isApiDown(cluster, subject) || nodes.some(({ name, online }) => name === subject && online === false)
+  )
+}
+
 const MAX_REASONS = 3
 
 function describeBlindSpots(location: string, spots: readonly BlindSpot[]): string {
@@ -146,13 +159,15 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
   ]
   /**
    * Reports whether every API query of the checks has either returned current data or failed for lack of a privilege.
-   * After the watchdog restarts, open alerts do not resolve until this returns true.
+   * After the watchdog restarts, open alerts do not resolve until this returns true. `skipsNeverRead` also accepts the
+   * queries that have never been answered.
    */
-  const hasTriedAll = (context: CheckContext, subject: string) =>
+  const hasTriedAll = (context: CheckContext, subject: string, skipsNeverRead: boolean) =>
     checks.every((check) => {
       const permittedReadings = check.readings?.filter((reading) => {
         const result = context.read(reading, reading.scope === 'node' ? subject : '')
-        return result.state !== 'unknown' || result.error?.code !== 'forbidden'
+        const error = result.state === 'unknown' ? result.error : undefined
+        return error?.code !== 'forbidden' && !(skipsNeverRead && error?.isNeverRead)
       })
       return isDataCurrent({ ...check, sections: [], readings: permittedReadings }, context, subject)
     })
@@ -173,8 +188,12 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
           }),
         )
       },
-      isKnown: (context, subject) =>
-        !listSpots(context).some(({ node = '' }) => node === subject) && hasTriedAll(context, subject),
+      isKnown(context, subject) {
+        if (!isNeverRead && isExplainedByOutage(context, subject)) return true
+        return (
+          !listSpots(context).some(({ node = '' }) => node === subject) && hasTriedAll(context, subject, !isNeverRead)
+        )
+      },
       describeResolution(subject, context) {
         const rest = getBlindSpots(context).flatMap(({ node = '', description }) =>
           node === subject ? description : [],

@@ -236,6 +236,6 @@ function findingToObservations(
     previousEpisode !== undefined &&
     previousEpisode !== occurrenceId
   return isNewOccurrence
-    ? [{ name, subject, holds: false, sentence: 'The problem occurred again.' }, activeObservation]
+    ? [{ name, subject, holds: false, sentence: 'This alert is replaced by a newer one.' }, activeObservation]
     : [activeObservation]
 }

@@ -195,7 +195,12 @@ function recordHold(draft: Draft, repairCase: RepairCase, hold: Hold): void {
   const { repair } = repairCase
   if (repair.hold?.code === hold.code) return
   const isDryRun = hold.code === 'dry-run'
-  save(draft, { ...repair, hold, wouldStart: isDryRun || repair.wouldStart })
+  save(draft, {
+    ...repair,
+    hold,
+    wouldStart: isDryRun || repair.wouldStart,
+    wasRefused: hold.lasting || repair.wasRefused,
+  })
   if (isDryRun && !repair.wouldStart) reportAttempt(draft, 'guest-would-start', repairCase)
   if (hold.lasting) reportHold(draft, repair, hold)
 }

@@ -90,6 +90,8 @@ export type GuestRepair = {
   readonly isEnabling?: true
   /** Set once dry-run has reported the repair. */
   readonly wouldStart?: true
+  /** Set once a lasting hold has been reported for this loss. */
+  readonly wasRefused?: true
   /** When a person asked for one more attempt, if it has not been made yet. */
   readonly orderedAt?: Instant
 }

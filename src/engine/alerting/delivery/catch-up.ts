@@ -4,12 +4,15 @@ import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog
 import type { ProblemContent } from '../../../core/alerts/delivery/compose.ts'
 import { hasOnlyUpdateEvents, listIncidentIds } from '../../../core/alerts/delivery/events.ts'
 import { toProblemAlert } from '../../../core/problems/alerts.ts'
+import { isFailedHost } from '../../../core/problems/causes.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
 import { splitTitle, stripTitlePrefix } from '../../../core/problems/format.ts'
-import type { ProblemRecord } from '../../../core/problems/record.ts'
+import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
+import { getRoundState } from '../../../core/state/initial.ts'
 import { listAlertRecords } from '../../../core/state/rows.ts'
+import { elapsedMs } from '../../../core/time.ts'
 import { buildNextProblemMessage, loadProblemMembers, type SentProblemMessage } from '../problems/messages.ts'
-import { findProblemByGroup } from '../problems/records.ts'
+import { findProblemByGroup, listProblemRecords } from '../problems/records.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 
 // After a channel could not be reached, its queue holds messages about things that are already over. This file combines
@@ -35,6 +38,8 @@ const CONNECTION_ALERTS: readonly string[] = [
 ]
 /** Messages are combined only if one of them has waited this long. */
 const MIN_WAIT_MS = 60_000
+const MAX_FIRST_PROBE_WAIT_MS = 30_000
+const MAX_SUMMARY_WAIT_MS = 3 * 60_000
 const MAX_DELIVERIES = 50
 /** Pushover takes 1,024 characters. What does not fit goes into the next account. */
 const MAX_CHARACTERS = 900
@@ -65,13 +70,42 @@ export function findCatchUp(tx: AlertTransaction, delivery: Delivery): CatchUp |
  */
 export function isAwaitingConnectionAlerts(tx: AlertTransaction, { id, channel }: Delivery): boolean {
   const site = tx.setup.isHumanFacing(channel) ? tx.setup.site?.() : undefined
-  const isEnding = ({ name, state, overSince, flapping }: AlertRecord) =>
-    CONNECTION_ALERTS.includes(name) && state === 'firing' && overSince !== undefined && flapping !== true
-  if (site === undefined || !listAlertRecords(site.state.alerts).some(isEnding)) return false
+  const isEnding = ({ overSince, flapping }: AlertRecord) => overSince !== undefined && flapping !== true
+  if (site === undefined) return false
+  const alerts = listAlertRecords(site.state.alerts).filter(
+    ({ name, state }) => CONNECTION_ALERTS.includes(name) && state === 'firing',
+  )
+  if (alerts.length === 0) return false
+  // Some of these alerts begin to end only when a summary that is still awaited has been delivered.
+  const isSummaryAwaited = () => listProblemRecords(tx).some((record) => isAwaitingOutcome(tx, record, channel))
   const incidents = tx.rows.incidents(listIncidentIds(tx.rows.listDeliveryEvents(id)))
   const isAboutConnection = ({ source, labels }: Incident) =>
     source === 'own' && CONNECTION_ALERTS.includes(labels.alertname ?? '')
-  return incidents.every(isAboutConnection) && listBacklog(tx, channel).length > 0
+  if (!incidents.every(isAboutConnection) || listBacklog(tx, channel).length === 0) return false
+  return alerts.some(isEnding) || isSummaryAwaited()
+}
+
+/**
+ * Reports whether a delayed message about a failed host should wait a moment longer. After a start, the host may be
+ * back without the watchdog knowing it. If it is back and the channel has heard nothing yet, the summary says it all.
+ */
+export function isAwaitingOutcome(tx: AlertTransaction, record: ProblemRecord, channel: string): boolean {
+  const { cause, ending, goneMs } = record
+  const site = isFailedHost(cause) && ending === undefined ? tx.setup.site?.() : undefined
+  if (site === undefined || listBacklog(tx, channel).length === 0) return false
+  const { state, now } = site
+  const { hosts = [] } = cause
+  if (hosts.some((host) => Object.keys(state.liveHosts[host]?.latest ?? {}).length === 0))
+    return elapsedMs(getRoundState(state).startedAt, now) < MAX_FIRST_PROBE_WAIT_MS
+  if (goneMs === undefined || tx.nowMs - goneMs >= MAX_SUMMARY_WAIT_MS) return false
+  if ((getChannelRecord(record, channel)?.postedMs ?? 0) > 0) return false
+  // A host that keeps failing may take the connection down again before there is a summary.
+  const isBack = (host: string) =>
+    state.liveHosts[host]?.verdict === 'up' && state.hosts[host]?.outage?.relapsedAt === undefined
+  const needsPerson = loadProblemMembers(tx, record).some(
+    ({ alert, role }) => role === 'person' && alert.status === 'firing' && !alert.isLingering,
+  )
+  return hosts.length > 0 && hosts.every(isBack) && !needsPerson
 }
 
 /** Returns a channel's queued deliveries, if they have been held up. */

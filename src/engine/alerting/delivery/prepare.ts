@@ -18,6 +18,7 @@ import {
 } from '../../../core/alerts/delivery/events.ts'
 import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/outcome.ts'
 import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
+import { isCheckAlert } from '../../../core/checks/catalog.ts'
 import { parseJson } from '../../../core/json.ts'
 import { wrapCommandsInBackticks } from '../../../core/problems/format.ts'
 import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/notify.ts'
@@ -33,7 +34,13 @@ import {
 import { findProblemByGroup, saveChannelRecord } from '../problems/records.ts'
 import { advanceProblem } from '../problems/tracker.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
-import { type CatchUp, describeOwnAlert, findCatchUp, isAwaitingConnectionAlerts } from './catch-up.ts'
+import {
+  type CatchUp,
+  describeOwnAlert,
+  findCatchUp,
+  isAwaitingConnectionAlerts,
+  isAwaitingOutcome,
+} from './catch-up.ts'
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
@@ -134,6 +141,7 @@ function prepareProblemMessage(
   record: ProblemRecord,
 ): PreparedDelivery {
   const { channel } = delivery
+  if (isAwaitingOutcome(tx, record, channel)) return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
   const events = allEvents.filter(({ kind }) => kind !== 'update')
   const members = loadProblemMembers(tx, record)
   const next = buildNextProblemMessage(tx, record, members, channel, events)
@@ -227,8 +235,10 @@ function prepareMessage(
       ? findMessageToEdit(events, findMessage)
       : undefined
   if (edit === undefined && hasOnlyUpdateEvents(allEvents)) return dropDelivery(tx, delivery)
+  const isPostForPeople = edit === undefined && setup.isHumanFacing(channel)
   const notified = loadNotifiedIncidents(tx, allEvents, setup.requiresResend(channel)).filter(
-    ({ incident }) => !isDisprovedByDelivery(tx, incident, channel),
+    ({ incident }) =>
+      !isDisprovedByDelivery(tx, incident, channel) && !(isPostForPeople && isReplaced(tx, incident, allEvents)),
   )
   if (notified.length === 0) return dropDelivery(tx, delivery)
   const thread = buildThreadId(findThreadRootIncident(tx, channel, notified))
@@ -328,6 +338,14 @@ function loadNotifiedIncidents(
 function isFiringAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }: Incident): boolean {
   const last = status === 'resolved' ? rows.findLatestIncident(fingerprint) : undefined
   return last !== undefined && last.id !== id && last.status === 'firing' && last.told
+}
+
+/** Reports whether the only news about a check's alert is that it has ended, although its problem has occurred again. */
+function isReplaced({ rows }: AlertTransaction, incident: Incident, events: readonly AlertEvent[]): boolean {
+  const { id, source, status, labels, fingerprint } = incident
+  if (source !== 'own' || status !== 'resolved' || !isCheckAlert(labels.alertname ?? '')) return false
+  const isOnlyEnd = events.every((event) => event.incident !== id || event.kind !== 'firing')
+  return isOnlyEnd && rows.findLatestIncident(fingerprint)?.status === 'firing'
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   notifiableEvents,
   reevaluateMuting,
 } from '../../../core/alerts/routing/muting.ts'
-import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
+import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { CHECK_ALERTS } from '../../../core/checks/catalog.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'
@@ -67,6 +67,21 @@ function scheduleMutingSweep(tx: AlertTransaction, incident: Incident, wasInhibi
   }
 }
 
+function findMutingChange(tx: AlertTransaction, incident: Incident): IncidentChange | undefined {
+  const cause = tx.muting.findMuteCause(tx.rows, incident, tx.nowMs)
+  return reevaluateMuting(incident, cause, tx.nowMs, () => hasMissedNews(tx, incident))
+}
+
+const MAX_TIMELINE_ENTRIES = 50
+
+/** Muting withholds a rise in severity, and ends an escalation chain that waits for an acknowledgement. */
+function hasMissedNews({ rows, setup }: AlertTransaction, incident: Incident): boolean {
+  const kinds = rows.timeline(incident.id, MAX_TIMELINE_ENTRIES).map(({ kind }) => kind)
+  const mutedIndex = kinds.indexOf('muted', kinds.lastIndexOf('unmuted') + 1)
+  if (kinds.lastIndexOf('escalated') > mutedIndex) return true
+  return selectReceivers(setup.routing, incident).some((name) => setup.receiver(name)?.until === 'acknowledged')
+}
+
 const REMINDER_BATCH_SIZE = 100
 
 /** Sends reminders for incidents that are still firing and unacknowledged. Returns true if more may be due. */
@@ -78,7 +93,7 @@ export function sendDueReminders(tx: AlertTransaction): boolean {
 
 function sendReminder(tx: AlertTransaction, incident: Incident): void {
   const { rows, setup, nowMs } = tx
-  const change = reevaluateMuting(incident, tx.muting.findMuteCause(rows, incident, nowMs), nowMs)
+  const change = findMutingChange(tx, incident)
   if (change !== undefined) {
     writeIncidentChange(tx, change)
     return
@@ -146,7 +161,7 @@ export class MutingSweep {
   #processPage(tx: AlertTransaction, scope: 'muted' | 'firing', read: (cursor: number) => readonly Incident[]): void {
     const page = read(this.#cursors[scope] ?? 0)
     for (const incident of page) {
-      const change = reevaluateMuting(incident, tx.muting.findMuteCause(tx.rows, incident, tx.nowMs), tx.nowMs)
+      const change = findMutingChange(tx, incident)
       if (change !== undefined) writeIncidentChange(tx, change)
       else scheduleMissingReminder(tx, incident)
     }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { AlertHarness } from '../../../../test/support/engine/alert-harness.ts'
 import { alertUpdate, HOUR, MINUTE } from '../../../../test/support/engine/alert-samples.ts'
+import { DEAD_HOST_INHIBITIONS } from '../../../core/alerts/routing/muting.ts'
 
 const SILENCE = { matchers: ['host=pve1'], forMs: 2 * HOUR, by: 'anna', comment: 'a new disk' }
 const on = (host: string) => ({ labels: { host } })
@@ -255,4 +256,20 @@ describe('quiet hours', () => {
     expect(bench.channel('chat').received).toEqual(['firing Disk'])
     await bench.stop()
   })
+})
+
+test.each([
+  ['warning', ['firing Disk']],
+  ['critical', ['firing Disk', 'reminder Disk']],
+] as const)('a warning that is a %s alert when its inhibition ends is sent as %j', async (severity, expected) => {
+  const bench = await new AlertHarness({ policy: { inhibitions: DEAD_HOST_INHIBITIONS } }).start()
+  const common = { ...on('pve1'), startsMs: bench.wallMs }
+  const disk = alertUpdate('Disk', { ...common, severity: 'warning' })
+  const down = alertUpdate('ProxmoxHostDown', common)
+  for (const update of [disk, down, { ...disk, severity }, { ...down, status: 'resolved' as const }]) {
+    await bench.submitAlerts(update)
+    await bench.advance(MINUTE)
+  }
+  expect(bench.channel('chat').received.filter((entry) => entry.endsWith('Disk'))).toEqual(expected)
+  await bench.stop()
 })

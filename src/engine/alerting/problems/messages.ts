@@ -1,6 +1,6 @@
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
-import { indexFlappingAlerts, toProblemAlert } from '../../../core/problems/alerts.ts'
+import { findLingeringAlerts, indexFlappingAlerts, toProblemAlert } from '../../../core/problems/alerts.ts'
 import {
   nextProblemMessage,
   type ProblemMessage,
@@ -28,11 +28,12 @@ const MAX_TIMELINE_ENTRIES = 20
  */
 export function loadProblemMembers(
   { rows, setup }: AlertTransaction,
-  { members }: ProblemRecord,
+  { members, goneMs }: ProblemRecord,
 ): readonly LoadedProblemMember[] {
   const incidents = new Map(rows.incidents(members.map(({ id }) => id)).map((incident) => [incident.id, incident]))
   const site = setup.site?.()
   const flapping = site && indexFlappingAlerts(site.state)
+  const lingering = site && goneMs !== undefined ? findLingeringAlerts(site.state) : undefined
   return members.flatMap(({ id, role, left }) => {
     const incident = incidents.get(id)
     if (incident === undefined) return []
@@ -40,7 +41,15 @@ export function loadProblemMembers(
     const { overSince, raised } = (isFiringEffect && flapping?.get(incident.fingerprint)) || {}
     const ending =
       overSince && ({ status: 'resolved', endsMs: overSince.wallMs, description: raised?.sentence ?? '' } as const)
-    return [{ incident, alert: { ...toProblemAlert(incident, site), ...ending }, role, hasLeftProblem: left === true }]
+    const isLingering = lingering?.has(incident.fingerprint)
+    return [
+      {
+        incident,
+        alert: { ...toProblemAlert(incident, site), isLingering, ...ending },
+        role,
+        hasLeftProblem: left === true,
+      },
+    ]
   })
 }
 

@@ -146,7 +146,8 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
   const openRecords = listProblemRecords(tx).filter(isProblemOpen)
   // Some alerts can arrive after the root cause has cleared, such as those that report a power cycle or a reboot
   // reason. For these alerts, also consider the causes that are stored with open problems.
-  const mayBeLate = ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
+  const mayBeLate =
+    alert.name === 'WatchdogUplinkDown' || ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
   const placement = assignAlertToCause(
     context,
     alert,

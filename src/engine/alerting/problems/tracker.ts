@@ -1,5 +1,6 @@
 import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
 import { findLingeringAlerts, indexFlappingAlerts } from '../../../core/problems/alerts.ts'
+import { isFailedHost } from '../../../core/problems/causes.ts'
 import { listGuestFates } from '../../../core/problems/guests.ts'
 import { isUrgentRole } from '../../../core/problems/list.ts'
 import type { ProblemRecord } from '../../../core/problems/record.ts'
@@ -119,7 +120,13 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   if (snapshot === undefined) return record
   const { context, causes } = snapshot
   const members = loadProblemMembers(tx, record)
-  const firing = members.filter(({ alert, role }) => alert.status === 'firing' && role !== 'why')
+  // Only a delivery ends the alert about the uplink, and the first delivery may be waiting for this problem's summary.
+  const isUnposted =
+    isFailedHost(record.cause) && Object.values(record.channels).every(({ postedMs }) => postedMs === 0)
+  const firing = members.filter(
+    ({ alert, role }) =>
+      alert.status === 'firing' && role !== 'why' && !(isUnposted && alert.name === 'WatchdogUplinkDown'),
+  )
   const currentCause = causes.find(({ id }) => id === record.cause.id)
   // Treat a host failure as cleared if the host has since been put into maintenance and no alert of the problem is
   // still firing, or the host is up again.

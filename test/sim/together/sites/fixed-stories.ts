@@ -584,6 +584,13 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [1.1, 'blackout', '', 12],
     ],
   },
+  'a queued message does not call a node down that came back while the watchdog was stopped': {
+    site: { nodes: '1', router: 'guest', upses: 'one', upsd: 'node', bootSeconds: '360' },
+    episodes: [
+      [0.056, 'hang', 'pve1'],
+      [10.81, 'stop watchdog', '', 15],
+    ],
+  },
   'an old repair is not announced again when another guest of that failure is refused once more': {
     site: {
       version: '8.4',

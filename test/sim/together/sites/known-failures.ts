@@ -218,18 +218,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       finding.subject.startsWith('maintenance'),
   },
   {
-    title: 'a queued message calls a node down that came back while the watchdog was stopped',
-    story: {
-      site: { nodes: '1', router: 'guest', upses: 'one', upsd: 'node', bootSeconds: '360' },
-      episodes: [
-        [0.056, 'hang', 'pve1'],
-        [10.81, 'stop watchdog', '', 15],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'untrue', 'router is a guest', 'watchdog just started') && finding.sentence.endsWith('was not down'),
-  },
-  {
     title: 'a shutdown whose journal was missed is called unfinished if the node draws 6.5 W off and 9 W running',
     story: { site: { watts: '6.5 and 9', guestStop: 'quickest' }, episodes: [[0.9, 'shutdown', 'pve3']] },
     matches: (finding) =>
