@@ -71,6 +71,7 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/proofs/every-step.test.ts': { PROOFS_DEEP: '1' },
   'test/sim/together/healthy-month.test.ts': { HEALTHY_DAYS: '30' },
   'test/sim/together/odd-guests.test.ts': { ODD_GUESTS: 'all' },
+  'test/sim/together/ordinary/predictions.test.ts': { PLAY_REMEDIES: '1' },
   'test/sim/problems/properties.test.ts': { PROBLEM_NIGHTS: '30' },
   'test/sim/together/nights.test.ts': { TOGETHER_NIGHTS: '67' },
   'test/sim/together/sites.test.ts': { SITE_SEEDS: '40001-40300' },

@@ -9,6 +9,7 @@ import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
 import type { Risk } from '../core/risk-catalog/risk.ts'
 import { markAccepted } from '../core/risks/acceptance.ts'
+import { WEDGED_OFFER_MS } from '../core/risks/hosts.ts'
 import { listRisks } from '../core/risks/list.ts'
 import { initialState } from '../core/state/initial.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
@@ -91,6 +92,7 @@ type PreparedReload = Result<{
 const STARTUP_COMMAND_TIMEOUT_MS = 1_000
 const PRUNE_INTERVAL_MS = 60_000
 const MAX_EVENTS = 10_000
+const MAX_WEDGED_EVENTS = 100
 const MAX_FIRING_ALERTS = 10_000
 
 /**
@@ -367,6 +369,9 @@ export class RunningDaemon implements Daemon {
       needsRestart: this.#needsRestart,
       undecidedRepairs: configuration.undecidedRepairs,
       clusters: currentClusters(this).map(({ model }) => model),
+      getCheckContext,
+      wedgedHosts: this.#listWedgedHosts(),
+      resetsCards: configuration.nodes?.networkCards.reset,
       found: [...(this.#services.unprotectedHosts?.risks ?? []), ...findSettingRisks(configuration)],
     })
     return markAccepted(risks, this.alerting.silences())
@@ -374,6 +379,12 @@ export class RunningDaemon implements Daemon {
 
   knownRisks(): readonly Risk[] {
     return [...this.risks(), ...this.#auditedRisks, ...this.#predictedRisks]
+  }
+
+  #listWedgedHosts(): readonly string[] {
+    const query = { code: 'host-wedged', sinceWallMs: this.now().wallMs - WEDGED_OFFER_MS, limit: MAX_WEDGED_EVENTS }
+    const result = this.#deps.store.events(query)
+    return result.ok ? result.events.flatMap(({ host }) => host ?? []) : []
   }
 
   images(): ImageCheck | undefined {

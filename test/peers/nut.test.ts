@@ -33,11 +33,11 @@ function unit(part: Partial<NutUpsSettings> = {}): NutUpsSettings {
   }
 }
 
-function begin(part: Partial<NutUpsSettings> = {}): UpsWatch {
+function begin(part: Partial<NutUpsSettings> = {}, pace = 1): UpsWatch {
   readings = []
   watch = watchNut(
-    { units: [unit(part)], pollMs: 100, timeoutMs: 2_000 },
-    { clock: new PacedClock(1), random: Math.random },
+    { units: [unit(part)], pollMs: 100 * pace, timeoutMs: 2_000 },
+    { clock: new PacedClock(pace), random: Math.random },
   )
   watch.start((received) => readings.push(...received))
   return watch
@@ -244,6 +244,18 @@ describe.skipIf(reason)('a real upsd and a real upsmon', () => {
   })
   afterAll(() => upsd.stop())
   afterEach(() => watch?.close())
+
+  test('the client reads the version of NUT, and counts the logins other than its own', async () => {
+    begin({}, 200).acquireLogin('rack', 'pve1')
+    expect((await heard('OL')).nutVersion).toMatch(/^2\.\d+\.\d+$/)
+    while ((await listed()) !== '1') await sleep(20)
+    const other = await NutConnection.open(unit(), 2_000)
+    if (!other.ok) throw new Error(other.sentence)
+    await other.value.sendCommand('LOGIN', 'ups')
+    await until(({ otherClientCount }) => otherClientCount === 1)
+    other.value.close()
+    await until(({ otherClientCount }) => otherClientCount === 0)
+  })
 
   test('the client, as the primary, sets a forced shutdown that upsmon sees', async () => {
     await begin({ username: 'primary', password: new InMemorySecret('primary') }).forceShutdown('rack')

@@ -27,6 +27,18 @@ export function listCommands(unit: NutUpsSettings, timeoutMs: number): Promise<N
   })
 }
 
+/** Returns the number of clients that are logged in for a UPS, including the primary, if upsd reports it. */
+export async function readLoginCount(connection: NutConnection, upsName: string): Promise<number | undefined> {
+  const reply = await connection.sendCommand('GET', 'NUMLOGINS', upsName)
+  return reply.ok && /^\d+$/.test(reply.value[2] ?? '') ? Number(reply.value[2]) : undefined
+}
+
+/** Counts the logins on a connection of its own, so that a server which ignores the request cannot stall the polls. */
+export async function countLoginsSeparately(unit: NutUpsSettings, timeoutMs: number, signal: AbortSignal) {
+  const opened = await NutConnection.open(unit, timeoutMs, signal)
+  return opened.ok ? readLoginCount(opened.value, unit.upsName).finally(() => opened.value.close()) : undefined
+}
+
 /**
  * Runs a NUT instant command and waits for the UPS driver to accept it. The command's status must be polled, because an
  * OK from upsd means only that the command was forwarded to the driver.

@@ -76,6 +76,8 @@ export function buildUpsReading(
     serial: variables['device.serial'] ?? variables['ups.serial'],
     alarm: parseAlarm(variables['ups.alarm']),
     testFailed: parseSelfTestFailure(variables['ups.test.result']),
+    offDelayMs: parseRuntimeMs(variables['ups.delay.shutdown']),
+    nutVersion: /^\d+\.\d+\.\d+/.exec(variables['driver.version'] ?? '')?.[0],
   }
 }
 

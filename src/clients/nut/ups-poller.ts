@@ -1,6 +1,7 @@
 import { failure } from '../../core/result.ts'
 import type { UpsReading } from '../../core/state/features/ups-observation.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { readLoginCount } from './commands.ts'
 import { NutConnection } from './connection.ts'
 import type { NutOutcome } from './protocol.ts'
 import { buildUpsReading, type NutVariables, toPollStatus } from './reading.ts'
@@ -60,9 +61,7 @@ export class UpsPoller {
   /** Returns the number of clients that are logged in for the UPS, or undefined if upsd does not report it. */
   async countLogins(): Promise<number | undefined> {
     const connection = await this.#ensureConnected()
-    if (!connection.ok) return undefined
-    const reply = await connection.value.sendCommand('GET', 'NUMLOGINS', this.unit.upsName)
-    return reply.ok && /^\d+$/.test(reply.value[2] ?? '') ? Number(reply.value[2]) : undefined
+    return connection.ok ? readLoginCount(connection.value, this.unit.upsName) : undefined
   }
 
   close(): void {

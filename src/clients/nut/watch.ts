@@ -1,10 +1,14 @@
 import type { UpsReading } from '../../core/state/features/ups-observation.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { UpsCommandResult, UpsWatch } from '../../ports/ups.ts'
-import { forceShutdown, listCommands, runCommand, setVariable } from './commands.ts'
+import { countLoginsSeparately, forceShutdown, listCommands, runCommand, setVariable } from './commands.ts'
 import { type LoginState, PersistentLogin } from './persistent-login.ts'
 import type { NutSettings, NutUpsSettings } from './settings.ts'
 import { UpsPoller } from './ups-poller.ts'
+
+/** The first count waits until the watchdog's own logins are complete. */
+const FIRST_CLIENT_COUNT_MS = 15_000
+const CLIENT_COUNT_INTERVAL_MS = 60_000
 
 export type NutDeps = { readonly clock: Clock; readonly random: () => number }
 
@@ -18,6 +22,7 @@ class NutWatch implements UpsWatch {
   readonly #deps: NutDeps
   readonly #pollers: readonly UpsPoller[]
   readonly #loginsByKey = new Map<string, PersistentLogin>()
+  readonly #otherClientCounts = new Map<string, number | undefined>()
   readonly #closeController = new AbortController()
   #connectionCount = 0
   #pollLoops: readonly Promise<void>[] = []
@@ -35,7 +40,10 @@ class NutWatch implements UpsWatch {
   }
 
   start(listener: (readings: readonly UpsReading[]) => void): void {
-    this.#pollLoops = this.#pollers.map((poller) => this.#run(poller, listener))
+    this.#pollLoops = this.#pollers.flatMap((poller) => [
+      this.#run(poller, listener),
+      this.#countOtherClients(poller.unit),
+    ])
   }
 
   pollNow(): void {
@@ -113,8 +121,22 @@ class NutWatch implements UpsWatch {
       if (reading.status.includes('FSD') && !signal.aborted)
         reading = { ...reading, loginCount: await poller.countLogins() }
       if (signal.aborted) return
-      listener([this.#withLoginState(reading)])
+      listener([{ ...this.#withLoginState(reading), otherClientCount: this.#otherClientCounts.get(reading.ups) }])
       await this.#deps.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#wakeController.signal]))
+    }
+  }
+
+  async #countOtherClients(unit: NutUpsSettings): Promise<void> {
+    const { signal } = this.#closeController
+    const countOwnLogins = () => Object.values(this.logins(unit.name)).filter(({ isLoggedIn }) => isLoggedIn).length
+    await this.#deps.clock.sleep(FIRST_CLIENT_COUNT_MS, signal)
+    while (!signal.aborted) {
+      const ownCount = countOwnLogins()
+      const total = await countLoginsSeparately(unit, this.#settings.timeoutMs, signal)
+      // The difference means nothing if a login has begun or ended meanwhile, or if a restart of upsd has dropped some.
+      const isValid = total !== undefined && total >= ownCount && ownCount === countOwnLogins()
+      this.#otherClientCounts.set(unit.name, isValid ? total - ownCount : undefined)
+      await this.#deps.clock.sleep(CLIENT_COUNT_INTERVAL_MS, signal)
     }
   }
 

@@ -27,6 +27,9 @@ export const RISK_CATALOG = {
     'no-reset': { severity: 'warning', command: 'setup updates', isLimit: true },
     'unrecoverable-host': { severity: 'warning' },
     'host-failure': { severity: 'warning' },
+    'no-wedged-cycle': { severity: 'warning', command: 'setup power --cycle-wedged-hosts' },
+    'no-card-reset': { severity: 'warning', command: 'setup updates --reset-hung-cards' },
+    'node-package-idle': { severity: 'warning', command: 'nodes install --all' },
     'outlet-unproven': { severity: 'warning' },
     'runs-in-unmatched': { severity: 'warning' },
     'never-recovered': {
@@ -81,6 +84,7 @@ export const RISK_CATALOG = {
   /** A guest would stay down. */
   guests: {
     'no-guest-restart': { severity: 'warning', command: 'setup proxmox --restart-guests' },
+    'guest-stays-down': { severity: 'warning', remedy: 'Turn on "Start at boot" in the guest’s options in Proxmox.' },
     'no-vm-reset': { severity: 'info', command: 'setup proxmox --reset-hung-vms' },
     'guest-watchdog-unfed': {
       severity: 'warning',
@@ -138,6 +142,7 @@ export const RISK_CATALOG = {
     },
     'login-failed': { severity: 'critical', command: 'ups rehearse' },
     'too-short': { severity: 'critical', remedy: 'Take load off the UPS, or replace its battery.' },
+    'off-delay-short': { severity: 'warning' },
     'no-alert-on-battery': { severity: 'warning', isLimit: true },
     'plan-needs-etcd': {
       severity: 'info',
@@ -155,6 +160,28 @@ export const RISK_CATALOG = {
       remedy: 'Move the disks and CD images of such a guest to local storage.',
     },
     'stays-off': { severity: 'warning' },
+    'start-failed': { severity: 'warning', remedy: 'Set its firmware to "Power On" after AC loss, and test it again.' },
+    'firmware-stays-off': { severity: 'warning', remedy: 'Set its firmware to "Power On" after AC loss.' },
+    'boot-untested': {
+      severity: 'info',
+      remedy:
+        'Set the firmware to "Power On" after AC loss, not "Last State". Shut the host down and unplug it for a minute. If it then boots, accept this risk.',
+    },
+    'no-nut-primary': {
+      severity: 'warning',
+      remedy: 'Run upsmon as `primary`, with POWERDOWNFLAG, on the machine that the UPS is connected to.',
+    },
+    'primary-on-other-ups': { severity: 'warning', isLimit: true },
+    'upsmon-fault': {
+      severity: 'warning',
+      remedy: 'Update NUT to 2.8.2 or newer. Until then, restart nut-monitor after each battery test.',
+      isLimit: true,
+    },
+    'ups-off-untested': {
+      severity: 'info',
+      remedy:
+        'In act mode, run `upsmon -c fsd` on the primary, which shuts everything down. If the site comes back, accept this risk.',
+    },
     'plan-stops-watchdog': { severity: 'warning' },
     'outlet-stays-off': { severity: 'warning' },
   },
@@ -359,6 +386,7 @@ export const RISK_CATALOG = {
       title: 'The API token has more privileges than it needs',
       impact: 'A leaked token could do more harm than necessary.',
     },
+    'token-root-in-vms': { severity: 'warning' },
     'api-open': {
       severity: 'info',
       title: 'The API can be read without a login',

@@ -69,9 +69,11 @@ export function listRepairRisks(state: State, clusters: readonly ClusterModel[],
   // A hang can be detected only in a VM with a guest agent, and few VMs have the device that reports a panic.
   const vms = guests.filter(({ agent, watchdog }) => agent && watchdog === undefined)
   const risks: Risk[] = []
-  if (undecided.includes('restart') && guests.length > 0) {
+  if (state.policy.guests?.restart !== true && guests.length > 0) {
     const sentence = 'Guests that Proxmox leaves down after a crash, a blackout or a storage outage are not restarted.'
-    risks.push(createRisk('no-guest-restart', sentence, { subjects: guests.map(formatGuestName) }))
+    // An owner who has set `restart: false` has made the choice.
+    const isAccepted = !undecided.includes('restart')
+    risks.push(createRisk('no-guest-restart', sentence, { subjects: guests.map(formatGuestName), isAccepted }))
   }
   if (undecided.includes('recover') && vms.length > 0) {
     const sentence = 'A VM that hangs is not reset. A reset would bring it back, but loses its unsaved data.'

@@ -2,6 +2,7 @@ import { compareSeverity } from '../alert-catalog/severity.ts'
 import { listChannelRisks } from '../audit/notification-findings.ts'
 import { listQuorumLossRisks } from '../audit/quorum-findings.ts'
 import type { AlertingTargets } from '../audit/types.ts'
+import type { ClusterContext } from '../checks/frame/check.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
 import { findQdeviceProvider } from '../dependencies/order.ts'
 import { getDependencies } from '../dependencies/queries.ts'
@@ -10,6 +11,8 @@ import { formatList } from '../format.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { State } from '../state/types.ts'
 import { listPowerRisks } from '../ups/return-risks.ts'
+import { listHungCardRisks, listRootInVmsRisks, listUnstartedGuestRisks } from './cluster.ts'
+import { listHostRisks } from './hosts.ts'
 import { createUnmatchedRunsInRisk, listRepairRisks, listResetRisks, listUnprovenOutletRisks } from './installation.ts'
 
 /** The facts about the configuration and the running process that are not part of the state. */
@@ -20,6 +23,11 @@ export type RiskFacts = AlertingTargets & {
   /** The keys under `guests` that the owner has set neither to true nor to false. */
   readonly undecidedRepairs?: readonly ('restart' | 'recover')[]
   readonly clusters?: readonly ClusterModel[]
+  readonly getCheckContext?: (model: ClusterModel) => ClusterContext
+  /** The hosts that were wedged within `WEDGED_OFFER_MS`. */
+  readonly wedgedHosts?: readonly string[]
+  /** The value of `nodes.networkCards.reset`. */
+  readonly resetsCards?: boolean
   /** The risks that were found beforehand, in the configuration and by predicting the failure of each host. */
   readonly found?: readonly Risk[]
 }
@@ -28,6 +36,7 @@ export type RiskFacts = AlertingTargets & {
 export function listRisks(state: State, facts: RiskFacts): Risk[] {
   const { hasProxmox, needsRestart, undecidedRepairs = [], clusters = [], found = [] } = facts
   const dependencies = getDependencies(state)
+  const contexts = clusters.flatMap((model) => facts.getCheckContext?.(model) ?? [])
   const restartSentence = `Changes to ${formatList(needsRestart)} take effect only after a restart.`
   const risks = [
     needsRestart.length > 0 && createRisk('restart-needed', restartSentence, { subjects: needsRestart }),
@@ -38,6 +47,9 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     // These notes explain the order of the plan, and only `ups plan` shows them.
     ...listPowerRisks(state).filter(({ code }) => code !== 'carries-us'),
     ...listRepairRisks(state, clusters, undecidedRepairs),
+    ...contexts.flatMap((context) => listUnstartedGuestRisks(state, context, undecidedRepairs.includes('restart'))),
+    ...listHostRisks(state, facts.wedgedHosts ?? []),
+    ...(facts.resetsCards ? [] : contexts.flatMap(listHungCardRisks)),
     ...listUnprovenOutletRisks(state),
     ...clusters.flatMap((model) => {
       const nodes = model.nodes.map(({ name, online, lrm }) => ({ node: name, online, lrm, master: false }))
@@ -45,6 +57,7 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     }),
     ...listAlertPathRisks(state),
     ...listChannelRisks(facts),
+    ...contexts.flatMap(listRootInVmsRisks),
     state.policy.mode === 'dry-run' &&
       createRisk('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.'),
   ]

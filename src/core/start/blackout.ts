@@ -32,7 +32,7 @@ export function followBlackouts(draft: Draft, host: HostPolicy): void {
   const mark = (seenRunning: SeenRunning | undefined) => {
     if (seenRunning !== seen) draft.updateHostRecord(name, { seenRunning })
   }
-  if (!isEnabled(state, host) || isExempt(draft, host)) return mark(undefined)
+  if (!isStartedAfterBlackout(state, host) || isExempt(draft, host)) return mark(undefined)
   const { lastLifeAt, failures, verdict } = state.liveHosts[name] ?? {}
   const isCurrent = seen?.bootId === now.bootId && seen.lost === undefined
   if (lastLifeAt !== undefined && failures === 0) return mark(isCurrent ? seen : { bootId: now.bootId })
@@ -54,7 +54,8 @@ export function followBlackouts(draft: Draft, host: HostPolicy): void {
   if (sign === 'blackout' && !isOnBattery) startAfterBlackout(draft, host)
 }
 
-function isEnabled(state: State, host: HostPolicy): boolean {
+/** Reports whether the watchdog may start a host after a blackout, and has a means to try. */
+export function isStartedAfterBlackout(state: State, host: HostPolicy): boolean {
   const { wakeAfterBlackout } = state.policy
   if (wakeAfterBlackout === undefined)
     return listConfiguredDestinations(state, host).length > 0 || getMacAddresses(state, host)?.proxmox !== undefined

@@ -16,10 +16,15 @@ export function findBmc(state: State, host: HostPolicy): DeviceRef | undefined {
   return listHostOutlets(host).find((ref) => isBmc(state, ref))
 }
 
+/** Returns what the firmware does when power returns, if the host's BMC reports that. */
+export function findRestorePolicy(state: State, host: HostPolicy) {
+  const bmc = findBmc(state, host)
+  return bmc && state.liveDevices[bmc.device]?.readings[bmc.outlet]?.restorePolicy
+}
+
 /** Reports whether the firmware is known to leave a host off when it gets power. The BMC knows the current setting. */
 export function doesFirmwareStayOff(state: State, host: HostPolicy, after: OffCause): boolean {
-  const bmc = findBmc(state, host)
-  const policy = bmc && state.liveDevices[bmc.device]?.readings[bmc.outlet]?.restorePolicy
+  const policy = findRestorePolicy(state, host)
   if (policy !== undefined) return policy === 'off' || (policy === 'last' && after === 'shutdown')
   return state.hosts[host.name]?.starts?.[after]?.failed.includes('firmware') === true
 }

@@ -1,8 +1,9 @@
 import { findFailedStart, hasFailedToBootInTest } from '../queries/proofs.ts'
+import type { OffCause } from '../state/features/starts.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
-import { canWakeDirectly, doesFirmwareStayOff, findBmc } from './means.ts'
+import { canWakeDirectly, doesFirmwareStayOff, findBmc, findRestorePolicy } from './means.ts'
 
 // This file predicts how a host would be started.
 
@@ -15,6 +16,15 @@ export function predictStartAfterCut(
   if (findFailedStart(state, host.name, 'cut') !== undefined) return 'stayed-off'
   if (!doesFirmwareStayOff(state, host, 'cut')) return 'firmware'
   return findBmc(state, host) === undefined ? 'wake' : 'bmc'
+}
+
+/** Returns what is known about the host's firmware when power returns. */
+export function predictFirmware(state: State, host: HostPolicy, after: OffCause): 'boots' | 'stays-off' | 'untested' {
+  if (doesFirmwareStayOff(state, host, after)) return 'stays-off'
+  if (findRestorePolicy(state, host) !== undefined) return 'boots'
+  if (state.hosts[host.name]?.starts?.[after]?.startedBy === 'firmware') return 'boots'
+  // No setting of a firmware boots a host after a shutdown but not after a cut.
+  return doesFirmwareStayOff(state, host, 'cut') ? 'stays-off' : 'untested'
 }
 
 /** A host, with the facts that only a running watchdog has. */

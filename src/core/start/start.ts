@@ -7,6 +7,7 @@ import { followBlackouts } from './blackout.ts'
 
 export { getMacAddresses, listDestinations, recordMacAddresses, withoutRouters } from './addresses.ts'
 export { startAfterPowerOn, wakeOnRequest } from './attempt.ts'
+export { isStartedAfterBlackout } from './blackout.ts'
 export {
   canTryWaking,
   canWakeDirectly,
@@ -16,7 +17,13 @@ export {
   mayBeWokenByPeer,
   withLearnedMethods,
 } from './means.ts'
-export { computeRestartMethods, predictStartAfterCut, type RestartMethod, withExperience } from './outlook.ts'
+export {
+  computeRestartMethods,
+  predictFirmware,
+  predictStartAfterCut,
+  type RestartMethod,
+  withExperience,
+} from './outlook.ts'
 export { buildWakeAction, WAKE_ACTION_TIMEOUT_MS } from './packets.ts'
 export { recordWaking } from './results.ts'
 

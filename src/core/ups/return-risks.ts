@@ -8,6 +8,8 @@ import type { State } from '../state/types.ts'
 import type { UpsPolicy } from '../state/ups-policy.ts'
 import { computeUpsLoadShares } from './battery/load.ts'
 import { lowMarkRuntimeMs } from './battery/runtime.ts'
+import { listFirmwareRisks } from './firmware-risks.ts'
+import { listPrimaryRisks } from './primary-risks.ts'
 import {
   assessStayingUp,
   findRemaining,
@@ -28,6 +30,8 @@ export function listPowerRisks(state: State): Risk[] {
     ...listUnknownOwnHostRisks(state),
     ...listCircleRisks(getDependencies(state)),
     ...listOutletRisks(state),
+    ...listPrimaryRisks(state),
+    ...listFirmwareRisks(state),
   ]
 }
 
@@ -49,7 +53,11 @@ export function summarizeReturn(state: State, risks: readonly Risk[] = listPower
     remaining === undefined
       ? 'For that, the watchdog’s own machine must keep running or boot when power returns.'
       : `${formatList([...remaining.hosts])} will stay up until the battery is low. After that, NUT’s primary must turn ${ups.units.length === 1 ? 'the' : 'every'} UPS off, and the firmware must boot when power returns.`
-  return { byItself: true, sentences: ['The site comes back by itself after a power failure.', how] }
+  const isUntested = risks.some(({ topic }) => topic === 'return')
+  const verdict = isUntested
+    ? 'The site should come back by itself after a power failure, but the watchdog cannot test that.'
+    : 'The site comes back by itself after a power failure.'
+  return { byItself: true, sentences: [verdict, how] }
 }
 
 function listOutletRisks({ liveDevices, policy }: State): Risk[] {

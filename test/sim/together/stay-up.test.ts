@@ -56,7 +56,7 @@ describe('if mains power returns before the battery is low', () => {
     expect(night.text).toContain('power-node-staying-up: pve1')
     expect(night.text).not.toContain('the machine of the watchdog stops')
     expect(night.stillDown).toEqual([])
-    expect(night.warnings.join('\n')).not.toContain('everything stays off')
+    expect(night.warnings.join('\n')).not.toMatch(/has shut down with the watchdog.*everything stays off/)
   })
 
   test('`ups plan` foresees that the site comes back, also when asked without quorum', async () => {
@@ -65,7 +65,9 @@ describe('if mains power returns before the battery is low', () => {
       const { comesBack, hosts, timeline } = (daemon && forecastOutage(daemon.state(), daemon.now())) ?? {}
       forecasts.push([comesBack?.byItself, hosts?.[0]?.offAfterMs, timeline?.at(-1)?.sentence.split('. ').at(-1)])
     }
-    await blackout({ ha: 'yes' }, 17, (site) => [-0.5, 16].map((minute) => atMinute(minute, ask)(site)))
+    await blackout({ ha: 'yes', primary: 'upsmon' }, 17, (site) =>
+      [-0.5, 16].map((minute) => atMinute(minute, ask)(site)),
+    )
     const expected = [true, undefined, 'Everything that was running before is running again.']
     expect(forecasts).toEqual([expected, expected])
   })

@@ -66,6 +66,12 @@ export type UpsReading = {
   readonly hasLogin?: true
   /** The number of clients that are logged in to upsd, including the primary. It is read only while FSD is set. */
   readonly loginCount?: number
+  /** The number of logins other than this watchdog's, up to a minute ago. A primary is one of them. */
+  readonly otherClientCount?: number
+  /** The value of ups.delay.shutdown: the time from the end of the primary's shutdown until the UPS cuts its output. */
+  readonly offDelayMs?: number
+  /** The release in driver.version, such as `2.8.0`. The primary runs on the driver's machine, so it shares that. */
+  readonly nutVersion?: string
   /** A message that describes a failed or unusual poll. The message never contains secrets. */
   readonly sentence?: string
 }

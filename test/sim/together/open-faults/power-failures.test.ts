@@ -63,15 +63,6 @@ describe('the return from a power failure', () => {
     expect(stillDown, FIXED).toEqual(ALL_NODES)
   })
 
-  test('known failure: the owner is warned beforehand that no primary would turn the UPS off', async () => {
-    const site: SiteSpec = { watchdog: 'guest', upses: 'one', battery: 'small' }
-    const { diary, stillDown, warnings } = await playStory({ site, episodes: [[0, 'blackout', '', 20]] })
-    expect(diary.join('\n')).toMatch(/ups-low-battery.*pve1 is shutting down/s)
-    expect(stillDown).toEqual(ALL_NODES)
-    expect(warnings).toContainEqual(expect.stringContaining('No heartbeat is configured'))
-    expect(warnings.join('\n'), FIXED).not.toMatch(/upsmon|primary|stays? off/)
-  })
-
   test('known failure: the nodes that the plan has shut down are started although the database was lost', async () => {
     const { diary, stillDown } = await playStory({
       site: { upses: 'one' },

@@ -34,7 +34,11 @@ export async function compareNight(night: OrdinaryNight, mutate?: (site: Site) =
 export const listLeftDown = (gaps: readonly Gap[]) =>
   gaps.filter(({ backAfterMs }) => backAfterMs === undefined).map(({ name }) => name)
 
-async function measure(night: OrdinaryNight, isAlone: boolean, mutate?: (site: Site) => void): Promise<Measurement> {
+export async function measure(
+  night: OrdinaryNight,
+  isAlone: boolean,
+  mutate?: (site: Site) => void,
+): Promise<Measurement> {
   let recorded: readonly Intervention[] = []
   let interventions: readonly Intervention[] = []
   let gaps: readonly Gap[] = []

@@ -32,7 +32,7 @@ export const EXCEPTIONS: readonly Exception[] = [
     name: 'the plan shut the watchdog’s node down, as the owner had been warned',
     warning: ({ ownNode }) =>
       new RegExp(
-        `after ${ownNode} has shut down with the watchdog.*everything stays off|may stop with one of the hosts`,
+        `after ${ownNode} has shut down with the watchdog.*everything stays off|may stop with one of the hosts|if it runs low first.*after ${ownNode} has shut down`,
       ),
     applies: (finding) => is(finding, 'not restored', 'own node off', 'own node shut down on battery'),
   },

@@ -471,6 +471,22 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { nodes: '1', watchdog: 'pod', upses: 'one', primary: 'upsmon' },
     episodes: [[0, 'blackout', '', 17]],
   },
+  'the owner is warned that the watchdog’s UPS is not turned off by a primary on the other UPS': {
+    site: {
+      nodes: '4',
+      ha: 'yes',
+      guestStop: 'quickest',
+      watchdog: 'guest',
+      router: 'guest',
+      nameServer: 'guest',
+      upses: 'two',
+      upsd: 'node',
+      outlets: 'unmetered',
+      primary: 'upsmon',
+      on: { watchdog: 'pve4', router: 'pve4', nameServer: 'pve3' },
+    },
+    episodes: [[0.418, 'blackout', '', 17]],
+  },
   'nobody is left to post if the watchdog’s own node hangs in its boot after a power failure': {
     site: { nodes: '1', watchdog: 'guest', upses: 'one', battery: 'too small', bootSeconds: '590' },
     episodes: [

@@ -11,7 +11,7 @@ import { findOutcome, type Outcome } from './outcome.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
 import type { Story } from './story.ts'
-import { startPrimary } from './upsmon.ts'
+import { startNut } from './upsmon.ts'
 
 /** By this time the watchdog has read everything once, and its startup grace is over. */
 const DUSK_MS = 3 * MINUTE_MS
@@ -59,7 +59,7 @@ export async function playStory(
     site.observer = judge
     replaceMachine(site, spec)
     connectChannels(site, audience)
-    if (spec.primary !== undefined) startPrimary(site, spec)
+    startNut(site, spec)
     if (spec.runtime === 'missing') hideRuntime(site)
     if (isAlone) for (const watchdog of site.watchdogs) Object.defineProperty(watchdog, 'isStartDue', { value: false })
     mutate?.(site)

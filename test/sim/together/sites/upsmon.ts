@@ -16,11 +16,30 @@ const ON_DELAY_MS = 10_000
 const SHUTDOWN_MS = 15_000
 const BOOT_MS = 45_000
 
+const NO_ROUTE = { ok: false, code: 'unreachable', sentence: 'No route.' } as const
+
 type Login = { readonly wires: Wires }
 
 /** Runs NUT's primary on the machine of upsd. Another client, such as a NAS, stays logged in for `otherClientMs` after FSD. */
 export function startPrimary(site: Site, spec: SiteSpec, otherClientMs = 0): void {
   void new Primary(site, serviceAddress(spec, 'upsd'), otherClientMs).run()
+}
+
+/** Runs the upsd of a site, and its primary if it has one. */
+export function startNut(site: Site, spec: SiteSpec): void {
+  if (spec.primary === undefined) startUpsdAlone(site)
+  else startPrimary(site, spec)
+}
+
+function startUpsdAlone(site: Site): void {
+  const sendCommand = async (command: string, ...words: string[]) => {
+    if (words[0] !== 'NUMLOGINS') site.fault(`the watchdog sent ${command} to upsd`)
+    return { ok: true, value: [...words, '0'] }
+  }
+  const connection = { closed: false, sendCommand, close() {} }
+  site.sockets.replace(NutConnection, 'open', async ({ host }) =>
+    site.network.reaches(host) ? { ok: true, value: connection as never } : NO_ROUTE,
+  )
 }
 
 /**
@@ -111,7 +130,7 @@ class Primary {
   #connect() {
     const site = this.#site
     const login = { wires: site.sockets.current }
-    if (!site.network.reaches(this.#address)) return { ok: false, code: 'unreachable', sentence: 'No route.' }
+    if (!site.network.reaches(this.#address)) return NO_ROUTE
     const close = () => this.#logins.delete(login)
     const sendCommand = async (command: string, ...words: string[]) => {
       if (!['LOGIN', 'LOGOUT', 'GET'].includes(command)) site.fault(`the watchdog sent ${command} to upsd`)
