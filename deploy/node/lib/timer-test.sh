@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Proves that the timer resets the node. An ordinary reboot shuts the guests down and makes HA release its watchdog. The
-# trial runs early in the next boot, so HA never starts on an unproved timer. The boot after that records the result.
+# trial runs early in the next boot, so HA never starts on an unproved timer. The boot after that records the result,
+# or repeats the trial if the reset may have been a power cut.
 
 # The timer is set to 10 s, so a much earlier reset had another cause.
 EARLIEST_RESET_SECONDS=5
@@ -22,7 +23,7 @@ start_test() {
     echo "$containers" | awk '$2 == "running" { print $1 }'
   } | paste -s -d ,)
   turn_timer_on
-  rm -f "$TIMER/seconds"
+  rm -f "$TIMER/seconds" "$TIMER/repeated"
   if ! { persist "$TIMER/guests" "$guests" && persist "$TIMER/test" "$1 running" && systemctl --no-block reboot; }; then
     rm -f "$TIMER/guests" "$TIMER/test"
     turn_timer_off
@@ -48,7 +49,8 @@ fail_test() {
   return 1
 }
 
-# Takes the test one step further at boot. Fails if the timer must not be loaded.
+# Takes the test one step further at boot. Fails if the timer must not be loaded. Sets `reset_seconds` if the trial
+# has ended with a reset in time.
 continue_test() {
   if [ ! -e "$TIMER/seconds" ]; then
     [ ! -e "$RUN/unclean" ] || fail_test interrupted 'the node did not shut down cleanly before the test' || return
@@ -64,9 +66,23 @@ continue_test() {
   elif [ "$seconds" -gt "$LATEST_RESET_SECONDS" ]; then
     fail_test failed "$driver took $seconds s to reset the node, and $LATEST_RESET_SECONDS s is the limit"
   else
-    persist "$TIMER/proof" "$(date +%s) $seconds"
+    reset_seconds=$seconds
+  fi
+}
+
+# Judges a reset that came in time, after $1 seconds, once the driver is loaded. A power cut looks the same unless the
+# timer reports that it has fired. Many timers never do, so they have to reset the node a second time.
+judge_reset() {
+  if [ -e "$RUN/timer-reset" ] || [ -e "$TIMER/repeated" ]; then
+    persist "$TIMER/proof" "$(date +%s) $1"
     record_test passed
-    log notice "hardware timer: passed its test: $driver reset the node after $seconds s"
+    log notice "hardware timer: passed its test: $driver reset the node after $1 s"
+  elif persist "$TIMER/seconds" '' && persist "$TIMER/repeated" yes; then
+    touch "$RUN/timer-trial"
+    log notice "hardware timer: repeating the test, because $driver does not confirm that it caused the reset"
+  else
+    rm -f "$RUN/timer-loaded"
+    fall_back 'the disk is full or read-only'
   fi
 }
 

@@ -140,6 +140,7 @@ timer_boot() {
   # This has already run, unless the settings are invalid. Without the marker, the brake would not see a reset.
   WITNESSES=no
   locked boot note_boot || { fall_back 'the disk is full or read-only'; return; }
+  reset_seconds=''
   if test_is_running; then
     continue_test || return 0
   elif [ -e "$RUN/unclean" ]; then
@@ -158,6 +159,7 @@ timer_boot() {
   elif problem=$(load_driver "$driver"); then
     store "$RUN/timer-loaded" "$driver"
     log notice "hardware timer: watchdog-mux will use $driver"
+    [ -z "$reset_seconds" ] || judge_reset "$reset_seconds"
     if [ -e "$RUN/timer-last-boot" ] && [ -e "$RUN/timer-reset" ]; then
       store "$RUN/timer-last-boot" reset
       log warning "hardware timer: reset the node ($driver)"

@@ -70,7 +70,7 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     })
   command
     .command('test')
-    .description('enable the hardware timer, and prove that it resets the node; the node boots twice')
+    .description('enable the hardware timer, and prove that it resets the node; the node boots two or three times')
     .argument('<node>')
     .option('--plan', 'only show the plan')
     .option('--no-wait', 'return once the test has started')

@@ -19,7 +19,7 @@ function inTrial(files = {}): TimerBoard {
 
 function proved(files = {}): TimerBoard {
   const board = inTrial(files)
-  board.write({ [SECONDS]: '9\n10\n' })
+  board.write({ [SECONDS]: '9\n10\n', answer: 'reset' })
   board.boot('unclean')
   return board
 }
@@ -34,7 +34,7 @@ test('the watchdog’s scripts pass its commands to the package, and understand 
   expect(call('node_timer timer-test test-7')).toBe('')
   expect(read()?.test).toMatchObject({ id: 'test-7', result: 'running' })
   board.boot('clean')
-  board.write({ [SECONDS]: '9\n10\n' })
+  board.write({ [SECONDS]: '9\n10\n', answer: 'reset' })
   board.boot('unclean')
   expect(read()).toMatchObject({ state: 'active', proof: { resetMs: 10_000 }, test: { result: 'passed' } })
 })
@@ -188,6 +188,37 @@ describe('the test of the hardware timer', () => {
     board.calls()
     for (const command of ['timer-guests', 'timer-guests', 'timer-test first']) board.run(command)
     expect(board.calls()).toEqual(['pvesh --nooutput create /nodes/localhost/startall --force 1 --vms 100,102,200'])
+  })
+
+  test.each([
+    ['10', 'unclean', 'passed', 'iTCO_wdt'],
+    ['61\nended', 'clean', 'failed iTCO_wdt did not reset', 'softdog'],
+    ['', 'unclean', 'interrupted', 'softdog'],
+  ] as const)(
+    'a reset that may have been a power cut is repeated, and after %j and an end that was %s the test has %s',
+    (seconds, end, result, owner) => {
+      const board = inTrial(CLUSTER)
+      board.write({ [SECONDS]: '12' })
+      board.boot('unclean')
+      expect(board.run('timer')).toMatch(/driver iTCO_wdt\ntest first running$/)
+      expect([board.trialIsDue(), board.read(SECONDS)]).toEqual([true, ''])
+      board.write({ [SECONDS]: seconds })
+      board.boot(end)
+      expect(board.run('timer')).toContain(`test first ${result}`)
+      expect([board.owner(), board.trialIsDue()]).toEqual([owner, false])
+    },
+  )
+
+  test('a reset in an earlier test does not count for the next one', () => {
+    const board = new TimerBoard()
+    for (const id of ['first', 'second']) {
+      board.run(`timer-test ${id}`)
+      board.boot('clean')
+      board.write({ [SECONDS]: '12' })
+      board.boot('unclean')
+      expect(board.run('timer')).toContain(`test ${id} running`)
+      board.boot('clean')
+    }
   })
 
   test.each([

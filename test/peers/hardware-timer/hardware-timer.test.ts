@@ -42,7 +42,8 @@ describe.skipIf(reason)('hardware timers in QEMU', { timeout: 3_600_000 }, () =>
       expect(await node.run(`${NAME} timer`)).toMatch(new RegExp(`^found ${driver} .*\nstate off\n`))
       expect(await node.run(`test -d /sys/module/${driver} || ${WATCHDOG}`)).toBe(SOFTDOG)
 
-      expect(await node.restartWith(`: >/var/log/story; ${NAME} timer-test first`)).toMatchObject({ boots: 2 })
+      // None of these emulated timers reports its resets, so the trial runs twice.
+      expect(await node.restartWith(`: >/var/log/story; ${NAME} timer-test first`)).toMatchObject({ boots: 3 })
       expect(await node.run(`${NAME} timer`)).toMatch(/state active\n.*proof \d+ \d+\ntest first passed$/s)
       expect(await node.run('cat /var/log/story')).toBe('stopall\nHA\nstartall\nstartall --force 1 --vms 100')
 

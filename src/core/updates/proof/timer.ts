@@ -84,8 +84,8 @@ export function awaitTimerTest(editor: UpdateRunEditor, observation: UpdateObser
   const timer = inspected?.ok ? inspected.facts.timer : undefined
   const test = timer?.test?.id === action.id ? timer.test : undefined
   if (timer === undefined || test?.result === 'running') {
-    const sentence = `${host} is testing its timer, and will boot twice. If it does not come back, check its console.`
-    return editor.wait('booting', sentence, 2 * editor.policy.rebootDeadlineMs)
+    const sentence = `${host} is testing its timer, and will boot two or three times. If it does not come back, check its console.`
+    return editor.wait('booting', sentence, 3 * editor.policy.rebootDeadlineMs)
   }
   if (test === undefined && editor.isAwaitingActionEffect()) return
   // The result is written early in the boot, before watchdog-mux has the timer.

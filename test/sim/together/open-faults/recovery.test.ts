@@ -5,7 +5,6 @@ import { runsWatchdog } from '../../../../src/core/dependencies/queries.ts'
 import { activePowerOutage } from '../../../../src/core/queries/supply.ts'
 import { failure } from '../../../../src/core/result.ts'
 import { SqliteStore } from '../../../../src/store/store.ts'
-import { TimerBoard } from '../../../packages/node/timer-board.ts'
 import { realCore } from '../../core.ts'
 import { night as powerNight } from '../../power/story.ts'
 import { ProofNight } from '../../proofs/proof-night.ts'
@@ -131,17 +130,6 @@ describe('a power failure', () => {
 })
 
 describe('the test of a hardware timer', () => {
-  test('known failure: a power cut does not pass the test of a timer that reports its own resets', () => {
-    const board = new TimerBoard({ 'sys/bus/pci/devices/0000:00:04.0/modalias': 'pci:v00008086d000025ABsv00001AF4' })
-    board.run('timer-test first i6300esb')
-    board.boot('clean')
-    expect([board.owner(), board.trialIsDue()]).toEqual(['i6300esb', true])
-    // The power fails after twelve seconds. With the answer `ok` instead of `reset`, the timer says that it has not fired.
-    board.write({ 'var/lib/proxmox-watchdog-node/timer/seconds': '12', answer: 'ok' })
-    board.boot('unclean')
-    expect(board.run('timer'), FIXED).toContain('test first passed')
-  })
-
   test('known failure: one of two nodes without a QDevice can be tested if updates may disarm HA', () => {
     const night = new ProofNight(realCore, { nodes: 2, guests: [], updates: { twoNodes: 'disarm-ha' } })
     const codes = night.planProof({ timer: true }).objections.map(({ code }) => code)
