@@ -13,7 +13,7 @@ import { formatList } from '../format.ts'
 import { isLoopback } from '../loopback.ts'
 import type { Failure, Result } from '../result.ts'
 import { isKnownToBeWakeable } from '../start/start.ts'
-import type { DependencyMap, Provider, Service } from '../state/features/dependencies.ts'
+import type { DependencyMap, Provider, Service, ServiceKind } from '../state/features/dependencies.ts'
 import { memoizeByCollection, memoizeByIdentity } from '../state/memoize.ts'
 import type { Policy } from '../state/policy.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
@@ -192,4 +192,16 @@ export function runsUpsd(state: State, host: string): boolean {
       ? providers.some((provider) => provider.host === host)
       : [...addresses, ...hostNames].some(isLoopback) && runsWatchdog(state, host) === 'yes',
   )
+}
+
+/** Reports whether upsd runs on a host itself, and not in one of its guests. */
+export function runsUpsdDirectly(state: State, host: string): boolean {
+  const listProvidersOnHost = (kind: ServiceKind) =>
+    listServices(getDependencies(state), kind).flatMap(({ providers }) =>
+      providers.filter((each) => each.host === host),
+    )
+  const upsdProviders = listProvidersOnHost('upsd')
+  // An upsd on a loopback address has no provider, and shares the watchdog's machine.
+  const providers = upsdProviders.length > 0 ? upsdProviders : listProvidersOnHost('watchdog')
+  return runsUpsd(state, host) && providers.every(({ guest }) => guest === undefined)
 }

@@ -40,13 +40,21 @@ test.each<[string, SiteSpec, string]>([
   expect(audience.on('slack', 'post').at(-1)?.text).toContain(text)
 })
 
-test('a node with a locked guest is off before the low mark if no login holds the primary', async () => {
-  const spec: SiteSpec = { nodes: '1', upses: 'one', watchdog: 'guest', guestStop: 'slow' }
+const APART: SiteSpec = { ...CABLE_TO_NODE, nodes: '2', qdevice: 'outside', on: { watchdog: 'pve2' } }
+
+test.each<[string, SiteSpec, string]>([
+  ['is off before the low mark if no login holds the primary', {}, 'standby'],
+  ['is off before the low mark if the primary is a guest', { upsd: 'guest', primary: 'upsmon' }, 'standby'],
+  ['is off before the low mark if the primary is another node', APART, 'standby'],
+  ['stays up until the low mark if it is the primary', CABLE_TO_NODE, 'up'],
+])('a node with a locked guest %s', async (_title, traits, expectedState) => {
+  const spec: SiteSpec = { nodes: '1', upses: 'one', watchdog: 'guest', guestStop: 'slow', ...traits }
   const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec))
+  const getState = () => stateOf(spec.on?.watchdog ?? 'pve1')
   site.act({ kind: 'guest-lock', guest: 'postgres', lock: 'backup' })
   site.act({ kind: 'mains-off' })
-  await wait(30, () => site.ups.fsd)
-  expect([site.ups.fsd, stateOf('pve1')]).toEqual([true, 'standby'])
+  expect(await wait(30, () => site.ups.fsd || getState() === 'standby')).toBe(true)
+  expect(getState()).toBe(expectedState)
 })
 
 test('upsd’s node goes before upsmon cuts the UPS if only Wake-on-LAN is known to start it', async () => {

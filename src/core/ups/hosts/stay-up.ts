@@ -3,6 +3,7 @@ import { formatDurationText } from '../../format.ts'
 import { computeRestartMethods, dependsOnWaking, withExperience } from '../../start/start.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
+import type { State } from '../../state/types.ts'
 import { addMs, elapsedMs } from '../../time.ts'
 import {
   type BatteryStatus,
@@ -12,7 +13,15 @@ import {
 } from '../battery/runtime.ts'
 import { guestKey, isUnstoppable, runningGuestsOfHost } from '../guests/progress.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { findRemaining, findStagedOwnHost, isLeftToNode, listStagedHosts, runsUpsd } from '../remaining.ts'
+import {
+  findRemaining,
+  findStagedOwnHost,
+  findStagedUpsdHost,
+  isLeftToNode,
+  listStagedHosts,
+  runsUpsd,
+  runsUpsdDirectly,
+} from '../remaining.ts'
 import { estimateFinalShutdownMs } from '../timing/budget.ts'
 
 /** If a UPS without a runtime has not reported a low battery at this charge, it probably never will. */
@@ -87,15 +96,22 @@ export function findReasonNotToWait(editor: OutageEditor, host: HostProgress): s
 /** Returns why an emptied host has to be off before NUT's primary begins its own shutdown. */
 function findReasonToAvoidLowMark(editor: OutageEditor, host: HostProgress): string | undefined {
   const { state } = editor
-  if (runsUpsd(state, host.host)) {
-    // A watchdog that outlasts the hosts does not need the UPS to be cut, and many cards forget Wake-on-LAN in a cut.
-    if (findStagedOwnHost(state) !== undefined || !canStartEveryHost(editor)) return undefined
-    const name = listStagedHosts(state).find((name) => dependsOnWaking(state, name))
-    return name && `upsmon would then turn the UPS off, and Wake-on-LAN might no longer start ${name}`
-  }
-  if (host.hostPlan.units.every((unit) => state.liveUps[unit]?.reading.hasLogin)) return undefined
-  if (!isEmptied(host) || listOtherGuests(editor, host).length === 0) return undefined
-  return `${host.host} has to stop its other guests, and without a login NUT’s primary would not wait for that`
+  if (isEmptied(host) && listOtherGuests(editor, host).length > 0 && !wouldPrimaryWaitFor(state, host))
+    return `${host.host} has to stop its other guests, and NUT’s primary would not wait for that`
+  // A watchdog that outlasts the hosts does not need the UPS to be cut, and many cards forget Wake-on-LAN in a cut.
+  if (!runsUpsd(state, host.host) || findStagedOwnHost(state) !== undefined || !canStartEveryHost(editor))
+    return undefined
+  const name = listStagedHosts(state).find((name) => dependsOnWaking(state, name))
+  return name && `upsmon would then turn the UPS off, and Wake-on-LAN might no longer start ${name}`
+}
+
+/**
+ * Reports whether NUT's primary leaves the UPS on until a host has stopped its guests. A login holds only a primary that
+ * the plan does not shut down. The watchdog logs out for any other, which then waits only for its own machine.
+ */
+function wouldPrimaryWaitFor(state: State, { host, hostPlan }: HostProgress): boolean {
+  if (findStagedUpsdHost(state) !== undefined) return runsUpsdDirectly(state, host)
+  return hostPlan.units.every((unit) => state.liveUps[unit]?.reading.hasLogin)
 }
 
 /** Reports whether the watchdog could start the whole site without a cut of the UPS. */

@@ -7,6 +7,7 @@ import { fullSite, host, MINUTE, ref } from '../../setup.ts'
 import type { Site } from '../site.ts'
 import { playStory } from '../sites/night.ts'
 import type { SiteSpec } from '../sites/traits.ts'
+import { startPrimary } from '../sites/upsmon.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
@@ -61,6 +62,28 @@ describe('the return from a power failure', () => {
     expect(text).not.toContain('fences itself')
     expect(text).not.toContain('has turned its load off')
     expect(stillDown, FIXED).toEqual(ALL_NODES)
+  })
+
+  test('known failure: the site comes back although a guest was locked and the primary is a guest', async () => {
+    const spec: SiteSpec = { ...RECOMMENDED, nodes: '1', upsd: 'guest' }
+    const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec))
+    site.act({ kind: 'guest-lock', guest: 'postgres', lock: 'backup' })
+    site.act({ kind: 'mains-off' })
+    await wait(19)
+    site.act({ kind: 'mains-on' })
+    await wait(15)
+    expect(stateOf('pve1'), FIXED).toBe('standby')
+  })
+
+  test('known failure: the site comes back soon although upsd’s node could not wait for the low battery', async () => {
+    const spec: SiteSpec = { ...RECOMMENDED, watchdog: 'machine', nodes: '1', upsd: 'guest', battery: 'too small' }
+    const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec))
+    site.act({ kind: 'mains-off' })
+    expect(await wait(4, () => stateOf('pve1') === 'standby')).toBe(true)
+    site.act({ kind: 'mains-on' })
+    await wait(15)
+    expect(site.diary.join('\n')).toContain('It cannot stay up until the battery is low')
+    expect(stateOf('pve1'), FIXED).toBe('standby')
   })
 
   test('known failure: the nodes that the plan has shut down are started although the database was lost', async () => {
