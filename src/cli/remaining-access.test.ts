@@ -27,7 +27,9 @@ nodes: {}
 
 test('uninstall-check names the tokens, the SSH key and the node package, even if the key cannot be read', async () => {
   const { out } = await configure().check()
-  expect(out).toMatch(/nodes remove --all.*pveum user token remove 'watchdog@pve' 'watchdog'\n/s)
+  expect(out).toMatch(
+    /nodes remove --all.*pveum user token remove 'watchdog@pve' 'watchdog' && pveum user modify 'watchdog@pve'\n/s,
+  )
   expect(out).toMatch(/SSH key for root.*\n.*Delete the line .* from \/etc\/pve\/priv\/authorized_keys/)
   expect(out).toContain("proxmox-backup-manager user delete-token 'watchdog@pbs' 'two'")
 })

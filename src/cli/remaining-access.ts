@@ -1,5 +1,6 @@
 import { readPublicKey } from '../app/setup/ssh-access.ts'
 import type { Configuration } from '../config/configuration.ts'
+import { formatTokenRemoval } from '../core/audit/access/role-commands.ts'
 import { shellQuote } from '../core/escape.ts'
 
 /** Lists the tokens and keys that still work after the watchdog is removed, each with the command that revokes it. */
@@ -19,7 +20,7 @@ export async function listRemainingAccess({ proxmox, pbs, ups, nodes }: Configur
     const where = `As root on one node of ${cluster}:`
     items.push(
       auth.kind === 'token'
-        ? [`The API token ${auth.id}. ${where}`, `pveum user token remove ${tokenArgs(auth.id)}`]
+        ? [`The API token ${auth.id}. ${where}`, formatTokenRemoval(auth.id)]
         : [
             `The login ${auth.username}, unless it has other uses. ${where}`,
             `pveum user delete ${shellQuote(auth.username)}`,

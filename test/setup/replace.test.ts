@@ -41,6 +41,7 @@ describe('--replace-token', () => {
     expect((await site.check()).ok).toBe(true)
     expect((await site.setup('proxmox', { ...replacing(site), yes: true })).exit).toBe('ok')
     expect(tokenNames(site)).toEqual(['watchdog-2'])
+    expect(site.access.acl.filter(({ ugid }) => ugid === 'watchdog@pve!watchdog')).toEqual([])
     expect((await site.check()).ok).toBe(true)
   })
 

@@ -62,11 +62,19 @@ export async function createToken(
   return secret ? { ok: true, secret } : failure('malformed-answer', `Proxmox returned no secret for the token ${id}.`)
 }
 
-/** Deletes an API token, if it exists. */
+/**
+ * Deletes an API token, if it exists. Its ACL entries are removed first, because Proxmox would keep them and warn about
+ * them at every command.
+ */
 export async function deleteToken(admin: ApiCaller, id: string): Promise<Result<unknown, CodedFailure>> {
   const result = await readAccessState(admin)
   if (!result.ok || !hasToken(result.state, id)) return result
   const [userid = '', tokenid = ''] = id.split('!')
+  // A failure is ignored, because a leaked token must be deleted in any case.
+  for (const { path, roleid } of result.state.acl.filter(({ ugid }) => ugid === id)) {
+    const params = { path: asText(path), roles: asText(roleid), tokens: id, delete: true }
+    await admin({ method: 'PUT', path: '/access/acl', params })
+  }
   return admin({ method: 'DELETE', path: TOKEN_PATH, params: { userid, tokenid } })
 }
 

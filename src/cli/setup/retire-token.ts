@@ -1,5 +1,5 @@
 import { deleteToken } from '../../app/setup/proxmox-access.ts'
-import { shellQuote } from '../../core/escape.ts'
+import { formatTokenRemoval } from '../../core/audit/access/role-commands.ts'
 import type { SetupSession } from './session.ts'
 
 /**
@@ -12,7 +12,7 @@ export async function retireReplacedToken(session: SetupSession, usesOldConfigur
   const { cluster, id } = replacedToken
   const keep = (reason: string) => {
     dialogue.print('warning', `The old token ${id} was not deleted. ${reason}, run this command as root on a node:`)
-    dialogue.print('copy', `pveum user token remove ${id.split('!').map(shellQuote).join(' ')}`)
+    dialogue.print('copy', formatTokenRemoval(id))
     return false
   }
   if (session.configuration().pair !== undefined) return keep('Once every instance has the new token')

@@ -1,4 +1,5 @@
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
+import { shellQuote } from '../../escape.ts'
 import {
   FEATURES,
   getRequiredPrivileges,
@@ -159,4 +160,10 @@ export function isUserName(user: string): boolean {
 
 export function isTokenName(token: string): boolean {
   return /^[A-Za-z][A-Za-z0-9._-]{1,63}$/.test(token)
+}
+
+/** Returns the command that deletes a token. Its second half rewrites user.cfg, which drops the token's ACL entries. */
+export function formatTokenRemoval(id: string): string {
+  const [user, name] = id.split('!').map(shellQuote)
+  return `pveum user token remove ${user} ${name} && pveum user modify ${user}`
 }

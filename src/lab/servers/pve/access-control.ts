@@ -91,6 +91,8 @@ export class AccessControl implements AccountDirectory {
       parameterNames.map((item) => [item.replace('?', ''), { optional: Number(item.endsWith('?')) }]),
     )
     checkParameters(path, { parameters }, params, version)
+    // A deleted token's entries stay in user.cfg, and cause warnings, until the next change rewrites that file.
+    if (verb !== 'GET') this.acl = this.#listValidAcl()
     return operation.run(params, version) ?? null
   }
 
@@ -134,7 +136,6 @@ export class AccessControl implements AccountDirectory {
         run: () => {
           const isDeleted = this.#requireUser(id).tokens.delete(name)
           if (!isDeleted) throw new PveHttpError(500, `no such token '${name}' for user '${id}'`)
-          this.acl = this.acl.filter(({ ugid }) => ugid !== `${id}!${name}`)
         },
       },
       'GET roles': {
@@ -161,13 +162,17 @@ export class AccessControl implements AccountDirectory {
           ])
         },
       },
-      'GET acl': { parameterNames: [], run: () => this.acl },
+      'GET acl': { parameterNames: [], run: () => this.#listValidAcl() },
       'PUT acl': {
         parameterNames: ['path', 'roles', 'users?', 'tokens?', 'propagate?', 'delete?'],
         requiredPrivilege: ['{path}', 'Permissions.Modify'],
         run: (params) => this.#updateAcl(params),
       },
     }
+  }
+
+  #listValidAcl(): AclEntry[] {
+    return this.acl.filter(({ type, ugid }) => type !== 'token' || this.token(ugid) !== undefined)
   }
 
   #updateAcl({ path = '', roles: roleid = '', users, tokens, propagate, delete: remove }: ApiParameters): void {
