@@ -128,6 +128,10 @@ export const RISK_CATALOG = {
   /** The power failure plan would not shut everything down as intended. */
   shutdown: {
     'power-failure-watched': { severity: 'warning' },
+    'stopped-guest-boots': {
+      severity: 'warning',
+      remedy: 'Turn off "Start at boot" for guests that HA manages. HA does not need it.',
+    },
     'ha-stays-armed': {
       severity: 'critical',
       title: 'The power failure plan would cause running nodes to reset',

@@ -27,7 +27,11 @@ export function listPlanRisks(state: State, configured: UpsPolicy): readonly Ris
   const sites = Object.values(state.powerSites)
   const restartMethods = findRestartMethods(state, configured)
   return [
-    ...sites.flatMap((site) => [...listArmedHaRisks(site, policy), ...accessRisks(site)]),
+    ...sites.flatMap((site) => [
+      ...listArmedHaRisks(site, policy),
+      ...listStoppedGuestRisks(site),
+      ...accessRisks(site),
+    ]),
     ...policy.hosts.flatMap((hostPlan) => hostRisks(state, policy, hostPlan, restartMethods.get(hostPlan.host))),
     ...listEssentialRisks(state, configured),
     ...listAlertPathRisks(state),
@@ -61,6 +65,22 @@ export function listArmedHaRisks(site: PowerPlanCluster, policy: UpsPolicy): rea
     return [createRisk('ha-stays-armed', sentence, { cluster, subjects: remainingNodes.map(({ node }) => node) })]
   }
   return []
+}
+
+/**
+ * A booting node starts the `onboot` guests that HA ignores as soon as it has quorum, before the plan can restore their
+ * state. The plan must ignore stopped guests too, because any service keeps its node's watchdog active (PVE/HA/LRM.pm).
+ */
+function listStoppedGuestRisks({ cluster, ha, guests }: PowerPlanCluster): readonly Risk[] {
+  if (ha.quiet || ha.way !== 'ignore') return []
+  const stopped = ha.services.filter(({ request }) => request === 'stopped' || request === 'disabled')
+  const vmids = new Set(stopped.map(({ sid }) => sid.split(':')[1]))
+  const subjects = guests
+    .filter(({ guest, onboot }) => onboot && vmids.has(guest.split('/')[1]))
+    .map(({ name }) => name)
+  if (subjects.length === 0) return []
+  const sentence = `HA keeps ${formatList(subjects)} stopped, but after a power failure "Start at boot" would apply until HA takes over again.`
+  return [createRisk('stopped-guest-boots', sentence, { cluster, subjects })]
 }
 
 const MISSING_PRIVILEGE_EFFECTS = {

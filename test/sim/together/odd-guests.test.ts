@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { openSite } from './open-faults/known-failure.ts'
+import { listPowerRisks } from '../../../src/core/ups/return-risks.ts'
+import { FIXED, openSite } from './open-faults/known-failure.ts'
 import type { Site } from './site.ts'
 import type { SiteSpec } from './sites/traits.ts'
 import { startPrimary } from './sites/upsmon.ts'
@@ -96,4 +97,17 @@ test('while HA holds the watchdogs, the guests of a stage stop, and its nodes wa
   const text = await expectReturn({ version: '8.4' }, 8)
   expect(text).toMatch(/power-guest-stopped: \w+ \S+ on pve3.*Keeping pve2 and pve3 up for quorum/s)
   expect(text).not.toMatch(/power-node-shutting-down|on pve1 has shut down/)
+})
+
+test('known failure: on 8.4, the boot briefly starts a guest that HA keeps stopped, as the owner was warned', async () => {
+  const stop = inState({ state: 'stopped', requestedState: 'stopped' }, { running: false, onboot: true }, 'postgres')
+  const { site, wait } = await openSite({ version: '8.4', ha: 'yes', storage: 'nas', upses: 'one' }, stop)
+  const risks = listPowerRisks(site.watchdog.daemon!.state()).filter(({ code }) => code === 'stopped-guest-boots')
+  expect(risks).toMatchObject([{ subjects: ['postgres'] }])
+  site.act({ kind: 'mains-off' })
+  await wait(22)
+  site.act({ kind: 'mains-on' })
+  const guest = findGuest(site, 'postgres')
+  expect(await wait(15, () => guest.running), FIXED).toBe(true)
+  expect(await wait(10, () => !guest.running), site.diary.join('\n')).toBe(true)
 })

@@ -75,6 +75,16 @@ describe('the forecast of a power failure', () => {
     expect(found).toMatchObject({ ends: 'over' })
   })
 
+  it('a forecast during a migration releases HA, and says that it assumes the migration to last', () => {
+    const site = night({ world: { ...haTwo, haMethod: 'ignore', batteryS: 9_000 } })
+    const main = site.state.powerSites.main!
+    const powerSites = { main: { ...main, ha: { ...main.ha, moving: true, busy: 'HA is busy.' } } }
+    const found = forecastOutage({ ...site.state, powerSites }, site.now())!
+    expect(codes(found)).toContain('power-ha-letting-go')
+    expect(codes(found)).not.toContain('power-ha-refused')
+    expect(found.supposed.join()).toContain('HA in cluster main does not finish')
+  })
+
   it('the forecast wakes a host only if another node is running or the watchdog has its MAC address', () => {
     const startBy = ['wake'] as const
     const fed = { pve1: { startBy }, pve2: { startBy }, pve3: { startBy } }

@@ -237,6 +237,11 @@ function describeAssumptions(
       : [
           `${run.watchdogHost}, which runs the watchdog, starts automatically when mains power returns${run.isWatchdogInGuest ? ', and so do the other nodes' : ''}`,
         ]),
+    ...Object.values(state.powerSites)
+      .filter(({ ha }) => ha.moving === true)
+      .map(
+        ({ cluster }) => `HA in cluster ${cluster} does not finish moving its guests, so the plan has to wait for it`,
+      ),
     'Wake-on-LAN and outlets work, and a host that lost power boots when power returns',
   ]
 }

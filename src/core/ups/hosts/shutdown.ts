@@ -201,10 +201,11 @@ function isDeferredForQuorum(
   const stage = editor.outage.stages[host.stage]
   if (stage !== undefined && stage.deferred === undefined) {
     const quorumRisk = `without ${formatList(leavingHosts.map((other) => other.host))} the remaining nodes would lose quorum and fence themselves`
+    const otherEnd = areAllShuttingDown ? 'the battery runs low' : 'the last stage begins'
     const sentence =
       ha === 'refused'
         ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} is still armed, and ${quorumRisk}.`
-        : `Stage ${stage.name} will keep enough nodes up until HA releases the node watchdogs in cluster ${host.cluster} (${describeHaWait(editor, host.cluster)}) or the last stage begins, because ${quorumRisk}.`
+        : `Stage ${stage.name} will keep enough nodes up until HA releases the node watchdogs in cluster ${host.cluster} (${describeHaWait(editor, host.cluster)}) or ${otherEnd}, because ${quorumRisk}.`
     editor.setStage(host.stage, { deferred: sentence })
     editor.report('power-stage-deferred', sentence)
   }
