@@ -1,6 +1,7 @@
 import type { DependencyMap, Provider, Service, ServiceKind } from '../state/features/dependencies.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import type { State } from '../state/types.ts'
+import { runsKeptInstance } from './instances.ts'
 import { getDependencies, listNeeds, listServices, runsWatchdog } from './queries.ts'
 
 /** A host or guest that must keep running, and the service that it is kept for. */
@@ -31,8 +32,12 @@ export const listEssentials = memoizeByIdentity((map: DependencyMap): readonly E
   ]
 })
 
-/** Reports whether a host runs the watchdog or something that it needs. Such a host goes last, whatever its stage. */
+/**
+ * Reports whether a host runs the watchdog, something that it needs, or another instance. Such a host goes last,
+ * whatever its stage.
+ */
 export function isKeptForLast(state: State, { host }: { readonly host: string }): boolean {
+  if (runsKeptInstance(state, host)) return true
   return runsWatchdog(state, host) !== 'no' || findEssentialHosts(getDependencies(state)).has(host)
 }
 

@@ -1,5 +1,5 @@
 import { isRecord, parseJsonObject } from '../json.ts'
-import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
+import type { InstancePlace, SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 
 // This file defines the records that the instances store in etcd under the configured prefix. Readers ignore unknown
 // fields.
@@ -66,6 +66,8 @@ export type Member = {
    * because etcd was restored from a backup.
    */
   readonly ahead?: number
+  /** Where the instance runs. Older versions do not publish this. */
+  readonly places?: readonly InstancePlace[]
 }
 
 /**
@@ -98,7 +100,9 @@ export function parseMember(text: string): Member | undefined {
     observer: 'boolean',
     intervalMs: 'number',
   })
-  return Array.isArray(member?.problems) && isRecord(member.settings) ? (member as Member) : undefined
+  if (!Array.isArray(member?.problems) || !isRecord(member.settings)) return undefined
+  const places = Array.isArray(member.places) ? member.places : []
+  return { ...(member as Member), places: places.filter((place) => typeof place?.host === 'string') }
 }
 
 export function parseReport(text: string | undefined): SharedVerdicts {

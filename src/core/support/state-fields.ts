@@ -65,6 +65,7 @@ const PAIR = {
   policy: keep('witnesses', 'aloneForMs', 'whenAlone'),
   vantages: [[keep('verdict', 'answerMs', 'loss')]],
   aloneSince: ['keep'],
+  otherPlaces: { ...keys('host', 'cluster', 'guest'), ...keep('needsHostedStorage') },
 } as const
 const BREADCRUMB = {
   ...OUTLET,

@@ -1,3 +1,4 @@
+import { listInstancesLeftToHosts, runsKeptInstance } from '../dependencies/instances.ts'
 import { isKeptForLast, listEssentials } from '../dependencies/order.ts'
 import { describeService, getDependencies, isAt, listServices, runsWatchdog } from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
@@ -18,6 +19,7 @@ const formatUsers = (users: readonly HostedGuest[]) => formatGuestList(users.map
 
 /** A position is the index of a configured stage, times this number, plus the number of stages added after that one. */
 const POSITIONS_PER_STAGE = 1_000
+const OTHER_INSTANCE = 'another instance of the watchdog'
 
 /**
  * Returns the policy with its stages in the order that the site needs. A host that serves a storage follows the hosts
@@ -121,6 +123,7 @@ function explainStayingUp(state: State, { guests, alertPath }: Remaining, host: 
     )
   const alertNames = listNames([...alertPath.guests.values()].map(({ provider }) => provider))
   const names = [...listNames([...guests.values()]), ...alertNames]
+  if (listInstancesLeftToHosts(state).some((place) => place.host === host)) names.push(OTHER_INSTANCE)
   const alertText =
     alertNames.length === 0
       ? ''
@@ -131,7 +134,6 @@ function explainStayingUp(state: State, { guests, alertPath }: Remaining, host: 
 }
 
 function describeOtherRole(state: State, host: string): string {
-  return { yes: 'runs this watchdog', unknown: 'may run this watchdog', no: 'runs a reference target' }[
-    runsWatchdog(state, host)
-  ]
+  const otherRole = runsKeptInstance(state, host) ? `runs ${OTHER_INSTANCE}` : 'runs a reference target'
+  return { yes: 'runs this watchdog', unknown: 'may run this watchdog', no: otherRole }[runsWatchdog(state, host)]
 }

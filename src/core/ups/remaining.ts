@@ -1,3 +1,4 @@
+import { listInstancesLeftToHosts } from '../dependencies/instances.ts'
 import { stopsWithNode } from '../dependencies/order.ts'
 import {
   describeProvider,
@@ -57,9 +58,11 @@ export function findRemaining(state: State): Remaining | undefined {
 /**
  * Reports whether the plan leaves a guest for its node to stop. If the watchdog stays up, that applies only to the
  * guests that remain, so the plan itself stops a hub that it can do without. A guest that is kept for the alerts is left
- * until `shedAlertGuests` takes it on.
+ * until `shedAlertGuests` takes it on. The guest of another instance is left in either case.
  */
 export function isLeftToNode(state: State, place: { readonly cluster: string; readonly guest: string }): boolean {
+  const instances = listInstancesLeftToHosts(state)
+  if (instances.some(({ cluster, guest }) => cluster === place.cluster && guest === place.guest)) return true
   const remaining = findRemaining(state)
   if (remaining === undefined) return stopsWithNode(state, place)
   return remaining.guests.has(guestKey(place)) || remaining.alertPath.guests.has(guestKey(place))

@@ -364,6 +364,7 @@ export class Election {
       refusal: this.getRefusalReason(),
       vantages: this.roster.getPeerVerdicts(),
       observers,
+      otherPlaces: this.roster.others().flatMap(({ observer, places = [] }) => (observer ? [] : places)),
     }
     this.#deps.dispatch({ ...extraFields, kind: 'pair', pair })
   }

@@ -1,3 +1,4 @@
+import { listOwnPlaces } from '../../core/dependencies/instances.ts'
 import {
   buildSharedVerdicts,
   describeDegradedInstances,
@@ -63,6 +64,7 @@ export class InstanceRoster {
       intervalMs,
       problems: listInstanceProblems(state()),
       ahead: this.transactionCountIfAhead,
+      places: listOwnPlaces(state()),
     }
   }
 

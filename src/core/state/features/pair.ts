@@ -28,6 +28,15 @@ export type SharedVerdict = {
 /** Probe results by host name. Hosts whose state is not reliably known are omitted. */
 export type SharedVerdicts = Readonly<Record<string, SharedVerdict>>
 
+/** The host that an instance runs on, and its guest there, such as `lxc/105`. */
+export type InstancePlace = {
+  readonly host: string
+  readonly cluster?: string
+  readonly guest?: string
+  /** Whether the guest has a disk on Ceph, or on a storage that one of the site's hosts or guests serves. */
+  readonly needsHostedStorage: boolean
+}
+
 /** This instance's role and its current view of the other watchdog instances. It is not persisted. */
 export type MultiInstanceStatus = {
   readonly role: InstanceRole
@@ -41,6 +50,8 @@ export type MultiInstanceStatus = {
   readonly vantages: Readonly<Record<string, SharedVerdicts>>
   /** The names of the other instances that only observe, and therefore never take over. */
   readonly observers?: readonly string[]
+  /** The places of the other running instances that can take over. */
+  readonly otherPlaces?: readonly InstancePlace[]
   /**
    * Tracks hosts that appear dead but have been probed by fewer than `witnesses` other instances. Maps each host name
    * to the time at which the host entered this state.

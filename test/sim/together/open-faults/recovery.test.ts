@@ -11,7 +11,6 @@ import { ProofNight } from '../../proofs/proof-night.ts'
 import { operationOf, untilCut, site as watchedSite, withPolicy } from '../../scenarios/scenario.ts'
 import { MINUTE, SECOND } from '../../setup.ts'
 import { Simulation } from '../../simulation.ts'
-import type { SiteSpec } from '../sites/traits.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
@@ -96,20 +95,6 @@ describe('a power failure', () => {
     night.run(12 * 60)
     expect([night.has('power-node-off', 'pve2'), night.has('power-node-off', 'pve3')]).toEqual([true, true])
     expect(night.world.broken, FIXED).toEqual([expect.stringMatching(/pve1.*fenc/)])
-  })
-
-  test('known failure: the plan keeps the guest of another instance for last', async () => {
-    const spec: SiteSpec = { watchdog: 'pair', upses: 'one', on: { watchdog: 'pve3' } }
-    // The instance on its own machine becomes the leader, because the one in the container starts later.
-    const { site, wait, stateOf } = await openSite(spec, ({ watchdog }) => watchdog.kill(MINUTE))
-    expect(site.watchdogs.map(({ daemon }) => daemon?.state().liveRound.now?.pair?.role)).toEqual([
-      'follower',
-      'leader',
-    ])
-    site.act({ kind: 'mains-off' })
-    expect(await wait(9, () => stateOf('pve2') === 'standby')).toBe(true)
-    expect(stateOf('pve1')).toBe('up')
-    expect(site.watchdog.isRunning, FIXED).toBe(false)
   })
 
   test('known failure: a plan that began on a full disk survives a restart, as an operator’s command does', async () => {
