@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { activePowerOutage } from '../../../src/core/queries/supply.ts'
 import { MINUTE } from '../setup.ts'
 import { openSite } from './open-faults/known-failure.ts'
+import { playStory } from './sites/night.ts'
 
 test('the plan keeps the guest of another instance for last, and that instance can take the plan over', async () => {
   // The instance on its own machine becomes the leader, because the one in the container starts later.
@@ -21,3 +22,14 @@ test('the plan keeps the guest of another instance for last, and that instance c
   expect(await wait(20, isPlanOver)).toBe(true)
   expect([stateOf('pve2'), listRoles()[0]]).toEqual(['up', 'leader'])
 })
+
+test('HA is not armed before the last node has joined, so a guest with a local disk stays on that node', async () => {
+  const { outcome, findings } = await playStory(
+    {
+      site: { watchdog: 'pair', ha: 'yes', upses: 'one', on: { watchdog: 'pve2' } },
+      episodes: [[2, 'blackout', '', 60]],
+    },
+    ({ watchdog }) => watchdog.kill(MINUTE),
+  )
+  expect([outcome, findings]).toEqual([{ kind: 'whole' }, []])
+}, 300_000)

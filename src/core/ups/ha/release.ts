@@ -6,13 +6,15 @@ import type { ActionAttempt, HaRequestedState } from '../../state/features/clust
 import type { ClusterProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
-import { elapsedMs, type Instant } from '../../time.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { findUrgentShutdownReason } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { HA_RELEASE_MS } from '../timing/budget.ts'
 import { listReleaseBlockers } from './quorum.ts'
 
 const HA_ACTION_TIMEOUT_MS = 60_000
+/** How long HA stays disarmed for a node that responds again, but is not yet a member of its cluster. */
+const JOIN_WAIT_MS = 60_000
 
 /**
  * The progress of disarming HA:
@@ -253,6 +255,7 @@ export function armHa(editor: OutageEditor, name: string): boolean {
     wasReadAfterRequest(cluster.haAttempt, clusterStatus)
   )
     return recordHaArmed(editor, name)
+  if (isNodeStillJoining(editor, clusterStatus)) return false
   if (!mayRetry(editor.draft, cluster.haAttempt)) return false
   const previousAttempt = cluster.ha === 'arming' ? cluster.haAttempt : INITIAL_ATTEMPT
   const { haMethod } = cluster
@@ -265,6 +268,17 @@ export function armHa(editor: OutageEditor, name: string): boolean {
   )
   editor.setCluster(name, { ha: 'arming', haAttempt })
   return false
+}
+
+/**
+ * Reports whether a node has just come back, but has not joined its cluster yet. An armed HA would fence it and move its
+ * guests, even those whose disks are local.
+ */
+function isNodeStillJoining({ outage, draft }: OutageEditor, { nodes }: PowerPlanCluster): boolean {
+  return nodes.some(({ host = '', online }) => {
+    const onAt = outage.hosts[host]?.onAt
+    return !online && onAt !== undefined && !draft.hasReached(addMs(onAt, JOIN_WAIT_MS))
+  })
 }
 
 /**
