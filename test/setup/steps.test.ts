@@ -393,6 +393,14 @@ describe('with a running watchdog', () => {
     expect(mode()).toBe('act')
   })
 
+  test('setup act names the repairs of guests, and promises no power cycle without an outlet', async () => {
+    const { site } = await running()
+    await site.setup('proxmox', { ...site.asRoot(), restartGuests: true, resetHungVms: true })
+    const { output } = await site.setup('act', {}, [['action anyway', ENTER]])
+    expect(output).toMatch(/In act mode, .*restarts guests after a failure and resets hung VMs\./)
+    expect(output).not.toMatch(/In act mode, .*(power-cycles|shuts)/)
+  })
+
   test('an unattended setup act says that the nodes are still in dry-run, and how to change that', async () => {
     const { site } = await running()
     writeFileSync(site.file, `${site.text()}nodes: { hosts: [pve1] }\n`)

@@ -9,7 +9,10 @@ export function formatHealthySummary(hosts: readonly Host[], hasProbed: boolean)
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
 }
 
-export function formatDryRunNotice({ mode, dryRunForced, configuration }: Status, label = 'DRY RUN'): string[] {
+export function formatDryRunNotice(
+  { mode, dryRunForced, configuration, devices }: Status,
+  label = 'DRY RUN',
+): string[] {
   if (mode === 'act') return []
   const instruction =
     configuration === 'environment' ? 'set MODE=act' : `run \`setup act\`, or set mode: act in ${configuration}`
@@ -17,7 +20,8 @@ export function formatDryRunNotice({ mode, dryRunForced, configuration }: Status
     dryRunForced === undefined
       ? `To enable them, ${instruction}.`
       : `${dryRunForced} Run \`resume\` to leave dry-run mode.`
-  return [`${label}: power cycles are only reported, not carried out. ${hint}`]
+  const actions = devices.length > 0 ? 'power cycles' : 'actions'
+  return [`${label}: ${actions} are only reported, not carried out. ${hint}`]
 }
 
 export function formatIsolationNotice({ selfIsolated }: Status): string[] {

@@ -1,5 +1,7 @@
 import type { RiskResponse } from '../../api/risks.ts'
 import { formatRisk, listOpenRisks } from '../../api/text/risks.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import { formatList } from '../../core/format.ts'
 import { RISK_CATALOG } from '../../core/risk-catalog/catalog.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { createSessionClient } from './running-watchdog.ts'
@@ -40,22 +42,34 @@ export async function turnOffDryRun(session: SetupSession): Promise<{ readonly i
     const [, args] = /^(?:sudo )?proxmox-watchdog (.*)/.exec(command) ?? []
     return args === undefined ? command : session.command(args)
   }
-  const formatList = (title: string, entries: typeof gaps) =>
+  const formatRisks = (title: string, entries: typeof gaps) =>
     [
       title,
       ...entries.map((risk) => formatRisk(risk) + (risk.command ? `\n    ${adaptCommand(risk.command)}` : '')),
     ].join('\n')
   if (limits.length > 0)
-    dialogue.print('plain', formatList('This installation has limits, which are no reason to stay in dry-run:', limits))
-  if (offers.length > 0) dialogue.print('plain', formatList('These steps are optional:', offers))
-  if (gaps.length > 0) dialogue.print('warning', formatList('The following still need attention:', gaps))
-  else dialogue.print('good', 'Nothing is left to set up before act mode.')
-  if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
-  else
     dialogue.print(
       'plain',
-      'In act mode, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.',
+      formatRisks('This installation has limits, which are no reason to stay in dry-run:', limits),
     )
+  if (offers.length > 0) dialogue.print('plain', formatRisks('These steps are optional:', offers))
+  if (gaps.length > 0) dialogue.print('warning', formatRisks('The following still need attention:', gaps))
+  else dialogue.print('good', 'Nothing is left to set up before act mode.')
+  if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
+  else dialogue.print('plain', describeActMode(session.configuration()))
   draft.set(['mode'], 'act')
   return { isReadyForActMode: gaps.length === 0 }
+}
+
+/** Names what the owner is about to allow on this site. */
+function describeActMode({ hosts, recovery, ups, proxmox, updates }: Configuration): string {
+  const actions = [
+    hosts.some(({ levels, runsHere }) => levels.length > 0 && !runsHere) && 'power-cycles dead hosts',
+    (ups?.policy.stages.length ?? 0) > 0 && 'shuts hosts down in a power failure',
+    recovery.wakeAfterBlackout === true && hosts.length > 1 && 'wakes hosts after a blackout',
+    proxmox.some(({ restart }) => restart) && 'restarts guests after a failure',
+    proxmox.some(({ recover }) => recover) && 'resets hung VMs',
+    updates?.automatic === true && 'installs updates',
+  ].filter((action) => action !== false)
+  return `In act mode, the watchdog ${formatList(actions) || 'carries out the actions that it has only reported so far'}.`
 }

@@ -27,6 +27,8 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   if (names.length > 0)
     dialogue.print('plain', `Already set up: ${formatList(names)}. Anything you enter now will be added.`)
   session.suggestReplacing('notifications', names)
+  if (channels.length > 0 && heartbeats.length === 0 && dialogue.canPrompt && !dialogue.has('channelFile'))
+    dialogue.print('plain', 'To add only a heartbeat, press Enter twice.')
   // A non-interactive run must provide a channel or a heartbeat, unless a channel is already configured. To set up
   // neither, a script must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')

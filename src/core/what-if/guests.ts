@@ -128,10 +128,9 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
           ),
         ]),
     ...byReason(off).map(([reason, group]) => {
+      const them = /\bits?\b/i.test(reason ?? '') ? 'them. For each:' : 'them.'
       const refusal =
-        reason === undefined
-          ? ''
-          : ` The watchdog would not start ${group.length === 1 ? 'it.' : 'them. For each:'} ${reason}.`
+        reason === undefined ? '' : ` The watchdog would not start ${group.length === 1 ? 'it.' : them} ${reason}.`
       return buildGuestLine(
         'info',
         `${formatTruncatedNames(group)} would stay down even after ${host} is back, because "Start at boot" is not set.${refusal}`,

@@ -9,6 +9,9 @@ import { listLeftDown, measure } from './measure.ts'
 import type { OrdinaryNight } from './nights.ts'
 import { ALL_NIGHTS } from './table.ts'
 
+/** `test:deep` also plays each night with and without its remedy, and adds the sites that declined a proposal. */
+const IS_DEEP = process.env.PLAY_REMEDIES === '1'
+
 /** How a site differs from the one in the table. */
 type Variation = { readonly traits?: SiteSpec; readonly prepare?: (site: Site) => void }
 
@@ -101,6 +104,7 @@ test('every night of the table that does not end whole has a prediction', () => 
 })
 
 for (const { night, choice, risk, remedied } of PREDICTIONS) {
+  if (choice !== undefined && !IS_DEEP) continue
   const [code, subject, remedy] = risk
   const title = `the night "${night}"${choice === undefined ? '' : `, if ${choice.name},`}`
 
@@ -116,7 +120,7 @@ for (const { night, choice, risk, remedied } of PREDICTIONS) {
     expect(found && describeRemedy(found)).toContain(remedy)
   })
 
-  if (process.env.PLAY_REMEDIES !== '1') continue
+  if (!IS_DEEP) continue
   test(`${title} ends whole only with the remedy`, async () => {
     expect(await playNight(night, choice)).not.toEqual([])
     expect(await playNight(night, remedied)).toEqual([])
