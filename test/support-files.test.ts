@@ -11,10 +11,11 @@ test.each(readdirSync(FOLDER))('the decisions in %s are made again', (name) => {
   const parsed = parseSupportFile(json)
   if (!parsed.ok) throw new Error(parsed.sentence)
   const decisions = parsed.file.decisions.map(replayDecision)
-  expect(decisions, 'the file has no decision to test').not.toEqual([])
+  const replayable = decisions.filter(({ isReplayable }) => isReplayable !== false)
+  expect(replayable, 'the file has no decision to test').not.toEqual([])
   expect(decisions.flatMap(({ error }) => error ?? [])).toEqual([])
-  if (process.env.UPDATE_GOLDEN === undefined) return expect(decisions.filter(({ isSame }) => !isSame)).toEqual([])
-  for (const [index, { isSame, replayed }] of decisions.entries())
-    if (!isSame) json.decisions[index].outcomes = replayed
+  if (process.env.UPDATE_GOLDEN === undefined) return expect(replayable.filter(({ isSame }) => !isSame)).toEqual([])
+  for (const [index, { isSame, isReplayable, replayed }] of decisions.entries())
+    if (!isSame && isReplayable !== false) json.decisions[index].outcomes = replayed
   writeFileSync(new URL(name, FOLDER), formatSupportFile(json))
 })

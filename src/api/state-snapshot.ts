@@ -3,9 +3,10 @@ import { SNAPSHOT_FORMAT_NAME, SNAPSHOT_FORMAT_VERSION, type StateSnapshot } fro
 import { fromStoredState, toStoredCollection } from '../core/state/stored-names.ts'
 import { DURABLE_COLLECTION_NAMES } from '../core/state/types.ts'
 import type { UpsPolicy } from '../core/state/ups-policy.ts'
+import { failFastArray, failFastRecord } from './fail-fast.ts'
 
 const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
-const tableRowsSchema = z.record(z.string(), z.looseObject({})).default({})
+const tableRowsSchema = failFastRecord(z.looseObject({})).default({})
 
 /**
  * The names of the numeric UPS settings, whose values are durations in milliseconds or percentages. A snapshot may omit
@@ -28,9 +29,9 @@ const UPS_NUMERIC_SETTINGS = [
 
 const upsPolicySchema = z
   .looseObject({
-    units: z.array(z.looseObject({ name: z.string(), deadMs: z.number().nonnegative() })),
-    hosts: z.array(z.looseObject({ host: z.string(), units: z.array(z.string()) })),
-    stages: z.array(z.looseObject({ name: z.string(), hosts: z.array(z.string()) })),
+    units: failFastArray(z.looseObject({ name: z.string(), deadMs: z.number().nonnegative() })),
+    hosts: failFastArray(z.looseObject({ host: z.string(), units: failFastArray(z.string()) })),
+    stages: failFastArray(z.looseObject({ name: z.string(), hosts: failFastArray(z.string()) })),
   })
   .superRefine((policy, context) => {
     for (const name of UPS_NUMERIC_SETTINGS) {
@@ -57,15 +58,15 @@ const stateSnapshotSchema = z.looseObject({
       failureThreshold: z.int().positive(),
       deviceCheckMs: z.number().positive(),
       ups: upsPolicySchema.optional(),
-      hosts: z.array(
+      hosts: failFastArray(
         z.looseObject({
           name: z.string(),
-          levels: z.array(z.array(z.looseObject({}))),
-          channels: z.array(z.looseObject({})),
+          levels: failFastArray(failFastArray(z.looseObject({}))),
+          channels: failFastArray(z.looseObject({})),
         }),
       ),
-      references: z.array(z.looseObject({})),
-      devices: z.array(z.looseObject({ name: z.string(), outlets: z.array(z.looseObject({})) })),
+      references: failFastArray(z.looseObject({})),
+      devices: failFastArray(z.looseObject({ name: z.string(), outlets: failFastArray(z.looseObject({})) })),
     }),
     ...Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [toStoredCollection(name), tableRowsSchema])),
     hostsNow: tableRowsSchema,

@@ -1,25 +1,28 @@
 import { z } from 'zod'
 import type { Result } from '../core/result.ts'
-import { EMPTY_SNAPSHOT } from '../core/state/initial.ts'
 import {
   type RecordedDecision,
   SUPPORT_FORMAT_NAME,
   SUPPORT_FORMAT_VERSION,
 } from '../core/support/recorded-decision.ts'
+import { failFastArray, failFastRecord } from './fail-fast.ts'
+
+/** No version keeps nearly as many recordings. */
+const MAX_DECISIONS = 10_000
 
 const decisionSchema = z.object({
   at: z.object({ wallMs: z.number().min(-8e15).max(8e15), bootId: z.string(), monoMs: z.number() }),
-  outcomes: z.array(
+  outcomes: failFastArray(
     z.object({
       code: z.string(),
       host: z.string().optional(),
-      guards: z.array(z.string()).optional(),
+      guards: failFastArray(z.string()).optional(),
       sentence: z.string(),
     }),
   ),
+  isReplayable: z.boolean().optional(),
   input: z.looseObject({ kind: z.string() }).nullable(),
-  // A collection that was added after the file was written is empty.
-  state: z.looseObject({ policy: z.looseObject({}) }).transform((state) => ({ ...EMPTY_SNAPSHOT, ...state })),
+  state: z.looseObject({ policy: z.looseObject({}) }),
 })
 
 /** The rows of a state are not validated, because the watchdog itself wrote them. */
@@ -29,9 +32,9 @@ const supportFileSchema = z.object({
   watchdogVersion: z.string(),
   // Version 0.4.0 always wrote the sentences, and did not have this field.
   hasSentences: z.boolean().default(true),
-  leftOut: z.record(z.string(), z.number()),
-  keptNames: z.array(z.string()),
-  decisions: z.array(decisionSchema),
+  leftOut: failFastRecord(z.number()),
+  keptNames: failFastArray(z.string()),
+  decisions: failFastArray(decisionSchema, MAX_DECISIONS),
   current: z.array(z.unknown()),
   configuration: z.array(z.unknown()),
   events: z.array(z.unknown()),

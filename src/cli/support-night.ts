@@ -3,7 +3,9 @@ import { SOCKET_NAME } from '../api/socket-name.ts'
 import { parseSupportFile, type SupportFile } from '../api/support-file.ts'
 import { buildSupportFile, MAX_SUPPORT_EVENTS } from '../app/support/support-file.ts'
 import { formatCount, formatList } from '../core/format.ts'
+import { markIfNotReplayable } from '../core/support/replay.ts'
 import { RecordingFolder } from '../store/recordings.ts'
+import { VERSION } from '../version.ts'
 import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
 import { Client, type CliFailure, type Reply, resolveStateDirectory } from './client.ts'
@@ -37,12 +39,20 @@ export async function reportNight(cli: Cli, path: string, options: NightOptions)
     const sentence = `The running watchdog (${parsed.file.watchdogVersion}) cannot leave out private text, so no file was written. Restart it to finish the upgrade, and try again.`
     return fail(cli, { exit: 'no', sentence })
   }
-  const written = writeNewFile(path, formatSupportFile(reply.value as object), 0o644)
-  if (!written.ok) return fail(cli, written)
-  cli.terminal.out(
-    [`Wrote ${path}, which covers the last ${since}.`, ...describeFile(parsed.file, journals)].join('\n'),
+  const file = checkReplays(parsed.file)
+  const written = writeNewFile(
+    path,
+    formatSupportFile({ ...(reply.value as object), decisions: file.decisions }),
+    0o644,
   )
+  if (!written.ok) return fail(cli, written)
+  cli.terminal.out([`Wrote ${path}, which covers the last ${since}.`, ...describeFile(file, journals)].join('\n'))
   return 'ok'
+}
+
+/** The watchdog has replayed only the small decisions. The file of another version is left as it is. */
+function checkReplays(file: SupportFile): SupportFile {
+  return file.watchdogVersion === VERSION ? { ...file, decisions: file.decisions.map(markIfNotReplayable) } : file
 }
 
 async function buildOffline(
@@ -91,8 +101,11 @@ function describeFile(file: SupportFile, wantsJournals: boolean): string[] {
     `the state at ${formatCount(file.decisions.length, 'decision')} about power`,
   ]
   const leftOut = Object.entries(file.leftOut).map(([section, count]) => `${section} (${count})`)
+  const markedCount = file.decisions.filter(({ isReplayable }) => isReplayable === false).length
   return [
     `It holds ${formatList(contents)}.`,
+    markedCount > 0 &&
+      `${formatCount(markedCount, 'decision')} cannot be replayed from the file, so describe in your report what happened.`,
     leftOut.length > 0 && `Left out because they were too large or unreadable: ${leftOut.join(', ')}.`,
     file.events.length === MAX_SUPPORT_EVENTS && 'Older events of the period did not fit.',
     'It has no secrets from the configuration. Names, addresses, serial numbers and URLs are replaced.',

@@ -18,7 +18,7 @@ export type Recording = {
 export const MAX_RECORDINGS = 200
 export const MAX_RECORDED_BYTES = 8 * 1024 * 1024
 
-const FILE_NAME = /^(\d+)-(-?\d+)-(action|refusal|message)\.jsonl\.gz$/
+const FILE_NAME = /^(\d+)-(-?\d+)-(shutdown|action|start|refusal|message)\.jsonl\.gz$/
 /** This much JSON takes about a millisecond to write or to parse. Timers and sockets get a turn after each slice. */
 const SLICE_CHARACTERS = 64 * 1024
 /** A list or record with more entries is split into one line for each. */

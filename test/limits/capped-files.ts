@@ -8,6 +8,8 @@ export const CAPPED = [
   'src/app/images/image-service.test.ts',
   'src/app/node-package/settings-file.test.ts',
   'src/app/support/recorder.test.ts',
+  'src/api/fail-fast.test.ts',
+  'src/cli/read-input.test.ts',
   'src/clients/images/check.test.ts',
   'src/clients/images/files/find.test.ts',
   'src/clients/netconsole/sink.test.ts',

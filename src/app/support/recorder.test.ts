@@ -7,6 +7,7 @@ import { NOON } from '../../../test/faces/clock.ts'
 import { healthySiteState, hostNow } from '../../../test/faces/situation.ts'
 import type { EventCode } from '../../core/codes.ts'
 import type { State } from '../../core/state/types.ts'
+import type { RecordedDecision } from '../../core/support/recorded-decision.ts'
 import { MAX_RECORDED_BYTES, MAX_RECORDINGS, RecordingFolder } from '../../store/recordings.ts'
 import { MAX_WAITING, Recorder } from './recorder.ts'
 import { buildSupportFile, MAX_SECTION_BYTES } from './support-file.ts'
@@ -103,3 +104,30 @@ test('at 5,000 hosts the file stays bounded, keeps the cut, and is built in shor
   expect(decisions[0].state.policy.hosts).toHaveLength(5_000)
   expect(leftOut.decisions).toBeGreaterThan(0)
 }, 120_000)
+
+test('the starts after a power failure displace neither its shutdowns nor a cut, and refusals go first', async () => {
+  const recorder = new Recorder({ folder, warn: assert.fail })
+  const repeat = (code: EventCode, count: number) => Array<EventCode>(count).fill(code)
+  const early = ['cycle-begun', ...repeat('power-node-shutting-down', 3)] as const
+  const codes = [...early, ...repeat('power-node-starting', 6), ...repeat('guest-starting', 6), 'refused'] as const
+  // Eight of these states fill the file.
+  const state = healthySiteState()
+  const devices = state.policy.devices
+    .slice(0, 1)
+    .map((device) => ({ ...device, driver: 'x'.repeat(MAX_SECTION_BYTES.decisions / 9) }))
+  for (const code of codes) record(recorder, code, { ...state, policy: { ...state.policy, devices } })
+  await vi.waitFor(async () => expect(await folder.list()).toHaveLength(codes.length), 60_000)
+  const { decisions } = await exportFile()
+  expect(decisions.map(({ outcomes }: RecordedDecision) => outcomes[0]?.code)).toEqual([
+    ...early,
+    ...repeat('guest-starting', 4),
+  ])
+}, 120_000)
+
+test('a decision that does not follow from its exported state is marked', async () => {
+  const decision = { at: NOON, input: { kind: 'wake' }, state: healthySiteState() }
+  await folder.add('action', 1, { ...decision, outcomes: [] })
+  await folder.add('action', 2, { ...decision, outcomes: [{ code: 'cycle-begun', sentence: '' }] })
+  const { decisions } = await exportFile()
+  expect(decisions.map(({ isReplayable }: RecordedDecision) => isReplayable)).toEqual([undefined, false])
+})

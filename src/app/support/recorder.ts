@@ -75,7 +75,7 @@ export class Recorder {
     const countHosts = () => waiting.reduce((sum, { weight }) => sum + weight, 0)
     while (waiting.length > MAX_WAITING || (waiting.length > 1 && countHosts() > MAX_WAITING_HOSTS)) {
       // If only actions are waiting, the index is -1, which drops the newest.
-      const index = waiting.findLastIndex(({ kind }) => kind !== 'action')
+      const index = waiting.findLastIndex(({ kind }) => kind === 'refusal' || kind === 'message')
       waiting.splice(index, 1)
     }
     this.#writing ??= this.#writeAll()

@@ -6,11 +6,13 @@ import type { State } from '../../core/state/types.ts'
 import { type AnyRule, keep, keys, type Rule, text, writeAllowed } from '../../core/support/field-rules.ts'
 import { NAME_KINDS, type NameKind, Pseudonyms } from '../../core/support/pseudonyms.ts'
 import {
+  ACTION_KINDS,
   type Outcome,
   type RecordedDecision,
   SUPPORT_FORMAT_NAME,
   SUPPORT_FORMAT_VERSION,
 } from '../../core/support/recorded-decision.ts'
+import { markIfNotReplayable } from '../../core/support/replay.ts'
 import { chooseInputFields, EVENT_FACTS, STATE_FIELDS } from '../../core/support/state-fields.ts'
 import { createStringFilter, type StringFilterOptions } from '../../core/support/string-filter.ts'
 import type { Instant } from '../../core/time.ts'
@@ -46,6 +48,8 @@ export const MAX_SECTION_BYTES = {
 export const MAX_SUPPORT_EVENTS = 10_000
 /** After this many pieces of JSON, which take a few milliseconds, timers and sockets get a turn. */
 const PIECES_PER_SLICE = 2_000
+/** A replay cannot be sliced. A larger decision would hold up the watchdog, so only the command replays it. */
+const MAX_REPLAYED_BYTES = MB
 
 type Section = keyof typeof MAX_SECTION_BYTES
 
@@ -68,12 +72,13 @@ export const MESSAGE_FIELDS: Rule<RecordedMessage> = {
 
 /**
  * Builds a support file, as JSON. It works in short slices, so that it never holds up a running watchdog. What does not
- * fit is counted in `leftOut`: refusals before actions, and older entries before newer ones.
+ * fit is counted in `leftOut`: refusals before actions, and older entries of a kind before newer ones.
  */
 export async function buildSupportFile(sources: SupportSources, request: SupportRequest): Promise<Buffer> {
   const { sinceMs, untilMs, withSentences = false } = request
   const recordings = (await sources.recordings.list()).filter(({ wallMs }) => wallMs >= sinceMs && wallMs <= untilMs)
-  const { action = [], refusal = [], message = [] } = Object.groupBy(recordings, ({ kind }) => kind)
+  const { refusal = [], message = [], ...actions } = Object.groupBy(recordings, ({ kind }) => kind)
+  const decisions = [...interleave(ACTION_KINDS.map((kind) => actions[kind] ?? [])), ...refusal]
   const writer = new SectionWriter()
   await writer.registerNames(sources)
   // A damaged or deleted recording is counted as left out.
@@ -85,7 +90,7 @@ export async function buildSupportFile(sources: SupportSources, request: Support
   }
   const byNumber = (a: Recording, b: Recording) => a.number - b.number
   // Decisions come first, because they may register the names of hosts and guests that have since been removed.
-  await writer.addSection('decisions', [...action, ...refusal], writeRecording(DECISION_FIELDS), byNumber)
+  await writer.addSection('decisions', decisions, writeRecording(DECISION_FIELDS), byNumber, checkReplay)
   await writer.addSection('current', toList(sources.current), (current) =>
     writer.write(current, DECISION_FIELDS, { withSentences, policy: findPolicy(current) }),
   )
@@ -109,6 +114,19 @@ export async function buildSupportFile(sources: SupportSources, request: Support
     untilMs,
     hasSentences: withSentences,
   })
+}
+
+/** Returns the first item of each list, then the second of each, and so on. */
+function interleave<Item>(lists: readonly (readonly Item[])[]): Item[] {
+  return lists
+    .flatMap((list) => [...list.entries()])
+    .sort(([a], [b]) => a - b)
+    .map(([, item]) => item)
+}
+
+function checkReplay(json: Buffer): Buffer {
+  if (json.length > MAX_REPLAYED_BYTES) return json
+  return Buffer.from(JSON.stringify(markIfNotReplayable(JSON.parse(String(json)))))
 }
 
 /** Returns the policy under which a decision was made. A recorded message has none. */
@@ -159,12 +177,16 @@ class SectionWriter {
     return writeAllowed(value, rule, createStringFilter(this.pseudonyms, options))
   }
 
-  /** Adds a list with one item on each line. It takes `items` until its share is full, and sorts them by `compare`. */
+  /**
+   * Adds a list with one item on each line. It takes `items` until its share is full, and sorts them by `compare`.
+   * `annotate` may add a few bytes to a finished item.
+   */
   async addSection<Item>(
     section: Section,
     items: readonly Item[],
     write: (item: Item) => Iterable<string> | Promise<Iterable<string> | undefined>,
     compare: (a: Item, b: Item) => number = () => 0,
+    annotate = (json: Buffer) => json,
   ): Promise<void> {
     const written: { item: Item; json: Buffer }[] = []
     let freeBytes = MAX_SECTION_BYTES[section]
@@ -173,7 +195,7 @@ class SectionWriter {
       if (pieces === undefined) continue
       const json = await this.#join(pieces, freeBytes)
       if (json === undefined) break
-      written.push({ item, json })
+      written.push({ item, json: annotate(json) })
       freeBytes -= json.length
     }
     if (written.length < items.length) this.#leftOut[section] = items.length - written.length

@@ -74,18 +74,17 @@ async function runWebhookProbes(
 }
 
 async function readAlertmanagerFile(file: string) {
-  const { readFileSync } = await import('node:fs')
+  const { describeInputError, readInput } = await import('../read-input.ts')
   const { parseAlertmanagerYaml, decodeYamlBytes } = await import('../read-alertmanager.ts')
   const { describeEncodingError } = await import('../../config/text-encoding.ts')
   const name = file === '-' ? 'standard input' : file
   try {
-    const bytes = readFileSync(file === '-' ? 0 : file)
+    const bytes = await readInput(file)
     const text = decodeYamlBytes(bytes)
     if (text !== undefined) return parseAlertmanagerYaml(text, name)
     const reason = describeEncodingError(bytes) ?? 'it is not valid UTF-8'
     return { ok: false, sentence: `Could not decode ${name}, and Alertmanager will reject it too: ${reason}.` } as const
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return { ok: false, sentence: `Could not read ${name} (${code}).` } as const
+    return { ok: false, sentence: `Could not read ${name} (${describeInputError(error)}).` } as const
   }
 }

@@ -61,13 +61,13 @@ async function showReplay(cli: Cli, value: unknown, json = false): Promise<ExitS
 }
 
 async function readJson(file: string): Promise<{ readonly value: unknown } | { readonly sentence: string }> {
-  const { readFileSync } = await import('node:fs')
+  const { describeInputError, readInput } = await import('../read-input.ts')
   const { decodeText } = await import('../../config/text-encoding.ts')
   let text: string
   try {
-    text = decodeText(readFileSync(file === '-' ? 0 : file))
+    text = decodeText(await readInput(file))
   } catch (error) {
-    return { sentence: `Could not read ${file} (${(error as NodeJS.ErrnoException).code ?? 'unknown'}).` }
+    return { sentence: `Could not read ${file} (${describeInputError(error)}).` }
   }
   try {
     return { value: JSON.parse(text) }

@@ -22,7 +22,10 @@ export function renderReplay(file: SupportFile, decisions: readonly ReplayedDeci
   ].join('\n')
 }
 
-function renderDecision({ at, recorded, replayed, isSame, error }: ReplayedDecision, canvas: Canvas): string[] {
+function renderDecision(
+  { at, recorded, replayed, isSame, isReplayable, error }: ReplayedDecision,
+  canvas: Canvas,
+): string[] {
   const line = (label: string, text: string) =>
     wrap(`  ${label}`.padEnd(LABEL_WIDTH) + sanitizeLine(text), canvas.columns, ' '.repeat(LABEL_WIDTH))
   const list = (label: string, outcomes: readonly Outcome[]) =>
@@ -33,6 +36,8 @@ function renderDecision({ at, recorded, replayed, isSame, error }: ReplayedDecis
       ),
     )
   const time = formatLocalTime(new Date(at.wallMs).toISOString())
+  if (isReplayable === false)
+    return [`${time}  ${canvas.paint('yellow', 'not replayable')}`, ...list('then', recorded), '']
   // If the file has no sentences, those of the replay say what was decided.
   const described = recorded.some(({ sentence }) => sentence === HIDDEN) ? replayed : recorded
   if (isSame) return [`${time}  ${canvas.paint('green', 'same')}`, ...list('', described), '']
@@ -47,6 +52,9 @@ function renderDecision({ at, recorded, replayed, isSame, error }: ReplayedDecis
 
 function summarize(decisions: readonly ReplayedDecision[]): string {
   if (decisions.length === 0) return 'The file holds no decision to cut, shut down, start or refuse.'
-  const differences = decisions.filter(({ isSame }) => !isSame).length
-  return `${formatCount(decisions.length, 'decision')} replayed: ${differences === 0 ? 'none' : differences} would now be different.`
+  const replayed = decisions.filter(({ isReplayable }) => isReplayable !== false)
+  const differences = replayed.filter(({ isSame }) => !isSame).length
+  const summary = `${formatCount(replayed.length, 'decision')} replayed: ${differences === 0 ? 'none' : differences} would now be different.`
+  if (replayed.length === decisions.length) return summary
+  return `${summary}\n${formatCount(decisions.length - replayed.length, 'decision')} could not be replayed even by the version that wrote the file.`
 }

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs'
 import { decodeText } from '../../config/text-encoding.ts'
 import { readFileBounded } from '../../io/process/read-bounded.ts'
 import type { ExitStatus } from '../exit-codes.ts'
+import { readInput } from '../read-input.ts'
 import type { Terminal } from '../terminal.ts'
 import { formatFlag, type OptionsOfType, type SetupOptions } from './options.ts'
 
@@ -182,13 +182,17 @@ export class Dialogue {
     throw new SetupAbortedError('usage', `${option && formatFlag(option)} ${flagValue}: expected one of ${expected}.`)
   }
 
-  #readSecret(flag: string, file: string): string {
+  async #readSecret(flag: string, file: string): Promise<string> {
     if (file === '-' && this.#hasReadStdin)
       throw new SetupAbortedError('usage', `${flag}: only one secret can come from standard input.`)
     this.#hasReadStdin ||= file === '-'
     let text: string
     try {
-      text = decodeText(file === '-' ? readFileSync(0) : readFileBounded(file, MAX_SECRET_BYTES, PIPE_TIMEOUT_MS))
+      text = decodeText(
+        file === '-'
+          ? await readInput(file, MAX_SECRET_BYTES)
+          : readFileBounded(file, MAX_SECRET_BYTES, PIPE_TIMEOUT_MS),
+      )
     } catch (error) {
       // The file name is not shown, because the user may have passed the secret itself by mistake.
       const { code } = error as NodeJS.ErrnoException

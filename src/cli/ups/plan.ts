@@ -129,13 +129,12 @@ async function fetchSnapshot(client: Client): Promise<Result<{ snapshot: StateSn
 
 /** Reads a state snapshot from a file written by `state export`. */
 async function readSnapshotFile(file: string): Promise<Result<{ snapshot: StateSnapshot }, CliFailure>> {
-  const { readFileSync } = await import('node:fs')
+  const { describeInputError, readInput } = await import('../read-input.ts')
   const { decodeText } = await import('../../config/text-encoding.ts')
   try {
-    return await validateSnapshot(JSON.parse(decodeText(readFileSync(file === '-' ? 0 : file))), file)
+    return await validateSnapshot(JSON.parse(decodeText(await readInput(file))), file)
   } catch (error) {
-    const reason = (error as NodeJS.ErrnoException).code ?? (error instanceof Error ? error.message : String(error))
-    return { ok: false, exit: 'no', sentence: `Could not read ${file}: ${reason}.` }
+    return { ok: false, exit: 'no', sentence: `Could not read ${file}: ${describeInputError(error)}.` }
   }
 }
 

@@ -5,8 +5,12 @@ import type { Instant } from '../time.ts'
 export const SUPPORT_FORMAT_NAME = 'proxmox-watchdog-support'
 export const SUPPORT_FORMAT_VERSION = 1
 
-/** Actions are rare and refusals can be frequent, so each kind has its own share of the recording. */
-export type DecisionKind = 'action' | 'refusal'
+/**
+ * Each kind has its own share of the recording, so that the many starts after a failure do not displace its shutdowns and
+ * cuts. `action` stands for cuts and resets. Version 0.4.0 used it for shutdowns and starts too.
+ */
+export const ACTION_KINDS = ['shutdown', 'action', 'start'] as const
+export type DecisionKind = (typeof ACTION_KINDS)[number] | 'refusal'
 
 /** A decision is recorded if it reports one of these events. */
 const RECORDED_EVENTS: Partial<Record<EventCode, DecisionKind>> = {
@@ -14,12 +18,12 @@ const RECORDED_EVENTS: Partial<Record<EventCode, DecisionKind>> = {
   'cycle-begun': 'action',
   'cycle-would-begin': 'action',
   'switched-off': 'action',
-  'power-stage-begun': 'action',
-  'power-stage-would-begin': 'action',
-  'power-node-shutting-down': 'action',
-  'power-node-starting': 'action',
-  'guest-starting': 'action',
-  'guest-would-start': 'action',
+  'power-stage-begun': 'shutdown',
+  'power-stage-would-begin': 'shutdown',
+  'power-node-shutting-down': 'shutdown',
+  'power-node-starting': 'start',
+  'guest-starting': 'start',
+  'guest-would-start': 'start',
   'guest-not-started': 'refusal',
   refused: 'refusal',
   'recovery-held': 'refusal',
@@ -39,6 +43,8 @@ export type RecordedDecision = {
   /** Null if a support file may not contain this kind of input. */
   readonly input: Input | null
   readonly state: State
+  /** False if even the version that wrote the support file did not reach these outcomes from it. */
+  readonly isReplayable?: boolean
 }
 
 export function listOutcomes(events: readonly Event[]): Outcome[] {
@@ -60,7 +66,6 @@ export function toResetOutcome(heldBy: string | undefined, sentence: string): Ou
 }
 
 export function classifyDecision(outcomes: readonly Outcome[]): DecisionKind {
-  return outcomes.some(({ code }) => RECORDED_EVENTS[code] === 'action' || code === 'guest-recovering')
-    ? 'action'
-    : 'refusal'
+  const kinds = outcomes.map(({ code }) => (code === 'guest-recovering' ? 'action' : RECORDED_EVENTS[code]))
+  return ACTION_KINDS.find((kind) => kinds.includes(kind)) ?? 'refusal'
 }

@@ -1,6 +1,7 @@
 import { decide } from '../decide.ts'
 import { decideRecovery, findGlobalResetBlocker } from '../guests/recover.ts'
 import { decideWithMultipleInstances } from '../pair/decide.ts'
+import { EMPTY_SNAPSHOT } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 import { stepUpdates } from '../updates/step.ts'
@@ -11,12 +12,18 @@ export type ReplayedDecision = {
   readonly recorded: readonly Outcome[]
   readonly replayed: readonly Outcome[]
   readonly isSame: boolean
+  /** False if the file marks the decision so. It is then not made again, because the result would mislead. */
+  readonly isReplayable?: false
   /** Why the decision could not be replayed. */
   readonly error?: string
 }
 
 /** Makes a recorded decision again with the current code. Codes, hosts and guards are compared, but not sentences. */
-export function replayDecision({ at, state, input, outcomes: recorded }: RecordedDecision): ReplayedDecision {
+export function replayDecision(decision: RecordedDecision): ReplayedDecision {
+  const { at, input, outcomes: recorded, isReplayable } = decision
+  if (isReplayable === false) return { at, recorded, replayed: [], isSame: false, isReplayable }
+  // A collection that was added after the decision was recorded is empty.
+  const state = { ...EMPTY_SNAPSHOT, ...decision.state }
   try {
     const isPair = state.liveRound.now?.pair !== undefined || input?.kind === 'pair'
     const step = state.policy.updates === undefined ? undefined : stepUpdates
@@ -27,6 +34,14 @@ export function replayDecision({ at, state, input, outcomes: recorded }: Recorde
     // The file may have been edited, or come from a version whose state has another shape.
     return { at, recorded, replayed: [], isSame: false, error: error instanceof Error ? error.message : String(error) }
   }
+}
+
+/**
+ * Marks an exported decision that this version does not make again. It may rest on something that the file hides, or
+ * have been recorded before an upgrade.
+ */
+export function markIfNotReplayable(decision: RecordedDecision): RecordedDecision {
+  return replayDecision(decision).isSame ? decision : { ...decision, isReplayable: false }
 }
 
 function replayReset(state: State, input: Input | null): Outcome[] {
