@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
-import { build, type OutputChunk } from 'rolldown'
+import { build, type OutputChunk, type Plugin } from 'rolldown'
 import { renderRunbook } from './runbook.ts'
 
 const WEB_SOURCE_DIR = join(import.meta.dirname, '../../src/web')
@@ -15,6 +15,18 @@ const RUNBOOK_FILE = join(import.meta.dirname, '../../docs/runbook.md')
  * checkout, because the page is bundled there on the first request.
  */
 const FAST_BROTLI_QUALITY = 9
+
+/**
+ * uPlot attaches its optional parts, such as bar charts and splines, to its constructor, where the bundler cannot see that
+ * they are unused. The page calls only the constructor.
+ */
+const dropUnusedPlotParts: Plugin = {
+  name: 'drop-unused-plot-parts',
+  transform: {
+    filter: { id: /uPlot\.esm\.js$/ },
+    handler: (code) => code.replace(/^\t(?:uPlot\.(?:join|tzDate) |\(paths\.(?:stepped|bars|spline) ).*;$/gm, ''),
+  },
+}
 
 export type BundledPage = {
   /** The files by path. Each text file also has `PATH.gz` and `PATH.br` versions. */
@@ -30,6 +42,7 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
     input: 'main.tsx',
     platform: 'browser',
     write: false,
+    plugins: [dropUnusedPlotParts],
     preserveEntrySignatures: false,
     transform: { target: 'es2022' },
     // Treat an unresolved import as an error. Otherwise the import would stay in the bundle and fail in the browser,
