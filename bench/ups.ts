@@ -15,7 +15,10 @@ const RUNS = 5
 const POLL_MS = 1_000
 const MAX_LATENCY_IN_POLLS = 2
 const UPS_COUNT = 50
-const MEASUREMENT_MS = 5_000
+/** Until then, the optimizing compiler costs about as much as the polls. */
+const WARM_UP_MS = 15_000
+/** This covers two of the polls that read all variables. */
+const MEASUREMENT_MS = 20_000
 const MAX_CPU_RATIO = 1.6
 
 /** Measures how quickly a power failure is detected, and the CPU cost of polling many UPSes. */
@@ -120,7 +123,7 @@ async function measureDaemonCpu(port: number | undefined): Promise<number> {
   const instance = await InProcess.start(site, new SystemClock())
   try {
     await instance.seesAllUp()
-    await sleep(3_000)
+    await sleep(WARM_UP_MS)
     const before = readCpuSeconds().self
     await sleep(MEASUREMENT_MS)
     return readCpuSeconds().self - before
