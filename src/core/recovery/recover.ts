@@ -8,7 +8,7 @@ import { createUnresponsiveHostLookup } from '../guards/storm.ts'
 import { getRecoveryOffTimeMs } from '../operations/first-cut.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
 import { createIntentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
-import { findCondition, getPresence, isAlive } from '../power/presence/presence.ts'
+import { findCondition, getPresence, isAlive, isLeftOff } from '../power/presence/presence.ts'
 import { createRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -145,14 +145,14 @@ function handleDeadHost(
   liveState: LiveHostState,
   unresponsive: UnresponsiveHostLookup,
 ): void {
-  const { evidence, excuse } = getPresence(draft.state, host, draft.now)
-  if (excuse === 'left-off') {
+  if (isLeftOff(draft.state, host, draft.now)) {
     const holds = listPowerCutHolds(draft.state, host, 'recovery', draft.now, undefined, unresponsive)
     return recordRefusals(draft, host, liveState, holds, true)
   }
+  const isFailedSpare = host.mayBeOff && getPresence(draft.state, host, draft.now).evidence === 'spare-failed'
   openOutage(draft, host, liveState)
   const { outage } = getHostRecord(draft.state, host.name)
-  if (evidence === 'spare-failed' && outage !== undefined && !outage.isConfirmed)
+  if (isFailedSpare && outage !== undefined && !outage.isConfirmed)
     draft.updateHostRecord(host.name, { outage: { ...outage, isConfirmed: true } })
   if (findTargetOperation(draft.state, host.name) !== undefined) return
   resolveUncertainMapping(draft, host, unresponsive)

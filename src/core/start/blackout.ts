@@ -1,7 +1,7 @@
 import { listActiveHolds } from '../actions/holds.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
-import { getPresence } from '../power/presence/presence.ts'
+import { findStandingStop, getPresence } from '../power/presence/presence.ts'
 import { activePowerOutage, findUpsHostPolicy } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -32,7 +32,7 @@ export function followBlackouts(draft: Draft, host: HostPolicy): void {
   const mark = (seenRunning: SeenRunning | undefined) => {
     if (seenRunning !== seen) draft.updateHostRecord(name, { seenRunning })
   }
-  if (!isStartedAfterBlackout(state, host) || isExempt(draft, host)) return mark(undefined)
+  if (!isStartedAfterBlackout(state, host) || isExempt(state, host)) return mark(undefined)
   const { lastLifeAt, failures, verdict } = state.liveHosts[name] ?? {}
   const isCurrent = seen?.bootId === now.bootId && seen.lost === undefined
   if (lastLifeAt !== undefined && failures === 0) return mark(isCurrent ? seen : { bootId: now.bootId })
@@ -63,11 +63,11 @@ export function isStartedAfterBlackout(state: State, host: HostPolicy): boolean 
 }
 
 /** Reports whether a person or another feature decides about the host. A stopped watchdog would miss its shutdown. */
-function isExempt({ state, now }: Draft, host: HostPolicy): boolean {
+function isExempt(state: State, host: HostPolicy): boolean {
   const outage = activePowerOutage(state)
   if (outage === undefined ? getRoundState(state).stopping : outage.hosts[host.name] !== undefined) return true
   if (isManagedElsewhere(state, host) || findTargetOperation(state, host.name) !== undefined) return true
-  return getPresence(state, host, now).stop !== undefined
+  return findStandingStop(state, host) !== undefined
 }
 
 /** Returns how long after a host's last reply it is declared down and a failure of its outlet has been noticed. */

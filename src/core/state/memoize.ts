@@ -27,12 +27,15 @@ export function invalidateCollectionCache(rows: object): void {
  * Caches the result of `compute`, using its argument's object identity as the key. The argument must be immutable, like
  * a policy or a row.
  */
-export function memoizeByIdentity<Key extends object, Result extends object>(
+export function memoizeByIdentity<Key extends object, Result extends object | string>(
   compute: (key: Key) => Result,
 ): (key: Key) => Result {
   const cache = new WeakMap<Key, Result>()
   return (key) => {
-    if (!cache.has(key)) cache.set(key, compute(key))
-    return cache.get(key) as Result
+    const cached = cache.get(key)
+    if (cached !== undefined) return cached
+    const result = compute(key)
+    cache.set(key, result)
+    return result
   }
 }

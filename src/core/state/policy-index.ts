@@ -59,8 +59,10 @@ class PolicyIndex {
 
 /** Returns all outlets of a host, including those on its fallback devices. */
 export function listHostOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly DeviceRef[] {
-  return levels.flat()
+  return flattenLevels(levels)
 }
+
+const flattenLevels = memoizeByIdentity((levels: HostPolicy['levels']) => levels.flat())
 
 const outletsByName = memoizeByIdentity(({ outlets }: DevicePolicy) => indexByName(outlets, ({ outlet }) => outlet))
 

@@ -54,8 +54,9 @@ function maySleepOnOtherOutlet(observation: Observation): boolean {
   if (host.levels[0]?.every((ref) => provenOutlets.includes(outletKey(ref)))) return false
   const silentAt = addMs(outage.relapsedAt ?? outage.startedAt, -(outage.noticeMs ?? 0))
   return state.policy.hosts.some((other) => {
+    if (!isAlive(state.liveHosts[other.name])) return false
     const { shows, watts } = readMeter(state, other)
-    if (!isAlive(state.liveHosts[other.name]) || watts === undefined || watts > MAX_STANDBY_WATTS) return false
+    if (watts === undefined || watts > MAX_STANDBY_WATTS) return false
     // The lower draw of a host that responds is learned as its usual one at once.
     const learnedAt = getLearnedDraw(state, other)?.running.at
     return shows === 'off' || (learnedAt !== undefined && isReached(silentAt, learnedAt))

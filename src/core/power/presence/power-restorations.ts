@@ -90,14 +90,16 @@ function listCompanionBoots({ policy, liveHosts, hosts, feeds }: State, host: Ho
  */
 function listOutletRestarts({ policy, liveHosts, liveDevices }: State, host: HostPolicy): readonly PowerRestoration[] {
   const lastLifeAt = liveHosts[host.name]?.lastLifeAt
-  return listHostOutlets(host).flatMap(({ device, outlet }) => {
+  const restarts: PowerRestoration[] = []
+  for (const { device, outlet } of listHostOutlets(host)) {
     const reading = liveDevices[device]?.readings[outlet]
-    if (lastLifeAt === undefined || reading?.onForMs === undefined) return []
+    if (lastLifeAt === undefined || reading?.onForMs === undefined) continue
     const at = addMs(reading.at, -reading.onForMs)
     const gapMs = elapsedMs(lastLifeAt, at)
     const isTogether = gapMs > 0 && gapMs <= policy.intervalMs + policy.deviceCheckMs
-    return isTogether ? { at, description: 'its outlet got power again' } : []
-  })
+    if (isTogether) restarts.push({ at, description: 'its outlet got power again' })
+  }
+  return restarts
 }
 
 function listNeighbourRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {

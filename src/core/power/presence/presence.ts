@@ -34,6 +34,7 @@ export type { Doubt } from './doubts.ts'
 export { findPowerRestoration } from './power-restorations.ts'
 export { getBootTime, hasRepliedSince, isAlive, isStillClusterMember, lastReplyAt } from './replies.ts'
 export { METER_SETTLE_MS } from './signs.ts'
+export { findStandingStop } from './stops.ts'
 
 /** How long a host that has come back may take to rejoin its cluster. */
 const REJOIN_MS = 3 * 60_000
@@ -116,7 +117,8 @@ function observe(state: State, host: HostPolicy, now: Instant): Observation {
  * if it has replied since, or if its outlet may be the wrong one.
  */
 function readPower({ state, host, record, meter }: Observation): Presence['power'] {
-  const meters = [meter, ...host.levels.slice(1).map((outlets) => readMeter(state, host, outlets))]
+  const fallbacks = meter.shows === 'unknown' ? host.levels.slice(1) : []
+  const meters = fallbacks.map((outlets) => readMeter(state, host, outlets))
   const { shows, watts, at } = meters.find((each) => each.shows !== 'unknown') ?? meter
   if (shows !== 'off') return { shows, watts, at }
   const isTrusted = record.mappingSuspect === undefined && (at === undefined || isAfterLastReply(state, host.name, at))
@@ -165,11 +167,20 @@ function findResponsible(observation: Observation, current: PresenceState): Resp
 
 function findExcuse(observation: Observation, current: PresenceState): Presence['excuse'] {
   const { state, host, now, live, record, stop } = observation
-  const isOwnersWish =
-    stop?.kind === 'shut-down' ? stop.by === 'owner' || host.mayBeOff : host.mayBeOff && !isFailureConfirmed(record)
-  if (isOwnersWish && (current === 'stopping' || current === 'off' || current === 'starting')) return 'left-off'
+  const isAway = current === 'stopping' || current === 'off' || current === 'starting'
+  if (isAway && mayBeLeftOff(state, host, stop)) return 'left-off'
   const isRejoining = live.returnedAt && record.outage === undefined && elapsedMs(live.returnedAt, now) < REJOIN_MS
   return isManagedElsewhere(state, host) || findReboot(observation) || isRejoining ? 'planned' : undefined
+}
+
+function mayBeLeftOff(state: State, { name, mayBeOff = false }: HostPolicy, stop: HostStop | undefined): boolean {
+  if (stop?.kind === 'shut-down') return stop.by === 'owner' || mayBeOff
+  return mayBeOff && !isFailureConfirmed(getHostRecord(state, name))
+}
+
+/** Reports whether the host's excuse is `left-off`. For most hosts, this costs much less than their whole presence. */
+export function isLeftOff(state: State, host: HostPolicy, now: Instant): boolean {
+  return mayBeLeftOff(state, host, findStandingStop(state, host)) && getPresence(state, host, now).excuse === 'left-off'
 }
 
 /**

@@ -1,5 +1,6 @@
 import { formatList } from '../../format.ts'
 import type { Instant } from '../../time.ts'
+import { memoizeByIdentity } from '../memoize.ts'
 
 /** The sources of power requests, from the highest priority to the lowest. */
 export const REQUEST_PURPOSES = ['operator', 'ups', 'maintenance', 'update', 'recovery'] as const
@@ -54,8 +55,11 @@ export type PowerRequest = {
 export type DeviceRef = { readonly device: string; readonly outlet: string }
 
 export function outletKey(ref: DeviceRef): string {
-  return `${ref.device}/${ref.outlet}`
+  return buildOutletKey(ref)
 }
+
+/** A new string would have to be hashed again for each lookup in the state. */
+const buildOutletKey = memoizeByIdentity(({ device, outlet }: DeviceRef) => `${device}/${outlet}`)
 
 /** Formats outlets for a message, such as `outlet strip/1` or `outlets left/1 and right/1`. */
 export function formatOutletList(outlets: readonly { readonly ref: DeviceRef }[]): string {

@@ -101,7 +101,7 @@ const SECOND_CHECKS: Partial<Record<GuardCode, readonly Edit[]>> = {
     ...edit('pair/decide.ts', ".pair?.role !== 'leader'", '.pair === undefined'),
     ...edit('../engine/pair/pair.ts', 'const permit = await this.permit()', 'const permit = { ok: true }'),
   ],
-  'shut-down': edit('recovery/recover.ts', "if (excuse === 'left-off') {", 'if (false) {'),
+  'shut-down': edit('recovery/recover.ts', 'if (isLeftOff(draft.state, host, draft.now)) {', 'if (false) {'),
   maintenance: ignoreRequestsOf('maintenance'),
   paused: ignoreRequestsOf('operator'),
   updating: ignoreRequestsOf('update'),
