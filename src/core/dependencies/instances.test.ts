@@ -10,9 +10,9 @@ import { isKeptForLast } from './order.ts'
 const PLACE = { host: 'pve3', cluster: 'main', guest: 'lxc/105' }
 const MEMBER = { name: 'wd2', version: '1', observer: false, intervalMs: 1, problems: [], settings: {} }
 
-/** Returns the state of a leader on pve1 whose follower runs at `PLACE`, with its disk on `storage`. */
+/** Returns the state of a leader whose follower runs at `PLACE`, with its disk on `storage`. */
 function withFollower(options: Parameters<typeof night>[0], storage = 'local') {
-  const { state } = night({ runsHere: 'pve1', ...options })
+  const { state } = night(options)
   const services = [
     { kind: 'watchdog', providers: [{ ...PLACE, guest: { id: PLACE.guest, storages: [storage] } }] },
     { kind: 'storage', name: 'tank', cluster: 'main', providers: [{ host: 'pve2' }] },
@@ -25,8 +25,22 @@ test.each([false, true])('with `stayUp: %s`, the node of another instance goes l
   const state = withFollower({ ups: { stayUp } })
   expect([isLeftToNode(state, PLACE), isLeftToNode(state, { ...PLACE, guest: 'lxc/106' })]).toEqual([true, false])
   expect(explainOrder(state, withOrderedStages(state, state.policy.ups))).toContain(
-    'pve3 goes last, in stage last, because it runs another instance of the watchdog.',
+    'pve3 goes last, in stage after-last, because it runs another instance of the watchdog.',
   )
+})
+
+test('a leader on one of the plan’s hosts spends no battery on an instance in an earlier stage', () => {
+  const state = withFollower({ runsHere: 'pve1' })
+  expect([isKeptForLast(state, PLACE), isLeftToNode(state, PLACE)]).toEqual([false, false])
+})
+
+test('a leader on one of the plan’s hosts keeps an instance in the last stage', () => {
+  const stages = [
+    { name: 'first', afterMs: 300_000, shedTags: [], hosts: ['pve2'] },
+    { name: 'last', afterMs: 900_000, shedTags: [], hosts: ['pve1', 'pve3'] },
+  ]
+  const state = withFollower({ runsHere: 'pve1', ups: { stages } })
+  expect([isKeptForLast(state, PLACE), isLeftToNode(state, PLACE)]).toEqual([true, true])
 })
 
 test('the plan itself stops an instance whose disk is on a storage of another host', () => {

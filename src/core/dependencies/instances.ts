@@ -1,7 +1,7 @@
 import type { InstancePlace } from '../state/features/pair.ts'
 import { getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import { getDependencies, listGuestStorages, listServices } from './queries.ts'
+import { getDependencies, listGuestStorages, listServices, runsWatchdog } from './queries.ts'
 
 /** Returns where this instance runs, for the other instances. The list is empty if it is on no known host. */
 export function listOwnPlaces(state: State): readonly InstancePlace[] {
@@ -19,6 +19,9 @@ export function listOwnPlaces(state: State): readonly InstancePlace[] {
  *
  * It keeps none if its hosts are on different UPSes. A host that goes last has to outlast all others, so a spare
  * instance on a small UPS would bring the whole site down early.
+ *
+ * If the plan may stop the leader too, it keeps only the instances in the last stage. Any other would use up the battery
+ * on which the leader waits for mains power.
  */
 export function listKeptInstances(state: State): readonly InstancePlace[] {
   const { ups } = state.policy
@@ -26,7 +29,10 @@ export function listKeptInstances(state: State): readonly InstancePlace[] {
   if (ups === undefined || places.length === 0) return []
   const stagedHosts = new Set(ups.stages.flatMap(({ hosts }) => hosts))
   const supplies = ups.hosts.filter(({ host }) => stagedHosts.has(host)).map(({ units }) => units.toSorted().join())
-  return new Set(supplies).size > 1 ? [] : places.filter(({ host }) => stagedHosts.has(host))
+  if (new Set(supplies).size > 1) return []
+  const mayStopLeader = [...stagedHosts].some((host) => runsWatchdog(state, host) !== 'no')
+  const lastHosts = ups.stages.findLast(({ hosts }) => hosts.length > 0)?.hosts ?? []
+  return places.filter(({ host }) => (mayStopLeader ? lastHosts.includes(host) : stagedHosts.has(host)))
 }
 
 export function runsKeptInstance(state: State, host: string): boolean {
