@@ -580,8 +580,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} on {{ end }}Backup Server {{ $labels.server }} is only partially monitored'
-          description: A Backup Server check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Check that the server is up and reachable.
+          summary: The monitoring of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} on {{ end }}Backup Server {{ $labels.server }} is failing
+          description: A Backup Server check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Run proxmox-watchdog proxmox check to test the connection and the token.
           runbook_url: docs/runbook.md#pbsunwatched
       - alert: PbsPrivilegeMissing
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsPrivilegeMissing"})

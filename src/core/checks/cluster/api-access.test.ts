@@ -40,3 +40,7 @@ it('the title of a rejected token says what it stops', () => {
     'Cluster home rejects the API token, so it is neither monitored nor recovered',
   )
 })
+
+it('a Backup Server that may be unreadable as a whole is not called partially monitored', () => {
+  expect(checkAlertSummary('PbsUnwatched', 'vault')).toBe('The monitoring of Backup Server vault is failing')
+})

@@ -141,8 +141,19 @@ function describeBlindSpots(location: string, spots: readonly BlindSpot[]): stri
 }
 
 const ALERT_TEXT_BY_SOURCE = {
-  cluster: { prefix: 'Pve', noun: 'cluster', firstStep: 'Run proxmox-watchdog proxmox check, then inspect the node.' },
-  'backup-server': { prefix: 'Pbs', noun: 'Backup Server', firstStep: 'Check that the server is up and reachable.' },
+  cluster: {
+    prefix: 'Pve',
+    noun: 'cluster',
+    summary: (what: string) => `${what} is only partially monitored`,
+    firstStep: 'Run proxmox-watchdog proxmox check, then inspect the node.',
+  },
+  'backup-server': {
+    prefix: 'Pbs',
+    noun: 'Backup Server',
+    // This is also the only alert about a server that is off or rejects the token, and is then not monitored at all.
+    summary: (what: string) => `The monitoring of ${what} is failing`,
+    firstStep: 'Run proxmox-watchdog proxmox check to test the connection and the token.',
+  },
 } as const
 
 /**
@@ -150,7 +161,7 @@ const ALERT_TEXT_BY_SOURCE = {
  * read its data.
  */
 export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
-  const { prefix, noun, firstStep } = ALERT_TEXT_BY_SOURCE[kind]
+  const { prefix, noun, summary, firstStep } = ALERT_TEXT_BY_SOURCE[kind]
   const getBlindSpots = memoizeByIdentity((context: CheckContext) =>
     checks.flatMap((check) => findBlindSpots(check, context)),
   )
@@ -214,7 +225,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
     forMs: 30 * MINUTE,
     keepFiringMs: 5 * MINUTE,
     isExpectedInPowerFailure: true,
-    summary: (what) => `${what} is only partially monitored`,
+    summary,
     ...reportBlindSpots(false),
   }
   const neverReadable: CheckAlert<CheckContext> = {
