@@ -136,6 +136,14 @@ test('a risk leaves the overview when it is accepted, and returns when that is u
   await page.getByText(sentence).waitFor()
 })
 
+test('the audit marks a finding as soon as it is accepted', async () => {
+  const page = await visit('#/audit', { as: 'deputy' })
+  const finding = page.getByRole('article').filter({ hasText: 'Notifications have no fallback' })
+  await act(finding, 'Accept risk')
+  await shows(finding, /Accepted$/)
+  await shows(page.getByRole('main'), '1 of them accepted')
+})
+
 test('a login at the identity provider returns to the original screen, with the role of the group', async () => {
   const arrive = async (name: string) => {
     const page = await visit('#/hosts/pve2', { leavesFor: provider.issuer })

@@ -6,7 +6,9 @@ export function formatFindingCounts(findings: readonly AuditFinding[]): string {
     const count = findings.filter((finding) => finding.severity === severity).length
     return count === 0 ? [] : [`${count} ${severity === 'warning' && count > 1 ? 'warnings' : severity}`]
   })
-  return counts.length === 0 ? 'no findings' : counts.join(', ')
+  if (counts.length === 0) return 'no findings'
+  const acceptedCount = findings.filter(({ accepted }) => accepted).length
+  return counts.join(', ') + (acceptedCount === 0 ? '' : `; ${acceptedCount} of them accepted`)
 }
 
 /**

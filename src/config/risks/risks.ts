@@ -17,6 +17,7 @@ import * as ups from './ups.ts'
 const SETTING_RULES: readonly RiskRule[] = [
   hosts.noHostsRisk,
   alerting.droppedCriticalAlertsRisk,
+  hosts.noReferenceRisk,
   hosts.referenceIsHostRisk,
   hosts.runsOnProtectedHostRisk,
   ups.upsWithoutHostsRisk,
@@ -40,7 +41,6 @@ const OFFLINE_RULES: readonly RiskRule[] = [
   alerting.unusedChannelRisk,
   alerting.invalidChannelUrlRisk,
   hosts.unrecoverableHostRisk,
-  hosts.noReferenceRisk,
   hosts.unmatchedRunsInRisk,
   hosts.unknownHypervisorRisk,
   ups.noShutdownMethodRisk,

@@ -10,13 +10,11 @@ import type { RiskRule } from './rule.ts'
  * Warns if no host is listed under `ups.hosts`. The watchdog then does not know which hosts a UPS powers, so it
  * monitors the UPS but shuts nothing down.
  */
-export const upsWithoutHostsRisk: RiskRule = ({ ups, hosts }) => {
+export const upsWithoutHostsRisk: RiskRule = ({ ups }) => {
   if (ups === undefined || ups.policy.hosts.length > 0) return []
   const units = ups.units.map(({ name }) => name)
-  const host = hosts[0]?.name ?? 'HOST'
   const sentence = `${formatTruncatedList(units)} ${units.length === 1 ? 'is' : 'are'} monitored, but nothing will be shut down in a power failure, because no host is listed under \`ups.hosts\`.`
-  const remedy = `List the UPS-powered hosts under \`ups\`, for example \`hosts: [{ host: ${host}, units: [${units[0]}] }]\`.`
-  return [createRisk('power-failure-watched', sentence, { subjects: units, remedy })]
+  return [createRisk('power-failure-watched', sentence, { subjects: units })]
 }
 
 export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
@@ -70,6 +68,6 @@ export const ownShutdownRisk: RiskRule = (configuration, { ownAddresses, guest }
       ? 'Proxmox starts guests only with quorum, so set the firmware of the nodes'
       : 'Set the firmware'
   const sentence = `${location} shuts down last in a power failure, whatever its stage, and the watchdog cannot start it or any other host again.`
-  const remedy = `Set \`ups.stayUp: true\`, so that it stays up until the battery is low. ${firmware} to boot when power returns, and let upsmon turn the UPS off after the shutdown (POWERDOWNFLAG).`
+  const remedy = `Run \`setup ups --ups-stay-up\`, so that it stays up until the battery is low. ${firmware} to boot when power returns, and let upsmon turn the UPS off after the shutdown (POWERDOWNFLAG).`
   return [createRisk('plan-stops-watchdog', sentence, { remedy })]
 }

@@ -17,7 +17,7 @@ export const RISK_CATALOG = {
   /** A step of the set-up is missing. */
   installation: {
     'restart-needed': { severity: 'warning', command: 'systemctl restart proxmox-watchdog' },
-    'no-hosts': { severity: 'warning', remedy: 'Add machines under `hosts`.' },
+    'no-hosts': { severity: 'warning', command: 'setup' },
     'no-proxmox': { severity: 'warning', command: 'setup proxmox' },
     'dry-run': { severity: 'warning', command: 'setup act' },
   },
@@ -32,10 +32,7 @@ export const RISK_CATALOG = {
     'node-package-idle': { severity: 'warning', command: 'nodes install --all' },
     'outlet-unproven': { severity: 'warning' },
     'runs-in-unmatched': { severity: 'warning' },
-    'never-recovered': {
-      severity: 'warning',
-      remedy: 'Add the other nodes to the cluster’s `endpoints` under `proxmox`.',
-    },
+    'never-recovered': { severity: 'warning', remedy: 'Add the other nodes as endpoints with `setup proxmox`.' },
     'no-reference': {
       severity: 'warning',
       remedy:
@@ -49,7 +46,7 @@ export const RISK_CATALOG = {
     'carrier-unknown': {
       severity: 'warning',
       remedy:
-        'Set `runsHere: true` for the host that runs the watchdog, or `runsIn: none` if none of them does, or configure `proxmox` so that the host is detected automatically. For a pod that moves, `recovery.acceptSelfCut` (ACCEPT_SELF_CUT=true) accepts the risk instead.',
+        'Run `setup proxmox`, which detects the host or asks for it (`runsHere: true`, or `runsIn: none`). For a pod that moves, `recovery.acceptSelfCut` (ACCEPT_SELF_CUT=true) accepts the risk instead.',
     },
     'single-probe': { severity: 'warning', remedy: 'Add a second probe of a different type, such as `icmp`.' },
     'kernel-only': {
@@ -127,7 +124,7 @@ export const RISK_CATALOG = {
   },
   /** The power failure plan would not shut everything down as intended. */
   shutdown: {
-    'power-failure-watched': { severity: 'warning' },
+    'power-failure-watched': { severity: 'warning', remedy: 'Add the hosts with `setup ups --ups-hosts HOST,HOST`.' },
     'stopped-guest-boots': {
       severity: 'warning',
       remedy: 'Turn off "Start at boot" for guests that HA manages. HA does not need it.',
@@ -357,19 +354,19 @@ export const RISK_CATALOG = {
       severity: 'warning',
       title: 'The cluster has no API endpoint',
       impact: 'The cluster is not monitored.',
-      remedy: 'Configure an endpoint for each node.',
+      command: 'setup proxmox',
     },
     'one-endpoint': {
       severity: 'warning',
       title: 'The cluster is queried through only one node',
       impact: 'If the only endpoint fails, the watchdog cannot query the cluster and will postpone power cycles.',
-      remedy: 'Configure an endpoint for each node.',
+      command: 'setup proxmox',
     },
     'node-without-endpoint': {
       severity: 'info',
       title: 'A node has no working API endpoint',
       impact: 'The watchdog cannot compare this node’s cluster status with what the other nodes report.',
-      remedy: 'Add the node’s address to the cluster’s endpoints.',
+      remedy: 'Add the node’s address to the cluster’s endpoints with `setup proxmox`.',
     },
     'token-lacks': {
       severity: 'warning',

@@ -30,7 +30,7 @@ export function buildAcceptance(id: string, risks: readonly Risk[], silences: re
   if (named.length === 0)
     return failure(
       'unknown-risk',
-      `No risk ${id} is listed. Run \`status --all\`, \`audit\` or \`report\` to see the current ones.`,
+      `No risk ${id} is listed. Run \`status --all\`, \`audit\` or \`report\` to see the current ones. \`config check\` always shows all of its risks.`,
     )
   const open = markAccepted(named, silences).filter(({ isAccepted }) => !isAccepted)
   const [risk] = groupRisks(open)

@@ -78,7 +78,8 @@ function listUnknownOwnHostRisks(state: State): Risk[] {
   if (subjects.length === 0 || findStagedOwnHost(state) !== undefined) return []
   const sentence =
     'In a power failure, the watchdog may stop with one of the hosts, and everything would then stay off unless the UPS cuts its output.'
-  return [createRisk('stays-off', sentence, { subjects, cause: 'runs-in', remedy: 'Set `runsIn`.', isLimit: true })]
+  const remedy = 'Name its guest with `setup proxmox --runs-in ID`, or the variable RUNS_IN.'
+  return [createRisk('stays-off', sentence, { subjects, cause: 'runs-in', remedy, isLimit: true })]
 }
 
 /**

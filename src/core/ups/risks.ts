@@ -209,7 +209,7 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
       risk(
         'hub',
         `The plan shuts down ${title}, so no outlet behind it can start a host until the cluster is back.`,
-        'Set `mac` in `ups.hosts` to use Wake-on-LAN, or set the firmware to boot when power returns.',
+        'Run `setup ups --ups-wake HOST=MAC` to use Wake-on-LAN, or set the firmware to boot when power returns.',
       ),
     routedHosts.length > 0 &&
       risk(

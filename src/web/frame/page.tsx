@@ -140,7 +140,7 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
     case 'events':
       return <EventsScreen host={id} overview={overview} />
     case 'audit':
-      return <AuditScreen />
+      return <AuditScreen overview={overview} />
     default:
       return (
         <>

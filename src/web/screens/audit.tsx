@@ -1,4 +1,5 @@
 import type { AuditFinding } from '../../api/audit.ts'
+import type { Overview } from '../../api/page.ts'
 import { formatFindingCounts, formatFindingLocation, groupFindings } from '../../api/text/audit.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { formatServerAge } from '../data/live.ts'
@@ -8,8 +9,12 @@ import { InlineText } from '../parts/text.tsx'
 import { Badge } from '../parts/tone.tsx'
 
 /** The audit screen. An audit inspects every node, so it runs on request and not on a timer. */
-export function AuditScreen() {
-  const audit = useFetch<{ findings: AuditFinding[]; note?: string }>('/api/v1/audit', { useLongTimeout: true })
+export function AuditScreen({ overview }: { overview: Overview }) {
+  const audit = useFetch<{ findings: AuditFinding[]; note?: string }>('/api/v1/audit', {
+    useLongTimeout: true,
+    // An accepted risk is stored as an ignore rule.
+    refetchKey: overview.silences.filter(({ ignored }) => ignored).length,
+  })
   return (
     <>
       <div class="row spread">

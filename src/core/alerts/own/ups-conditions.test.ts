@@ -165,7 +165,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'PowerPlanImpossible',
     labels: {},
     begin: (rig) => show(rig, { lacks }),
-    why: 'home: guests cannot be shut down before their node (the API token lacks VM.PowerMgmt on /vms).',
+    why: 'If the power of cluster home fails, guests cannot be shut down before their node (the API token lacks VM.PowerMgmt on /vms).',
     end: (rig) => show(rig, { lacks: [] }),
     over: 'The power failure plan can be carried out again.',
   },
