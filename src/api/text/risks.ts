@@ -10,6 +10,7 @@ export function listOpenRisks({ risks, unprotected = [] }: Status): RiskResponse
   return unprotected.map((gap) => ({ ...gap, id: gap.code, severity: 'warning', subjects: [] }))
 }
 
-export function formatRisk({ sentence, remedy }: RiskResponse): string {
+export function formatRisk({ sentence, remedy, accepted }: RiskResponse): string {
+  if (accepted) return `Accepted: ${sentence}`
   return remedy === undefined ? sentence : `${sentence} ${remedy}`
 }

@@ -13,8 +13,8 @@ export function renderWhatIf({ host, lines, unseen, risks = [] }: WhatIfResponse
     ...lines.map(({ severity, sentence }) => formatItem(SEVERITY_STYLE[severity], sentence)),
     ...(risks.length === 0 ? [] : ['', paint('bold', 'Risks')]),
     ...risks.flatMap((risk) => [
-      formatItem(SEVERITY_STYLE[risk.severity], formatRisk(risk)),
-      ...(risk.command === undefined ? [] : [formatItem('dim', `  ${risk.command}`)]),
+      formatItem(risk.accepted ? 'dim' : SEVERITY_STYLE[risk.severity], formatRisk(risk)),
+      ...(risk.command === undefined || risk.accepted ? [] : [formatItem('dim', `  ${risk.command}`)]),
     ]),
     ...(unseen.length === 0
       ? []
@@ -27,7 +27,8 @@ export function renderWhatIfList(hosts: readonly WhatIfResponse[], { paint, colu
   if (worst === undefined) return 'No hosts are configured.'
   const width = hosts.reduce((widest, { host }) => Math.max(widest, host.length), 0)
   const rows = hosts.map(({ host, severity, summary, unseen, risks = [] }) => {
-    const riskNote = risks.length === 0 ? '' : ` ${formatCount(risks.length, 'risk')}.`
+    const openCount = risks.filter(({ accepted }) => !accepted).length
+    const riskNote = openCount === 0 ? '' : ` ${formatCount(openCount, 'risk')}.`
     const text = `  ${sanitizeLine(host).padEnd(width)}  ${sanitizeLine(summary)}${unseen.length > 0 ? ' Some checks could not be run.' : ''}${riskNote}`
     return paint(SEVERITY_STYLE[severity], wrap(text, columns, ' '.repeat(width + 4)))
   })

@@ -58,7 +58,8 @@ export type RestartMethod =
   | { readonly kind: 'outlet' | 'packet' | 'node' | 'itself' }
   | { readonly kind: 'nothing'; readonly sentence: string; readonly remedy: string }
 
-const NO_START_METHOD_REMEDY = 'Give it an outlet with `setup power`, or a MAC address with `setup ups --ups-wake HOST=MAC`.'
+const NO_START_METHOD_REMEDY =
+  'Give it an outlet with `setup power`, or a MAC address with `setup ups --ups-wake HOST=MAC`.'
 
 /**
  * Returns the restart method of each host that the plan shuts down. Stages restart in reverse order.

@@ -86,7 +86,6 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
     group.length === 1 || !/\bits?\b/.test(reason)
       ? `${formatTruncatedNames(group)}:`
       : `${formatTruncatedNames(group)}. For each,`
-  const down = [...waiting, ...off]
   const repaired = waiting.filter(({ guest }) => guest.onboot === false)
   const repairText = repaired.length === 0 ? '' : ` The watchdog would then start ${formatTruncatedNames(repaired)}.`
   return [
@@ -124,7 +123,7 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
           buildGuestLine(
             'info',
             `${formatTruncatedNames(waiting)} would stay down until ${host} is back.${repairText}`,
-            `${nameOrCount(down)} ${conjugate(down, 'stay')} down`,
+            `${nameOrCount(waiting)} ${conjugate(waiting, 'wait')} for it`,
           ),
         ]),
     ...byReason(off).map(([reason, group]) => {
@@ -134,7 +133,7 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
       return buildGuestLine(
         'info',
         `${formatTruncatedNames(group)} would stay down even after ${host} is back, because "Start at boot" is not set.${refusal}`,
-        `${nameOrCount(down)} ${conjugate(down, 'stay')} down`,
+        `${nameOrCount(off)} ${conjugate(off, 'stay')} down`,
       )
     }),
   ]

@@ -3,6 +3,7 @@ import { ROUTES } from '../../../src/api/routes.ts'
 import { listOpenRisks } from '../../../src/api/text/risks.ts'
 import { buildRequestPath } from '../../../src/cli/client.ts'
 import { renderUpsRehearsal } from '../../../src/cli/render/ups-rehearsal.ts'
+import { renderWhatIfList } from '../../../src/cli/render/what-if.ts'
 import { findConfigurationRisks } from '../../../src/config/risks/risks.ts'
 import { summarizeReturn } from '../../../src/core/ups/return-risks.ts'
 import { createSocketApp } from '../../../src/http/apps.ts'
@@ -43,7 +44,8 @@ async function findContradictions({ site, ask, call }: Evening): Promise<string[
   const [{ hosts: predictions }, { parts }] = [await call('whatIfAll'), await call('rehearseUps')]
   const overview = await ask((daemon) => createOverviewBuilder(daemon)())
   const plan = await ask((daemon) => summarizeReturn(daemon.state()))
-  const rehearsal = parts && renderUpsRehearsal(parts, { paint: (_, text) => text, columns: 0 })
+  const canvas = { paint: (_, text) => text, columns: 0 }
+  const rehearsal = parts && renderUpsRehearsal(parts, canvas)
   const open = listOpenRisks(status)
   const warnings = [...status.risks, ...status.problems].filter(({ severity }) => severity !== 'info')
   const mayStayOff = /stays? off|leave a host off|could not finish|cannot start, /.test(JSON.stringify(warnings))
@@ -67,6 +69,7 @@ async function findContradictions({ site, ask, call }: Evening): Promise<string[
       ({ sentence, subjects }) =>
         /cannot be power-cycled/.test(sentence) && subjects.some((host) => !blocked.includes(host)),
     ),
+    'what-if counts a risk': open.length === 0 && /\d risk/.test(renderWhatIfList(predictions, canvas)),
     'the audit advises against the timer':
       /hardware timer/.test(JSON.stringify(open)) && /--for-good/.test(JSON.stringify(audit)),
     'a risk has other words elsewhere': open.some(({ code, sentence }) => {

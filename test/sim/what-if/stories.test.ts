@@ -81,7 +81,7 @@ describe('what-if', () => {
       'c4 (104) is this watchdog’s name server.',
     ])
     expect(all.map(({ host, severity }) => `${host} ${severity}`)).toEqual(['pve2 critical', 'pve1 info', 'pve3 info'])
-    expect(all[0]?.summary).toMatch(/^HA cannot restart db1 \(101\); the watchdog depends on it; 2 guests stay down/)
+    expect(all[0]?.summary).toMatch(/^HA cannot restart db1 \(101\); the watchdog depends on it; 2 guests wait for it/)
     expect(all.map((each) => whatIfSchema.parse(each))).toEqual(all)
   })
 

@@ -1,3 +1,4 @@
+import { formatRisk } from '../../../api/text/risks.ts'
 import type { WhatIfResponse } from '../../../api/what-if.ts'
 import { encodedPath } from '../../data/api-client.ts'
 import { Card } from '../../parts/card.tsx'
@@ -13,7 +14,10 @@ export function WhatIfCard({ host }: { host: string }) {
         {({ lines, unseen, risks = [] }) => (
           <>
             <StatusList
-              messages={[...lines, ...risks].map(({ severity, sentence }) => ({ tone: severity, sentence }))}
+              messages={[
+                ...lines.map(({ severity, sentence }) => ({ tone: severity, sentence })),
+                ...risks.map((risk) => ({ tone: risk.accepted ? 'info' : risk.severity, sentence: formatRisk(risk) })),
+              ]}
             />
             {unseen.length > 0 && (
               <div class="tight dim">
