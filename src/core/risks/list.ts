@@ -38,6 +38,12 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
   const dependencies = getDependencies(state)
   const contexts = clusters.flatMap((model) => facts.getCheckContext?.(model) ?? [])
   const restartSentence = `Changes to ${formatList(needsRestart)} take effect only after a restart.`
+  const powerRisks = listPowerRisks(state)
+  // The plan already asks for "Start at boot" on the guests that it needs.
+  const planGuests = powerRisks.flatMap(({ cause, subjects }) => (cause === 'onboot' ? subjects : []))
+  const guestRisks = contexts
+    .flatMap((context) => listUnstartedGuestRisks(state, context, undecidedRepairs.includes('restart')))
+    .filter(({ subjects }) => !subjects.some((name) => planGuests.includes(name)))
   const risks = [
     needsRestart.length > 0 && createRisk('restart-needed', restartSentence, { subjects: needsRestart }),
     !hasProxmox && createRisk('no-proxmox', 'Guests, storage, quorum and backups are not monitored.'),
@@ -45,9 +51,9 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     ...listResetRisks(state),
     ...found,
     // These notes explain the order of the plan, and only `ups plan` shows them.
-    ...listPowerRisks(state).filter(({ code }) => code !== 'carries-us'),
+    ...powerRisks.filter(({ code }) => code !== 'carries-us'),
     ...listRepairRisks(state, clusters, undecidedRepairs),
-    ...contexts.flatMap((context) => listUnstartedGuestRisks(state, context, undecidedRepairs.includes('restart'))),
+    ...guestRisks,
     ...listHostRisks(state, facts.wedgedHosts ?? []),
     ...(facts.resetsCards ? [] : contexts.flatMap(listHungCardRisks)),
     ...listUnprovenOutletRisks(state),

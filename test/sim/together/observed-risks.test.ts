@@ -127,3 +127,8 @@ test('on version 8, the narrower role is offered unless another feature needs VM
   await reconfigure({ guests: { recover: true } })
   expect(find('token-root-in-vms')?.remedy).toContain('Upgrade')
 })
+
+test('the watchdog’s guest without "Start at boot" is one row although the plan needs it too', async () => {
+  const { find } = await open(IN_CONTAINER, ({ watchdog }) => Object.assign(watchdog.guest!, { onboot: false }))
+  expect([find('plan-cannot-finish.onboot')?.subjects[0], find('guest-stays-down')]).toEqual(['pve1', undefined])
+})
