@@ -19,7 +19,7 @@ const UPS_COUNT = 50
 const WARM_UP_MS = 15_000
 /** This covers two of the polls that read all variables. */
 const MEASUREMENT_MS = 20_000
-const MAX_CPU_RATIO = 1.6
+const MAX_CPU_RATIO = 1
 
 /** Measures how quickly a power failure is detected, and the CPU cost of polling many UPSes. */
 export async function benchUps(): Promise<readonly BenchRow[]> {
