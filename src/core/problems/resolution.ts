@@ -73,7 +73,15 @@ export function buildResolutionSummary(
     members.filter((member) => !isRepairNotice(member)),
     fates,
   )
-  const repairs = new Set(members.filter(isRepairNotice).map(({ alert }) => alert.description))
+  // A guest that was brought back before its host failed again may be among those that are down now.
+  const isAnyLostAgain = missing.some(({ key }) =>
+    site.state.guestRepairs[key]?.history.some(
+      ({ at }) => at.wallMs >= (cause.firstMs ?? cause.sinceMs) && at.wallMs < goneMs,
+    ),
+  )
+  const isCurrent = ({ alert }: ProblemMember) => !isAnyLostAgain || alert.startsMs >= goneMs
+  const repairNotices = members.filter((member) => isRepairNotice(member) && isCurrent(member))
+  const repairs = new Set(repairNotices.map(({ alert }) => alert.description))
   const summary = {
     ...ending,
     lines: [...ending.lines, ...repairs],

@@ -87,7 +87,7 @@ function checkCrashLoop(draft: Draft, { observed, loss, repair }: RepairCase): H
   if (elapsedMs(last.at, loss.nodeFailedAt) > SOON_MS) return undefined
   const hasOwnMachineRebooted = getMeta(draft.state).rebootedAt !== undefined && last.at.bootId !== draft.now.bootId
   if (hasOwnMachineRebooted && host !== undefined && runsWatchdog(draft.state, host) === 'no') return undefined
-  const sentence = `${node} failed again within ${formatDurationText(SOON_MS)} after the watchdog had started it, so it may be what crashes the node.`
+  const sentence = `${node} failed again soon after the watchdog had started it, so it may be what crashes the node.`
   return { code: 'crash-loop', sentence, lasting: true }
 }
 

@@ -627,6 +627,22 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [28.547, 'shutdown', 'pve3'],
     ],
   },
+  'a summary does not say that a guest was brought back if it has been lost again': {
+    site: {
+      nodes: '2',
+      ha: 'yes',
+      qdevice: 'guest',
+      nameServer: 'guest',
+      outlets: 'unmetered',
+      guestStop: 'quickest',
+      bootSeconds: '360',
+      on: { nameServer: 'pve2', qdevice: 'pve2' },
+    },
+    episodes: [
+      [0.316, 'blackout', '', 7],
+      [14.196, 'hang', 'pve2'],
+    ],
+  },
   'an update does not wait for the vote of a QDevice whose guest it has shut down': {
     site: { nodes: '4', qdevice: 'guest', on: { qdevice: 'pve2' } },
     episodes: [[0.5, 'update']],
