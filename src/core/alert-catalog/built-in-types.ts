@@ -127,6 +127,8 @@ export type AlertFacts = {
   readonly smartdMessages?: readonly string[]
   /** The sentence without the details that differ between guests, for a message that is about several. */
   readonly sharedSentence?: string
+  /** The occurrence that the alert reports, so that a restarted watchdog recognizes the next one. */
+  readonly occurrenceId?: string
 }
 
 /**

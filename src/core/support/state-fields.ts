@@ -40,6 +40,7 @@ const ALERT_FACTS = {
   ...text('guestTitle', 'sharedSentence'),
   serial: 'serial',
   smartdMessages: 'omit',
+  occurrenceId: 'omit',
 } as const
 const STAGE = {
   ...keep('afterMs', 'chargeBelowPercent', 'runtimeBelowMs'),

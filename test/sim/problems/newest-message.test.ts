@@ -143,7 +143,7 @@ test('the report names a guest that is still down after its node was power-cycle
   await wait(1, () => attention.length > 0)
   expect(attention).toContainEqual(expect.stringMatching(/^minecraft \(103\) .*is still down/))
   for (const host of ['pve1', 'pve2'])
-    expect(attention.filter((line) => line.startsWith(`If ${host} failed`))).toHaveLength(1)
+    expect(attention.filter((line) => line.startsWith(`If ${host} `))).toHaveLength(1)
 })
 
 test('the return of a node does not repeat an old warning, and is expected within minutes of a short cut', async () => {
@@ -202,4 +202,17 @@ test('the end of a power failure does not miss a guest that its owner stopped me
   site.act({ kind: 'mains-on' })
   await wait(15, () => texts(/power failure is over/).length > 0)
   expect(texts(/power failure is over/)).toEqual([expect.not.stringContaining('still down')])
+})
+
+test.each([1, 90])('a second blackout of %i min is reported although it took the watchdog down', async (minutes) => {
+  const { site, wait, texts } = await begin({ nodes: '1', watchdog: 'guest' })
+  for (const duration of [1, minutes]) {
+    site.act({ kind: 'mains-off' })
+    await wait(duration)
+    site.act({ kind: 'mains-on' })
+    // No timer runs while the watchdog is down, so the simulation starts it only at the end of a wait.
+    await wait(2)
+    await wait(3)
+  }
+  expect(texts(/was away for up to/)).toHaveLength(2)
 })

@@ -186,10 +186,19 @@ export function toAlertObservations(
     for (const finding of found) {
       const subject = qualifySubject(context.source, finding.subject)
       const key = `${name}/${subject}`
-      if (finding.occurrenceId !== undefined) occurrenceIds[key] = finding.occurrenceId
+      const { occurrenceId, suppressedBy } = finding
+      const openAlert = open.get(finding.subject)
+      // The stored ID is only a fallback, because another instance of a pair may have chosen it.
+      const previousId = previousIds[key] ?? openAlert?.facts?.occurrenceId
+      const reportedId = suppressedBy === undefined ? occurrenceId : previousId
+      if (reportedId !== undefined) occurrenceIds[key] = reportedId
       const guest = indexGuestsById(guests).get(finding.subject)
-      const named = { ...finding, facts: { ...(guest && { guestTitle: formatGuestName(guest) }), ...finding.facts } }
-      findings.push(...findingToObservations(name, subject, named, open.get(finding.subject), previousIds[key]))
+      const facts = {
+        ...(guest && { guestTitle: formatGuestName(guest) }),
+        ...(occurrenceId && { occurrenceId }),
+        ...finding.facts,
+      }
+      findings.push(...findingToObservations(name, subject, { ...finding, facts }, openAlert, previousId))
     }
     for (const { subject } of ended) {
       const sentence = alert.describeResolution(subject, context)
