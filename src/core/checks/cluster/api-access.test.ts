@@ -41,6 +41,14 @@ it('the title of a rejected token says what it stops', () => {
   )
 })
 
+it('a certificate that no node passes says what it stops, and that of one node does not', () => {
+  const view = { errors: { status: { at: NOW, code: 'tls', sentence: 'Expired.' } } } as const
+  const findSentence = (spec: Parameters<typeof evaluateClusterFindings>[0]) =>
+    evaluateClusterFindings(spec).find(({ name }) => name === 'PveApiUnreadable')?.sentence
+  expect(findSentence({ view })).toContain('all checks are blocked')
+  expect(findSentence({ specs: { pve2: { view } } })).toMatch(/Expired\.$/)
+})
+
 it('a Backup Server that may be unreadable as a whole is not called partially monitored', () => {
   expect(checkAlertSummary('PbsUnwatched', 'vault')).toBe('The monitoring of Backup Server vault is failing')
 })

@@ -17,10 +17,14 @@ function listRejectingEndpoints({ nodes, unreachableEndpointErrors }: ClusterMod
 const hasCurrentView = ({ viewQuality }: ClusterModel['nodes'][number]) =>
   viewQuality === 'fresh' || viewQuality === 'no-quorum'
 
+const isAnyNodeReadable = ({ nodes }: ClusterModel) =>
+  nodes.some((node) => hasCurrentView(node) && node.errors.status === undefined)
+
+const BLOCKED = 'Power cycles, shutdowns through the API and all checks are blocked'
+
 /** A token belongs to the whole cluster. If some node still accepts it, the fault is in the nodes that do not. */
 export const isRejectedEverywhere = (model: ClusterModel) =>
-  listRejectingEndpoints(model).length > 0 &&
-  !model.nodes.some((node) => hasCurrentView(node) && node.errors.status === undefined)
+  listRejectingEndpoints(model).length > 0 && !isAnyNodeReadable(model)
 
 /**
  * The nodes are polled one after another, so the first rejections look like faults of single nodes. Reports whether such
@@ -46,22 +50,23 @@ const apiUnreadableAlert: CheckAlert = {
       : `API requests to ${subjectName} are failing`,
   findProblems({ model, source }) {
     if (isRejectedEverywhere(model)) {
-      const sentence = `Proxmox rejects the watchdog’s credentials for cluster ${source}: the API token or its user was deleted, is disabled or has expired. Power cycles, shutdowns through the API and all checks are blocked until you run: proxmox-watchdog setup proxmox --replace-token`
+      const sentence = `Proxmox rejects the watchdog’s credentials for cluster ${source}: the API token or its user was deleted, is disabled or has expired. ${BLOCKED} until you run: proxmox-watchdog setup proxmox --replace-token`
       const series = listRejectingEndpoints(model).map((endpoint) => ({ endpoint, code: 'unauthorized' }))
       return [{ subject: '', sentence, series }]
     }
+    const consequence = isAnyNodeReadable(model) ? '' : ` ${BLOCKED} until a node can be read.`
     const endpoints = Object.entries(model.unreachableEndpointErrors)
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       .map(([endpoint, { code, sentence }]) => ({
         subject: endpoint,
-        sentence: `Could not fetch the cluster status from ${endpoint}: ${sentence}`,
+        sentence: `Could not fetch the cluster status from ${endpoint}: ${sentence}${consequence}`,
         series: [{ endpoint, code }],
       }))
     const nodes = model.nodes.flatMap(({ name, endpoint = '', errors }) => {
       const persistentErrors = Object.entries(errors).filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       const first = persistentErrors[0]?.[1]
       if (first === undefined) return []
-      const sentence = `Could not fetch ${formatList(persistentErrors.map(([section]) => section))} from ${name}: ${first.sentence}`
+      const sentence = `Could not fetch ${formatList(persistentErrors.map(([section]) => section))} from ${name}: ${first.sentence}${consequence}`
       const codes = new Set(persistentErrors.map(([, { code }]) => code))
       return [{ subject: name, sentence, series: [...codes].map((code) => ({ endpoint, code })) }]
     })
