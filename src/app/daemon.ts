@@ -408,7 +408,7 @@ export class RunningDaemon implements Daemon {
   async weeklyReport() {
     await this.loaded
     const { gatherReport } = await import('./report/gather.ts')
-    return gatherReport(this, this.#configuration, (risks) => {
+    return gatherReport(this, this.#configuration, this.#auditedRisks, (risks) => {
       this.#predictedRisks = risks
     })
   }

@@ -31,6 +31,7 @@ const MAX_DECISIONS = 2
 export async function gatherReport(
   daemon: Daemon,
   configuration: Configuration,
+  auditedRisks: readonly Risk[],
   onPredicted: (risks: readonly Risk[]) => void,
 ): Promise<WeeklyReport> {
   const isIgnored = createIgnoreFilter(daemon.alerting?.silences() ?? [])
@@ -66,6 +67,7 @@ export async function gatherReport(
     ...{ state: daemon.state(), now, week: getIsoWeek(now.wallMs), predictions, checks, firing },
     risks,
     predictedRisks: markAccepted(predictedRisks, daemon.alerting?.silences() ?? []),
+    auditedRisks: markAccepted(auditedRisks, daemon.alerting?.silences() ?? []),
     problems: listProblemViews(daemon),
     backups: backups.flat(),
     nodes: models.flatMap(({ nodes }) => nodes),

@@ -5,8 +5,8 @@ import type { DependencyMap, Service } from '../state/features/dependencies.ts'
 import type { AlertingPath, AuditInput } from './types.ts'
 
 /** Finds single points of failure that could prevent users from being notified when a host goes down. */
-export function alertingPathFindings({ path, dependencies }: AuditInput): readonly Risk[] {
-  return [...colocationFindings(path, dependencies), ...dependencyFindings(path, dependencies)]
+export function alertingPathFindings(input: AuditInput): readonly Risk[] {
+  return [...colocationFindings(input), ...dependencyFindings(input.path, input.dependencies)]
 }
 
 /** Returns the guest or node of a monitored cluster that provides a service. */
@@ -16,21 +16,23 @@ function findOwner(service: Service | undefined) {
   return { cluster, node, label: guest ? formatGuestOnNode(guest, node) : `node ${node}` }
 }
 
-function colocationFindings(path: AlertingPath, map: DependencyMap): Risk[] {
-  const owner = findOwner(listServices(map, 'watchdog')[0])
+function colocationFindings({ path, dependencies, clusters }: AuditInput): Risk[] {
+  const owner = findOwner(listServices(dependencies, 'watchdog')[0])
   if (owner === undefined) return []
   const hasExternalMonitor = path.heartbeats.length > 0 || path.hasRelay
   const sentence = `The watchdog runs on ${owner.label}, inside the cluster that it monitors.`
-  const remedy = hasExternalMonitor
+  const loneRemedy = `That is the usual place on a single node. ${hasExternalMonitor ? 'Accept' : 'Add a heartbeat with `setup notifications`, and then accept'} this risk.`
+  const clusterRemedy = hasExternalMonitor
     ? 'Consider moving it to a small separate machine. Until then, the heartbeat or relay will alert you if the watchdog goes down.'
     : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'
   const { cluster, node } = owner
+  const isLone = clusters.some((each) => each.cluster === cluster && each.model?.nodes.length === 1)
   return [
     createRisk('runs-on-cluster', sentence, {
       cluster,
       node,
       ...(hasExternalMonitor ? {} : { severity: 'critical' }),
-      remedy,
+      remedy: isLone ? loneRemedy : clusterRemedy,
     }),
   ]
 }

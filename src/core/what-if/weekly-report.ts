@@ -44,6 +44,8 @@ export type WeeklyReportInput = {
   readonly risks: readonly Risk[]
   /** The result of `listPredictedRisks`. */
   readonly predictedRisks: readonly Risk[]
+  /** The findings of the last audit since the watchdog started. */
+  readonly auditedRisks?: readonly Risk[]
   readonly checks: readonly ReturnType<typeof buildCheckResult>[]
   readonly backups: ReturnType<typeof buildBackupReport>['guests']
   readonly nodes: readonly NodeModel[]
@@ -107,6 +109,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     ...listAlertConcerns({ ...input, firing }),
     ...findings.filter((finding) => !isUnwanted(finding)),
     ...open.map((risk) => ({ severity: risk.severity, sentence: describeRisk(risk) })),
+    ...listAuditConcerns(input),
   ]
   const attention = toSentences(
     ['emergency', 'critical', 'warning'].flatMap((level) => concerns.filter(({ severity }) => severity === level)),
@@ -182,6 +185,16 @@ function listAlertConcerns({ firing, problems }: WeeklyReportInput): Concern[] {
     const severity = highestSeverity(incidents.map((incident) => incident.severity))
     return { severity, sentence: `${stripFinalPeriod(problem.title)}.` }
   })
+}
+
+/** Counts the open risks that only the audit finds. They are not listed, because they may have been fixed since. */
+function listAuditConcerns({ auditedRisks = [], risks }: WeeklyReportInput): Concern[] {
+  const listedIds = new Set(risks.map(getRiskId))
+  const { length } = groupRisks(auditedRisks).filter(
+    (risk) => risk.severity !== 'info' && !risk.isAccepted && !listedIds.has(getRiskId(risk)),
+  )
+  const sentence = `The last audit found ${formatCount(length, 'more risk')}. To check again, run proxmox-watchdog audit.`
+  return length === 0 ? [] : [{ severity: 'warning', sentence }]
 }
 
 /** Keeps the most severe line about each cause, unless the list of risks has it. `what-if` shows them all. */

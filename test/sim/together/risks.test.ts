@@ -40,7 +40,7 @@ type Evening = Awaited<ReturnType<typeof openEvening>>
 
 /** Reads every place as the owner would, and returns each all-clear that another place contradicts. */
 async function findContradictions({ site, ask, call }: Evening): Promise<string[]> {
-  const [status, report, audit] = [await call('status'), await call('report'), await call('audit')]
+  const [status, audit, report] = [await call('status'), await call('audit'), await call('report')]
   const [{ hosts: predictions }, { parts }] = [await call('whatIfAll'), await call('rehearseUps')]
   const overview = await ask((daemon) => createOverviewBuilder(daemon)())
   const plan = await ask((daemon) => summarizeReturn(daemon.state()))
@@ -59,6 +59,13 @@ async function findContradictions({ site, ask, call }: Evening): Promise<string[
     'the page promises a power cycle': /automatically/.test(promise) && blocked.some((host) => !promise.includes(host)),
     'the page has another list': `${overview.risks.map(({ id }) => id)}` !== `${open.map(({ id }) => id)}`,
     'the report gives the all-clear': open.length > 0 && /nothing (else )?needs/.test(report.title),
+    'the report ignores the audit':
+      open.length === 0 &&
+      audit.findings.some(({ severity, accepted }) => severity !== 'info' && !accepted) !==
+        /last audit/.test(report.attention),
+    'the audit sends a lone node’s watchdog elsewhere':
+      status.hosts.length === 1 &&
+      /separate machine/.test(JSON.stringify(audit.findings.find(({ code }) => code === 'runs-on-cluster'))),
     'the report omits a risk': open.some(
       ({ severity, sentence }) => severity !== 'info' && !report.attention.join().includes(sentence),
     ),
@@ -106,8 +113,10 @@ test.each<[string, SiteSpec, string, ((site: Site) => void)?]>([
   expect(await listIds()).toContain(expected)
 
   const audited = (await call('audit')).findings.map(({ code }) => code)
-  for (const id of new Set([...(await listIds()), ...(await call('report')).riskIds, ...audited]))
-    expect(await call('ignore', id), id).toMatchObject({ ok: true })
+  const listed = new Set([...(await listIds()), ...(await call('report')).riskIds])
+  for (const id of listed) expect(await call('ignore', id), id).toMatchObject({ ok: true })
+  expect(await findContradictions(evening)).toEqual([])
+  for (const id of new Set(audited).difference(listed)) expect(await call('ignore', id), id).toMatchObject({ ok: true })
   expect(await listIds()).toEqual([])
   expect((await call('report')).riskIds).toEqual([])
   expect((await call('audit')).findings.filter(({ accepted }) => !accepted)).toEqual([])
