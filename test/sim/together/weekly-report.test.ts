@@ -25,7 +25,9 @@ test('the weekly report of a real daemon names what happened, counts what is sil
   const text = reports()[0]?.text ?? ''
   expect(text).toMatch(/^📋 Week \d+: \d+ things? needs? attention\.\n(?:- .*\n)*- If /)
   expect(text).toMatch(/\d+ alerts? (is|are) ignored or silenced\./)
-  expect(text).toContain('Recovery is proved for 1 of 3 hosts (not pve1 and pve3). 3 hosts would not be power-cycled now.')
+  expect(text).toContain(
+    'Recovery is proved for 1 of 3 hosts (not pve1 and pve3). 3 hosts would not be power-cycled now.',
+  )
   expect(text).toContain('The site comes back by itself after a power failure.')
   expect(text).toMatch(/This week: pve2 went down on \w+day and was back after \d+ min\./)
 
