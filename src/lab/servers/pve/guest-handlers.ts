@@ -49,9 +49,12 @@ const CONTAINER_DISK_BYTES = 8 * 1024 ** 3
 
 function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
   const isRunning = status === 'running'
-  const uptime = isRunning ? call.wallClock.toDurationSeconds(asOfMs - guest.sinceMs) : 0
+  // Proxmox reports the age and the counters of the guest's process (`vmstatus` in PVE/QemuServer.pm).
+  const { sinceMs, migratedAtMs = sinceMs } = guest
+  const processStartMs = migratedAtMs <= asOfMs ? Math.max(sinceMs, migratedAtMs) : sinceMs
+  const uptime = isRunning ? call.wallClock.toDurationSeconds(asOfMs - processStartMs) : 0
   const busyS = isRunning
-    ? call.wallClock.toDurationSeconds((getGuestSystem(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs)
+    ? call.wallClock.toDurationSeconds((getGuestSystem(guest).frozen?.sinceMs ?? asOfMs) - processStartMs)
     : 0
   return {
     uptime,

@@ -224,3 +224,10 @@ test('Proxmox refuses a start if the PCI device is in use, but starts a copy wit
   site.pass(30)
   expect(site.running()).toEqual([100, 102])
 })
+
+test('the uptime of a VM is that of its QEMU process, which a live migration replaces', () => {
+  const site = siteWith({})
+  site.act({ kind: 'migrate', guest: '100', to: 'pve3' })
+  site.pass(30)
+  expect(site.call('GET', '/cluster/resources', { type: 'vm' })).toMatchObject([{ node: 'pve3', uptime: 30 }])
+})

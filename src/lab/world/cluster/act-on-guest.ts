@@ -146,6 +146,7 @@ function migrateGuest(world: World, cluster: Cluster, guest: Guest, to: string):
   addTask(world, cluster, { node: guest.node, type, id: `${guest.vmid}`, forMs: CRM_LOOP_INTERVAL_MS })
   if (service === undefined) {
     guest.node = to
+    guest.migratedAtMs = world.nowMs
     return actionSucceeded(`${guest.id} is on ${to}`)
   }
   guest.lock = 'migrate'

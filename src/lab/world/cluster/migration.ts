@@ -52,6 +52,7 @@ export function moveGuest(world: World, cluster: Cluster, guest: Guest, target: 
     if (job.guest === guest.id && job.target === target.name) Object.assign(job, { target: guest.node })
   }
   guest.node = target.name
+  guest.migratedAtMs = world.nowMs
   if (guest.type !== 'lxc' || !guest.running) return
   guest.running = false
   guest.startsAtMs = world.nowMs + GUEST_START_MS

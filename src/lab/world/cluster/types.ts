@@ -199,6 +199,8 @@ export type Guest = {
   node: string
   running: boolean
   sinceMs: number
+  /** The time of the guest's last migration. A VM keeps running, but in a new QEMU process. */
+  migratedAtMs?: number
   /** The time at which the guest will finish starting. Undefined if it is not starting. */
   startsAtMs: number | undefined
   /** The time at which the guest will have shut down. Undefined if it is not shutting down. */
