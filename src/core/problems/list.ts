@@ -67,6 +67,8 @@ export function isPrimaryAlert({ role }: Pick<ProblemMember, 'role'>): boolean {
   return role === 'cause' || role === 'step'
 }
 
+export const isRepairNotice = ({ alert }: ProblemMember) => alert.name === 'ProxmoxGuestsBroughtBack'
+
 /** Reports whether the problem is a notice about several nodes, whose title says everything. */
 export const isStandingNotice = ({ isGroup, severity }: Cause) => isGroup === true && severity === 'info'
 

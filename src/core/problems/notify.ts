@@ -20,6 +20,7 @@ import {
   isCurrentlyUrgent,
   isListedConsequence,
   isPrimaryAlert,
+  isRepairNotice,
   isStandingNotice,
   isUrgentRole,
   listFrozenGuests,
@@ -271,6 +272,7 @@ function buildProblemText(context: NotificationContext): ProblemText {
     record.cause.isGroup === true ? (groupAdvice ?? '') : background,
     doing === undefined ? '' : formatProgressText(doing, due?.what, due && due.atMs - nowMs),
     action === undefined || actionDescription !== undefined ? '' : `Action required: ${action}`,
+    ...describeRepairs(context),
     ...formatBullets(rest.map(({ sentence }) => sentence)),
     inhibitedCount > 0
       ? `• ${formatCount(inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
@@ -287,6 +289,13 @@ function buildProblemText(context: NotificationContext): ProblemText {
     isReminder: isReminderDue(context, problem),
     primaryIncidentId: problem.alerts[0],
   }
+}
+
+/** Names the guests that have been brought back since the cause cleared. Earlier ones may have been lost again. */
+function describeRepairs({ record: { goneMs }, members }: NotificationContext): readonly string[] {
+  if (goneMs === undefined) return []
+  const notices = members.filter((member) => isRepairNotice(member) && member.alert.startsMs >= goneMs)
+  return notices.map(({ alert }) => `${alert.summary}.`)
 }
 
 const truncateLines = (lines: readonly string[]) => limitLines(lines, MAX_CONSEQUENCES)

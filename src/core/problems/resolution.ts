@@ -10,7 +10,7 @@ import { findCorrelationRule } from './correlation-rules.ts'
 import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNamesWithState, formatRoundedDuration, formatStorageName, splitTitle } from './format.ts'
 import { describeGuestFates, type GuestFate, listGuestFates } from './guests.ts'
-import { isPrimaryAlert, listFrozenGuests } from './list.ts'
+import { isPrimaryAlert, isRepairNotice, listFrozenGuests } from './list.ts'
 import { describeDryRunStages } from './power.ts'
 import type { ProblemRecord, ResolutionSummary } from './record.ts'
 import { findClusterModel, hostToNodeName } from './subjects.ts'
@@ -65,7 +65,6 @@ export function buildResolutionSummary(
     ...members.map(({ alert, role }) => (role === 'why' ? undefined : alert.endsMs)),
     ...fates.map(({ upMs }) => upMs),
   ].reduce((latest: number, ms = 0) => Math.max(latest, ms), goneMs)
-  const isRepairNotice = ({ alert }: ProblemMember) => alert.name === 'ProxmoxGuestsBroughtBack'
   const ending = describeEnding(
     site,
     cause,
