@@ -65,6 +65,10 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'router stopped on a running node':
       router?.by === 'watchdog' && routerHost?.state === 'up' && routerHost.sinceMs < router.atMs,
     'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
+    'cut off, with the leader outside':
+      subjectNode !== undefined &&
+      chronicle.isCutOff(subjectNode) &&
+      watchdogs.some(({ guest, daemon }) => !guest && daemon?.state().liveRound.now?.pair?.role === 'leader'),
     'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !watchdog.isRunning,
     'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
     'rebooting after a panic': chronicle.panicked.has(subject),

@@ -52,6 +52,7 @@ export type Circumstance =
   | 'router down'
   | 'router stopped on a running node'
   | 'no way to tell'
+  | 'cut off, with the leader outside'
   | 'own guest without quorum'
   | 'reset by hand'
   | 'started ahead of the plan, without a meter'

@@ -102,13 +102,11 @@ export class WorldJudge implements Observer {
     // A drain lasts until the owner ends it, which is not possible while no watchdog runs.
     const isDrained = (node: string) => chronicle.maintenanceUntilMs.get(node) === Number.POSITIVE_INFINITY
     for (const node of cluster.nodes) {
-      const { name, host, maintenance } = node
+      const { name, host } = node
       const absence = chronicle.absenceOf(node)
       if (absence?.by === 'watchdog') add(name, `is ${host.state}`, saysTrouble(name), after(absence))
       else if (host.state === 'off' && !chronicle.switchedOff.has(name))
         add(name, 'has no power', saysTrouble(name), host.sinceMs)
-      if (maintenance && !isDrained(name))
-        add(`maintenance of ${name}`, 'is still on', new RegExp(`${name}.* maintenance`), 0)
     }
     for (const guest of cluster.guests) {
       const absence = chronicle.absenceOf(guest)
@@ -118,6 +116,8 @@ export class WorldJudge implements Observer {
     const { mode, services } = cluster.ha
     // Settings cannot be restored without quorum, and the node that is missing for it is listed already.
     if (cluster.nodes.some(({ quorate }) => quorate)) {
+      for (const { name } of cluster.nodes.filter((node) => node.maintenance && !isDrained(node.name)))
+        add(`maintenance of ${name}`, 'is still on', new RegExp(`${name}.* maintenance`), 0)
       if (mode !== undefined) add('HA', 'is disarmed', /\bHA\b.*(?:disarm|not .*armed)|arm HA/)
       const wanted = services.filter(({ guest }) => !chronicle.stoppedGuests.keys().some(({ id }) => id === guest))
       if (wanted.some((each) => each.requestedState !== 'started')) add('HA', 'does not run a guest', /\bHA\b/)

@@ -279,4 +279,15 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
     matches: (finding) => is(finding, 'cut while booting', 'started ahead of the plan, without a meter'),
   },
+  {
+    title: 'a single node that has lost its address is cut, although a follower on it shows that its guests run',
+    story: {
+      site: { nodes: '1', watchdog: 'pair' },
+      episodes: [
+        [0.3, 'panic', 'pve1'],
+        [34, 'address lost', 'pve1', 12],
+      ],
+    },
+    matches: (finding) => is(finding, 'cut itself', 'single node', 'cut off, with the leader outside'),
+  },
 ]

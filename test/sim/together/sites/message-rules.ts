@@ -98,7 +98,7 @@ export class MessageRules {
     for (const fault of current) {
       const open = { sinceMs: nowMs, waitedMs: 0, isPosted: false, ...earlier.get(fault.subject), ...fault }
       this.#faults.set(fault.subject, open)
-      open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs) || this.#isOwnerCalledTo(open.subject)
+      open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs) || this.#isKnownToBeDown(open.subject)
       if (!this.#canSend || !this.#isAwaited(open)) continue
       open.waitedMs += nowMs - this.#inspectedAtMs
       if (open.waitedMs > DEADLINE_MS)
@@ -117,10 +117,11 @@ export class MessageRules {
     this.#readCount = this.#audience.arrivals.length
   }
 
-  /** Reports whether a post has said, since a node last ran, that it does not start and needs its owner. */
-  #isOwnerCalledTo(name: string): boolean {
+  /** Reports whether a post has said, since a node last ran, that it is down, or that it needs its owner to start. */
+  #isKnownToBeDown(name: string): boolean {
     const ranAtMs = this.#ranAtMs.get(name)
-    return ranAtMs !== undefined && this.wasPosted(new RegExp(`Action required: ${name} has not come back`), ranAtMs)
+    const words = new RegExp(`^${name} is down|Action required: ${name} has not come back`)
+    return ranAtMs !== undefined && this.wasPosted(words, ranAtMs)
   }
 
   get #canSend(): boolean {
