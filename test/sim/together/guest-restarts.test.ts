@@ -164,6 +164,20 @@ describe('a guest that went down with its node', () => {
     expect(['postgres', 'wiki', 'minecraft'].filter(night.runs)).toEqual(['postgres', 'minecraft'])
   })
 
+  test('after another crash, the copy that has replaced a guest is started, and the old guest stays off', async () => {
+    const prepare = (_, guest) => {
+      Object.assign(guest('postgres'), { seed: 'copy', onboot: false })
+      Object.assign(guest('wiki'), { seed: 'copy', onboot: true })
+    }
+    const night = await open(LONE, { prepare })
+    for (const _ of [1, 2]) {
+      night.crash()
+      await night.wait(6)
+      expect(['postgres', 'wiki'].filter(night.runs)).toEqual(['wiki'])
+      night.guest('wiki').onboot = false
+    }
+  })
+
   test('a guest is not started again if its node crashes soon after the first start', async () => {
     const night = await open({ ...LONE, watchdog: 'guest' })
     night.crash()
@@ -171,6 +185,18 @@ describe('a guest that went down with its node', () => {
     night.crash()
     expect(await night.comesBack('minecraft')).toBe(false)
     expect(night.lines('guest-not-started')).toEqual([expect.stringContaining('may be what crashes the node')])
+  })
+
+  test.each(['crash', 'blackout'])('after a later %s, such a guest still waits for the Start button', async (kind) => {
+    const night = await open(LONE)
+    for (const minutes of [5, 16]) {
+      night.crash()
+      await night.wait(minutes)
+    }
+    await night[kind]()
+    expect(await night.comesBack('minecraft')).toBe(false)
+    void night.pressStart('qemu/103')
+    expect(await night.comesBack('minecraft')).toBe(true)
   })
 
   test.each<SiteSpec>([LONE, { watchdog: 'guest' }])('a second blackout is no crash loop on %j', async (spec) => {

@@ -1,4 +1,5 @@
 import { listActiveHolds } from '../../actions/holds.ts'
+import { SAME_EVENT_S } from '../../cluster/guest-stops.ts'
 import type { Hold } from '../../codes.ts'
 import { runsWatchdog } from '../../dependencies/queries.ts'
 import { formatCount, formatDurationText } from '../../format.ts'
@@ -44,8 +45,8 @@ export type RepairCase = {
 
 /** Returns the first reason not to repair a guest. Dry-run is the reason only if there is no other. */
 export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
-  const { observed, purpose, repair } = repairCase
-  if (purpose === 'guest-repair' && wasReplaced(repair)) return repair.hold
+  const { observed, loss, purpose, repair } = repairCase
+  if (purpose === 'guest-repair' && isRefusalFinal(repair, loss)) return repair.hold
   const { node, host, guestHost, patching, obstacle, lock } = observed
   const [hold] = listActiveHolds(
     draft.state,
@@ -62,6 +63,17 @@ export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostG
 /** Reports whether another guest has run in this one's place. When that one stops, only a person can choose between them. */
 export function wasReplaced({ hold }: GuestRepair): boolean {
   return hold?.code === 'copy' || hold?.code === 'device'
+}
+
+/** Reports whether a refusal lasts until a person starts the guest, even if its node fails again. */
+export function isRefusalFinal(repair: GuestRepair, loss: GuestLoss): boolean {
+  // A supposed crash can still turn out to have been a blackout, when slower nodes have booted.
+  if (repair.hold?.code === 'crash-loop') return !(loss.wasBlackout && isSameLoss(repair, loss))
+  return wasReplaced(repair)
+}
+
+export function isSameLoss(repair: GuestRepair, { atS }: GuestLoss): boolean {
+  return repair.loss !== undefined && Math.abs(repair.loss.atS - atS) < SAME_EVENT_S
 }
 
 function findRestartHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {

@@ -5,7 +5,6 @@ import {
   mayRetry,
   startActionAttempt,
 } from '../../actions/attempt.ts'
-import { SAME_EVENT_S } from '../../cluster/guest-stops.ts'
 import type { Hold } from '../../codes.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { Draft } from '../../state/draft.ts'
@@ -22,7 +21,14 @@ import type {
 import type { Input, State } from '../../state/types.ts'
 import { addMs, DAY_MS, type Instant, isReached, MINUTE_MS } from '../../time.ts'
 import { reportAttempt, reportFailure, reportHold, reportSuccess } from './repair-events.ts'
-import { findRepairHold, findRepairPurpose, listEarlierRepairs, type RepairCase } from './repair-holds.ts'
+import {
+  findRepairHold,
+  findRepairPurpose,
+  isRefusalFinal,
+  isSameLoss,
+  listEarlierRepairs,
+  type RepairCase,
+} from './repair-holds.ts'
 import { buildEnableAction, hasAttemptsLeft, planGuestStarts, type StartRequest } from './starter.ts'
 
 // This file brings lost guests back. It hands them to the starter, and stores its attempts in `guestRepairs`.
@@ -163,9 +169,13 @@ function trackLoss(draft: Draft, cluster: string, observed: ObservedGuest): Gues
     return save(draft, { ...blank, startedAt: draft.now })
   }
   const { cause, atS } = loss
-  if (repair?.loss !== undefined && Math.abs(repair.loss.atS - atS) < SAME_EVENT_S)
+  if (repair?.loss !== undefined && isSameLoss(repair, loss))
     return repair.loss.cause === cause ? repair : save(draft, { ...repair, loss: { ...repair.loss, cause } })
-  if (findRepairPurpose(draft.state.policy, loss, repair) === undefined) return repair
+  const purpose = findRepairPurpose(draft.state.policy, loss, repair)
+  if (purpose === undefined) return repair
+  // Each failure of its node gives the loss of a guest a new date, even if the guest has not run in between.
+  const isRepeated = purpose === 'guest-repair' && cause === 'node-failure' && repair !== undefined
+  if (isRepeated && isRefusalFinal(repair, loss)) return repair
   return save(draft, { ...blank, loss: { cause, atS }, orderedAt: repair?.orderedAt })
 }
 
