@@ -256,7 +256,7 @@ async function measureScrolling(
   // Verify that the rows were rendered, because scrolling through an empty list would also give fast frames.
   await phone
     .getByRole('region')
-    .filter({ hasText: firstRowText })
+    .filter({ hasText: firstRowText, has: phone.locator('ul, tbody') })
     .first()
     .locator('ul, tbody')
     .last()

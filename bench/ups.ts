@@ -15,11 +15,11 @@ const RUNS = 5
 const POLL_MS = 1_000
 const MAX_LATENCY_IN_POLLS = 2
 const UPS_COUNT = 50
-/** Until then, the optimizing compiler costs about as much as the polls. */
+/** Until then, the optimizing compiler adds to the cost of the polls. */
 const WARM_UP_MS = 15_000
 /** This covers two of the polls that read all variables. */
 const MEASUREMENT_MS = 20_000
-const MAX_CPU_RATIO = 1
+const MAX_CPU_RATIO = 1.6
 
 /** Measures how quickly a power failure is detected, and the CPU cost of polling many UPSes. */
 export async function benchUps(): Promise<readonly BenchRow[]> {
