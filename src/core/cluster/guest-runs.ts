@@ -89,7 +89,7 @@ function findSeenTimeS(guest: GuestModel, run: GuestRun, model: ClusterModel): n
   const latestS = Math.max(readS - STATUS_LAG_S, bootedS + STATUS_LAG_S)
   const { seenS, task } = run
   if (seenS === undefined || run.stoppedMs !== undefined || run.node !== guest.node) return latestS
-  if (!isSurelyRunning(guest, { [guest.id]: run }, model.at.wallMs)) return seenS
+  if (!hasOutlivedOldStatus(guest, run.upMs ?? model.at.wallMs, model.at.wallMs)) return seenS
   // A shutdown can fail, and a backup in stop mode starts the guest again without a task.
   const hasOutlivedStop = task?.endS !== undefined && readS - task.endS > STATUS_EXPIRY_S
   if (seenS < bootedS || hasOutlivedStop) return latestS
@@ -131,11 +131,10 @@ export function wasRunningOn(run: GuestRun | undefined, node: string, wallMs: nu
 }
 
 /** Reports whether a guest has been listed as running for so long that this cannot be its old status. */
-export function isSurelyRunning(
-  { id, running, ageMs }: GuestModel,
-  runs: GuestRuns | undefined,
-  nowMs: number,
-): boolean {
-  const upMs = runs === undefined ? 0 : (runs[id]?.upMs ?? nowMs)
+export function isSurelyRunning(guest: GuestModel, runs: GuestRuns | undefined, nowMs: number): boolean {
+  return hasOutlivedOldStatus(guest, runs === undefined ? 0 : (runs[guest.id]?.upMs ?? nowMs), nowMs)
+}
+
+function hasOutlivedOldStatus({ running, ageMs }: GuestModel, upMs: number, nowMs: number): boolean {
   return running === true && (nowMs < upMs || nowMs - ageMs - upMs >= STATUS_LAG_S * 1000)
 }
