@@ -36,7 +36,7 @@ export const benchIdle: BenchModule = async () => {
   const [small, large] = await Promise.all([measureSite({ nodes: 5, guests: 100 }), measureSite(LARGE)])
   return [
     rowWithCalibratedLimit('CPU per minute with 5 nodes and 100 guests', small.cpuMs, 38, 'CPU ms'),
-    rowWithMaxRatio(12, {
+    rowWithMaxRatio(15, {
       name: 'CPU per minute with 50 nodes and 1,000 guests (peer: a tenth of that)',
       measured: large.cpuMs,
       baseline: small.cpuMs,

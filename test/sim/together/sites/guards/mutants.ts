@@ -247,6 +247,10 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
     name: 'guests are not started again',
     edits: edit('ups/guests/start.ts', '  const requests = guests', '  return true\n  const requests = guests'),
     mayMatter: onBattery({ firmware: 'powers on' }),
+    mask: {
+      name: '`guests.restart`',
+      edits: edit('guests/start/repair-holds.ts', "guests?.restart ? 'guest-repair' : undefined", 'undefined'),
+    },
   },
   {
     name: 'the hosts that the watchdog needs shut down with their stage',
