@@ -1,0 +1,126 @@
+import { runsWatchdog } from '../dependencies/queries.ts'
+import type { RebootCause } from '../reboots/types.ts'
+import { getClusterFeeds, getHostRecord, getMeta } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import type { State } from '../state/types.ts'
+import { addMs, elapsedMs, type Instant, isReached, MINUTE_MS } from '../time.ts'
+import { findTargetOperation } from './arbiter.ts'
+
+// This file defines a blackout. One node's boot alone is no sign of one, because a crash or a reset looks the same.
+
+/** The signs of a blackout, with a sentence for people. */
+export const BLACKOUT_SIGNS = {
+  ups: 'A UPS reported a power failure.',
+  outlet: 'Its outlet had just got power again.',
+  nodes: 'Another node booted at the same time.',
+  'own-machine': 'The watchdog’s machine booted at the same time.',
+} as const
+export type BlackoutSign = keyof typeof BLACKOUT_SIGNS
+
+export type Period = { readonly from: Instant; readonly until: Instant }
+
+/** The latest boot of a node. */
+export type NodeBoot = {
+  readonly cluster: string
+  /** It is undefined if the node is not a configured host. */
+  readonly host: string | undefined
+  readonly at: Instant
+  /** The latest boots of the cluster's other nodes. */
+  readonly otherBoots: readonly Instant[]
+  readonly cause?: RebootCause
+}
+
+/** Machines that get power together boot within this time of each other. */
+const COMMON_BOOT_MS = 3 * MINUTE_MS
+/** A node's kernel starts within this time of getting power, even if the node has to be woken. */
+const MAX_FIRMWARE_MS = 5 * MINUTE_MS
+/** A power cycle ends within this time of turning its outlet on. */
+const CYCLE_END_MS = 2 * MINUTE_MS
+
+/** Returns a sign that a blackout hit a host in a period. `boots` has the boot times of different nodes. */
+export function findBlackoutSign(
+  state: State,
+  host: HostPolicy | undefined,
+  period: Period,
+  boots: readonly Instant[],
+): BlackoutSign | undefined {
+  const supplySign = findSupplySign(state, host, period)
+  if (supplySign !== undefined) return supplySign
+  const recent = boots.filter((at) => isWithin(period, at))
+  if (recent.some((at, index) => recent.slice(index + 1).some((other) => areTogether(at, other)))) return 'nodes'
+  return isWithin(period, getMeta(state).rebootedAt) && runsOutsideNodes(state) ? 'own-machine' : undefined
+}
+
+/** Returns only the signs that come from the power supply. Unlike boots, they also count after a clean shutdown. */
+export function findSupplySign(state: State, host: HostPolicy | undefined, period: Period): BlackoutSign | undefined {
+  if (hasMainsFailed(state, period)) return 'ups'
+  return host !== undefined && hasOutletLostPower(state, host, period) ? 'outlet' : undefined
+}
+
+/** Reports whether a UPS went on battery in a period, or came back from it. */
+export function hasMainsFailed({ upsUnits }: State, period: Period): boolean {
+  return Object.values(upsUnits).some(({ supply, since, restoredAt }) =>
+    isWithin(period, supply === 'battery' ? since : restoredAt),
+  )
+}
+
+/** Reports whether a host's outlets began to count their time on again in a period, other than by a power cycle. */
+export function hasOutletLostPower(state: State, host: HostPolicy, period: Period): boolean {
+  const at = findPoweredSince(state, host)
+  if (at === undefined || !isWithin(period, at) || findTargetOperation(state, host.name) !== undefined) return false
+  const cycleEnd = { from: addMs(at, -MINUTE_MS), until: addMs(at, CYCLE_END_MS) }
+  return !isWithin(cycleEnd, getMeta(state).lastCycleEndedAt)
+}
+
+/** Returns the time since which one of the host's outlets has had power, if a device that responds counts that. */
+export function findPoweredSince({ liveDevices }: State, { levels: [primary = []] }: HostPolicy): Instant | undefined {
+  const times = primary.flatMap(({ device, outlet }) => {
+    const reading = liveDevices[device]?.reachable ? liveDevices[device].readings[outlet] : undefined
+    return reading?.onForMs === undefined ? [] : [addMs(reading.at, -reading.onForMs)]
+  })
+  return times.toSorted((a, b) => elapsedMs(b, a))[0]
+}
+
+/** Reports whether a blackout explains a node's boot. A sign may appear some minutes after the boot. */
+export function wasBootAfterBlackout(state: State, boot: NodeBoot, now: Instant): boolean {
+  if (boot.cause === 'own-cycle') return false
+  return boot.cause === 'power-loss' || findSignAtBoot(state, boot, now) !== undefined
+}
+
+/** Returns the sign of a blackout that explains a node's boot, if there is one. */
+export function findSignAtBoot(state: State, boot: NodeBoot, now: Instant): BlackoutSign | undefined {
+  const { cluster, at, otherBoots } = boot
+  const host = boot.host === undefined ? undefined : getPolicyIndex(state.policy).host(boot.host)
+  const latest = addMs(at, COMMON_BOOT_MS)
+  const period = { from: addMs(at, -MAX_FIRMWARE_MS), until: isReached(latest, now) ? latest : now }
+  // A node that has replied since an earlier blackout has failed for another reason.
+  const lastReplyAt = host && state.liveHosts[host.name]?.silentAfter
+  if (lastReplyAt !== undefined && isWithin({ ...period, until: at }, lastReplyAt)) period.from = lastReplyAt
+  if (host !== undefined && isWithin(period, getHostRecord(state, host.name).outage?.onAt)) return undefined
+  const otherClusters = Object.keys(getClusterFeeds(state).peers).filter((name) => name !== cluster)
+  const companions = [...otherBoots, ...listNodeBoots(state, otherClusters)].filter((other) => areTogether(at, other))
+  return findBlackoutSign(state, host, period, [at, ...companions])
+}
+
+/** Returns the latest boot of each node that has reported its uptime. By default, it covers all clusters. */
+export function listNodeBoots(state: State, clusters = Object.keys(getClusterFeeds(state).peers)): Instant[] {
+  const { peers } = getClusterFeeds(state)
+  return clusters.flatMap((cluster) => Object.values(peers[cluster]?.boots ?? {}).map(({ at }) => at))
+}
+
+/** A watchdog that does not know where it runs can rule out the hosts that are down. */
+function runsOutsideNodes(state: State): boolean {
+  return state.policy.hosts.every(({ name }) => {
+    const runsThere = runsWatchdog(state, name)
+    return runsThere === 'no' || (runsThere === 'unknown' && state.liveHosts[name]?.verdict === 'down')
+  })
+}
+
+function areTogether(boot: Instant, other: Instant): boolean {
+  return isWithin({ from: addMs(boot, -COMMON_BOOT_MS), until: addMs(boot, COMMON_BOOT_MS) }, other)
+}
+
+function isWithin({ from, until }: Period, at: Instant | undefined): boolean {
+  return at !== undefined && !isReached(at, from) && isReached(at, until)
+}
