@@ -1,5 +1,6 @@
 import { fnvHash } from '../../world/cluster/journal.ts'
 import { memoryUsedBytes } from '../../world/cluster/memory.ts'
+import { findStaleReport } from '../../world/cluster/pvestatd.ts'
 import { canReachQdevice } from '../../world/cluster/quorum.ts'
 import { buildNodeView, type ClusterNode, findNode } from '../../world/index.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
@@ -96,24 +97,30 @@ export function buildNodeRow(call: ApiCall, name: string): Record<string, unknow
   const view = buildNodeView(world, cluster, viewer)
   const online = view.members.includes(name)
   const memory = found?.node.memoryBytes ?? 0
-  const row = {
+  const identity = {
     type: 'node',
     id: `node/${name}`,
     node: name,
+    ...(isVersion9(call) ? { 'cgroup-mode': 2 } : {}),
+    ...(cluster.ha.services.length === 0 ? {} : { hastate: view.ha.nodeStates[name] ?? 'online' }),
+  }
+  const stale = findStaleReport(world, found?.node)
+  if (stale === 'expired') return { ...identity, status: online ? 'unknown' : 'offline' }
+  const row = {
+    ...identity,
     status: online ? 'online' : 'offline',
     level: '',
     maxcpu: found?.node.cpus ?? 0,
     maxmem: memory,
     maxdisk: ROOT_DISK_BYTES,
-    ...(isVersion9(call) ? { 'cgroup-mode': 2 } : {}),
-    ...(cluster.ha.services.length === 0 ? {} : { hastate: view.ha.nodeStates[name] ?? 'online' }),
   }
   if (!online || found === undefined) return row
-  const uptime = wallClock.toDurationSeconds(world.nowMs - found.node.bootedMs)
+  const asOfMs = stale?.atMs ?? world.nowMs
+  const uptime = wallClock.toDurationSeconds(asOfMs - found.node.bootedMs)
   return {
     ...row,
-    cpu: cpuUsage(call, name),
-    mem: memoryUsedBytes(cluster, found.node),
+    cpu: cpuUsage(call, name, asOfMs),
+    mem: stale?.memoryUsedBytes ?? memoryUsedBytes(cluster, found.node),
     disk: rootUsedBytes(found.node),
     uptime,
   }
@@ -127,8 +134,8 @@ export function rootUsedBytes({ health }: ClusterNode): number {
 }
 
 /** Returns a pseudo-random CPU usage between 0.05 and 0.45, which changes every 10 simulated seconds. */
-export function cpuUsage({ world }: ApiCall, name: string): number {
-  return 0.05 + ((fnvHash(`${name}@${Math.floor(world.nowMs / 10_000)}`) % 4_000) + 0.5) / 10_000
+export function cpuUsage({ world }: ApiCall, name: string, atMs = world.nowMs): number {
+  return 0.05 + ((fnvHash(`${name}@${Math.floor(atMs / 10_000)}`) % 4_000) + 0.5) / 10_000
 }
 
 export function toFlag(value: boolean): 0 | 1 {

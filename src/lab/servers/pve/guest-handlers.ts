@@ -1,6 +1,7 @@
 import { getGuestSystem } from '../../world/cluster/guest-system.ts'
 import { fnvHash } from '../../world/cluster/journal.ts'
 import { simulateByteCounter } from '../../world/cluster/load.ts'
+import { memoryHeldBytes, memoryUsedInsideBytes } from '../../world/cluster/memory.ts'
 import type { ServiceView } from '../../world/cluster/types.ts'
 import { buildGuestView, buildHaView, type GuestView } from '../../world/cluster/view.ts'
 import type { Guest } from '../../world/index.ts'
@@ -58,8 +59,8 @@ function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
     : 0
   return {
     uptime,
-    cpu: isRunning ? cpuUsage(call, guest.id) / 4 : 0,
-    mem: isRunning ? Math.floor(guest.memoryBytes / 2) : 0,
+    cpu: isRunning ? cpuUsage(call, guest.id, asOfMs) / 4 : 0,
+    mem: isRunning ? memoryUsedInsideBytes(guest) : 0,
     maxmem: guest.memoryBytes,
     disk:
       isRunning && guest.type === 'lxc' ? Math.ceil(CONTAINER_DISK_BYTES * (guest.diskFull === true ? 0.97 : 0.2)) : 0,
@@ -68,7 +69,8 @@ function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
     netout: isRunning ? simulateByteCounter(`${guest.id}/out`, busyS) : 0,
     diskread: isRunning ? simulateByteCounter(`${guest.id}/read`, busyS) : 0,
     diskwrite: isRunning ? simulateByteCounter(`${guest.id}/write`, busyS) : 0,
-    ...(isVersion9(call) ? { memhost: isRunning ? Math.floor(guest.memoryBytes / 2) : 0 } : {}),
+    // pvestatd reports `memhost` only for VMs.
+    ...(isVersion9(call) ? { memhost: isRunning && guest.type === 'qemu' ? memoryHeldBytes(guest) : 0 } : {}),
   }
 }
 
@@ -113,7 +115,7 @@ function guestStatusFields(call: ApiCall, view: GuestView): Record<string, unkno
     ...(guest.lock === undefined ? {} : { lock: guest.lock }),
     ...(guest.template ? { template: 1 } : {}),
     ...(isRunning ? { pid: 200 + guest.vmid + 1000 * getGuestSystem(guest).processStartCount } : {}),
-    ...(guest.type === 'lxc' ? { type: 'lxc', swap: 0, maxswap: 536_870_912 } : {}),
+    ...(guest.type === 'lxc' ? { type: 'lxc', memhost: undefined, swap: 0, maxswap: 536_870_912 } : {}),
   }
 }
 
@@ -151,7 +153,7 @@ export const guestStatusHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
 function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
   const { haltReason, frozen, bootedMs } = getGuestSystem(guest)
   if (status !== 'running' || haltReason === 'blocked') return { qmpstatus: status }
-  const freeBytes = Math.floor(guest.memoryBytes / 2)
+  const freeBytes = guest.memoryBytes - memoryUsedInsideBytes(guest)
   const totalBytes = guest.memoryBytes
   const ballooninfo = {
     actual: totalBytes,

@@ -1,58 +1,6 @@
 import { expect, test } from 'vitest'
-import type { GuestSpec } from '../../world/cluster/spec.ts'
-import { stepCluster } from '../../world/cluster/step.ts'
-import { type Action, advanceTo, applyLabAction, createWorld, homeLabWithCluster } from '../../world/index.ts'
-import { ResultWithExtraFields } from './api-call.ts'
-import { NO_PVE_FAULTS } from './faults.ts'
-import { NodeWallClock } from './node-wall-clock.ts'
-import { ALL_PRIVILEGES, DEFAULT_PVE_DELAYS } from './options.ts'
-import { findRoute } from './routes.ts'
-
-/** Builds a cluster with the given guests on pve2, numbered from 100. pve1 answers the cluster-wide requests. */
-function siteWith(...specs: Partial<GuestSpec>[]) {
-  const home = homeLabWithCluster()
-  const guests = specs.map((spec, index) => ({ vmid: 100 + index, name: `vm${index}`, node: 'pve2', ...spec }))
-  const world = createWorld({
-    ...home,
-    clusters: [{ ...home.clusters![0]!, guests, replications: [], backupJobs: [] }],
-  })
-  const cluster = world.clusters[0]!
-  const caller = { user: 'anna@pve', tokenId: 'script', grants: { '/': ALL_PRIVILEGES } }
-  const context = {
-    world,
-    cluster,
-    caller,
-    version: cluster.version,
-    delays: DEFAULT_PVE_DELAYS,
-    faults: NO_PVE_FAULTS,
-  }
-  const call = (method: string, path: string, form = {}) => {
-    const isLocal = !path.startsWith('/')
-    const route = findRoute(method, isLocal ? `/nodes/pve2/${path}` : path)!
-    const parameters = { ...form, ...route.pathParameters }
-    const node = cluster.nodes[isLocal ? 1 : 0]!
-    const result = route.handler({ ...context, node, parameters, wallClock: new NodeWallClock(0, 0, 1) })
-    stepCluster(world, cluster)
-    return result instanceof ResultWithExtraFields ? result.data : result
-  }
-  const pass = (seconds: number) => advanceTo(world, world.nowMs + seconds * 1000)
-  const act = (action: Action) => expect(applyLabAction(world, action)).toMatchObject({ ok: true })
-  const waitForBoot = () => {
-    while (!cluster.nodes[1]!.running) pass(1)
-  }
-  pass(60)
-  return {
-    ...{ world, caller, call, pass, act, waitForBoot },
-    crash() {
-      act({ kind: 'hold-power-button', host: 'pve2' })
-      act({ kind: 'press-power-button', host: 'pve2' })
-      waitForBoot()
-    },
-    running: () => cluster.guests.filter(({ running }) => running).map(({ vmid }) => vmid),
-    tasks: () => call('GET', 'tasks').toReversed(),
-    log: (upid: string) => call('GET', `tasks/${upid}/log`).map(({ t }) => t),
-  }
-}
+import { siteWith } from '../../../../test/support/emulators/pve/guest-site.ts'
+import type { Action } from '../../world/index.ts'
 
 test('an HA service in error accepts only disabled, and can be started a few seconds later', () => {
   const site = siteWith({ ha: 'started', lock: 'snapshot' })
@@ -124,9 +72,9 @@ test('after a crash, an interrupted task ends at the boot, and only backup locks
   site.pass(60)
   expect(site.tasks()).toMatchObject([
     { type: 'vzdump', status: 'unexpected status', endtime },
-    { type: 'startall', status: 'OK' },
     { id: '100', status: 'OK' },
     { id: '101', status: 'VM is locked (snapshot)' },
+    { type: 'startall', status: 'OK' },
   ])
   expect(() => site.call('POST', 'qemu/101/status/start', { skiplock: '1' })).toThrow('verification failed')
 })
@@ -163,7 +111,7 @@ test("a token's start leaves one task, and a reboot stops guests as root inside 
   ])
 })
 
-test("a shutdown just before a hang is only in the node's own task list, which may be unreadable", () => {
+test('a shutdown just before a hang is in no task list until the node boots, and its own list may be unreadable', () => {
   const site = siteWith({})
   site.act({ kind: 'guest-shutdown', guest: '100' })
   site.pass(1)
@@ -171,7 +119,9 @@ test("a shutdown just before a hang is only in the node's own task list, which m
   site.pass(60)
   expect(site.call('GET', '/cluster/tasks')).toEqual([])
   site.crash()
-  expect(site.tasks()).toMatchObject([{ type: 'qmshutdown', status: 'OK' }])
+  site.pass(8)
+  expect(site.tasks()).toEqual([])
+  expect(site.call('GET', '/cluster/tasks')).toMatchObject([{ type: 'qmshutdown', status: 'OK' }])
   site.act({ kind: 'task-log-fail', host: 'pve2' })
   expect(site.tasks).toThrow('unable to open')
 })
@@ -230,4 +180,98 @@ test('the uptime of a VM is that of its QEMU process, which a live migration rep
   site.act({ kind: 'migrate', guest: '100', to: 'pve3' })
   site.pass(30)
   expect(site.call('GET', '/cluster/resources', { type: 'vm' })).toMatchObject([{ node: 'pve3', uptime: 30 }])
+})
+
+const binding = (source: string) => ({ type: 'lxc', running: false, devices: { mp0: `${source},mp=/media` } }) as const
+
+test.each(['/mnt/pve/nas', '/mnt/films', '/srv/films'])('without its share, %s is empty and has no folders', (path) => {
+  const site = siteWith(binding(path), binding(`${path}/new`), binding(`${path}2`), binding(path))
+  site.act({ kind: 'hang', host: 'nas' })
+  const upids = [100, 101, 102].map((vmid) => site.call('POST', `lxc/${vmid}/status/start`))
+  site.pass(10)
+  expect(site.running()).toEqual([100, 102])
+  expect(site.log(upids[1]).slice(2)).toEqual([
+    '__lxc_start: 2039 Failed to initialize container "101"',
+    "TASK ERROR: startup for container '101' failed",
+  ])
+  site.act({ kind: 'heal', host: 'nas' })
+  site.call('POST', 'startall', { force: '1' })
+  site.pass(30)
+  expect(site.running()).toEqual([100, 101, 102, 103])
+  expect(site.cluster.harmfulStarts).toMatchObject([{ harm: 'empty-mount', guest: 'vm0', user: 'anna@pve!script' }])
+})
+
+test('the storage configuration has paths, but not the server behind a mounted directory', () => {
+  const [local, nas, films] = siteWith().call('GET', '/storage')
+  expect([local, nas]).toMatchObject([{ path: '/var/lib/vz' }, { path: '/mnt/pve/nas', server: 'nas' }])
+  expect(films).toEqual({
+    storage: 'films',
+    type: 'dir',
+    content: local.content,
+    path: '/mnt/films',
+    is_mountpoint: '1',
+  })
+})
+
+test('the API shows what a guest uses, and that a VM with a PCI device holds all of its memory', () => {
+  const site = siteWith({}, { hasPassthrough: true }, { type: 'lxc', usedMemoryMiB: 64 })
+  site.act({ kind: 'guest-memory', guest: '100', usedMiB: 500 })
+  const rows = site.call('GET', '/cluster/resources', { type: 'vm' })
+  expect(rows.map(({ mem }) => mem / 1024 ** 2)).toEqual([500, 256, 64])
+  expect(rows.map(({ memhost }) => memhost / 1024 ** 2)).toEqual([500, 512, 0])
+})
+
+test('a start beyond the physical memory kills the guest that holds the most, and is recorded', () => {
+  const site = siteWith(
+    { memoryMiB: 20_000, usedMemoryMiB: 1_000 },
+    { memoryMiB: 16_000, usedMemoryMiB: 15_000 },
+    { memoryMiB: 16_000, hasPassthrough: true, running: false },
+  )
+  site.call('POST', 'qemu/102/status/start')
+  site.pass(10)
+  expect(site.running()).toEqual([100, 102])
+  expect(site.cluster.harmfulStarts).toMatchObject([{ guest: 'vm2', victim: 'vm1', user: 'anna@pve!script' }])
+})
+
+test('a pause and a cancelled start leave their tasks', () => {
+  const site = siteWith({}, { running: false })
+  site.act({ kind: 'guest-pause', guest: '100' })
+  site.call('POST', 'qemu/101/status/start')
+  site.act({ kind: 'guest-cancel-start', guest: '101' })
+  site.pass(10)
+  expect(site.tasks()).toMatchObject([{ type: 'qmpause' }, { type: 'qmstart', status: 'received interrupt' }])
+  expect(site.call('GET', '/cluster/resources', { type: 'vm' }).map(({ status }) => status)).toEqual([
+    'paused',
+    'stopped',
+  ])
+})
+
+test.each([true, false])('a copy that is restored with unique=%s keeps its fixed address', (unique) => {
+  const site = siteWith({ type: 'lxc', addresses: ['192.0.2.77'] })
+  site.act({ kind: 'guest-restore', guest: '100', to: 'pve2', vmid: 200, name: 'copy', unique })
+  const [original, copy] = [100, 200].map((vmid) => site.call('GET', `lxc/${vmid}/config`).net0)
+  expect(copy).toMatch(/bridge=vmbr0,.*ip=192.0.2.77\/24/)
+  expect(copy !== original).toBe(unique)
+  expect(site.tasks()).toMatchObject([{ type: 'vzrestore' }, { type: 'vzstart', status: 'OK' }])
+})
+
+test('without pvestatd, the cluster repeats old rows and then says unknown, while the node and the tasks stay true', () => {
+  const site = siteWith({}, { type: 'lxc' })
+  const rows = () =>
+    site.call('GET', '/cluster/resources').filter(({ node, type }) => node === 'pve2' && type !== 'network')
+  const before = rows()
+  site.act({ kind: 'service-stop', host: 'pve2', service: 'pvestatd' })
+  site.act({ kind: 'guest-shutdown', guest: '100' })
+  site.act({ kind: 'hang', host: 'nas' })
+  site.pass(299)
+  expect(rows()).toEqual(before)
+  site.pass(2)
+  expect(rows().map(({ status }) => status)).toEqual(before.map(() => 'unknown'))
+  expect(rows()[2]).toEqual({ 'cgroup-mode': 2, id: 'node/pve2', node: 'pve2', status: 'unknown', type: 'node' })
+  expect(['qemu', 'lxc'].map((type) => site.call('GET', type)[0].status)).toEqual(['stopped', 'running'])
+  expect(site.call('GET', 'status').uptime).toBe(before[2].uptime + 301)
+  expect(site.call('GET', 'storage').map(({ active }) => active)).toEqual([1, 0, 0])
+  expect(site.call('GET', '/cluster/tasks')).toMatchObject([{ type: 'qmshutdown', status: 'OK' }])
+  site.act({ kind: 'service-start', host: 'pve2', service: 'pvestatd' })
+  expect(rows()[0].status).toBe('stopped')
 })

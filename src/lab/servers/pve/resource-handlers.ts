@@ -1,9 +1,11 @@
+import { findStaleReport } from '../../world/cluster/pvestatd.ts'
 import {
   hasStaleAvailableStatus,
   isStorageActive,
   isStorageEnabled,
   storageUsedBytes,
 } from '../../world/cluster/storage.ts'
+import type { Node, Storage } from '../../world/cluster/types.ts'
 import { buildHaView, buildNodeView, buildReportedGuestView } from '../../world/cluster/view.ts'
 import type { ApiCall, RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
@@ -60,22 +62,29 @@ function storageResources(call: ApiCall): object[] {
     if (!hasPrivilege(caller, `/storage/${storage.name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
     const nodes = cluster.nodes.filter(({ name }) => isStorageEnabled(storage, name))
     return nodes.map((node) => {
-      const isMember = members.includes(node.name)
-      const active = isStorageActive(world, storage, node) || hasStaleAvailableStatus(world, storage, node)
+      const disk = findReportedUsage(call, storage, node, members.includes(node.name))
       const row = {
         type: 'storage',
         id: `storage/${node.name}/${storage.name}`,
         storage: storage.name,
         node: node.name,
-        // Proxmox keeps showing the last reported status for an offline node. The lab assumes that it was `available`.
-        status: !isMember || active ? 'available' : 'unknown',
+        status: disk === undefined ? 'unknown' : 'available',
         shared: toFlag(storage.shared),
         plugintype: storage.type,
         content: storage.content,
       }
-      return isMember && !active ? row : { ...row, disk: storageUsedBytes(storage), maxdisk: storage.totalBytes }
+      return disk === undefined ? row : { ...row, disk, maxdisk: storage.totalBytes }
     })
   })
+}
+
+/** Returns the used bytes that the cluster shows for a node's storage, or undefined if it shows `unknown`. */
+function findReportedUsage({ world }: ApiCall, storage: Storage, node: Node, isMember: boolean): number | undefined {
+  const stale = findStaleReport(world, node)
+  if (stale !== undefined) return stale === 'expired' ? undefined : stale.storageUsedBytes.get(storage.name)
+  const active = isStorageActive(world, storage, node) || hasStaleAvailableStatus(world, storage, node)
+  // Proxmox keeps showing the last reported status for an offline node. The lab assumes that it was `available`.
+  return !isMember || active ? storageUsedBytes(storage) : undefined
 }
 
 function networkResources({ cluster }: ApiCall): object[] {

@@ -12,8 +12,9 @@ export const listStorages: RouteHandler = ({ cluster, caller, parameters }) =>
   cluster.storages
     .filter(({ name }) => hasPrivilege(caller, `/storage/${name}`, 'Datastore.Audit', 'Datastore.AllocateSpace'))
     .filter(({ type }) => (parameters.type ?? type) === type)
-    .map(({ name, type, content, shared, serverHost, disabled, datastore = LAB_DATASTORE }) => ({
-      ...{ storage: name, type, content, server: serverHost },
+    .map(({ name, type, content, shared, serverHost, path, isMountpoint, disabled, datastore = LAB_DATASTORE }) => ({
+      ...{ storage: name, type, content, path },
+      ...(isMountpoint ? { is_mountpoint: '1' } : { server: serverHost }),
       ...(shared && { shared: 1 }),
       ...(disabled && { disable: 1 }),
       ...(type === 'pbs' && {

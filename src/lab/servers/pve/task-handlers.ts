@@ -91,16 +91,25 @@ function buildTaskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFIN
   return { ...row, endtime: wallClock.toUnixSeconds(task.endMs), status: task.status }
 }
 
+const listAllTasks = (call: ApiCall) => [...call.cluster.earlierTasks, ...runBackupJobs(call), ...call.cluster.tasks]
+
+/** Proxmox neither splits the token from the user of a running task, nor leaves its status out. */
+function buildNodeTaskRow(call: ApiCall, task: Task) {
+  const row = buildTaskRow(call, task)
+  return task.endMs === undefined ? { ...row, user: task.user, tokenid: undefined, status: 'RUNNING', saved: '0' } : row
+}
+
+/** Lists a node's running tasks, and then the others in the reverse order of their ends (PVE/API2/Tasks.pm). */
 export const listNodeTasks: RouteHandler = (call) => {
   requireTaskLog(call)
-  const { cluster, node, parameters, wallClock } = call
+  const { node, parameters, wallClock } = call
   const { source = 'archive', since, until, typefilter, userfilter, vmid, statusfilter } = parameters
   const start = Number(parameters.start ?? 0)
   const limit = Number(parameters.limit ?? 50)
   const errorsOnly = isTrue(parameters.errors)
-  const rows = [...runBackupJobs(call), ...cluster.tasks].toReversed().filter((task) => {
+  const rows = listAllTasks(call).filter((task) => {
     const running = task.endMs === undefined
-    if (task.node !== node.name || !isTaskVisible(call, task)) return false
+    if (task.node !== node.name || task.isLostFromIndex || !isTaskVisible(call, task)) return false
     if ((source === 'archive' && running) || (source === 'active' && !running)) return false
     if (since !== undefined && wallClock.toUnixSeconds(task.startMs) < Number(since)) return false
     if (until !== undefined && wallClock.toUnixSeconds(task.startMs) > Number(until)) return false
@@ -110,18 +119,20 @@ export const listNodeTasks: RouteHandler = (call) => {
     if (errorsOnly && !running && taskStatusCategory(task) === 'ok') return false
     return statusfilter === undefined || statusfilter.split(/[,; ]+/).includes(taskStatusCategory(task))
   })
-  const page = rows.slice(start, start + limit).map((task) => buildTaskRow(call, task))
+  const endOf = ({ endMs }: Task) => endMs ?? Number.MAX_SAFE_INTEGER
+  const newestFirst = rows.toSorted((a, b) => endOf(a) - endOf(b)).reverse()
+  const page = newestFirst.slice(start, start + limit).map((task) => buildNodeTaskRow(call, task))
   return new ResultWithExtraFields(page, { total: rows.length })
 }
 
 function taskStatusCategory({ status }: Task): string {
-  if (status === undefined) return 'unknown'
+  if (status === undefined || status === 'unexpected status') return 'unknown'
   return status === 'OK' ? 'ok' : status.startsWith('WARNINGS: ') ? 'warning' : 'error'
 }
 
 export const getTaskStatus: RouteHandler = (call) => {
-  const { cluster, node, parameters } = call
-  const task = cluster.tasks.find((candidate) => formatUpid(call, candidate) === parameters.upid)
+  const { node, parameters } = call
+  const task = listAllTasks(call).find((candidate) => formatUpid(call, candidate) === parameters.upid)
   if (task === undefined || task.node !== node.name) throw new PveHttpError(500, 'no such task')
   const { endtime: _end, status, ...row } = { endtime: 0, status: undefined, ...buildTaskRow(call, task) }
   if (task.endMs === undefined) return { ...row, status: 'running' }
@@ -131,10 +142,8 @@ export const getTaskStatus: RouteHandler = (call) => {
 /** Returns a task's log. Once the task has ended, the last line gives its exit status. */
 export const getTaskLog: RouteHandler = (call) => {
   requireTaskLog(call)
-  const { cluster, parameters } = call
-  const task = [...cluster.tasks, ...runBackupJobs(call)].find(
-    (candidate) => formatUpid(call, candidate) === parameters.upid,
-  )
+  const { parameters } = call
+  const task = listAllTasks(call).find((candidate) => formatUpid(call, candidate) === parameters.upid)
   if (task === undefined) return [{ n: 1, t: 'unable to open file - No such file or directory' }]
   const { status, lines } = task
   const exitLine =

@@ -4,11 +4,11 @@ import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_LOOP_INTERVAL_MS } from './crm.ts'
 import { haltGuest, requestGuestStop } from './guest-shutdown.ts'
 import { getGuestSystem, hangGuest } from './guest-system.ts'
-import { canRunGuests, findGuestStartError, GUEST_START_MS } from './guests.ts'
-import { logOomKill } from './memory.ts'
+import { canRunGuests, completeGuestStart, findGuestStartError, GUEST_START_MS } from './guests.ts'
+import { logOomKill, makeRoomFor } from './memory.ts'
 import { THIN_POOL } from './node-health.ts'
 import { isStorageActive } from './storage.ts'
-import { addTask, backupLogLines } from './tasks.ts'
+import { addTask, backupLogLines, guestTask, INTERRUPT_MESSAGE } from './tasks.ts'
 import type { Cluster, Guest } from './types.ts'
 import { findGuest } from './view.ts'
 
@@ -36,6 +36,14 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
       return actionSucceeded(`${guest.id} is frozen (${getGuestSystem(guest).haltReason})`)
     case 'guest-resume':
       return resumeGuest(world, cluster, guest)
+    case 'guest-pause':
+      return pauseVm(world, cluster, guest)
+    case 'guest-cancel-start':
+      return cancelStart(world, cluster, guest)
+    case 'guest-memory':
+      return setUsedMemory(world, cluster, guest, action.usedMiB)
+    case 'guest-restore':
+      return restoreCopy(world, cluster, guest, action)
     case 'guest-oom':
       return simulateOomKill(world, cluster, guest)
     case 'guest-disk-full':
@@ -90,6 +98,53 @@ export function startGuest(world: World, cluster: Cluster, guest: Guest): LabAct
   if (startError !== undefined) return actionRefused('not-possible-now', startError)
   guest.startsAtMs = world.nowMs + GUEST_START_MS
   return actionSucceeded(`${guest.id} is starting`)
+}
+
+function cancelStart(world: World, cluster: Cluster, guest: Guest): LabActionResult {
+  // A guest that `startall` has not reached has no task yet.
+  if (guest.startsAtMs === undefined || guest.startsAtMs > world.nowMs + GUEST_START_MS)
+    return actionRefused('not-possible-now', `${guest.id} is not starting`)
+  completeGuestStart(world, cluster, guest, INTERRUPT_MESSAGE)
+  return actionSucceeded(`the start of ${guest.id} is cancelled`)
+}
+
+function pauseVm(world: World, cluster: Cluster, guest: Guest): LabActionResult {
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  if (guest.type !== 'qemu' || !guest.running || !canRunGuests(node))
+    return actionRefused('not-possible-now', `${guest.id} is not a running VM`)
+  getGuestSystem(guest).haltReason ??= 'paused'
+  addTask(world, cluster, { ...guestTask(guest, 'pause'), forMs: 0 })
+  return actionSucceeded(`${guest.id} is paused`)
+}
+
+function setUsedMemory(world: World, cluster: Cluster, guest: Guest, usedMiB: number): LabActionResult {
+  const usedBytes = usedMiB * 1024 ** 2
+  if (usedBytes > guest.memoryBytes)
+    return actionRefused('not-possible-now', `${guest.id} has less than ${usedMiB} MiB`)
+  guest.usedMemoryBytes = usedBytes
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  if (guest.running && canRunGuests(node)) makeRoomFor(world, cluster, node, guest)
+  return actionSucceeded(`${guest.id} uses ${usedMiB} MiB`)
+}
+
+function restoreCopy(
+  world: World,
+  cluster: Cluster,
+  original: Guest,
+  { to, vmid, name, unique }: Extract<GuestAction, { kind: 'guest-restore' }>,
+): LabActionResult {
+  const node = cluster.nodes.find((candidate) => candidate.name === to)
+  if (!canRunGuests(node) || !node.quorate) return actionRefused('not-possible-now', `${to} is down or has no quorum`)
+  if (cluster.guests.some((guest) => guest.vmid === vmid))
+    return actionRefused('not-possible-now', `the VMID ${vmid} is in use`)
+  const seed = unique ? undefined : (original.seed ?? original.id)
+  const identity = { id: `${original.type}/${vmid}`, vmid, name, seed }
+  const copy = { ...original, ...identity, node: to, lock: undefined, system: undefined, snapshots: [] }
+  haltGuest(world, copy)
+  cluster.guests.push(copy)
+  addTask(world, cluster, { ...guestTask(copy, 'restore'), forMs: 0 })
+  completeGuestStart(world, cluster, copy)
+  return actionSucceeded(`${original.id} is restored as ${copy.id} on ${to}`)
 }
 
 /**

@@ -3,6 +3,7 @@ import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { appendJournal, syncJournal } from './journal.ts'
 import { actOnNodeHealth } from './node-health.ts'
+import { stopBulkStart } from './start-all.ts'
 import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
@@ -35,6 +36,14 @@ export function actOnNode(world: World, action: NodeAction): LabActionResult {
       if (node.maintenance) node.maintenanceEndsAtMs = world.nowMs + MAINTENANCE_EXIT_DELAY_MS
       node.maintenance = action.kind === 'node-maintenance'
       return actionSucceeded(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
+    case 'startall-mask':
+      node.masksNextAutostart = true
+      return actionSucceeded(`${node.name} starts no guests at its next boot`)
+    case 'startall-stop':
+      return stopBulkStart(world, cluster, node)
+    case 'boot-gate':
+      node.bootGate = { storages: action.storages, timeoutMs: action.timeoutMs }
+      return actionSucceeded(`the guests of ${node.name} wait for ${action.storages.join(', ')} at boot`)
     case 'clock-skew':
       node.clockSkewMs = action.skewMs
       return actionSucceeded(`the clock of ${node.name} is off by ${action.skewMs / 1000} s`)

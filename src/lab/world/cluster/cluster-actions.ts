@@ -23,6 +23,20 @@ type GuestAction =
   /** QEMU stops executing the VM. The default state is `io-error`. */
   | { readonly kind: 'guest-freeze'; readonly guest: string; readonly state?: (typeof FROZEN_STATES)[number] }
   | { readonly kind: 'guest-resume'; readonly guest: string }
+  /** A person pauses a VM through Proxmox, or presses Stop on a guest's start task. */
+  | { readonly kind: 'guest-pause' | 'guest-cancel-start'; readonly guest: string }
+  /** Sets the memory that the guest uses. If its node lacks the room, the kernel kills other guests. */
+  | { readonly kind: 'guest-memory'; readonly guest: string; readonly usedMiB: number }
+  /** A person restores a backup under a new VMID on the node `to`, and starts it. It keeps its fixed addresses. */
+  | {
+      readonly kind: 'guest-restore'
+      readonly guest: string
+      readonly to: string
+      readonly vmid: number
+      readonly name: string
+      /** Whether the copy gets its own MAC address and UUID. */
+      readonly unique?: boolean
+    }
   /** The node runs out of memory, and its kernel kills the guest. */
   | { readonly kind: 'guest-oom'; readonly guest: string }
   | { readonly kind: 'guest-disk-full' | 'guest-disk-freed'; readonly guest: string }
@@ -51,6 +65,15 @@ type StorageAction =
   | { readonly kind: 'replication-fail' | 'replication-ok'; readonly job: string }
 
 type NodeAction =
+  /** A person masks pve-guests.service for the next boot only, or presses Stop on the running `startall` task. */
+  | { readonly kind: 'startall-mask' | 'startall-stop'; readonly host: string }
+  /** From the next boot on, `startall` waits until the storages are active, or for at most `timeoutMs`. */
+  | {
+      readonly kind: 'boot-gate'
+      readonly host: string
+      readonly storages: readonly string[]
+      readonly timeoutMs: number
+    }
   | { readonly kind: 'node-maintenance' | 'node-maintenance-end'; readonly host: string }
   | { readonly kind: 'clock-skew'; readonly host: string; readonly skewMs: number }
   | {
@@ -114,6 +137,10 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'guest-hang': true,
   'guest-freeze': true,
   'guest-resume': true,
+  'guest-pause': true,
+  'guest-cancel-start': true,
+  'guest-memory': true,
+  'guest-restore': true,
   'guest-oom': true,
   'guest-disk-full': true,
   'guest-disk-freed': true,
@@ -161,6 +188,9 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'backup-start': true,
   'replication-fail': true,
   'replication-ok': true,
+  'startall-mask': true,
+  'startall-stop': true,
+  'boot-gate': true,
   'node-maintenance': true,
   'node-maintenance-end': true,
   'clock-skew': true,

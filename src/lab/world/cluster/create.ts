@@ -7,8 +7,8 @@ import { canReceiveMessages, getOrCreatePeer } from './membership.ts'
 import { guestMemoryUsedBytes } from './memory.ts'
 import { createNodeHealth } from './node-health.ts'
 import { countPresentVotes, quorumThreshold } from './quorum.ts'
-import type { ClusterSpec, GuestSpec, NodeSpec } from './spec.ts'
-import type { Cluster, Guest, Node, Service } from './types.ts'
+import type { ClusterSpec, GuestSpec, NodeSpec, StorageSpec } from './spec.ts'
+import type { Cluster, Guest, Node, Service, Task } from './types.ts'
 
 const GIB = 1024 ** 3
 const INITIAL_MEMORY_USAGE = 0.4
@@ -29,6 +29,9 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     content: storage.content ?? 'vztmpl,iso,images,rootdir,backup',
     shared: storage.shared ?? false,
     serverHost: storage.serverHost,
+    path: storage.path ?? defaultPath(storage),
+    isMountpoint: storage.isMountpoint,
+    alsoMountedAt: storage.alsoMountedAt,
     datastore: storage.datastore,
     nodes: storage.nodes,
     totalBytes: storage.totalBytes ?? 252 * GIB,
@@ -63,6 +66,9 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     tasks: [],
     queuedTasks: new Map(),
     bulkStarts: new Map(),
+    bulkStartTurns: new Map(),
+    earlierTasks: [],
+    harmfulStarts: [],
     taskCount: 0,
     blockedLinks: new Set(),
     ha: createHa(world, spec, nodes, guests),
@@ -89,12 +95,26 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     if (!node.running) continue
     beginBoot(cluster, node, bootTimeMs)
     logBoot(world, cluster, node, bootTimeMs)
+    cluster.earlierTasks.push(createEarlierStartAll(world, node))
   }
   if (cluster.standalone && nodes.length !== 1)
     throw new RangeError(`${spec.name} is standalone, but has several nodes`)
   for (const guest of guests) assertNodeExists(cluster, guest.node, guest.name)
   initialiseMembership(cluster, bootTimeMs)
   return cluster
+}
+
+function defaultPath({ name, type = 'dir' }: StorageSpec): string | undefined {
+  if (!['dir', 'nfs', 'cifs', 'cephfs'].includes(type)) return undefined
+  return name === 'local' ? '/var/lib/vz' : `/mnt/pve/${name}`
+}
+
+/** Returns the `startall` of the boot in which the lab finds a node. */
+function createEarlierStartAll(world: World, { name, bootedMs }: Node): Task {
+  const endMs = Math.min(world.nowMs, bootedMs + 60_000)
+  const times = { startMs: Math.min(endMs, bootedMs + 30_000), endMs, endsAtMs: endMs }
+  const result = { status: 'OK', finalStatus: 'OK', lines: [] }
+  return { node: name, type: 'startall', id: '', user: 'root@pam', serial: 0, ...times, ...result }
 }
 
 /** Initialises membership, quorum and the LRMs as if the nodes had been connected since they booted. */
@@ -200,6 +220,7 @@ function createGuest(world: World, spec: GuestSpec, defaultStorage: string, boot
     backups: spec.backups ?? [],
     cores: spec.cores ?? 1,
     memoryBytes: (spec.memoryMiB ?? 512) * 1024 ** 2,
+    usedMemoryBytes: spec.usedMemoryMiB === undefined ? undefined : spec.usedMemoryMiB * 1024 ** 2,
     storage: spec.storage ?? defaultStorage,
     hasPassthrough: spec.hasPassthrough,
     devices: spec.devices,

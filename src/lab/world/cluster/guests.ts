@@ -1,11 +1,12 @@
 import type { World } from '../types.ts'
+import { failedMountLogLines, failedMountMessage, inspectBindMounts } from './bind-mounts.ts'
 import { guestLabel, guestLockedMessage, listPciDevices } from './guest-options.ts'
 import { findMissingResourceError, handleFailedStart } from './ha-recovery.ts'
 import { findManagingService, requestHaState } from './ha-requests.ts'
 import { appendJournal } from './journal.ts'
 import { makeRoomFor } from './memory.ts'
 import { scheduleStepAt } from './schedule.ts'
-import { isStorageActive } from './storage.ts'
+import { inactiveStorageMessage, isStorageActive } from './storage.ts'
 import { addTask, guestTask } from './tasks.ts'
 import type { Cluster, Guest, Node, Task } from './types.ts'
 
@@ -29,11 +30,15 @@ export function requestGuestStart(world: World, cluster: Cluster, node: Node, gu
   const error = guest.running
     ? `${guestLabel(guest)} already running`
     : findGuestStartError(world, cluster, node, guest)
-  if (error !== undefined) return addTask(world, cluster, { ...request, forMs: 0, finalStatus: error })
+  if (error !== undefined)
+    return addTask(world, cluster, { ...request, forMs: 0, finalStatus: error, lines: startLogLines(guest, error) })
   guest.startsAtMs = world.nowMs + GUEST_START_MS
   guest.startTask = addTask(world, cluster, { ...request, forMs: GUEST_START_MS })
   return guest.startTask
 }
+
+const startLogLines = (guest: Guest, error?: string) =>
+  error === failedMountMessage(guest) ? failedMountLogLines(guest) : []
 
 /** Reports whether a node can run guests. A node that is down or shutting down cannot. */
 export function canRunGuests(node: Node | undefined): node is Node {
@@ -54,16 +59,18 @@ function startHaGuestIfRequested(world: World, cluster: Cluster, guest: Guest): 
   appendJournal(world, cluster, node, 'pve-ha-lrm', `starting service ${service.sid}`)
 }
 
-function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void {
+/** Ends a guest's start. It fails with `interruption` if that is given. */
+export function completeGuestStart(world: World, cluster: Cluster, guest: Guest, interruption?: string): void {
   const { startTask } = guest
   guest.startTask = undefined
   guest.startsAtMs = undefined
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node) || guest.running) return
-  const startError = findGuestStartError(world, cluster, node, guest)
-  const request = { ...guestTask(guest, 'start'), user: startTask?.user, forMs: 0, finalStatus: startError ?? 'OK' }
-  if (startTask?.type === request.type) startTask.finalStatus = request.finalStatus
-  else addTask(world, cluster, request)
+  const startError = interruption ?? findGuestStartError(world, cluster, node, guest)
+  const request = { ...guestTask(guest, 'start'), user: startTask?.user ?? 'root@pam', forMs: 0 }
+  const result = { finalStatus: startError ?? 'OK', lines: startLogLines(guest, startError) }
+  if (startTask?.type === request.type) Object.assign(startTask, result, { endsAtMs: world.nowMs })
+  else addTask(world, cluster, { ...request, ...result })
   if (startTask?.type === 'startall' && startError !== undefined)
     startTask.lines.push(`Starting ${guestLabel(guest)} failed: ${startError}`)
   cluster.changed = true
@@ -75,7 +82,11 @@ function completeGuestStart(world: World, cluster: Cluster, guest: Guest): void 
   if (service !== undefined) service.failedNodes = undefined
   guest.running = true
   guest.sinceMs = world.nowMs
-  makeRoomFor(world, cluster, node, guest)
+  const start = { atMs: world.nowMs, guest: guest.name, user: request.user }
+  if (inspectBindMounts(world, cluster, node, guest) === 'empty')
+    cluster.harmfulStarts.push({ ...start, harm: 'empty-mount' })
+  for (const { name } of makeRoomFor(world, cluster, node, guest))
+    cluster.harmfulStarts.push({ ...start, harm: 'oom-kill', victim: name })
 }
 
 /** Returns the reason why the guest cannot start on this node, or undefined if it can. */
@@ -83,7 +94,8 @@ export function findGuestStartError(world: World, cluster: Cluster, node: Node, 
   // A lock prevents every start, including HA's, except that a hibernated guest can resume.
   if (guest.lock !== undefined && guest.lock !== 'suspended') return guestLockedMessage(guest)
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
-  if (storage !== undefined && !isStorageActive(world, storage, node)) return `storage '${storage.name}' is not online`
+  if (storage !== undefined && !isStorageActive(world, storage, node)) return inactiveStorageMessage(storage)
+  if (inspectBindMounts(world, cluster, node, guest) === 'missing') return failedMountMessage(guest)
   return findMissingResourceError(cluster, node, guest) ?? findPciConflict(cluster, guest)
 }
 

@@ -7,7 +7,8 @@ import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './j
 import { closeWatchdog } from './lrm.ts'
 import { clearFaultsAtBoot } from './node-health.ts'
 import { scheduleStepAt } from './schedule.ts'
-import { abortBackups, endInterruptedTasks } from './tasks.ts'
+import { prepareAutostart } from './start-all.ts'
+import { abortBackups, endInterruptedTasks, loseUnwrittenTasks } from './tasks.ts'
 import type { BootEndReason, Cluster, Node } from './types.ts'
 
 /** The minimum time between the start of a node's kernel and the start of its daemons. */
@@ -78,6 +79,7 @@ function startNode(world: World, cluster: Cluster, node: Node): void {
   if (fireTimerForTest(world, node)) return
   startTimer(world, cluster, node)
   clearFaultsAtBoot(node)
+  prepareAutostart(world, node)
   endInterruptedTasks(world, cluster, node)
   // Only the other nodes can have kept this node's last report.
   if (cluster.nodes.some(({ running, bootedMs }) => running && bootedMs < (node.lastReport?.atMs ?? 0)))
@@ -187,6 +189,9 @@ function handleHostDown(world: World, cluster: Cluster, node: Node, previousStat
     if (isClean) {
       logShutdownEnd(world, cluster, node, isReboot)
       syncJournal(world, node)
+    } else {
+      const hungAtMs = previousState === 'hung' ? node.lastReport?.atMs : undefined
+      loseUnwrittenTasks(cluster, node, hungAtMs ?? world.nowMs)
     }
     endBoot(world, node, !isClean)
     node.lastBootEndReason = isClean ? cleanEndReason : 'abrupt'

@@ -7,7 +7,7 @@ const MAX_BOOTS = 6
  * How long a journal line takes to reach the disk without an explicit sync. A power cut loses the lines that are not
  * yet on disk. The value is an estimate based on observed data loss.
  */
-const WRITEBACK_DELAY_MS = 30_000
+export const WRITEBACK_DELAY_MS = 30_000
 
 const DAEMON_PIDS: Readonly<Record<string, number>> = {
   systemd: 1,
@@ -23,6 +23,7 @@ const DAEMON_PIDS: Readonly<Record<string, number>> = {
   'pve-ha-crm': 143,
   'pve-ha-lrm': 144,
   pvescheduler: 150,
+  'proxmox-watchdog-node': 700,
 }
 /** The PID of the HA local resource manager, which watchdog-mux logs to identify its client. */
 export const LRM_PID = 144

@@ -1,4 +1,5 @@
 import type { World } from '../types.ts'
+import { listPciDevices } from './guest-options.ts'
 import { haltGuest } from './guest-shutdown.ts'
 import { appendJournal } from './journal.ts'
 import type { Cluster, Guest, Node } from './types.ts'
@@ -6,9 +7,18 @@ import type { Cluster, Guest, Node } from './types.ts'
 const listRunningGuests = ({ guests }: Cluster, { name }: Node) =>
   guests.filter(({ node, running }) => running && node === name)
 
-/** Returns the memory that a node's guests use. Each uses half of what it is configured with. */
+/** Returns the memory that a running guest uses, as its own operating system sees it. */
+export const memoryUsedInsideBytes = (guest: Guest) => guest.usedMemoryBytes ?? Math.floor(guest.memoryBytes / 2)
+
+/** Returns the memory that a running guest takes from its node. A PCI device pins all of a VM's memory. */
+export function memoryHeldBytes(guest: Guest): number {
+  const hasPciDevice = guest.hasPassthrough || guest.mapping !== undefined || listPciDevices(guest).length > 0
+  return guest.type === 'qemu' && hasPciDevice ? guest.memoryBytes : memoryUsedInsideBytes(guest)
+}
+
+/** Returns the memory that a node's guests hold. */
 export function guestMemoryUsedBytes(cluster: Cluster, node: Node): number {
-  return listRunningGuests(cluster, node).reduce((sum, { memoryBytes }) => sum + memoryBytes / 2, 0)
+  return listRunningGuests(cluster, node).reduce((sum, guest) => sum + memoryHeldBytes(guest), 0)
 }
 
 export function memoryUsedBytes(cluster: Cluster, node: Node): number {
@@ -17,15 +27,23 @@ export function memoryUsedBytes(cluster: Cluster, node: Node): number {
   return Math.floor(node.health.memoryFull === true ? fullBytes : Math.min(fullBytes, usedBytes))
 }
 
-/** Kills the largest other guest if the node has no room for the guest that has just started. */
-export function makeRoomFor(world: World, cluster: Cluster, node: Node, started: Guest): void {
-  const limitBytes = node.health.guestMemoryLimitBytes
-  if (limitBytes === undefined || guestMemoryUsedBytes(cluster, node) <= limitBytes) return
-  const [victim = started] = listRunningGuests(cluster, node)
-    .filter((guest) => guest !== started)
-    .sort((a, b) => b.memoryBytes - a.memoryBytes)
-  logOomKill(world, cluster, node, victim)
-  haltGuest(world, victim)
+/**
+ * Kills the largest guests until the one that has just started or grown fits, and returns them. That guest is still
+ * filling its memory, so it is killed last.
+ */
+export function makeRoomFor(world: World, cluster: Cluster, node: Node, growing: Guest): Guest[] {
+  const limitBytes = node.health.guestMemoryLimitBytes ?? node.memoryBytes - node.ownMemoryBytes
+  const others = listRunningGuests(cluster, node)
+    .filter((guest) => guest !== growing)
+    .sort((a, b) => memoryHeldBytes(b) - memoryHeldBytes(a))
+  const victims: Guest[] = []
+  for (const guest of [...others, growing]) {
+    if (guestMemoryUsedBytes(cluster, node) <= limitBytes) break
+    logOomKill(world, cluster, node, guest)
+    haltGuest(world, guest)
+    victims.push(guest)
+  }
+  return victims
 }
 
 export function logOomKill(world: World, cluster: Cluster, node: Node, guest: Guest): void {

@@ -3,6 +3,7 @@ import type { World } from '../types.ts'
 import type { NodeHealthAction } from './cluster-actions.ts'
 import { appendJournal } from './journal.ts'
 import { guestMemoryUsedBytes } from './memory.ts'
+import { takeStatusReport } from './pvestatd.ts'
 import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Disk, Node, NodeHealth } from './types.ts'
 
@@ -77,6 +78,8 @@ export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, acti
     case 'service-start':
       if (!NODE_SERVICES.includes(action.service))
         return actionRefused('not-possible-now', `${name} has no service ${action.service}; try pvescheduler`)
+      if (action.service === 'pvestatd' && !health.stoppedServices.has('pvestatd'))
+        health.lastStatusReport = takeStatusReport(world, cluster, node)
       if (action.kind === 'service-stop') health.stoppedServices.add(action.service)
       else health.stoppedServices.delete(action.service)
       return actionSucceeded(

@@ -11,7 +11,8 @@ export function isGuestServing(cluster: Cluster, guest: Guest): boolean {
 
 /** Returns the guest that has an address, if any, and the node that has the address or runs that guest. */
 export function findAddressOwner(cluster: Cluster, address: string): { node?: Node; guest?: Guest } {
-  const guest = cluster.guests.find(({ addresses }) => addresses.includes(address))
+  const claimants = cluster.guests.filter(({ addresses }) => addresses.includes(address))
+  const guest = claimants.find((each) => isGuestServing(cluster, each)) ?? claimants[0]
   return { guest, node: cluster.nodes.find((node) => (guest ? node.name === guest.node : node.address === address)) }
 }
 

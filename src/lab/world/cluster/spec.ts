@@ -23,13 +23,15 @@ export type GuestSpec = {
   /** By default, a guest has one core and 512 MiB of memory. */
   readonly cores?: number
   readonly memoryMiB?: number
+  /** The memory that the guest uses, by default half. A VM with a PCI device holds all of its memory regardless. */
+  readonly usedMemoryMiB?: number
   /** The duration of a clean shutdown. By default, the guest stops immediately. */
   readonly shutdownMs?: number
   /** The storage that holds the guest's disk, by default the cluster's first storage. */
   readonly storage?: string
   /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */
   readonly hasPassthrough?: boolean
-  /** Further devices in Proxmox's format, such as `{ hostpci0: '0000:02:00.0', usb0: 'host=1a86:55d4' }`. */
+  /** Further devices and bind mounts, such as `{ hostpci0: '0000:02:00.0' }` or `{ mp0: '/mnt/pve/nas,mp=/media' }`. */
   readonly devices?: Readonly<Record<string, string>>
   /** The VMID of a guest whose MAC address and UUID this guest shares, as after a restore under a new VMID. */
   readonly copyOf?: number
@@ -71,6 +73,12 @@ export type StorageSpec = {
   readonly shared?: boolean
   /** The lab host, or the address of the guest, that serves the storage. The storage is inactive while that is down. */
   readonly serverHost?: string
+  /** The folder of a file storage, by default `/mnt/pve/NAME`, or `/var/lib/vz` for `local`. */
+  readonly path?: string
+  /** Whether a directory storage has `is_mountpoint`. The API does not reveal the `serverHost` of such a storage. */
+  readonly isMountpoint?: boolean
+  /** A second mount point of the same share, as from fstab. The API does not reveal it. */
+  readonly alsoMountedAt?: string
   /** If set, the storage is available only on these nodes. */
   readonly nodes?: readonly string[]
   readonly totalBytes?: number

@@ -10,7 +10,7 @@ import { stepMigrations } from './migration.ts'
 import { stepNodeHealth } from './node-health.ts'
 import { updateQuorum } from './quorum.ts'
 import { updateReplications } from './replications.ts'
-import { stepBulkStarts } from './start-all.ts'
+import { stepBulkStarts, stepBulkStartTurns } from './start-all.ts'
 import { stepTasks } from './tasks.ts'
 import type { Cluster } from './types.ts'
 
@@ -38,6 +38,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
     stepMigrations(world, cluster)
     stepBulkStarts(world, cluster)
     stepGuests(world, cluster)
+    stepBulkStartTurns(world, cluster)
     stepGuestSystems(world, cluster)
     stepNodeHealth(world, cluster)
     stepTasks(world, cluster)

@@ -19,6 +19,11 @@ export function isStorageActive(world: World, storage: Storage, node: Node): boo
   return isServerUp && !node.host.isNetworkDown
 }
 
+export function inactiveStorageMessage({ name, path, isMountpoint }: Storage): string {
+  if (!isMountpoint) return `storage '${name}' is not online`
+  return `unable to activate storage '${name}' - directory is expected to be a mount point but is not mounted: '${path}'`
+}
+
 export function isStorageEnabled({ disabled, nodes }: Storage, node: string): boolean {
   return !disabled && nodes?.includes(node) !== false
 }

@@ -1,11 +1,14 @@
 import type { World } from '../types.ts'
+import { WRITEBACK_DELAY_MS } from './journal.ts'
 import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Guest, Node, Task, TaskRequest } from './types.ts'
 
 const MAX_TASKS = 200
+/** The error with which a task answers the Stop button (`fork_worker` in PVE/RESTEnvironment.pm). */
+export const INTERRUPT_MESSAGE = 'received interrupt'
 
 /** Returns the node, type and ID of a guest's task, such as `qmstart` or `vzshutdown`. */
-export function guestTask({ node, type, vmid }: Guest, action: 'start' | 'shutdown' | 'stop') {
+export function guestTask({ node, type, vmid }: Guest, action: 'start' | 'shutdown' | 'stop' | 'pause' | 'restore') {
   return { node, type: `${type === 'qemu' ? 'qm' : 'vz'}${action}`, id: `${vmid}` }
 }
 
@@ -27,7 +30,11 @@ export function addTask(world: World, cluster: Cluster, request: TaskRequest): T
     lines: [...(request.lines ?? [])],
   }
   cluster.tasks.push(task)
-  if (cluster.tasks.length > MAX_TASKS) cluster.tasks.shift()
+  if (cluster.tasks.length > MAX_TASKS) {
+    cluster.tasks.shift()
+    cluster.earlierTasks = []
+  }
+  if (hasEnded) appendToIndex(cluster, task)
   if (!hasEnded && Number.isFinite(task.endsAtMs)) scheduleStepAt(world, cluster, task.endsAtMs)
   return task
 }
@@ -65,9 +72,27 @@ export function abortBackups(world: World, cluster: Cluster, node: Node): void {
   }
 }
 
-function finishTask(world: World, cluster: Cluster, task: Task, status: string): void {
+/** Drops the tasks that had not reached the disk when a node's kernel stopped at `crashMs`. */
+export function loseUnwrittenTasks(cluster: Cluster, node: Node, crashMs: number): void {
+  for (const task of cluster.tasks) {
+    if (task.node !== node.name || task.endMs === undefined) continue
+    if (task.endMs <= Math.max(node.bootedMs, crashMs - WRITEBACK_DELAY_MS)) continue
+    task.isLostFromIndex = true
+    node.isTaskIndexTorn = true
+  }
+}
+
+function appendToIndex(cluster: Cluster, task: Task): void {
+  const node = cluster.nodes.find(({ name }) => name === task.node)
+  if (!node?.isTaskIndexTorn) return
+  task.isLostFromIndex = true
+  node.isTaskIndexTorn = false
+}
+
+export function finishTask(world: World, cluster: Cluster, task: Task, status: string): void {
   task.endMs = world.nowMs
   task.status = status
+  appendToIndex(cluster, task)
   cluster.changed = true
   if (task.type !== 'vzdump' || status === 'unexpected status') return
   for (const guest of cluster.guests) {

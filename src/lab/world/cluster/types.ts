@@ -14,7 +14,7 @@ export type Peer = {
   member: boolean
   /**
    * The time at which the peer left the cluster. This node keeps reporting the last known status of the peer's guests
-   * for `GUEST_STATUS_TTL_MS` after that time.
+   * for `STATUS_TTL_MS` after that time.
    */
   leftClusterAtMs: number
   lastRunningGuestIds: readonly string[]
@@ -95,6 +95,19 @@ export type Disk = {
   replacements: number
 }
 
+/** A report of a node's pvestatd. It has copies of the guests by ID, and the usage of the active storages by name. */
+export type StatusReport = {
+  readonly atMs: number
+  readonly memoryUsedBytes: number
+  readonly guests: ReadonlyMap<string, Guest>
+  readonly storageUsedBytes: ReadonlyMap<string, number>
+}
+
+/** The reason why a node has not started all of its `onboot` guests in this boot. */
+type AutostartHold =
+  | { readonly kind: 'masked' | 'stopped' }
+  | { readonly kind: 'gated'; readonly sinceMs: number; nextAttemptAtMs: number; attempts: number; missing: string[] }
+
 /** The state of a node's disks, pools, services, memory and second corosync link. */
 export type NodeHealth = {
   readonly disks: readonly Disk[]
@@ -107,6 +120,8 @@ export type NodeHealth = {
   thinMetadataFull?: boolean
   readonly stoppedPools: Set<string>
   readonly stoppedServices: Set<string>
+  /** What pvestatd had reported when it last died. */
+  lastStatusReport?: StatusReport
   memoryFull?: boolean
   /** If a start makes the guests use more memory than this, the kernel kills one of them. */
   guestMemoryLimitBytes?: number
@@ -168,6 +183,13 @@ export type Node = {
   journalLineCount: number
   /** The value of `bootCount` when the node last started its `onboot` guests. */
   lastAutostartBootCount: number
+  /** The `startall` task of the latest boot that has run one. */
+  autostartTask?: Task
+  autostartHold?: AutostartHold
+  masksNextAutostart?: boolean
+  bootGate?: { readonly storages: readonly string[]; readonly timeoutMs: number }
+  /** Whether a crash has left zero bytes at the end of the task index. They make the next entry unreadable too. */
+  isTaskIndexTorn?: boolean
   maintenance: boolean
   /**
    * The time at which the local resource manager stops reporting maintenance mode. This is shortly after maintenance
@@ -228,6 +250,8 @@ export type Guest = {
   readonly backups: readonly BackupSpec[]
   readonly cores: number
   readonly memoryBytes: number
+  /** The memory that the guest uses while it runs, by default half of `memoryBytes`. */
+  usedMemoryBytes?: number
   readonly storage: string
   readonly hasPassthrough?: boolean
   devices?: Readonly<Record<string, string>>
@@ -306,6 +330,9 @@ export type Storage = {
   readonly content: string
   readonly shared: boolean
   readonly serverHost: string | undefined
+  readonly path?: string
+  readonly isMountpoint?: boolean
+  readonly alsoMountedAt?: string
   readonly datastore?: string
   readonly nodes?: readonly string[]
   readonly totalBytes: number
@@ -328,7 +355,15 @@ export type Task = {
   finalStatus: string
   /** The task's log, without the final status line. */
   readonly lines: string[]
+  /** Whether a crash has removed the task from its node's own list. `/cluster/tasks` still shows it. */
+  isLostFromIndex?: boolean
 }
+
+/** A start that did harm. `user` is the user or token that requested it, and guests are given by name. */
+export type HarmfulStart = { readonly atMs: number; readonly guest: string; readonly user: string } & (
+  | { readonly harm: 'empty-mount' }
+  | { readonly harm: 'oom-kill'; readonly victim: string }
+)
 
 export type TaskRequest = {
   readonly node: string
@@ -385,6 +420,11 @@ export type Cluster = {
   readonly queuedTasks: Map<TaskRequest, number>
   /** The `startall` tasks that are waiting for quorum. */
   readonly bulkStarts: Map<Task, BulkStart>
+  /** The guests that each running `startall` has not reached yet, with the times at which it will. */
+  readonly bulkStartTurns: Map<Task, { readonly guest: Guest; readonly atMs: number }[]>
+  /** The tasks from before the lab started. Only the nodes' own lists have them. */
+  earlierTasks: Task[]
+  readonly harmfulStarts: HarmfulStart[]
   taskCount: number
   /** The corosync links that are cut. An entry `a>b` means that messages from node a do not reach node b. */
   readonly blockedLinks: Set<string>

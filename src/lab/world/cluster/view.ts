@@ -1,11 +1,9 @@
 import type { World } from '../types.ts'
 import { listVisibleMembers } from './membership.ts'
+import { findStaleReport, STATUS_TTL_MS } from './pvestatd.ts'
 import { countPresentVotes, quorumThreshold } from './quorum.ts'
 import { getLrmStatuses, masterTimestampMs } from './snapshot.ts'
-import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView } from './types.ts'
-
-/** How long pmxcfs keeps a guest's status after the guest's node last reported it. */
-export const GUEST_STATUS_TTL_MS = 300_000
+import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView, StatusReport } from './types.ts'
 
 export type GuestView = {
   readonly guest: Guest
@@ -59,7 +57,7 @@ export function buildGuestView(world: World, viewer: Node, guest: Guest): GuestV
     return { guest, node, status: isRunning ? 'running' : 'stopped', asOfMs: world.nowMs }
   }
   const lostMs = peer?.leftClusterAtMs ?? Number.NEGATIVE_INFINITY
-  if (world.nowMs - lostMs > GUEST_STATUS_TTL_MS) return { guest, node, status: 'unknown', asOfMs: lostMs }
+  if (world.nowMs - lostMs > STATUS_TTL_MS) return { guest, node, status: 'unknown', asOfMs: lostMs }
   return {
     guest,
     node,
@@ -69,17 +67,28 @@ export function buildGuestView(world: World, viewer: Node, guest: Guest): GuestV
 }
 
 /**
- * Returns a guest as `/cluster/resources` shows it. After a crash, that is the node's last report, until the report
- * expires or the node has booted and sent a new one.
+ * Returns a guest as `/cluster/resources` shows it. After a crash of the node or its pvestatd, that is the last report,
+ * until the report expires or a new one arrives.
  */
 export function buildReportedGuestView(world: World, cluster: Cluster, viewer: Node, guest: Guest): GuestView {
   const view = buildGuestView(world, viewer, guest)
+  const node = cluster.nodes.find(({ name }) => name === view.node)
+  const stale = findStaleReport(world, node)
+  if (stale !== undefined) return stale === 'expired' ? { ...view, status: 'unknown' } : repeatReport(view, stale)
   if (view.status !== 'stopped') return view
-  const { lastReport, running, firstReportAtMs = 0 } = cluster.nodes.find(({ name }) => name === view.node) ?? {}
+  const { lastReport, running, firstReportAtMs = 0 } = node ?? {}
   const sinceMs = lastReport?.guests.get(guest.id)
   if (lastReport === undefined || sinceMs === undefined || (running && world.nowMs >= firstReportAtMs)) return view
-  if (world.nowMs - lastReport.atMs > GUEST_STATUS_TTL_MS) return { ...view, status: 'unknown' }
+  if (world.nowMs - lastReport.atMs > STATUS_TTL_MS) return { ...view, status: 'unknown' }
   return { ...view, guest: { ...guest, sinceMs, system: undefined }, status: 'running', asOfMs: lastReport.atMs }
+}
+
+/** Tags and locks stay current, because they come from the guest's configuration. */
+function repeatReport(view: GuestView, { guests, atMs }: StatusReport): GuestView {
+  const { id, tags, lock } = view.guest
+  const reported = guests.get(id)
+  if (reported === undefined) return { ...view, status: 'unknown' }
+  return { ...view, guest: { ...reported, tags, lock }, status: reported.running ? 'running' : 'stopped', asOfMs: atMs }
 }
 
 export function buildHaView(world: World, cluster: Cluster, viewer: Node): HaView {
