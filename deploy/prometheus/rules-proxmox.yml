@@ -272,7 +272,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is still down'
-          description: A guest without "Start at boot" was running until a failure stopped it, and has not been started since. The `no-alert` and `maintenance` tags silence this alert. Start it in the watchdog’s web UI or in Proxmox, or tag it no-alert to leave it off.
+          description: A guest without "Start at boot" was running until a failure stopped it, and has not been started since. The `no-alert` and `maintenance` tags silence this alert. Start it in the watchdog’s web UI or in Proxmox, or tag it no-recover and no-alert to leave it off.
           runbook_url: docs/runbook.md#pveguestleftdown
       - alert: PveGuestFrozen
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestFrozen"})
@@ -298,7 +298,7 @@ groups:
           severity: critical
         annotations:
           summary: Guests did not start when {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} booted
-          description: Guests that are set to start at boot have not started since their node booted. Fix the cause and start the guests in the watchdog’s web UI or in Proxmox, or tag them no-alert to leave them off.
+          description: Guests that are set to start at boot have not started since their node booted. Fix the cause and start the guests in the watchdog’s web UI or in Proxmox, or tag them no-recover and no-alert to leave them off.
           runbook_url: docs/runbook.md#pveguestnotstarted
       - alert: PveGuestAgentDown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestAgentDown"})

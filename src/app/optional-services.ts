@@ -233,6 +233,7 @@ export class OptionalServices {
       watches: clients.watches,
       updaters: clients.updaters,
       perform: (action) => clients.actions.perform(action),
+      getReadiness: this.#getReadiness,
       mayStorageBeAway: (storage, model) => {
         const servers = this.checkDataProvider()?.getCheckInputs(model.cluster)?.evidence?.backupServers
         return findBackupServer(storage, model, servers).server?.mayBeOff === true
@@ -255,10 +256,20 @@ export class OptionalServices {
     return new UnprotectedHostsWatch(deps, this.#stopping.signal)
   }
 
+  readonly #getReadiness = (cluster: string) => this.checkDataProvider()?.getCheckInputs(cluster)?.evidence?.readiness
+
   async #createUps(): Promise<UpsServiceApi> {
     const { UpsService } = await import('./ups/ups-service.ts')
     const { watches, shells, hostShell } = await this.#loadClients()
     const { macAddresses } = this
-    return new UpsService({ ...this.#deps, watches, shells, hostShell, macAddresses, findHostName: this.#findHostName })
+    return new UpsService({
+      ...this.#deps,
+      watches,
+      shells,
+      hostShell,
+      macAddresses,
+      findHostName: this.#findHostName,
+      getReadiness: this.#getReadiness,
+    })
   }
 }

@@ -8,13 +8,13 @@ import type { OrderResponse } from './updates.ts'
  */
 export type GuestOrderRequest = { readonly cluster: string; readonly guest: string }
 
+/** `hold` is the reason why a command would be refused. `warning` says why the guest is not ready, and refuses nothing. */
+export type GuestOrderPreview = { readonly hold?: Hold; readonly warning?: string }
+
 /** Handles operator commands to start a stopped guest or resume a frozen VM. No method throws. */
 export interface GuestOrders {
-  /**
-   * Refreshes the guest's state and checks whether the operator command is allowed. Returns the reason if it would be
-   * refused, and undefined otherwise.
-   */
-  findHold(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined>
+  /** Refreshes the guest's state and checks whether the operator command is allowed. */
+  preview(order: GuestOrder, request: GuestOrderRequest): Promise<GuestOrderPreview>
   /** Executes the operator command unless there is a reason to refuse it, and resolves once the result is known. */
   run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
 }

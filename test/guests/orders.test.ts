@@ -65,7 +65,7 @@ function siteWith(situation: Situation, state = healthySiteState()) {
     state: () => state,
     dispatch: (input: Input) => input.kind === 'noted' && log.push(input.sentence),
     perform: (action) => runner.perform(action),
-    getGuestRuns: () => undefined,
+    getReadiness: () => undefined,
     toHoldTarget: ({ node }) => ({ node, host: node }),
   })
   const daemon = Object.assign(new FakeDaemon(state), { watched: [watch], guestOrderService: () => orders })
@@ -139,7 +139,7 @@ test('an order is judged on a fresh poll, not on the state that the page showed'
 test('a token without VM.PowerMgmt is reported with the command to run instead', async () => {
   const { orders, watch } = siteWith(STOPPED)
   Object.assign(watch, { permissions: async () => ({ ok: true, value: { '/': ['VM.Audit'] } }) })
-  expect((await orders.findHold('start', APP))?.sentence).toContain('run `qm start 102` on pve1')
+  expect((await orders.preview('start', APP)).hold?.sentence).toContain('run `qm start 102` on pve1')
 })
 
 test('two orders for one guest at the same time send one request', async () => {

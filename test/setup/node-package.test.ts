@@ -63,6 +63,17 @@ test.for([
   expect(site.written().nodes.bootGate).toEqual({ storages: ['nas'], except: ['pve2'] })
 })
 
+test.for([
+  ['on a storage', '/mnt/pve/backups/photos', [], { storages: ['backups', 'nas'] }],
+  ['that does without the inactive storages', '/srv/photos', LOCAL.addresses, { storages: ['nas'] }],
+  ['on the local disk', '/var/lib/vz/photos', LOCAL.addresses, { storages: ['nas'] }],
+  ['in the guest that serves it', '/srv/photos', [NAS_ADDRESS], { storages: ['backups', 'nas'], except: ['pve2'] }],
+] as const)('the proposed boot gate allows for a bind mount %s', async ([, path, addresses, bootGate]) => {
+  const site = await openSite({ ...LOCAL, addresses, devices: { mp0: `${path},mp=/photos` } })
+  await site.setup('updates', WAIT)
+  expect(site.written().nodes.bootGate).toEqual(bootGate)
+})
+
 test('setup keeps a boot gate that the owner wrote, and removes a removed node from its exceptions', async () => {
   const site = await openSite()
   appendFileSync(site.file, `nodes: { bootGate: { nfs: [${NAS_ADDRESS}], except: [pve2] } }\n`)

@@ -80,7 +80,7 @@ export class ClusterService {
     this.#guests = new GuestService({
       ...deps,
       configuration: () => this.#configuration,
-      getGuestRuns: (cluster) => this.#monitor?.getCheckInputs(cluster)?.evidence?.guestRuns,
+      getReadiness: (cluster) => this.#monitor?.getCheckInputs(cluster)?.evidence?.readiness,
       findHostName: (cluster, node) => this.findHostName(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, journalTails, log })

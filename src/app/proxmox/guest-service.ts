@@ -1,11 +1,11 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
-import type { GuestRuns } from '../../core/cluster/guest-runs.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
+import type { ReadinessFacts } from '../../core/guests/start/readiness.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
@@ -20,7 +20,7 @@ type GuestServiceDeps = Pick<
   ClusterServiceDeps,
   'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients'
 > & {
-  readonly getGuestRuns: (cluster: string) => GuestRuns | undefined
+  readonly getReadiness: (cluster: string) => ReadinessFacts | undefined
   readonly configuration: () => Configuration
   readonly findHostName: (cluster: string, node: string) => string | undefined
 }

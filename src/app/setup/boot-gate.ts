@@ -4,6 +4,7 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { ProxmoxConfiguration } from '../../config/proxmox.ts'
 import { parseStorageBackend } from '../../core/checks/cluster/failover-readings.ts'
 import { matchNodesToHosts } from '../../core/cluster/host-matching.ts'
+import { listMountSources, parseStorageFolders } from '../../core/cluster/storage-folders.ts'
 import type { GuestConfig } from '../../core/cluster/types.ts'
 import type { DependencySources } from '../../core/dependencies/detect.ts'
 import { asBoolean, asText, maybeText, type Row } from '../../core/lenient-parse.ts'
@@ -11,7 +12,7 @@ import { queryClusters } from './cluster-discovery.ts'
 import { discoverGuest } from './guest-discovery.ts'
 
 export type BootGatePlan = {
-  /** The network storages that hold disks of guests which start at boot. */
+  /** The storages that can be late, and that hold disks or bind mounts of guests which start at boot. */
   readonly storages: readonly string[]
   /** The hosts that must not wait, each with the reason. */
   readonly exceptions: ReadonlyMap<string, string>
@@ -19,9 +20,12 @@ export type BootGatePlan = {
 
 type BootGuest = GuestConfig & { readonly row: Row }
 
+/** A guest with the storages that can be late: those of its disks, and those that may be behind its bind mounts. */
+type GatedGuest = BootGuest & { readonly disks: readonly string[]; readonly mounts: readonly string[] }
+
 type SurveyedNode = {
   /** The guests that the boot gate would delay. */
-  readonly guests: readonly BootGuest[]
+  readonly guests: readonly GatedGuest[]
   /** The servers of the cluster's network storages, by storage. */
   readonly servers: ReadonlyMap<string, string>
 }
@@ -33,17 +37,27 @@ type SurveyedNode = {
 export async function planBootGate(configuration: Configuration, sources: DependencySources): Promise<BootGatePlan> {
   const surveys = await Promise.all(configuration.proxmox.map((cluster) => surveyNodes(configuration, cluster)))
   const nodes = new Map(surveys.flat())
-  const usedStorages = [...nodes.values()].flatMap(({ guests, servers }) =>
-    guests.flatMap(({ storages = [] }) => storages.filter((name) => servers.has(name))),
-  )
-  const storages = [...new Set(usedStorages)].sort()
-  const exceptions = new Map<string, string>()
-  for (const host of configuration.nodes?.hosts ?? []) {
-    const node = nodes.get(host)
-    const reason = node === undefined ? 'its guests could not be read' : findReasonNotToWait(node, storages, sources)
-    if (reason !== undefined) exceptions.set(host, reason)
+  const planFor = (storages: readonly string[]): BootGatePlan => {
+    const exceptions = new Map<string, string>()
+    for (const host of configuration.nodes?.hosts ?? []) {
+      const node = nodes.get(host)
+      const reason = node === undefined ? 'its guests could not be read' : findReasonNotToWait(node, storages, sources)
+      if (reason !== undefined) exceptions.set(host, reason)
+    }
+    return { storages: [...new Set(storages)].sort(), exceptions }
   }
-  return { storages, exceptions }
+  const listUsed = (kind: 'disks' | 'mounts') => {
+    const names = [...nodes.values()].flatMap(({ guests }) => guests.flatMap((guest) => guest[kind]))
+    return [...new Set(names)].sort()
+  }
+  // All nodes wait for the same storages, so a bind mount is added only if that costs no node its wait for the others.
+  let plan = planFor(listUsed('disks'))
+  const countExceptions = (storage: string) => planFor([storage]).exceptions.size
+  for (const storage of listUsed('mounts').sort((a, b) => countExceptions(a) - countExceptions(b))) {
+    const wider = planFor([...plan.storages, storage])
+    if ([...wider.exceptions.keys()].every((host) => plan.exceptions.has(host))) plan = wider
+  }
+  return plan
 }
 
 /** Returns the nodes whose guests could all be read, each with the name of its host. */
@@ -58,6 +72,8 @@ async function surveyNodes({ hosts }: Configuration, cluster: ProxmoxConfigurati
     const { server } = parseStorageBackend(row)
     if (server !== undefined && !asBoolean(row.disable)) servers.set(asText(row.storage), server)
   }
+  const folders = parseStorageFolders(storages.filter(({ disable }) => !asBoolean(disable)))
+  const canBeLate = (name: string) => folders.some(({ storage, isMount }) => storage === name && isMount)
   const onlineNodes = members
     .filter(({ type, online }) => type === 'node' && asBoolean(online))
     .map(({ name, ip }) => ({ name: asText(name), ip: maybeText(ip) }))
@@ -68,7 +84,16 @@ async function surveyNodes({ hosts }: Configuration, cluster: ProxmoxConfigurati
       cluster,
       resources.filter((row) => row.node === node),
     )
-    if (guests !== undefined) nodes.push([host, { guests, servers }])
+    const isActive = (name: string) =>
+      resources.some((row) => row.node === node && row.storage === name && row.status === 'available')
+    const toGated = (guest: BootGuest): GatedGuest => ({
+      ...guest,
+      disks: guest.storages?.filter((name) => servers.has(name)) ?? [],
+      mounts: listMountSources(guest.hostPaths ?? [], node, folders, isActive)
+        .map(({ storage }) => storage)
+        .filter(canBeLate),
+    })
+    if (guests !== undefined) nodes.push([host, { guests: guests.map(toGated), servers }])
   }
   return nodes
 }
@@ -91,14 +116,20 @@ function findReasonNotToWait(
   storages: readonly string[],
   sources: DependencySources,
 ): string | undefined {
-  if (storages.length === 0) return 'no guest that it starts at boot has a disk on an NFS, SMB or iSCSI storage'
+  if (storages.length === 0)
+    return 'no guest that it starts at boot has a disk or a bind mount on a storage that can be late'
   for (const storage of storages) {
-    const server = servers.get(storage)
-    const delayedGuests = guests.filter((guest) => !guest.storages?.some((name) => servers.get(name) === server))
-    if (server === undefined || delayedGuests.length === guests.length)
+    // The server behind a mounted directory is not known.
+    const getServer = (name: string) => servers.get(name) ?? name
+    const server = getServer(storage)
+    const isOnServer = (name: string) => getServer(name) === server
+    if (!guests.some(({ disks, mounts }) => [...disks, ...mounts].some(isOnServer)))
       return `no guest that it starts at boot needs ${storage}`
-    for (const guest of delayedGuests) {
-      const role = describeEssentialRole(guest, server, sources)
+    // A guest can start without its bind mount, and may even be what serves it.
+    for (const guest of guests.filter(({ disks }) => !disks.some(isOnServer))) {
+      const role =
+        describeEssentialRole(guest, server, sources) ??
+        (guest.mounts.some(isOnServer) ? undefined : describePossibleRole(guest, server))
       if (role !== undefined) return `that would delay ${guest.row.name} (${guest.row.vmid}), which ${role}`
     }
   }
@@ -117,7 +148,11 @@ function describeEssentialRole(
       service.addresses.some((address) => addresses.includes(address)) ||
       service.macs?.some((mac) => macs.includes(mac)),
   )
-  if (providesService || parseTags(row.tags).some((tag) => /^provides-/i.test(tag))) return 'the site depends on'
+  const isTagged = parseTags(row.tags).some((tag) => /^provides-/i.test(tag))
+  return providesService || isTagged ? 'the site depends on' : undefined
+}
+
+function describePossibleRole({ addresses }: BootGuest, server: string): string | undefined {
   if (addresses.length === 0) return 'has no known address and may be the NAS or the router'
   return isIP(server) === 0 ? `may be needed to resolve or serve ${server}` : undefined
 }

@@ -20,6 +20,7 @@ export type UpdateServiceDeps = Pick<
   | 'findHostName'
   | 'isPatching'
   | 'mayStorageBeAway'
+  | 'getReadiness'
 > & {
   /** Returns the current configuration. */
   readonly configuration: () => Configuration

@@ -4,6 +4,7 @@ import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { Section } from '../../core/cluster/types.ts'
 import { findQdeviceProvider } from '../../core/dependencies/order.ts'
 import { getDependencies } from '../../core/dependencies/queries.ts'
+import type { ReadinessFacts } from '../../core/guests/start/readiness.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
@@ -24,6 +25,7 @@ export type UpsServiceDeps = {
   readonly shells: () => readonly NodeShell[]
   readonly hostShell: LoginTesterDeps['hostShell']
   readonly macAddresses: MacAddressReader
+  readonly getReadiness: (cluster: string) => ReadinessFacts | undefined
   readonly flushAlerts?: () => Promise<void>
   /** Returns the name of the configured host that corresponds to a node. */
   readonly findHostName: (cluster: string, node: string) => string | undefined
@@ -158,7 +160,12 @@ export class UpsService {
     const permissions = await this.#getPermissions(watch, signal)
     if (signal.aborted) return
     const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
-    const site = toPowerPlanCluster(model, (node) => findHostName(watch.cluster, node), permissions)
+    const site = toPowerPlanCluster(
+      model,
+      (node) => findHostName(watch.cluster, node),
+      permissions,
+      this.#deps.getReadiness(watch.cluster),
+    )
     const nodes = await Promise.all(
       site.nodes.map(async (node) => {
         const wakeable = await macAddresses.isWakeable(node, maxAddressAgeMs, signal)

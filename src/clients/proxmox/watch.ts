@@ -34,6 +34,7 @@ import {
 import { createRestorePointApi } from './client/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
+import { StaleNodes } from './polling/stale-nodes.ts'
 import { TaskLogCache } from './polling/tasks-section.ts'
 import type { ProxmoxAuth, ProxmoxSettings } from './settings.ts'
 import {
@@ -80,6 +81,8 @@ class PollingClusterWatch implements WritableCluster {
   readonly #pollers: readonly EndpointPoller[]
   readonly #listeners = new Set<() => void>()
   readonly #client: ClusterClient
+  readonly #staleNodes: StaleNodes
+  readonly #closing = new AbortController()
   #views: ClusterViews | undefined
   #roles: EndpointRoles | undefined
   #clusterWidePoller: EndpointPoller | undefined
@@ -94,7 +97,7 @@ class PollingClusterWatch implements WritableCluster {
     const guests = new Map<string, GuestResource>()
     this.#pollers = settings.endpoints.map((endpoint) => {
       const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, tls })
-      return new EndpointPoller(api, {
+      const endpointPoller: EndpointPoller = new EndpointPoller(api, {
         clock,
         random,
         pollMs: settings.pollMs,
@@ -102,17 +105,28 @@ class PollingClusterWatch implements WritableCluster {
         guests,
         getPollScope: (poller) => this.#getPollingScope(poller),
         findSharedResources: (poller) => findSharedResources(this.#currentRoles(), poller, clock.now(), this.pollMs),
-        onChange: () => this.#notifyChanged(),
+        onChange: () => {
+          this.#followStaleNodes(endpointPoller)
+          this.#notifyChanged()
+        },
         onStatus: () => {
           this.#roles = undefined
         },
         configuredNode: endpoint.node,
       })
+      return endpointPoller
     })
     this.checkSource = {
       get: (request, options) => this.#read(request, options),
       grantCommand: (privileges) => formatGrantInstructions(auth, privileges),
     }
+    this.#staleNodes = new StaleNodes({
+      clock,
+      source: this.checkSource,
+      signal: this.#closing.signal,
+      pollMs: this.pollMs,
+      onChange: () => this.#notifyChanged(),
+    })
     this.#client = {
       clock,
       request: (kind, node, call) => this.#callBestEndpoint(kind, node, call),
@@ -126,11 +140,12 @@ class PollingClusterWatch implements WritableCluster {
 
   async close(): Promise<void> {
     this.#listeners.clear()
+    this.#closing.abort()
     await Promise.all(this.#pollers.map((poller) => poller.close()))
   }
 
   views(): ClusterViews {
-    this.#views ??= collectClusterViews(this.cluster, this.#pollers, this.#currentRoles())
+    this.#views ??= this.#staleNodes.correct(collectClusterViews(this.cluster, this.#pollers, this.#currentRoles()))
     return this.#views
   }
 
@@ -217,6 +232,13 @@ class PollingClusterWatch implements WritableCluster {
 
   #noEndpointFailure() {
     return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
+  }
+
+  #followStaleNodes(poller: EndpointPoller): void {
+    const { status, resources } = poller.readings
+    if (!status?.value.quorate || resources === undefined || this.#currentRoles().foreignEndpoints.has(poller)) return
+    const { members } = status.value
+    this.#staleNodes.follow(resources, (node) => members.some(({ name, online }) => name === node && online))
   }
 
   #notifyChanged(): void {

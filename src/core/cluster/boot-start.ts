@@ -1,4 +1,5 @@
 import type { Instant } from '../time.ts'
+import { isStartTask, wasCancelled } from './guest-tasks.ts'
 import type { GuestModel } from './model-types.ts'
 import { isRunning, isTaskForGuest, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
@@ -65,6 +66,7 @@ export function evaluateBootStart(
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
     return doNotStartVerdict('a bulk stop task has run since its node booted')
   }
+  if (startTasks.some(wasCancelled)) return doNotStartVerdict('somebody cancelled its start')
   if (startallTask?.log === 'unread') return { kind: 'unread' }
   const loggedResult = startallTask?.log?.guests[guest.vmid]
   if (loggedResult?.ok === false || startTasks.some((task) => !isRunning(task) && !isTaskSuccessful(task)))
@@ -175,16 +177,8 @@ function isBootStartTask(task: Task, node: string, startallTask: Task | undefine
   )
 }
 
-function isStartTask({ type }: Task): boolean {
-  return type === 'qmstart' || type === 'vzstart'
-}
-
-/**
- * A task that a user has stopped has not failed. It ends with `received interrupt` (`fork_worker` in pve-common) or
- * `interrupted by signal`.
- */
 function isFailedStart(task: Task): boolean {
-  return isStartTask(task) && !isRunning(task) && !isTaskSuccessful(task) && !task.status?.includes('interrupt')
+  return isStartTask(task) && !isRunning(task) && !isTaskSuccessful(task) && !wasCancelled(task)
 }
 
 function isStartedByRoot({ upid }: Task): boolean {
@@ -207,8 +201,8 @@ export type NodeBoot = {
    * is assumed never to have started.
    */
   readonly isWatchedSinceBoot: boolean
-  /** True if the node has finished starting its guests. */
-  readonly isStartupComplete: boolean
+  /** True if the node should have started its guests by now, so that stopped ones are reported. It permits no start. */
+  readonly areGuestsDue: boolean
   /** The guests that have run, been stopped or been moved since the boot. The watchdog does not need to start them. */
   readonly bootStartExemptGuestIds: readonly string[]
   /** The boot time in seconds, on the node's own clock. */

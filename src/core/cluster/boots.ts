@@ -11,11 +11,8 @@ export type BootsByNode = Readonly<Record<string, NodeBoot>>
  * has been up longer, a guest may have been started and stopped before polling began.
  */
 const MAX_UPTIME_AT_FIRST_POLL_S = 1_800
-/**
- * How long after a boot to wait for the `startall` task. If none appears, the node's startup is treated as complete,
- * because either the node has no guests to start or the watchdog missed the task.
- */
-const STARTALL_TIMEOUT_S = 300
+/** How long the alerts about a guest wait for its node or for the watchdog to start it. */
+export const START_GRACE_S = 300
 /**
  * The tolerance when comparing a node's uptime with other clocks. It is needed because uptime is reported in whole
  * seconds and requests add latency.
@@ -64,7 +61,7 @@ function updateBootRecord(
     uptimeS,
     at: own.at,
     isWatchedSinceBoot,
-    isStartupComplete: hasFinishedStartingGuests(node.name, uptimeS, bootedAtS, model),
+    areGuestsDue: areGuestsDue(node.name, uptimeS, bootedAtS, model),
     bootStartExemptGuestIds: isWatchedSinceBoot
       ? listGuestsExemptFromBootStart(isSame ? previous.bootStartExemptGuestIds : [], node.name, bootedAtS, model)
       : [],
@@ -109,15 +106,10 @@ function isSameBoot(previous: NodeBoot, uptimeS: number, bootId: string | undefi
   return uptimeS + UPTIME_TOLERANCE_S >= previous.uptimeS + elapsedMs(previous.at, at) / 1000
 }
 
-export function hasFinishedStartingGuests(
-  node: string,
-  uptimeS: number,
-  bootedS: number,
-  { tasks }: ClusterModel,
-): boolean {
+function areGuestsDue(node: string, uptimeS: number, bootedS: number, { tasks }: ClusterModel): boolean {
   const startallTasks = tasks.filter((task) => task.node === node && task.type === 'startall')
   if (startallTasks.some(isRunning)) return false
-  return uptimeS >= STARTALL_TIMEOUT_S || startallTasks.some(({ startS }) => startS >= bootedS - UPTIME_TOLERANCE_S)
+  return uptimeS >= START_GRACE_S || startallTasks.some(({ startS }) => startS >= bootedS - UPTIME_TOLERANCE_S)
 }
 
 const STOP_OR_MOVE_TASKS = new Set([

@@ -1,3 +1,4 @@
+import type { ReadinessFacts } from '../guests/start/readiness.ts'
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
@@ -45,8 +46,9 @@ export type ExternalFacts = {
   readonly mayBeOff?: (node: string) => boolean
   /** Where each guest was last seen running, also before a restart of the watchdog. */
   readonly guestRuns?: GuestRuns
+  readonly readiness?: ReadinessFacts
   /** Predicts whether the watchdog would bring a guest back from such a loss. */
-  readonly predictRepair?: (guest: GuestModel, cause: LossCause, failedMs?: number) => RepairOutlook
+  readonly predictRepair?: (guest: GuestModel, cause: LossCause) => RepairOutlook
   /** When this process began to watch the cluster. */
   readonly watchedSince?: Instant
   /** True if `journals` is turned off in the configuration. */

@@ -1,4 +1,5 @@
 import { HOUR_S, MINUTE_S } from '../time.ts'
+import { groupGuestsByNode, indexGuestsById, isManagedByHa } from './guest-state.ts'
 import { explainStop, type GuestHistory, isLoss, type StopEvidence } from './guest-stops.ts'
 import { findPowerTask, isStopForBackup, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
@@ -9,23 +10,37 @@ import type { Task } from './types.ts'
  * The record of a guest: how it was last seen running, and why it has stopped. Proxmox forgets that, and even its name,
  * soon after its node fails.
  *
- * `upMs` is when it was first seen running there, and is set only while it is. `stoppedMs` is when it was first seen stopped.
+ * `upMs` is when it was first seen running there, and is set only while it is.
  */
-export type GuestRun = Pick<GuestModel, 'name' | 'onboot'> &
+export type GuestRun = Pick<GuestModel, 'name' | 'onboot' | 'hostPaths'> &
   GuestHistory & {
     readonly upMs?: number
-    readonly stoppedMs?: number
+    /** When it was first seen running after its last stop. */
+    readonly startedMs?: number
+    /** The most memory that it has recently held or, if it stopped by itself, what it held last. */
+    readonly heldBytes?: number
+    /** While it is stopped, the VMIDs of the guests that ran on its node at the end of its last run. */
+    readonly companions?: readonly number[]
+    /** The IDs of the guests that have run at the same time although they share an address or a device with it. */
+    readonly lookalikes?: readonly string[]
   }
 export type GuestRuns = Readonly<Record<string, GuestRun | undefined>>
 
 /** `seenS` advances in these steps, for all guests at once. */
 const SEEN_STEP_S = 2 * HOUR_S
+/** To save writes, `heldBytes` rises only by more than this ratio and size. It falls by this ratio with each step of `seenS`. */
+const HELD_STEP_RATIO = 1.1
+const MIN_HELD_STEP_BYTES = 128 * 2 ** 20
 
-/** Returns `before` itself if nothing has changed. */
-export function updateGuestRuns(before: GuestRuns, evidence: StopEvidence): GuestRuns {
+/** Returns `before` itself if nothing has changed. `previous` is the model of the last update. */
+export function updateGuestRuns(before: GuestRuns, evidence: StopEvidence, previous?: ClusterModel): GuestRuns {
   const entries = evidence.model.guests.map((guest) => {
     const run = before[guest.id]
-    const next = updateRun(guest, run, evidence)
+    let next = updateRun(guest, run, evidence)
+    if (next.seenS !== undefined && next.stoppedMs !== undefined && run?.stoppedMs === undefined) {
+      const companions = listCompanions(next, before, evidence.model)
+      next = { ...next, companions, heldBytes: findLastHeldBytes(guest, next, previous) }
+    }
     return [guest.id, run !== undefined && hasSameFields(run, next) ? run : next] as const
   })
   return entries.every(([id, run]) => run === before[id]) ? before : Object.fromEntries(entries)
@@ -46,27 +61,74 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     before ?? { node, name, stoppedMs: guest.row.status === 'stopped' ? 0 : undefined },
     tasks,
   )
+  const isSameRun = run.stoppedMs === undefined && (run.seenS ?? 0) > (getNodeTimes(model, node).bootedS ?? 0)
   if (!isReallyRunning(guest, run, model)) {
     const history = { ...run, upMs: undefined, task: findLatestTask(guest, run, tasks) }
     // A backup in stop mode starts the guest again, unless its node fails.
-    const { bootedS = 0 } = getNodeTimes(model, node)
-    const isInBackup = guest.lock === 'backup' && run.stoppedMs === undefined && (run.seenS ?? 0) > bootedS
+    const isInBackup = guest.lock === 'backup' && isSameRun
     if (guest.running !== false || (isInBackup && history.task?.endS === undefined)) return history
     return { ...history, stoppedMs: run.stoppedMs ?? nowMs, stop: explainStop(guest, history, evidence) }
   }
-  const isPaused = guest.frozen === 'io-error'
-  const seenS = isPaused ? run.seenS : findSeenTimeS(guest, run, model)
+  const hasIoError = guest.frozen === 'io-error'
+  const seenS = hasIoError || guest.frozen === 'paused' ? run.seenS : findSeenTimeS(guest, run, model)
   const task = findLatestTask(guest, { node, seenS, task: run.task }, tasks)
+  const isPausedByPerson =
+    guest.frozen === 'paused' && !isManagedByHa(guest) && (task?.kind === 'pause' || run.stop?.isKeptOff)
   return {
     node,
     name,
     onboot: guest.onboot ?? run.onboot,
+    hostPaths: guest.onboot === undefined ? run.hostPaths : guest.hostPaths,
+    heldBytes: followHeldBytes(guest, run, seenS),
+    lookalikes: run.lookalikes,
     upMs: (run.node === node ? run.upMs : undefined) ?? nowMs,
+    startedMs: (isSameRun ? run.startedMs : undefined) ?? nowMs,
     stoppedMs: undefined,
     seenS,
     task: task?.kind === 'start' ? undefined : task,
-    stop: isPaused ? explainStop(guest, run, evidence) : undefined,
+    stop: hasIoError || isPausedByPerson ? explainStop(guest, { ...run, task }, evidence) : undefined,
   }
+}
+
+export function getHeldBytes({ running, row }: GuestModel): number {
+  return running ? row.hostMemoryBytes || row.memoryBytes : 0
+}
+
+function followHeldBytes(guest: GuestModel, run: GuestRun, seenS: number | undefined): number | undefined {
+  const bytes = getHeldBytes(guest)
+  const { heldBytes } = run
+  if (heldBytes === undefined) return bytes || undefined
+  if (seenS !== run.seenS && guest.row.uptimeS > HOUR_S) return Math.max(bytes, Math.round(heldBytes / HELD_STEP_RATIO))
+  return bytes > Math.max(heldBytes * HELD_STEP_RATIO, heldBytes + MIN_HELD_STEP_BYTES) ? bytes : heldBytes
+}
+
+/** A kill frees only what the guest held at that moment. The journal may show the kill after the stop has been seen. */
+function findLastHeldBytes({ id }: GuestModel, { stop, heldBytes }: GuestRun, previous: ClusterModel | undefined) {
+  const mayBeKilled = stop?.cause === 'oom' || stop?.cause === 'unknown'
+  const last = mayBeKilled && previous && indexGuestsById(previous.guests).get(id)
+  return (last && getHeldBytes(last)) || heldBytes
+}
+
+/** A shutdown stops one guest after another, so the guests that it has stopped first count too. */
+function listCompanions(
+  { node, seenS = 0, startedMs = Infinity }: GuestRun,
+  runs: GuestRuns,
+  model: ClusterModel,
+): readonly number[] {
+  const { bootedS = 0 } = getNodeTimes(model, node)
+  const isCompanion = ({ id }: GuestModel) => {
+    const other = runs[id]
+    if (other?.node !== node || other.seenS === undefined) return false
+    if (other.stoppedMs === undefined) return seenS > bootedS || other.seenS < bootedS
+    return other.stoppedMs >= startedMs && !wasStoppedAlone(other)
+  }
+  return (groupGuestsByNode(model.guests).get(node) ?? []).filter(isCompanion).map((other) => other.vmid)
+}
+
+/** Reports whether a guest has stopped for a reason of its own, and not together with the others on its node. */
+export function wasStoppedAlone(run: GuestRun | undefined): boolean {
+  const cause = run?.stop?.cause
+  return cause === 'person' || cause === 'unknown' || cause === 'oom'
 }
 
 /** A guest that a backup has shut down still counts as running after that task. */
@@ -117,6 +179,16 @@ function supersedes(listed: PowerTask, known: PowerTask): boolean {
 export function findLoss(runs: GuestRuns | undefined, { id, template }: GuestModel) {
   const stop = runs?.[id]?.stop
   return !template && isLoss(stop) ? stop : undefined
+}
+
+/** Removes a guest's record, and its mentions in those of the others. */
+export function forgetGuest(runs: GuestRuns, guest: string): GuestRuns {
+  const entries = Object.entries(runs).map(([id, run]) => {
+    if (id === guest || run === undefined) return [id, undefined]
+    const companions = run.companions?.filter((vmid) => !guest.endsWith(`/${vmid}`))
+    return [id, { ...run, companions, lookalikes: run.lookalikes?.filter((other) => other !== guest) }]
+  })
+  return Object.fromEntries(entries)
 }
 
 /** Fills in what Proxmox cannot say about a guest whose node is away. */

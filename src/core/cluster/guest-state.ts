@@ -63,3 +63,7 @@ export function explainIdleReplication(
 export const indexGuestsById = memoizeByIdentity(
   (guests: readonly GuestModel[]) => new Map(guests.map((guest) => [guest.id, guest])),
 )
+
+export const groupGuestsByNode = memoizeByIdentity((guests: readonly GuestModel[]) =>
+  Map.groupBy(guests, ({ node }) => node),
+)

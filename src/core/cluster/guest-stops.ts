@@ -28,6 +28,10 @@ export type GuestStop = {
   /** The task of the last start that has failed since, and Proxmox's error. */
   readonly failure?: { readonly upid: string; readonly error: string }
   readonly hadStorageFault?: true
+  /** Set if a person has paused the guest or cancelled its start. A later shutdown on battery does not outrank that. */
+  readonly isKeptOff?: true
+  /** Set if the guest was lost before an earlier boot, so that the last reboot does not explain its stop. */
+  readonly isCarriedOver?: true
 }
 
 export type StopEvidence = {
@@ -51,6 +55,8 @@ export type GuestHistory = {
   readonly seenS?: number
   /** The latest start or stop since `seenS`. A node that crashes can lose a task that its peers have already listed. */
   readonly task?: PowerTask
+  /** When the guest was first seen stopped, on the watchdog's clock. */
+  readonly stoppedMs?: number
   /** Undefined while the guest runs, and until it is seen stopped. */
   readonly stop?: GuestStop
 }
@@ -68,12 +74,12 @@ export function isLoss(stop: GuestStop | undefined): stop is GuestStop & { reado
   return LOSS_CAUSES.some((cause) => cause === stop?.cause)
 }
 
-/** Explains why a guest is stopped, or is paused on an I/O error. */
+/** Explains why a guest is stopped or paused. */
 export function explainStop(guest: GuestModel, history: GuestHistory, evidence: StopEvidence): GuestStop {
   const before = history.stop
   const found = findCause(guest, history, evidence)
   const isSame = found.cause === before?.cause && Math.abs(found.atS - before.atS) < SAME_EVENT_S
-  const stop = isSame ? before : found
+  const stop = isSame && found.isKeptOff === before.isKeptOff ? before : found
   if (!isLoss(stop) && stop.cause !== 'ha') return stop
   const failure = findFailure(guest, history, evidence) ?? stop.failure
   const { model } = evidence
@@ -100,15 +106,31 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
   const lasting = (cause: GuestStop['cause']): GuestStop => (stop?.cause === cause ? stop : { cause, atS: nowS })
   if (guest.frozen === 'io-error') return lasting('io-error')
   if (isManagedByHa(guest)) return lasting(findHaCause(guest, stop, evidence))
+  const hasMissedStart = evidence.missedGuestIds.has(guest.id)
+  const keptOff = hasMissedStart ? undefined : findKeptOff(history)
+  if (keptOff !== undefined) return keptOff
   const feature = findStoppingFeature(guest, evidence)
   if (feature !== undefined) return { cause: feature, atS: Math.max(lasting(feature).atS, task?.startS ?? 0) }
-  if (evidence.missedGuestIds.has(guest.id) && bootedS !== undefined) return { cause: 'boot-start', atS: bootedS }
+  if (hasMissedStart && bootedS !== undefined) return { cause: 'boot-start', atS: bootedS }
+  if (stop?.cause === 'io-error' && mayHaveStoppedWithNode(history, evidence.model)) return stop
   if (task !== undefined && task.kind !== 'start' && !isAccountedFor(task, stop)) {
     return task.kind === 'stop'
       ? { cause: 'person', atS: task.startS, user: task.user }
       : explainNodeStop(guest, task.startS, evidence)
   }
   return findCauseWithoutTask(guest, history, evidence)
+}
+
+function mayHaveStoppedWithNode({ task, stoppedMs = Infinity }: GuestHistory, { at }: ClusterModel): boolean {
+  return task === undefined ? at.wallMs - stoppedMs < POLL_DELAY_S * 1000 : task.kind === 'node-stop'
+}
+
+function findKeptOff({ stop, task }: GuestHistory): GuestStop | undefined {
+  if (task?.kind !== 'pause' && task?.kind !== 'cancel')
+    return stop?.isKeptOff && task?.kind !== 'start' ? stop : undefined
+  if (stop?.cause === 'boot-start' && task.startS < stop.atS) return undefined
+  // A cancelled task names the user who began it, and not the one who cancelled it.
+  return { cause: 'person', atS: task.startS, user: task.kind === 'pause' ? task.user : undefined, isKeptOff: true }
 }
 
 function findHaCause({ id, ha }: GuestModel, stop: GuestStop | undefined, evidence: StopEvidence): GuestStop['cause'] {
@@ -146,6 +168,10 @@ function findCauseWithoutTask(guest: GuestModel, history: GuestHistory, evidence
   if (current.cause === 'node-stop') return explainNodeStop(guest, current.atS, evidence)
   if (seenS === undefined || history.node !== guest.node) return current
   if (current.cause !== 'unknown' && current.cause !== 'node-failure') return current
+  // A further boot gives a loss a new date, and thereby new attempts.
+  if (current.cause === 'node-failure' && bootedS > current.atS + SAME_EVENT_S)
+    return { cause: 'node-failure', atS: bootedS, isCarriedOver: true }
+  if (current.isCarriedOver) return current
 
   const aliveS = startedS ?? seenS
   // A stop that seems to precede the last sign of life was dated by a clock that was wrong after the boot.
@@ -164,7 +190,7 @@ function findCauseWithoutTask(guest: GuestModel, history: GuestHistory, evidence
 /** Explains the stop of a guest that was running before its node booted, and that has no stop task. */
 function explainBoot(guest: GuestModel, aliveS: number, bootedS: number, evidence: StopEvidence): GuestStop {
   const unfinishedStop = listBulkStops(evidence.tasks, guest.node).find(
-    (task) => (task.endS ?? bootedS) >= aliveS && !isTaskSuccessful(task),
+    (task) => task.startS < bootedS && (task.endS ?? bootedS) >= aliveS && !isTaskSuccessful(task),
   )
   if (unfinishedStop !== undefined) return explainNodeStop(guest, unfinishedStop.startS, evidence)
   const reboot = findLastReboot(guest.node, evidence)

@@ -5,11 +5,10 @@ import type { Task } from './types.ts'
 
 /** A task that has started a guest, or that somebody began in order to have it stopped. */
 export type PowerTask = Pick<Task, 'user' | 'startS' | 'endS'> & {
-  /** `node-stop` is a stop within a `stopall`, as a node runs it when it shuts down. */
-  readonly kind: 'start' | 'stop' | 'node-stop'
+  /** `node-stop` is a stop within a `stopall`, as a node runs it when it shuts down. `cancel` is a cancelled start. */
+  readonly kind: 'start' | 'stop' | 'node-stop' | 'pause' | 'cancel'
 }
 
-const START_TASKS = new Set(['qmstart', 'vzstart'])
 /** A rollback and a restore leave the guest stopped, unless a start task follows. */
 const STOP_TASKS = new Set(
   ['stop', 'shutdown', 'suspend', 'rollback', 'restore', 'destroy'].flatMap((verb) => [`qm${verb}`, `vz${verb}`]),
@@ -22,14 +21,30 @@ const groupById = memoizeByIdentity((tasks: readonly Task[]) =>
   ),
 )
 
-/** Returns a guest's latest successful start or attempted stop. */
+export function isStartTask({ type }: Task): boolean {
+  return type === 'qmstart' || type === 'vzstart'
+}
+
+/** A task that a user has stopped ends with `received interrupt` (`fork_worker` in pve-common) or `interrupted by signal`. */
+export function wasCancelled({ status = '' }: Task): boolean {
+  return /received interrupt|interrupted by signal/.test(status)
+}
+
+function getPowerKind(task: Task): PowerTask['kind'] | undefined {
+  if (STOP_TASKS.has(task.type)) return 'stop'
+  if (isStartTask(task) && wasCancelled(task)) return 'cancel'
+  if (!isTaskSuccessful(task)) return undefined
+  if (task.type === 'qmpause') return 'pause'
+  return isStartTask(task) || task.type === 'qmresume' ? 'start' : undefined
+}
+
+/** Returns the latest task that has made a guest run, or by which somebody has tried to keep it from running. */
 export function findPowerTask(tasks: readonly Task[], vmid: number): PowerTask | undefined {
-  const task = groupById(tasks)
-    .get(String(vmid))
-    ?.find((each) => STOP_TASKS.has(each.type) || (START_TASKS.has(each.type) && isTaskSuccessful(each)))
-  if (task === undefined) return undefined
+  const task = groupById(tasks).get(String(vmid))?.find(getPowerKind)
+  const kind = task && getPowerKind(task)
+  if (task === undefined || kind === undefined) return undefined
   const { user, startS, endS } = task
-  if (START_TASKS.has(task.type)) return { kind: 'start', user, startS, endS }
+  if (kind !== 'stop') return { kind, user, startS, endS }
   const isWithNode = listBulkStops(tasks, task.node).some(
     (bulk) => bulk.user === 'root@pam' && bulk.startS <= startS && startS <= (bulk.endS ?? startS),
   )
@@ -52,6 +67,6 @@ export function listBulkStops(tasks: readonly Task[], node: string): readonly Ta
 export function findFailedStart(tasks: readonly Task[], vmid: number): Task | undefined {
   const task = groupById(tasks)
     .get(String(vmid))
-    ?.find((each) => START_TASKS.has(each.type) && !isRunning(each))
+    ?.find((each) => isStartTask(each) && !isRunning(each))
   return task === undefined || isTaskSuccessful(task) ? undefined : task
 }

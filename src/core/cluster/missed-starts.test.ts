@@ -42,15 +42,16 @@ const FIRST = {
   runs: {},
 }
 
-/** Passes a poll to the core, and answers the start that it sends, if any, with `outcome`. */
+/** Passes a poll to the core after the end of `startall`, and answers the start that it sends, if any, with `outcome`. */
 function step(spec: TestClusterSpec, state = FIRST, before: BootsByNode = {}, now = NOW, outcome = 'done') {
   const model = buildClusterModel(buildClusterViews({ ...spec, now }), now)
   const boots = updateBootRecords(before, model)
   const missedGuestIds = listMissedGuestIds(boots, model)
   const evidence = { state: state.core, model, boots, tasks: model.tasks, missedGuestIds, oomKills: [] }
   const runs = updateGuestRuns(state.runs, evidence)
+  const nodeRuns = { pve1: { boots: [{ state: 'ended', atS: now.wallMs / 1000 }] } }
   const guests = (isClusterKnown(model) ? model.guests : []).map((each) => ({
-    ...observeGuest(each, { ...evidence, runs }, { config: spec.configs?.[each.id], tasks: model.tasks }),
+    ...observeGuest(each, { ...evidence, runs, nodeRuns }, { config: spec.configs?.[each.id], tasks: model.tasks }),
     isConfirmed: true,
   }))
   const decision = decide(state.core, { kind: 'guests-lost', lost: { cluster: 'home', guests, oomKills: [] } }, now)
@@ -111,6 +112,7 @@ describe('guests that did not start at boot', () => {
     ['while the node stops its guests', { tasks: [task('stopall', 'pve1')] }],
     ['before the node has had the time', { specs: booted(100) }],
     ['after a boot that was not watched', { specs: booted(9000) }],
+    ['while the node shuts down', { ha: { lrms: [{ ...lrm('pve1'), mode: 'shutdown' }] } }],
     ['in maintenance', { ha: { lrms: [lrm('pve1', 'maintenance mode')] } }],
     ['with a storage that is not active', { storages: [storage('pve1', 'local', { status: 'inactive' })] }],
     ['with a storage that nobody reports', { storages: [] }],
@@ -253,6 +255,10 @@ describe('evidence from the startall task', () => {
     [
       'that was not due, even if a start by hand has failed',
       spec([startall({}), ended('qmstart', '103', { status: 'timeout' })]),
+    ],
+    [
+      'whose start at boot somebody has cancelled',
+      spec([failed, ended('qmstart', '103', { startS: NOW_S - 295, status: 'received interrupt' })]),
     ],
     ['on a node where somebody stopped all guests since', spec([failed, ended('stopall', '')])],
     ['while that is still to be read', spec([startall({}, { log: 'unread' })])],

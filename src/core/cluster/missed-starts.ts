@@ -8,7 +8,7 @@ import type { GuestConfig, Task } from './types.ts'
 /** Returns the guests of all nodes that may have missed their start at a boot which the watchdog has seen. */
 export function listMissedGuestIds(boots: BootsByNode, model: ClusterModel): ReadonlySet<string> {
   const guests = Object.entries(boots).flatMap(([node, boot]) =>
-    boot.isWatchedSinceBoot && boot.isStartupComplete ? guestsNotStartedAtBoot(node, boot, model) : [],
+    boot.isWatchedSinceBoot && boot.areGuestsDue ? guestsNotStartedAtBoot(node, boot, model) : [],
   )
   return new Set(guests.map(({ id }) => id))
 }

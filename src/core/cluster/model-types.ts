@@ -158,8 +158,10 @@ export type GuestModel = {
   readonly devices?: readonly string[]
   /** The storages that the guest needs. Undefined if they are unknown. */
   readonly needs?: readonly string[]
-  /** Set if the guest uses a directory or file of its node, which may be on any storage. */
-  readonly usesHostPath?: true
+  /** The directories and files of its node that the guest uses, which may be on any storage. */
+  readonly hostPaths?: readonly string[]
+  readonly fixedAddresses?: readonly string[]
+  readonly hasPciDevice?: true
   readonly startNeeds?: GuestRequirements
   readonly configAgeMs?: number
   /** The creation time in seconds, on the clock of the guest's node. */
@@ -185,6 +187,8 @@ export type StorageModel = {
   readonly shared: boolean
   /** Whether the storage is active. Undefined if this is unknown, for example because the node is offline. */
   readonly active?: boolean
+  /** Set if the node itself was asked, instead of the cluster's list. */
+  readonly isFromNode?: true
   readonly usedBytes: number
   readonly totalBytes: number
   readonly ageMs: number

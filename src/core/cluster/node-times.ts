@@ -3,7 +3,7 @@ import { elapsedMs } from '../time.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 
 /** Times in seconds on a node's own clock, which also dates its tasks. The watchdog's clock may be wrong after a blackout. */
-export type NodeTimes = { readonly nowS: number; readonly bootedS?: number }
+export type NodeTimes = { readonly nowS: number; readonly bootedS?: number; readonly bootId?: string }
 
 /** pvestatd reports every ten seconds, so a status or an uptime in the list of resources can be this old. */
 export const STATUS_LAG_S = 15
@@ -34,5 +34,6 @@ function readNodeTimes({ at, sections }: ClusterModel, { own, resourceRow }: Nod
     resourceRow !== undefined &&
     resourceRow.uptimeS > 0 &&
     (own === undefined || (rowAgeS < ownAgeS && resourceRow.uptimeS < ownAgeS))
-  return { nowS, bootedS: isRowOfLaterBoot ? nowS - rowAgeS - resourceRow.uptimeS : ownBootS }
+  if (isRowOfLaterBoot) return { nowS, bootedS: nowS - rowAgeS - resourceRow.uptimeS }
+  return { nowS, bootedS: ownBootS, bootId: own?.value.bootId }
 }

@@ -66,6 +66,7 @@ function storageModelFromNodeStatus(
     content,
     shared,
     active,
+    isFromNode: true,
     usedBytes: sizeSource.usedBytes,
     totalBytes: sizeSource.totalBytes,
     ageMs,

@@ -66,7 +66,7 @@ export function listStorageTroubleByNode(model: ClusterModel): Readonly<Record<s
     // Proxmox does not say which storage a running backup, restore or disk move uses.
     if (tasks.some((task) => task.node === node && isRunning(task) && isUninterruptible(task))) return causes
     const ownGuests = guests.filter((guest) => guest.node === node && !guest.template)
-    if (ownGuests.some(({ needs, usesHostPath }) => needs === undefined || usesHostPath)) return causes
+    if (ownGuests.some(({ needs, hostPaths }) => needs === undefined || hostPaths !== undefined)) return causes
     const used = new Set(ownGuests.flatMap(({ needs = [] }) => needs))
     const usesCeph = cephStorages.some((storage) => used.has(storage))
     return causes.filter((cause) => used.has(cause) || (usesCeph && isCephHealthCause(cause)))
@@ -111,8 +111,12 @@ const STORAGE_FULL_RATIO = 0.95
 
 const groupByNode = memoizeByIdentity((storages: readonly StorageModel[]) => Map.groupBy(storages, ({ node }) => node))
 
-function listNeededStorages({ node, needs = [] }: GuestModel, { storages }: ClusterModel): readonly StorageModel[] {
-  return (groupByNode(storages).get(node) ?? []).filter(({ storage }) => needs.includes(storage))
+export function listNodeStorages(node: string, { storages }: ClusterModel): readonly StorageModel[] {
+  return groupByNode(storages).get(node) ?? []
+}
+
+function listNeededStorages({ node, needs = [] }: GuestModel, model: ClusterModel): readonly StorageModel[] {
+  return listNodeStorages(node, model).filter(({ storage }) => needs.includes(storage))
 }
 
 /** Returns a storage of the guest that is known to be inactive. */
@@ -125,7 +129,7 @@ export function findMissingStorage(guest: GuestModel, model: ClusterModel): stri
  * its node that can hold disks counts.
  */
 export function describeInactiveStorage({ node, needs = [] }: GuestModel, model: ClusterModel): string | undefined {
-  const nodeStorages = groupByNode(model.storages).get(node) ?? []
+  const nodeStorages = listNodeStorages(node, model)
   const required = needs.length > 0 ? needs : nodeStorages.filter(storesGuestDisks).map(({ storage }) => storage)
   if (required.length === 0) return `No storage information is available for ${node}.`
   const inactive = required.find((name) => !nodeStorages.some(({ storage, active }) => storage === name && active))

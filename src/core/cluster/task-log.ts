@@ -34,7 +34,7 @@ export function parseTaskLogLines(data: unknown): readonly string[] | undefined 
  * which are logged once per percent.
  */
 const RELEVANT_LOG_LINE =
-  /^(?:INFO: (?:(?:Starting|Finished) Backup of VM \d|starting new backup job|skip external VMs)|ERROR: |TASK |Starting (?:VM|CT) \d)/
+  /^(?:INFO: (?:(?:Starting|Finished) Backup of VM \d|starting new backup job|skip external VMs)|ERROR: |TASK |Starting (?:VM|CT) \d|received interrupt)/
 
 export function isRelevantLogLine(line: string): boolean {
   return RELEVANT_LOG_LINE.test(line)
@@ -84,6 +84,7 @@ export function parseTaskLog(lines: readonly string[], whole: boolean): TaskLog 
     guests,
     ...optional('command', command),
     ...optional('unreached', whole ? unreached : undefined),
+    ...(lines.includes('received interrupt') && { wasInterrupted: true }),
     ...optional('end', parseFinalTaskStatus(lines)),
   }
 }

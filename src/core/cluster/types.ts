@@ -176,6 +176,8 @@ export type GuestResource = {
   readonly memoryMaxBytes: number
   readonly diskBytes: number
   readonly diskMaxBytes: number
+  /** The memory of a VM's process, since Proxmox VE 9. `memoryBytes` may be only what the guest says that it uses. */
+  readonly hostMemoryBytes?: number
   readonly netInBytes: number
   readonly netOutBytes: number
   readonly diskReadBytes: number
@@ -236,6 +238,8 @@ export type TaskLog = {
    * explicit guest list or the log is incomplete.
    */
   readonly unreached?: readonly string[]
+  /** Set if somebody has tried to stop the task. */
+  readonly wasInterrupted?: true
   /** The final status, taken from the last line of the log. */
   readonly end?: string
 }
@@ -379,8 +383,11 @@ export type GuestConfig = {
   readonly watchdog?: string
   /** The storages that hold the guest's disks, if they were read. */
   readonly storages?: readonly string[]
-  /** Set if the guest uses a directory or file of its node, which may be on any storage. */
-  readonly usesHostPath?: true
+  /** The directories and files of its node that the guest uses. A virtiofs share, whose path is unknown, has its key. */
+  readonly hostPaths?: readonly string[]
+  /** The configured addresses with their bridge and VLAN, such as `192.0.2.7 vmbr0.1`. */
+  readonly fixedAddresses?: readonly string[]
+  readonly hasPciDevice?: true
   readonly startNeeds?: GuestRequirements
   /** The addresses from the guest's configuration or agent. */
   readonly addresses: readonly string[]

@@ -40,7 +40,7 @@ test.each<[string, Partial<GuestModel>, readonly string[] | undefined]>([
   ['runs Ceph', { needs: ['local'] }, NODES],
   ['may run Ceph', { needs: ['local'] }, undefined],
   ['has a guest with a disk on Ceph', { needs: ['local', 'pool'] }, ['pve1', 'pve2']],
-  ['has a guest with a bind mount', { needs: ['local'], usesHostPath: true }, ['pve1', 'pve2']],
+  ['has a guest with a bind mount', { needs: ['local'], hostPaths: ['/srv'] }, ['pve1', 'pve2']],
   ['has a guest whose settings have not been read', {}, ['pve1', 'pve2']],
 ])('an error of Ceph holds a node that %s', (_, guest, cephNodes) => {
   expect(isHeld(guest, cephNodes)).toBe(true)

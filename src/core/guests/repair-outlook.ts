@@ -1,31 +1,32 @@
 import type { HoldTarget } from '../actions/hold-rules.ts'
 import { listActiveHolds } from '../actions/holds.ts'
 import { getGrantedPrivileges } from '../cluster/granted-privileges.ts'
-import type { GuestModel } from '../cluster/model-types.ts'
-import type { GuestRepair, LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
+import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { isStatusFromLastBoot } from '../cluster/node-times.ts'
+import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
-import type { Instant } from '../time.ts'
 import { isExcludedFromRecovery } from './recover.ts'
-import { findRepairPurpose, SOON_MS, wasReplaced } from './start/repair-holds.ts'
+import { checkCrashLoop, wouldBeCrashLoop } from './start/crash-loops.ts'
+import { findUnreadiness, type ReadinessFacts } from './start/readiness.ts'
+import { findRepairPurpose, wasReplaced } from './start/repair-holds.ts'
 
 // This file predicts whether the watchdog will bring a guest back, for messages and for `what-if`. It decides nothing.
 
 type OutlookInputs = {
   readonly state: State
-  readonly now: Instant
-  readonly cluster: string
+  readonly model: ClusterModel
+  readonly readiness: ReadinessFacts
   readonly getHoldTarget: () => HoldTarget
   /** The token's privileges by path, if they have been read. */
   readonly privileges?: Readonly<Record<string, readonly string[]>>
 }
 
-/** `failedMs` is the wall clock time at which the guest's node failed. */
 export function predictRepair(
-  { state, now, cluster, getHoldTarget, privileges }: OutlookInputs,
+  { state, model, readiness, getHoldTarget, privileges }: OutlookInputs,
   guest: GuestModel,
   cause: LossCause,
-  failedMs = now.wallMs,
 ): RepairOutlook {
+  const { cluster, at: now } = model
   const repair = state.guestRepairs[`${cluster}/${guest.id}`]
   const purpose = findRepairPurpose(state.policy, { cause }, repair)
   if (purpose === undefined) return { kind: 'off', reason: '`guests.restart` is off.' }
@@ -44,8 +45,14 @@ export function predictRepair(
   const holds = listActiveHolds(state, purpose, target, now).filter(({ code }) => code !== 'not-leader')
   if (holds.some(({ code }) => code === 'dry-run')) return { kind: 'refused', reason: 'Dry-run mode is on.' }
   if (holds[0] !== undefined) return { kind: 'held', reason: holds[0].sentence }
-  if (cause === 'node-failure' && mayBeCrashLoop(guest, repair, failedMs))
-    return { kind: 'held', reason: 'The watchdog started it only minutes earlier, so it may be what crashes the node.' }
+  const crashLoop = purpose === 'guest-repair' ? checkCrashLoop(guest, readiness) : undefined
+  if (crashLoop !== undefined) return { kind: 'refused', reason: crashLoop.sentence }
+  if (cause === 'node-failure' && wouldBeCrashLoop(guest, model, readiness))
+    return { kind: 'held', reason: `${guest.node} has already failed twice within six hours.` }
+  // For a guest that is down, the answer is in its repair.
+  const isForecast = cause === 'node-failure' && guest.running && !isStatusFromLastBoot(guest, model)
+  const unreadiness = isForecast ? findUnreadiness(guest, model, readiness) : undefined
+  if (unreadiness !== undefined) return { kind: 'held', reason: unreadiness.sentence, isUnready: true }
   if (
     guest.running === undefined &&
     state.liveHosts[target.host ?? '']?.refusals.some(({ code }) => code === 'shut-down')
@@ -64,10 +71,4 @@ function describeMissingPrivilege({ vmid }: GuestModel, cause: LossCause, privil
   const [privilege, path] = cause === 'ha-error' ? ['Sys.Console', '/'] : ['VM.PowerMgmt', `/vms/${vmid}`]
   if (privileges === undefined || getGrantedPrivileges(path, privileges).includes(privilege)) return undefined
   return `The API token lacks ${privilege}. To see how to grant it, run proxmox-watchdog proxmox check.`
-}
-
-/** A crash loop can be told from a blackout only once the node is back, and the repair has been opened. */
-function mayBeCrashLoop({ node }: GuestModel, repair: GuestRepair | undefined, failedMs: number): boolean {
-  const last = repair?.loss === undefined ? repair?.history.at(-1) : undefined
-  return last?.node === node && failedMs >= last.at.wallMs && failedMs - last.at.wallMs <= SOON_MS
 }

@@ -1,6 +1,7 @@
 import { toHaServiceId } from '../cluster/guest-models.ts'
 import { isManagedByHa } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel, ReplicationModel, StorageModel } from '../cluster/model-types.ts'
+import type { StorageFolder } from '../cluster/storage-folders.ts'
 import type { CephLayout } from '../dependencies/ceph.ts'
 import type { Service } from '../state/features/dependencies.ts'
 import { type PlacementNode, toPlacementNodes } from './fit.ts'
@@ -12,6 +13,7 @@ export type ClusterSettings = {
   readonly scheduler: string
   /** The smallest number of corosync links on any node, or undefined if it is unknown. */
   readonly corosyncLinks?: number
+  readonly folders: readonly StorageFolder[]
   /** The backend of each storage: either a server, or a pool in the cluster's own Ceph. */
   readonly storages: ReadonlyMap<string, { readonly server?: string; readonly cephPool?: string }>
 }

@@ -93,7 +93,7 @@ function predictReturn(
   if (stop !== undefined) return findOutlook(guest, context)
   if (isManagedByHa(guest) || (task?.kind ?? 'start') !== 'start') return undefined
   if (outage.planned && hasAnnouncedStop(guest.node)) return undefined
-  const outlook = predictRepair?.(guest, 'node-failure', outage.sinceMs)
+  const outlook = predictRepair?.(guest, 'node-failure')
   // A spare that has merely fallen silent can still turn out to have failed.
   return outage.planned && outlook?.kind === 'expected'
     ? { kind: 'held', reason: `${guest.node} may have been shut down on purpose.` }

@@ -9,7 +9,11 @@ import { formatGuestName } from '../format.ts'
 import { isExcludedFromRecovery } from '../guests/recover.ts'
 import { getRebootAdvice } from '../reboots/advice.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
+import type { RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
+
+const UNREADY_REMEDY =
+  'Repair any storage that is not active, and turn off "Start at boot" for the guests that you keep stopped.'
 
 /**
  * Lists the running guests that neither Proxmox nor the watchdog would start after their node has crashed. If
@@ -17,22 +21,27 @@ import type { State } from '../state/types.ts'
  */
 export function listUnstartedGuestRisks(state: State, context: ClusterContext, isRestartOffered: boolean): Risk[] {
   const { cluster, guests } = context.model
-  const explain = (guest: GuestModel) => {
-    if (isWatchdogGuest(getDependencies(state), cluster, guest.id)) return 'It runs the watchdog.'
+  const explain = (guest: GuestModel): Omit<RepairOutlook, 'kind'> | undefined => {
+    if (isWatchdogGuest(getDependencies(state), cluster, guest.id)) return { reason: 'It runs the watchdog.' }
     // A tag is the owner's decision, and a lock ends with its task.
     if (isExcludedFromRecovery(guest) || guest.lock !== undefined) return undefined
-    const { kind, reason } = context.evidence.predictRepair?.(guest, 'node-failure') ?? {}
+    const { kind, reason, isUnready } = context.evidence.predictRepair?.(guest, 'node-failure') ?? {}
     // Dry-run refuses every start, and is a risk of its own.
     const staysDown = kind === 'off' ? !isRestartOffered : kind === 'refused' && state.policy.mode === 'act'
-    return staysDown ? reason : undefined
+    return staysDown || isUnready ? { reason, isUnready } : undefined
   }
   return guests
     .filter((guest) => guest.running && guest.onboot === false && !isManagedByHa(guest))
     .flatMap((guest) => {
-      const [name, reason] = [formatGuestName(guest), explain(guest)]
+      const name = formatGuestName(guest)
+      const { reason, isUnready } = explain(guest) ?? {}
       if (reason === undefined) return []
       const sentence = `Nothing would start ${name} again after a crash of ${guest.node} or a blackout. ${reason}`
-      return createRisk('guest-stays-down', sentence, { cluster, subjects: [name] })
+      return createRisk('guest-stays-down', sentence, {
+        cluster,
+        subjects: [name],
+        ...(isUnready && { remedy: UNREADY_REMEDY }),
+      })
     })
 }
 

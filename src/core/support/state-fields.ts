@@ -84,6 +84,8 @@ const PLAN_GUEST = {
   name: 'guest',
   storages: 'storage',
   missingStorage: 'storage',
+  missingMount: 'storage',
+  ...keep('isKeptOff'),
   stoppedByTaskAt: 'keep',
 } as const
 
@@ -619,10 +621,12 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
         name: 'guest',
         lock: GUEST_LOCK,
         missingStorage: 'storage',
+        missingMount: 'storage',
         haState: codeIf(/^(?:started|stopped|disabled|error)$/),
         haRequest: HA_SERVICES.request,
-        loss: keep('cause', 'atS', 'isOld', 'hadStorageFault', 'nodeFailedAt', 'wasBlackout'),
+        loss: keep('cause', 'atS', 'isOld', 'hadStorageFault'),
         obstacle: HOLD,
+        unreadiness: HOLD,
         objection: HOLD,
       },
     },

@@ -7,6 +7,7 @@ import { isRunning, isTaskSuccessful } from '../cluster/tasks.ts'
 import type { Section, StorageStatus, Task } from '../cluster/types.ts'
 import { findQdeviceProvider } from '../dependencies/order.ts'
 import { listServicesAt } from '../dependencies/queries.ts'
+import type { ReadinessFacts } from '../guests/start/readiness.ts'
 import { hasOwnCeph, predictCephAfterNodeLoss } from '../placement/ceph.ts'
 import type { FailoverFacts } from '../placement/failover-context.ts'
 import { toPlacementNodes } from '../placement/fit.ts'
@@ -20,6 +21,7 @@ export type ClusterStateSources = {
   readonly findHostName: (node: string) => string | undefined
   readonly dependencies: DependencyMap
   readonly permissions?: Permissions
+  readonly readiness?: ReadinessFacts
   /** The status of each node's storages, as reported by the node itself after `freshnessCutoff`. */
   readonly storagesByNode?: Readonly<Record<string, readonly StorageStatus[] | undefined>>
   /** The status text of each failed task, including the failure reason from the task's log, keyed by task ID. */
@@ -59,6 +61,7 @@ export function buildClusterStateForUpdate(
     model,
     sources.findHostName,
     sources.permissions,
+    sources.readiness,
   )
   const guestModels = new Map(model.guests.map((guest) => [guest.id, guest]))
   const jobs = model.replication.filter(({ idle }) => idle === undefined)

@@ -7,6 +7,7 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes, isStatusFromLastBoot } from '../cluster/node-times.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
+import { findMissingMount, type ReadinessFacts } from '../guests/start/readiness.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
 import type {
   PowerPlanCluster,
@@ -24,6 +25,7 @@ export function toPowerPlanCluster(
   model: ClusterModel,
   findHostName: (node: string) => string | undefined,
   permissions?: Permissions,
+  readiness?: ReadinessFacts,
 ): PowerPlanCluster {
   const { cluster, at, trusted, margin, ceph } = model
   const hasCeph = ceph !== undefined && ceph.value.health !== 'unknown'
@@ -41,7 +43,7 @@ export function toPowerPlanCluster(
         votes: model.votes?.find((entry) => entry.node === node.name)?.votes ?? 1,
       }
     }),
-    guests: model.guests.filter(({ template }) => !template).map((guest) => toPowerPlanGuest(guest, model)),
+    guests: model.guests.filter(({ template }) => !template).map((guest) => toPowerPlanGuest(guest, model, readiness)),
     ha: toPowerPlanHaState(model, lacks),
     lacks,
     ...(margin === undefined
@@ -87,7 +89,11 @@ function listMissingPlanPrivileges(
   })
 }
 
-function toPowerPlanGuest(guest: GuestModel, model: ClusterModel): PowerPlanGuest {
+function toPowerPlanGuest(
+  guest: GuestModel,
+  model: ClusterModel,
+  readiness: ReadinessFacts | undefined,
+): PowerPlanGuest {
   const { id, name, node, running, tags, onboot, order, upS, downS, lock } = guest
   return {
     guest: id,
@@ -99,6 +105,8 @@ function toPowerPlanGuest(guest: GuestModel, model: ClusterModel): PowerPlanGues
     order,
     storages: guest.needs,
     missingStorage: running === false ? findMissingStorage(guest, model) : undefined,
+    missingMount: running === false && readiness ? findMissingMount(guest, model, readiness)?.storage : undefined,
+    isKeptOff: running === false ? readiness?.runs[id]?.stop?.isKeptOff : undefined,
     stoppedByTaskAt: running === false ? findStopTaskTime(guest, model) : undefined,
     ...(upS === undefined ? {} : { upMs: upS * 1_000 }),
     ...(downS === undefined ? {} : { downMs: downS * 1_000 }),

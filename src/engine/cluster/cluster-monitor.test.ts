@@ -170,7 +170,7 @@ describe('alerts', () => {
       annotations: {
         summary: 'g100 (100) in cluster home is down but should be running',
         description:
-          'g100 (100) is stopped on pve2, although it is set to start at boot. Start the guest, or tag it no-alert if it is meant to be off.',
+          'g100 (100) is stopped on pve2, although it is set to start at boot. Start the guest, or tag it no-recover and no-alert if it is meant to be off.',
         runbook_url: 'docs/runbook.md#pveguestdown',
       },
     })
@@ -244,6 +244,13 @@ describe('guests that did not start at boot', () => {
     guests: [guest(101, 'pve1', { status: 'stopped' }), guest(102, 'pve1', { status: 'stopped' })],
     configs: { 'qemu/101': buildGuestConfig({ order: 2 }), 'qemu/102': buildGuestConfig({ order: 1, upS: 20 }) },
     storages: [storage('pve1', 'local')],
+    tasks: [
+      task('startall', 'pve1', '', {
+        endS: NOW_S - 50,
+        status: 'OK',
+        log: { whole: true, guests: { 101: { ok: false }, 102: { ok: false } } },
+      }),
+    ],
   }
   const booted = (clock: ManualClock) => (): TestClusterSpec => {
     const passedS = clock.now().monoMs / 1000

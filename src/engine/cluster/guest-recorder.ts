@@ -1,11 +1,14 @@
-import type { BootsByNode } from '../../core/cluster/boots.ts'
-import { findLoss, type GuestRuns, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
+import { findLoss, forgetGuest, type GuestRuns, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
 import type { GuestStop, StopEvidence } from '../../core/cluster/guest-stops.ts'
 import { findFailedStart } from '../../core/cluster/guest-tasks.ts'
+import { recordLookalikes } from '../../core/cluster/lookalikes.ts'
 import { listMissedGuestIds, type PreStartReading } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { type NodeRuns, updateNodeRuns } from '../../core/cluster/node-runs.ts'
 import { getNodeTimes } from '../../core/cluster/node-times.ts'
+import type { StartallEvidence } from '../../core/cluster/startall.ts'
 import type { GuestConfig } from '../../core/cluster/types.ts'
+import { getDependencies } from '../../core/dependencies/queries.ts'
 import {
   isClusterKnown,
   needsTaskLog,
@@ -13,6 +16,7 @@ import {
   type RepairEvidence,
   withConfig,
 } from '../../core/guests/start/lost-guests.ts'
+import { checkStartall, type ReadinessFacts } from '../../core/guests/start/readiness.ts'
 import { findGuestToConfirm } from '../../core/guests/start/repairs.ts'
 import { asRow } from '../../core/lenient-parse.ts'
 import type { LostGuests } from '../../core/state/features/guest-repairs.ts'
@@ -31,12 +35,17 @@ type Inspection = Partial<PreStartReading> & {
 }
 
 const STORE_KEY = 'guest-runs'
+const NODES_STORE_KEY = 'node-runs'
 /** An inspection permits a repair only for this long. */
 const CONFIRMATION_MS = 10_000
 const READ_RETRY_MS = 15_000
 const REINSPECT_MS = MINUTE_MS
+/** How often a node's task log is read while a guest waits for its `startall`. */
+const TASK_LOG_INTERVAL_MS = 30_000
+/** How often the guests are searched for lookalikes, which is too expensive for every update. */
+const COMPARE_INTERVAL_MS = MINUTE_MS
 
-/** Keeps the record of one cluster's guests, collects the evidence about lost ones, and passes it to the core. */
+/** Keeps the records of one cluster's guests and nodes, collects the evidence about lost guests, and passes it to the core. */
 export class GuestRecorder {
   readonly #deps: GuestRecorderDeps
   readonly #watch: ClusterWatch
@@ -48,8 +57,13 @@ export class GuestRecorder {
   readonly #configs = new Map<string, GuestConfig>()
   /** The inspection that has finished since the last update. */
   #newInspection: Inspection | undefined
+  #newTaskLog: StartallEvidence['taskLog']
+  readonly #taskLogTimes = new Map<string, Instant>()
   #reading: Promise<void> | undefined
   #runs: GuestRuns
+  #nodeRuns: NodeRuns
+  #previousModel: ClusterModel | undefined
+  #comparedAt: Instant | undefined
 
   constructor(watch: ClusterWatch, deps: GuestRecorderDeps, store: ReadingStore | undefined, onChange: () => void) {
     this.#watch = watch
@@ -57,42 +71,66 @@ export class GuestRecorder {
     this.#store = store
     this.#onChange = onChange
     this.#runs = (asRow(store?.load(STORE_KEY)) ?? {}) as GuestRuns
+    this.#nodeRuns = (asRow(store?.load(NODES_STORE_KEY)) ?? {}) as NodeRuns
   }
 
-  /** Brings the record up to date, and returns it. Only the leader repairs guests. */
+  /** Brings the records up to date, and returns them. Only the leader repairs guests. */
   update(
-    facts: Pick<StopEvidence, 'model' | 'oomKills' | 'reboots'> & { readonly boots: BootsByNode },
+    facts: Pick<RepairEvidence, 'model' | 'oomKills' | 'reboots' | 'boots' | 'folders'>,
     isLeader: boolean,
-  ): GuestRuns {
-    const { model, boots } = facts
+  ): ReadinessFacts {
+    const { model, boots, folders } = facts
     const inspection = this.#newInspection
+    const taskLog = this.#newTaskLog
     this.#newInspection = undefined
+    this.#newTaskLog = undefined
+    const nodeTasks = (inspection ?? taskLog)?.tasks
     const evidence = {
       ...facts,
       state: this.#deps.state(),
-      tasks: inspection?.tasks === undefined ? model.tasks : [...inspection.tasks, ...model.tasks],
+      tasks: nodeTasks === undefined ? model.tasks : [...nodeTasks, ...model.tasks],
       taskErrors: inspection?.taskErrors,
       missedGuestIds: listMissedGuestIds(boots, model),
     }
-    const runs = updateGuestRuns(this.#runs, evidence)
+    const runs = this.#recordGuests(evidence)
+    const isKnown = isClusterKnown(model)
+    const nodeRuns = isKnown ? updateNodeRuns(this.#nodeRuns, { ...evidence, runs, taskLog }) : this.#nodeRuns
+    if (nodeRuns !== this.#nodeRuns) this.#store?.save(NODES_STORE_KEY, nodeRuns)
+    this.#nodeRuns = nodeRuns
+    const readiness = { runs, nodeRuns, folders, dependencies: getDependencies(evidence.state) }
+    if (isLeader && isKnown) this.#repair({ ...evidence, ...readiness }, inspection)
+    return readiness
+  }
+
+  #recordGuests(evidence: StopEvidence): GuestRuns {
+    const { model } = evidence
+    let runs = updateGuestRuns(this.#runs, evidence, this.#previousModel)
+    if (this.#comparedAt === undefined || elapsedMs(this.#comparedAt, model.at) >= COMPARE_INTERVAL_MS) {
+      runs = recordLookalikes(runs, model)
+      this.#comparedAt = model.at
+    }
     if (runs !== this.#runs) this.#store?.save(STORE_KEY, runs)
     this.#runs = runs
+    this.#previousModel = model
     for (const [id, { stop }] of this.#inspections) if (runs[id]?.stop?.atS !== stop.atS) this.#inspections.delete(id)
-    if (!isLeader || !isClusterKnown(model)) return runs
-    const lost = this.#observeLostGuests({ ...evidence, runs }, inspection)
+    return runs
+  }
+
+  #repair(evidence: RepairEvidence, inspection: Inspection | undefined): void {
+    const { model } = evidence
+    const lost = this.#observeLostGuests(evidence, inspection)
     if (lost === undefined) this.#configs.clear()
     else this.#deps.dispatch({ kind: 'guests-lost', lost })
-    if (this.#closing.signal.aborted) return runs
+    if (this.#closing.signal.aborted) return
     this.#reading ??= this.#readNext(model, lost)?.finally(() => {
       this.#reading = undefined
       this.#onChange()
     })
-    return runs
   }
 
   /** Discards the record of a guest whose ID now belongs to another. */
   forget(guest: string): void {
-    this.#runs = { ...this.#runs, [guest]: undefined }
+    this.#runs = forgetGuest(this.#runs, guest)
   }
 
   async close(): Promise<void> {
@@ -129,8 +167,12 @@ export class GuestRecorder {
   #readNext(model: ClusterModel, lost: LostGuests | undefined): Promise<void> | undefined {
     const dueId = lost && findGuestToConfirm(this.#deps.state(), lost, this.#deps.clock.now())
     const next = model.guests.find((guest) => (dueId === undefined ? this.#isUnread(guest, model) : guest.id === dueId))
-    if (next !== undefined) return this.#inspect(next, model)
-    if (!lost?.guests.some(({ obstacle, objection }) => (obstacle ?? objection)?.code === 'unread')) return undefined
+    if (next !== undefined)
+      return this.#awaitsStartall(next, model) && dueId === undefined
+        ? this.#readTaskLog(next)
+        : this.#inspect(next, model)
+    if (!lost?.guests.some(({ obstacle, unreadiness }) => (obstacle ?? unreadiness)?.code === 'unread'))
+      return undefined
     const unread = model.guests.filter(
       ({ id, onboot, running }) => onboot === undefined && running !== undefined && !this.#configs.has(id),
     )
@@ -150,9 +192,27 @@ export class GuestRecorder {
   #isUnread(guest: GuestModel, model: ClusterModel): boolean {
     const stop = this.#runs[guest.id]?.stop
     if (stop === undefined || !needsTaskLog(guest, stop, model)) return false
+    if (this.#awaitsStartall(guest, model)) {
+      const readAt = this.#taskLogTimes.get(guest.node)
+      return readAt === undefined || elapsedMs(readAt, model.at) >= TASK_LOG_INTERVAL_MS
+    }
     const inspection = this.#inspections.get(guest.id)
     if (inspection === undefined || inspection.stop.failure?.upid !== stop.failure?.upid) return true
     return inspection.tasks === undefined && elapsedMs(inspection.at, model.at) >= REINSPECT_MS
+  }
+
+  #awaitsStartall(guest: GuestModel, model: ClusterModel): boolean {
+    const hold = checkStartall(guest, model, { runs: this.#runs, nodeRuns: this.#nodeRuns })
+    return hold !== undefined && !hold.lasting
+  }
+
+  /** Reads the whole task log of a guest's node. The cluster lists only 25 of its tasks, which may all be later ones. */
+  async #readTaskLog({ id, node }: GuestModel): Promise<void> {
+    const reading = await this.#watch.inspectGuest(id, node, 0, this.#closing.signal)
+    // This also fetches the log of a `startall` that has just ended.
+    await this.#watch.refresh(['tasks'])
+    this.#taskLogTimes.set(node, this.#deps.clock.now())
+    if (reading.ok && reading.value.tasks !== undefined) this.#newTaskLog = { node, tasks: reading.value.tasks }
   }
 
   async #inspect({ id, vmid, node }: GuestModel, model: ClusterModel): Promise<void> {

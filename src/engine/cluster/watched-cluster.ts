@@ -1,5 +1,5 @@
 import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
-import { buildFailoverFacts } from '../../core/checks/cluster/failover-readings.ts'
+import { buildFailoverFacts, clusterSettingsReading } from '../../core/checks/cluster/failover-readings.ts'
 import { tokenPrivilegesReading } from '../../core/checks/cluster/lost-privileges.ts'
 import { type CheckInputs, type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
 import {
@@ -8,7 +8,7 @@ import {
   runChecks,
   toAlertObservations,
 } from '../../core/checks/frame/evaluate.ts'
-import { applyJournalLines, readingKey } from '../../core/checks/frame/reading.ts'
+import { applyJournalLines, type Reading, readingKey } from '../../core/checks/frame/reading.ts'
 import { listWitnessedOomKills } from '../../core/checks/guests/oom-kills.ts'
 import { getLatestDiskList } from '../../core/checks/storage/disk-list.ts'
 import type { BootsByNode } from '../../core/cluster/boots.ts'
@@ -29,6 +29,7 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { buildPeerViewFromModel } from '../../core/cluster/peer-view.ts'
 import type { DependencyCluster } from '../../core/dependencies/detect.ts'
 import { predictRepair } from '../../core/guests/repair-outlook.ts'
+import type { ReadinessFacts } from '../../core/guests/start/readiness.ts'
 import { asRow } from '../../core/lenient-parse.ts'
 import type { ClusterPeerStatus } from '../../core/state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
@@ -173,10 +174,12 @@ export class WatchedCluster {
     const facts = deps.evidence?.(name)
     const hostsExpectedAway = deps.listHostsOutOfService?.() ?? []
     const oomKills = listWitnessedOomKills(this.#journals, model)
-    const guestRuns = this.#guests.update(
-      { model, boots: this.#boots, oomKills, reboots: facts?.reboots },
+    const folders = this.#getLastValue(clusterSettingsReading, model)?.folders
+    const readiness = this.#guests.update(
+      { model, boots: this.#boots, oomKills, reboots: facts?.reboots, folders },
       this.#cluster.isLeader,
     )
+    const guestRuns = readiness.runs
     const stops = mergeCleanStops(completedCleanStops(this.#shutdownIndicators), journalStops)
     const peers = buildPeerViewFromModel(model, hosts, deps.listOwnNodes?.(name) ?? [], {
       views: this.#cluster.watch.views(),
@@ -198,7 +201,8 @@ export class WatchedCluster {
         ...facts,
         hosts,
         guestRuns,
-        predictRepair: this.#createRepairPredictor(model),
+        readiness,
+        predictRepair: this.#createRepairPredictor(model, readiness),
         watchedSince: this.#watchedSince,
         hostsMatchedToNodes: Object.keys(this.#identities.nodeByHost),
         endpoints: this.#cluster.watch.endpoints(),
@@ -225,14 +229,17 @@ export class WatchedCluster {
     await Promise.all([this.#guests.close(), this.#poller?.close()])
   }
 
-  #createRepairPredictor(model: ClusterModel): ExternalFacts['predictRepair'] {
-    const token = createClusterContext(model, { readings: this.#poller?.records }).read(tokenPrivilegesReading)
-    // A lone node that is down cannot confirm the privileges.
-    const known = token.state === 'known' ? token : token.state === 'unknown' ? token.last : undefined
-    const facts = { cluster: this.name, now: model.at, privileges: known?.value.current.byPath }
-    return (guest, cause, failedMs) => {
+  /** Returns the last value of a reading however old it is, because a lone node that is down cannot confirm it. */
+  #getLastValue<T>(reading: Reading<T>, model: ClusterModel): T | undefined {
+    const result = createClusterContext(model, { readings: this.#poller?.records }).read(reading)
+    return (result.state === 'known' ? result : result.state === 'unknown' ? result.last : undefined)?.value
+  }
+
+  #createRepairPredictor(model: ClusterModel, readiness: ReadinessFacts): ExternalFacts['predictRepair'] {
+    const facts = { model, readiness, privileges: this.#getLastValue(tokenPrivilegesReading, model)?.current.byPath }
+    return (guest, cause) => {
       const getHoldTarget = () => this.#deps.toHoldTarget(guest, model)
-      return predictRepair({ ...facts, state: this.#deps.state(), getHoldTarget }, guest, cause, failedMs)
+      return predictRepair({ ...facts, state: this.#deps.state(), getHoldTarget }, guest, cause)
     }
   }
 

@@ -4,13 +4,13 @@ import { listActiveHolds } from '../../core/actions/holds.ts'
 import { hasPrivilegesOnGuest, type Permissions } from '../../core/audit/access/privileges.ts'
 import { getGrantedPrivileges } from '../../core/cluster/granted-privileges.ts'
 import { toHaServiceId } from '../../core/cluster/guest-models.ts'
-import type { GuestRuns } from '../../core/cluster/guest-runs.ts'
 import { toStartStatus } from '../../core/cluster/guest-state.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { checkGuestOrder, type GuestOrder } from '../../core/guests/orders.ts'
+import { findUnreadiness, type ReadinessFacts } from '../../core/guests/start/readiness.ts'
 import { planGuestStart } from '../../core/guests/start/starter.ts'
 import { Draft } from '../../core/state/draft.ts'
 import type { StartAction } from '../../core/state/features/guest-repairs.ts'
@@ -18,7 +18,7 @@ import type { Input, State } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { GuestOrderRequest, GuestOrders } from '../../ports/guest-orders.ts'
+import type { GuestOrderPreview, GuestOrderRequest, GuestOrders } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
 
 export type GuestOrderDeps = {
@@ -26,12 +26,17 @@ export type GuestOrderDeps = {
   readonly state: () => State
   readonly dispatch: (input: Input) => void
   readonly watches: () => readonly Pick<ClusterWatch, 'cluster' | 'pollMs' | 'views' | 'refresh' | 'permissions'>[]
-  readonly getGuestRuns: (cluster: string) => GuestRuns | undefined
+  readonly getReadiness: (cluster: string) => ReadinessFacts | undefined
   readonly perform: Actions['perform']
   readonly toHoldTarget: (guest: GuestModel, model: ClusterModel) => HoldTarget
 }
 
-type CheckedOrder = { readonly guest: GuestModel; readonly target: HoldTarget; readonly request: StartAction }
+type CheckedOrder = {
+  readonly guest: GuestModel
+  readonly target: HoldTarget
+  readonly request: StartAction
+  readonly warning?: string
+}
 type OrderCheckResult = { readonly hold: Hold } | ({ readonly hold?: undefined } & CheckedOrder)
 
 /**
@@ -48,8 +53,9 @@ export class GuestOrderService implements GuestOrders {
     this.#deps = deps
   }
 
-  async findHold(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined> {
-    return (await this.#check(order, request)).hold
+  async preview(order: GuestOrder, request: GuestOrderRequest): Promise<GuestOrderPreview> {
+    const checked = await this.#check(order, request)
+    return checked.hold === undefined ? { warning: checked.warning } : checked
   }
 
   async run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse> {
@@ -69,11 +75,12 @@ export class GuestOrderService implements GuestOrders {
   async #send(
     order: GuestOrder,
     { cluster, by }: GuestOrderRequest & { readonly by: string },
-    { guest, target, request }: CheckedOrder,
+    { guest, target, request, warning }: CheckedOrder,
   ): Promise<OrderResponse> {
     const { dispatch, perform } = this.#deps
     const { id, node } = guest
     const [name, pastTense] = [`${formatGuestName(guest)} on ${node}`, order === 'start' ? 'started' : 'resumed']
+    const warningText = warning === undefined ? '' : ` Warning: ${warning}`
     const facts = { guest: `${cluster}/${id}` }
     dispatch({ kind: 'noted', code: 'guest-order', sentence: `${by} asked to ${order} ${name}.`, facts })
     if (request.do === 'request-ha-state') {
@@ -82,11 +89,12 @@ export class GuestOrderService implements GuestOrders {
       return {
         ok: true,
         code: 'starting',
-        sentence: `HA will be asked to start ${name} again, which takes about a minute.`,
+        sentence: `HA will be asked to start ${name} again, which takes about a minute.${warningText}`,
       }
     }
     const result = await perform({ purpose: 'guest-order', cluster, request, target, limitMs: ORDER_TIMEOUT_MS })
-    if (result.outcome === 'done') return { ok: true, code: pastTense, sentence: `${name} has been ${pastTense}.` }
+    if (result.outcome === 'done')
+      return { ok: true, code: pastTense, sentence: `${name} has been ${pastTense}.${warningText}` }
     const failureText =
       result.outcome === 'unclear'
         ? `It is not known whether ${name} was ${pastTense}`
@@ -107,9 +115,10 @@ export class GuestOrderService implements GuestOrders {
     if (guest === undefined)
       return { hold: { code: 'no-such-target', sentence: `Cluster ${cluster} has no guest ${id}.` } }
     const target = { cluster, ...toHoldTarget(guest, model) }
+    const readiness = this.#deps.getReadiness(cluster)
     const hold =
       listActiveHolds(state(), 'guest-order', target, clock.now())[0] ??
-      checkGuestOrder(order, guest, model, this.#deps.getGuestRuns(cluster))
+      checkGuestOrder(order, guest, model, readiness?.runs)
     if (hold !== undefined) return { hold }
     const start = {
       cluster,
@@ -123,7 +132,12 @@ export class GuestOrderService implements GuestOrders {
       return { hold: { code: 'wrong-state', sentence: `${formatGuestName(guest)} cannot be started now.` } }
     const sentence = permissions.ok ? describeMissingPrivilege(order, guest, permissions.value) : undefined
     return sentence === undefined
-      ? { guest, target, request: step.action }
+      ? {
+          guest,
+          target,
+          request: step.action,
+          warning: readiness && findUnreadiness(guest, model, readiness)?.sentence,
+        }
       : { hold: { code: 'token-lacks', sentence } }
   }
 }

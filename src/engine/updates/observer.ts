@@ -4,6 +4,7 @@ import { cephFallbackReading, usesCeph } from '../../core/checks/storage/ceph.ts
 import { type CephLayoutReading, cephLayoutReading } from '../../core/checks/storage/ceph-layout.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import type { ReadinessFacts } from '../../core/guests/start/readiness.ts'
 import { hasOwnCeph } from '../../core/placement/ceph.ts'
 import { failure } from '../../core/result.ts'
 import type { DependencyMap } from '../../core/state/features/dependencies.ts'
@@ -34,6 +35,7 @@ export type UpdateObserverDeps = {
   readonly dependencies: () => DependencyMap
   /** Reports whether a storage may go away at any time. An update must not wait for such a storage to come back. */
   readonly mayStorageBeAway?: (storage: string, model: ClusterModel) => boolean
+  readonly getReadiness?: (cluster: string) => ReadinessFacts | undefined
   readonly blockingAlerts: () => UpdateObservation['alerts']
   readonly isPatching: () => boolean
   readonly minuteOfWeek: () => number
@@ -166,6 +168,7 @@ export class UpdateObserver {
       findHostName: (node) => findHostName(watch.cluster, node),
       dependencies: dependencies(),
       permissions: permissions.value,
+      readiness: this.#deps.getReadiness?.(watch.cluster),
       storagesByNode: Object.fromEntries(
         Object.entries(storagesByNode ?? {}).map(([node, storages]) => [
           node,

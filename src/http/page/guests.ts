@@ -188,14 +188,15 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
   if (orders === undefined)
     return { will: [], refused: { code: 'no-such-cluster', sentence: 'No Proxmox cluster is configured.' } }
   const isStart = action.order === 'start-guest'
-  const refusal = await orders.findHold(isStart ? 'start' : 'resume', action)
+  const { hold: refusal, warning } = await orders.preview(isStart ? 'start' : 'resume', action)
   const guest = findClusterByName(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
   const refused = refusal && { code: refusal.code, sentence: refusal.sentence }
   if (guest === undefined) return { will: [], refused }
+  const pauseWarning = guest.row.status === 'paused' ? 'Someone may have paused this VM on purpose.' : undefined
   const effect = isStart ? 'will be started' : 'will be resumed'
   return {
     will: [`${formatGuestName(guest)} ${effect} on ${guest.node}.`],
-    against: !isStart && guest.row.status === 'paused' ? ['Someone may have paused this VM on purpose.'] : [],
+    against: [pauseWarning, warning].filter((text) => text !== undefined),
     refused,
     facts: [guest.name, guest.node, guest.row.status],
   }

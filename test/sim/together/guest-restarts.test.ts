@@ -1,49 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../src/lab/world/cluster/journal.ts'
-import { isGuestServing } from '../../../src/lab/world/cluster/serving.ts'
-import { addTask } from '../../../src/lab/world/cluster/tasks.ts'
 import { MINUTE } from '../setup.ts'
-import { openSite } from './open-faults/known-failure.ts'
-import type { SiteSpec } from './sites/traits.ts'
-
-// On these sites, minecraft (103) runs without "Start at boot", and postgres (101) with it.
-
-const LONE: SiteSpec = { nodes: '1' }
-const NAS: SiteSpec = { nodes: '1', storage: 'nas', nasPower: 'mains' }
-const HA: SiteSpec = { ...NAS, nodes: '3', ha: 'yes' }
-
-async function open(spec: SiteSpec, { guests = undefined, prepare = undefined } = {}) {
-  const { site, wait } = await openSite(spec, (site) => {
-    const { configure } = site.surroundings
-    if (guests !== undefined) site.surroundings.configure = (home) => ({ ...configure(home), guests })
-    prepare?.(site, (name) => site.cluster.guests.find((guest) => guest.name === name))
-  })
-  const act = (kind, fields = {}) => expect(site.act({ kind, ...fields })).toBe(true)
-  const guest = (name) => site.cluster.guests.find((each) => each.name === name)
-  const runs = (name) => isGuestServing(site.cluster, guest(name))
-  const lines = (text) => site.diary.filter((line) => line.includes(text)).map((line) => line.replace(/^\S+ \S+ /, ''))
-  // The world has to advance while no watchdog runs, too.
-  const tick = () => site.atThisMoment(() => site.time.after(5_000, tick))
-  tick()
-  return {
-    ...{ site, wait, act, guest, runs, lines },
-    comesBack: async (name, minutes = 5) => (await wait(0.5)) || wait(minutes, () => runs(name)),
-    addTask: (task) => site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', forMs: 0, ...task })),
-    /** A backup starts the process of a VM without a task. */
-    startForBackup: (name) => Object.assign(guest(name), { running: true, sinceMs: site.time.nowMs }),
-    crash: (host = 'pve1') => act('panic', { host, rebootsAfterMs: 10_000 }),
-    async blackout(minutes = 0.2) {
-      act('mains-off')
-      await wait(minutes)
-      act('mains-on')
-    },
-    order: (request) => site.ask('an order', (daemon) => daemon.order({ by: 'anna', reason: '', ...request })),
-    pressStart: (id) =>
-      site.ask('start', (daemon) =>
-        daemon.guestOrderService().run('start', { cluster: 'main', guest: id, by: 'anna' }),
-      ),
-  }
-}
+import { HA, LONE, NAS, open } from './guest-night.ts'
 
 describe('a guest that went down with its node', () => {
   test('a guest without "Start at boot" is started once after a crash that killed the watchdog too', async () => {
@@ -83,19 +41,6 @@ describe('a guest that went down with its node', () => {
     const night = await open(LONE)
     change(night)
     night.crash()
-    expect(await night.comesBack('minecraft')).toBe(false)
-    expect(night.lines('guest-not-started')).toEqual([expect.stringContaining(reason)])
-  })
-
-  test.each([
-    ['same MAC address', { seed: 'qemu/101' }],
-    ['device that is passed through', { devices: { usb0: 'host=1a86:55d4' } }],
-  ])('a lost guest is not started beside one with the %s, nor once that one stops', async (reason, fields) => {
-    const prepare = (_, guest) => ['postgres', 'minecraft'].map((name) => Object.assign(guest(name), fields))
-    const night = await open(LONE, { prepare })
-    night.crash()
-    expect(await night.comesBack('minecraft')).toBe(false)
-    night.act('guest-stop', { guest: 'postgres' })
     expect(await night.comesBack('minecraft')).toBe(false)
     expect(night.lines('guest-not-started')).toEqual([expect.stringContaining(reason)])
   })
@@ -146,66 +91,6 @@ describe('a guest that went down with its node', () => {
     await night.wait(2)
     night.crash()
     expect(await night.comesBack('minecraft')).toBe(true)
-  })
-
-  test('on a node without an endpoint, one of two copies is started, and so is the next guest', async () => {
-    const prepare = ({ surroundings }, guest) => {
-      for (const name of ['postgres', 'wiki']) Object.assign(guest(name), { node: 'pve3', onboot: false, seed: 'copy' })
-      const { configure } = surroundings
-      surroundings.configure = (home) => {
-        const configuration = configure(home)
-        configuration.proxmox[0].endpoints.pop()
-        return configuration
-      }
-    }
-    const night = await open({}, { prepare })
-    night.crash('pve3')
-    await night.wait(5)
-    expect(['postgres', 'wiki', 'minecraft'].filter(night.runs)).toEqual(['postgres', 'minecraft'])
-  })
-
-  test('after another crash, the copy that has replaced a guest is started, and the old guest stays off', async () => {
-    const prepare = (_, guest) => {
-      Object.assign(guest('postgres'), { seed: 'copy', onboot: false })
-      Object.assign(guest('wiki'), { seed: 'copy', onboot: true })
-    }
-    const night = await open(LONE, { prepare })
-    for (const _ of [1, 2]) {
-      night.crash()
-      await night.wait(6)
-      expect(['postgres', 'wiki'].filter(night.runs)).toEqual(['wiki'])
-      night.guest('wiki').onboot = false
-    }
-  })
-
-  test('a guest is not started again if its node crashes soon after the first start', async () => {
-    const night = await open({ ...LONE, watchdog: 'guest' })
-    night.crash()
-    expect(await night.comesBack('minecraft')).toBe(true)
-    night.crash()
-    expect(await night.comesBack('minecraft')).toBe(false)
-    expect(night.lines('guest-not-started')).toEqual([expect.stringContaining('may be what crashes the node')])
-  })
-
-  test.each(['crash', 'blackout'])('after a later %s, such a guest still waits for the Start button', async (kind) => {
-    const night = await open(LONE)
-    for (const minutes of [5, 16]) {
-      night.crash()
-      await night.wait(minutes)
-    }
-    await night[kind]()
-    expect(await night.comesBack('minecraft')).toBe(false)
-    void night.pressStart('qemu/103')
-    expect(await night.comesBack('minecraft')).toBe(true)
-  })
-
-  test.each<SiteSpec>([LONE, { watchdog: 'guest' }])('a second blackout is no crash loop on %j', async (spec) => {
-    const night = await open(spec)
-    for (const _ of [1, 2]) {
-      await night.blackout()
-      expect(await night.comesBack('minecraft')).toBe(true)
-      await night.wait(1)
-    }
   })
 
   test('a pause holds the start back, and a stale backup lock is cleared for that guest alone', async () => {
@@ -282,15 +167,6 @@ describe('a late storage', () => {
     expect(await night.comesBack('webshop')).toBe(true)
   })
 
-  test('the owner’s reboot soon after a repair is no crash loop', async () => {
-    const night = await open(NAS)
-    await night.blackout()
-    await night.wait(6)
-    for (const host of ['nas', 'pve1']) night.act('reboot', { host })
-    await night.wait(6)
-    expect(['postgres', 'minecraft'].filter(night.runs)).toEqual(['postgres'])
-  })
-
   test('an HA error without a storage fault is left to the Start button, which may be pressed twice', async () => {
     const night = await open(HA)
     Object.assign(night.guest('webshop'), { hasPassthrough: true, deviceNode: 'nowhere' })
@@ -303,6 +179,17 @@ describe('a late storage', () => {
     await night.wait(1 / 60)
     void night.pressStart('qemu/100')
     expect(await night.comesBack('webshop', 2)).toBe(true)
+  })
+
+  test('a paused VM is not resumed while its storage is full', async () => {
+    const night = await open(LONE)
+    const { storage } = night.guest('minecraft')
+    night.act('storage-full', { storage })
+    night.act('guest-freeze', { guest: 'minecraft', state: 'io-error' })
+    await night.wait(3)
+    expect(night.lines('SENT')).toEqual([])
+    night.act('storage-freed', { storage })
+    expect(await night.comesBack('minecraft')).toBe(true)
   })
 
   test('a VM that is paused on an I/O error is resumed only once its storage has failed and recovered', async () => {

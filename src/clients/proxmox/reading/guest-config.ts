@@ -28,7 +28,9 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     addresses: listConfiguredAddresses(config),
     macs: listConfiguredMacs(config),
     storages: listConfiguredStorages(config),
-    ...(usesHostPath(config) && { usesHostPath: true }),
+    ...optional('hostPaths', listHostPaths(config)),
+    ...optional('fixedAddresses', listFixedAddresses(config)),
+    ...(Object.keys(config).some((key) => /^hostpci\d+$/.test(key)) && { hasPciDevice: true }),
     startNeeds: parseGuestRequirements(config),
     ...optional('devices', listExclusiveDevices(config)),
     ...optional('name', maybeText(config.name ?? config.hostname)),
@@ -71,21 +73,23 @@ function listConfiguredStorages(config: Row): readonly string[] {
   return [...new Set(found)].sort()
 }
 
-/** Matches a path on the node, unless it is a device. */
-const HOST_PATH_PATTERN = /(?:^|(?:^|,)(?:file|volume)=)\/(?!dev\/)/
+/** Captures a path on the node, unless it is a device. */
+const HOST_PATH_PATTERN = /(?:^|(?:^|,)(?:file|volume)=)(\/(?!dev\/)[^,]*)/
 
-/** Reports whether a guest has a bind mount, a virtiofs share or a disk that is given by its path. */
-function usesHostPath(config: Row): boolean {
+/** Returns the sources of bind mounts, virtiofs shares and disks that are given by their path, or undefined if there is none. */
+function listHostPaths(config: Row): readonly string[] | undefined {
+  const findPath = (value: unknown) => HOST_PATH_PATTERN.exec(asText(value))?.[1] ?? []
   const rawEntries: unknown[] = Array.isArray(config.lxc) ? config.lxc : []
-  return (
-    rawEntries.some(
-      (raw) => Array.isArray(raw) && raw[0] === 'lxc.mount.entry' && HOST_PATH_PATTERN.test(asText(raw[1])),
-    ) ||
-    Object.entries(config).some(
-      ([name, value]) =>
-        /^virtiofs\d+$/.test(name) || (DISK_KEY_PATTERN.test(name) && HOST_PATH_PATTERN.test(asText(value))),
-    )
-  )
+  const paths = [
+    ...rawEntries.flatMap((raw) =>
+      Array.isArray(raw) && raw[0] === 'lxc.mount.entry' ? findPath(asText(raw[1]).split(/\s/)[0]) : [],
+    ),
+    ...Object.entries(config).flatMap(([name, value]) => {
+      if (/^virtiofs\d+$/.test(name)) return name
+      return DISK_KEY_PATTERN.test(name) ? findPath(value) : []
+    }),
+  ]
+  return paths.length === 0 ? undefined : paths
 }
 
 /** Returns the addresses that are set by cloud-init (`ipconfig0`) or configured for a container (`net0`). */
@@ -97,6 +101,17 @@ function listConfiguredAddresses(config: Row): readonly string[] {
       return [ip, ip6]
     })
   return normalizeAddresses(found)
+}
+
+/** Returns each configured address together with the bridge and VLAN of its card, or undefined if there is none. */
+function listFixedAddresses(config: Row): readonly string[] | undefined {
+  const found = Object.entries(config).flatMap(([key, card]) => {
+    if (!/^net\d+$/.test(key)) return []
+    const { bridge = '', tag = '1', link_down: isDown } = parsePropertyString(asText(card), 'model')
+    const addresses = listConfiguredAddresses({ net0: card, ipconfig0: config[key.replace('net', 'ipconfig')] })
+    return asBoolean(isDown) ? [] : addresses.map((address) => `${address} ${bridge}.${tag}`)
+  })
+  return found.length === 0 ? undefined : found
 }
 
 /** Returns the MAC addresses in `net0: virtio=BC:24:11:00:00:01,...` and in a container's `hwaddr=`. */

@@ -35,6 +35,13 @@ export function readResources(
   return { guests, nodes, storages }
 }
 
+/** Parses `GET /nodes/{node}/qemu?full=1` or `GET /nodes/{node}/lxc` into the rows that pvestatd would have reported. */
+export function readNodeGuests(data: unknown, node: string, type: GuestResource['type']): readonly GuestResource[] {
+  return (asRows(data) ?? []).flatMap((row) =>
+    parseGuestRow({ ...row, node, status: row.qmpstatus ?? row.status, maxcpu: row.cpus }, type),
+  )
+}
+
 function parseGuestRow(
   row: Row,
   type: GuestResource['type'],
@@ -65,6 +72,7 @@ function parseGuestRow(
       netOutBytes: numberOrZero(row.netout),
       diskReadBytes: numberOrZero(row.diskread),
       diskWriteBytes: numberOrZero(row.diskwrite),
+      ...optional('hostMemoryBytes', maybeNumber(row.memhost)),
       ...optional('lock', maybeText(row.lock)),
       ...optional('pool', maybeText(row.pool)),
       ...optional('haState', maybeText(row.hastate)),

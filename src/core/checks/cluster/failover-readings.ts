@@ -1,5 +1,6 @@
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
+import { parseStorageFolders } from '../../cluster/storage-folders.ts'
 import { mapDependencies } from '../../dependencies/detect.ts'
 import { listServices } from '../../dependencies/queries.ts'
 import { asBoolean, asRow, asRows, asText, maybeText, parsePropertyString, type Row } from '../../lenient-parse.ts'
@@ -43,6 +44,7 @@ export const clusterSettingsReading: Reading<ClusterSettings> = {
       constraints: compileHaRules({ resources, rules: rules?.ok && rules.value, groups: groups?.ok && groups.value }),
       scheduler: maybeText((asRow(crs) ?? parsePropertyString(asText(crs), '')).ha) ?? 'basic',
       corosyncLinks: linkCounts.length === 0 ? undefined : Math.min(...linkCounts),
+      folders: parseStorageFolders(storages),
       storages: new Map(
         storages
           .filter(({ disable }) => !asBoolean(disable))

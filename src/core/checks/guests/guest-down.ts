@@ -13,7 +13,7 @@ const guestDown: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A guest is stopped even though it is set to start at boot or HA is configured to keep it running. The `no-alert` and `maintenance` tags silence this alert.',
-  firstStep: 'Start the guest, or tag it no-alert if it is meant to be off.',
+  firstStep: 'Start the guest, or tag it no-recover and no-alert if it is meant to be off.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,
@@ -83,7 +83,7 @@ const guestLeftDown: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A guest without "Start at boot" was running until a failure stopped it, and has not been started since. The `no-alert` and `maintenance` tags silence this alert.',
-  firstStep: 'Start it in the watchdog’s web UI or in Proxmox, or tag it no-alert to leave it off.',
+  firstStep: 'Start it in the watchdog’s web UI or in Proxmox, or tag it no-recover and no-alert to leave it off.',
   forMs: MINUTE,
   keepFiringMs: 0,
   isReportedOnce: true,
@@ -150,7 +150,7 @@ function suppressionReason(
   const { reason } = presence(node)
   if (reason !== undefined) return reason
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
-  if (boots[node]?.isStartupComplete === false) return `${node} is starting its guests.`
+  if (boots[node]?.areGuestsDue === false) return `${node} is starting its guests.`
   return ha !== undefined && TRANSITIONAL_HA_STATES.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
 }
 
@@ -199,20 +199,22 @@ export const runningGuestsCheck: Check = {
     PveGuestLeftDown: guestLeftDown,
     PveGuestMaintenanceTagStale: staleMaintenanceTagAlert,
   },
-  // pvestatd reports the state of the guests. If it is stuck, the node stays online but all its guests have an unknown
-  // state.
+  // pvestatd reports the state of the guests. If it is stuck, the node stays online but its row says `unknown`.
+  // So do those of its guests, unless the node answers for them.
   listUncheckedItems(context) {
     const { guests, nodes } = context.model
     const nodesWithUnknownGuests = new Set(
       guests.flatMap(({ running, template, node }) => (running === undefined && !template ? [node] : [])),
     )
-    return (isGuestListFresh(context) ? nodes : [])
-      .filter(({ name, online }) => online === true && nodesWithUnknownGuests.has(name))
-      .map(({ name }) => ({
-        node: name,
-        description: 'the guests',
-        why: `Proxmox does not know whether the guests are running. This usually means that pvestatd on ${name} is stuck.`,
-      }))
+    return (isGuestListFresh(context) ? nodes : []).flatMap(({ name: node, online, resourceRow }) => {
+      if (online && nodesWithUnknownGuests.has(node)) {
+        const why = `Proxmox does not know whether the guests are running, so the watchdog cannot bring them back. This usually means that pvestatd on ${node} is stuck.`
+        return { node, description: 'the guests', why }
+      }
+      if (resourceRow?.online !== false) return []
+      const why = `pvestatd on ${node} has stopped or is stuck. The watchdog asks the node for its guests instead.`
+      return { node, description: 'the status reports', why }
+    })
   },
   metrics: {
     proxmox_watchdog_cluster_guest_running: {

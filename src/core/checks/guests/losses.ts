@@ -1,3 +1,4 @@
+import { START_GRACE_S } from '../../cluster/boots.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
 import { describeStop } from '../../cluster/guest-stops.ts'
@@ -5,14 +6,10 @@ import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
-import { MINUTE_S } from '../../time.ts'
 import type { ClusterContext } from '../frame/check.ts'
 import { findGuestById } from '../frame/subjects.ts'
 
 // This file reads the record of guests for the alerts about those that a failure has stopped.
-
-/** How long an expected repair holds back the alerts about its guest. */
-const REPAIR_GRACE_S = 5 * MINUTE_S
 
 const OUTLOOK_SENTENCES: Readonly<Record<RepairOutlook['kind'], string>> = {
   off: 'The watchdog will not start it:',
@@ -33,7 +30,7 @@ export function describePendingRepair(guest: GuestModel, context: ClusterContext
   if (loss === undefined || findOutlook(guest, context)?.kind !== 'expected') return undefined
   const { nowS, bootedS = 0 } = getNodeTimes(context.model, guest.node)
   const waitedS = Math.abs(nowS - Math.max(loss.atS, bootedS))
-  return waitedS < REPAIR_GRACE_S ? 'The watchdog is bringing the guest back.' : undefined
+  return waitedS < START_GRACE_S ? 'The watchdog is bringing the guest back.' : undefined
 }
 
 /** Each repair disables an HA guest for a moment, which must not end an alert that is firing about it. */

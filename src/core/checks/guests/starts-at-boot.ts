@@ -24,7 +24,7 @@ const guestNotStarted: CheckAlert = {
   subjectKind: 'node',
   description: 'Guests that are set to start at boot have not started since their node booted.',
   firstStep:
-    'Fix the cause and start the guests in the watchdog’s web UI or in Proxmox, or tag them no-alert to leave them off.',
+    'Fix the cause and start the guests in the watchdog’s web UI or in Proxmox, or tag them no-recover and no-alert to leave them off.',
   forMs: MINUTE,
   keepFiringMs: 0,
   isExpectedInPowerFailure: true,
@@ -33,7 +33,7 @@ const guestNotStarted: CheckAlert = {
     context.model.nodes.flatMap(({ name, inMaintenance }): Finding[] => {
       const { model, boots, evidence } = context
       const boot = boots[name]
-      if (boot === undefined || !boot.isWatchedSinceBoot || !boot.isStartupComplete) return []
+      if (boot === undefined || !boot.isWatchedSinceBoot || !boot.areGuestsDue) return []
       const missed = guestsNotStartedAtBoot(name, boot, model)
       if (missed.length === 0) return []
       const isInMaintenance = inMaintenance || evidence.nodesExpectedDown?.includes(name) === true
@@ -53,7 +53,7 @@ const guestNotStarted: CheckAlert = {
     if (!model.nodes.some(({ name }) => name === node)) return true
     const nodeGuests = model.guests.filter((guest) => guest.node === node && !guest.template)
     return (
-      boots[node]?.isStartupComplete === true &&
+      boots[node]?.areGuestsDue === true &&
       nodeGuests.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },

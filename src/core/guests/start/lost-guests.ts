@@ -1,7 +1,7 @@
-import { type BootsByNode, hasFinishedStartingGuests } from '../../cluster/boots.ts'
-import { findLoss, type GuestRuns } from '../../cluster/guest-runs.ts'
+import type { BootsByNode } from '../../cluster/boots.ts'
+import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, toStartStatus } from '../../cluster/guest-state.ts'
-import { findLastReboot, type GuestStop, isLoss, type StopEvidence } from '../../cluster/guest-stops.ts'
+import { type GuestStop, isLoss, type StopEvidence } from '../../cluster/guest-stops.ts'
 import { confirmMissedStart, type PreStartReading } from '../../cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
@@ -9,19 +9,15 @@ import { describeFullStorage, describeInactiveStorage } from '../../cluster/stor
 import { CONSOLE_TASKS, findGuestTask, isRunning } from '../../cluster/tasks.ts'
 import type { GuestConfig } from '../../cluster/types.ts'
 import type { Hold } from '../../codes.ts'
-import { formatGuestName } from '../../format.ts'
 import type { GuestLoss, ObservedGuest } from '../../state/features/guest-repairs.ts'
-import { addMs, DAY_S, MINUTE_S } from '../../time.ts'
+import { DAY_S } from '../../time.ts'
 import { findGuestStorageProblem, isExcludedFromRecovery } from '../recover.ts'
+import { checkCrashLoop } from './crash-loops.ts'
+import { findUnreadiness, type ReadinessFacts } from './readiness.ts'
 
 // This file reduces the state of a cluster to the few facts that the repair of a guest rests on.
 
-export type RepairEvidence = StopEvidence & { readonly runs: GuestRuns; readonly boots: BootsByNode }
-
-/** Nodes that boot within this time of each other have failed for a common reason. */
-const COMMON_BOOT_S = 3 * MINUTE_S
-/** A container's limit says little about what it needs in order to start. */
-const CONTAINER_ROOM_BYTES = 2 ** 30
+export type RepairEvidence = StopEvidence & ReadinessFacts & { readonly boots: BootsByNode }
 
 /** Reports whether the cluster has quorum and no split brain, and whether its guests, HA and tasks are known. */
 export function isClusterKnown({ trusted, viewComparison, sections }: ClusterModel): boolean {
@@ -35,8 +31,8 @@ export function isClusterKnown({ trusted, viewComparison, sections }: ClusterMod
 /** Overrides the polled configuration of a guest. There is none if the guest's node has no endpoint. */
 export function withConfig(guest: GuestModel, config: GuestConfig | undefined): GuestModel {
   if (config === undefined) return guest
-  const { onboot, order, upS, storages: needs, macs, uuid, devices } = config
-  return { ...guest, onboot, order, upS, needs, macs, uuid, devices }
+  const { onboot, order, upS, storages: needs, macs, uuid, devices, hostPaths, fixedAddresses, hasPciDevice } = config
+  return { ...guest, onboot, order, upS, needs, macs, uuid, devices, hostPaths, fixedAddresses, hasPciDevice }
 }
 
 /** `reading` is the latest reading of the guest's configuration and its node's task log, which may be incomplete. */
@@ -57,7 +53,8 @@ export function observeGuest(
     haReadAt: evidence.model.ha?.at,
     loss,
     obstacle: loss && (findObstacle(guest, loss, evidence) ?? findDoubt(guest, loss, evidence, reading)),
-    objection: loss && findObjection(guest, loss, evidence, reading),
+    unreadiness: loss && findUnreadiness(guest, evidence.model, evidence),
+    objection: loss && findObjection(guest, evidence, reading),
   }
 }
 
@@ -66,21 +63,10 @@ function describeLoss(guest: GuestModel, evidence: RepairEvidence): GuestLoss | 
   const stop = findLoss(runs, guest)
   if (stop === undefined) return undefined
   const { cause, atS } = stop
-  const { nowS, bootedS = nowS } = getNodeTimes(model, guest.node)
+  const { nowS } = getNodeTimes(model, guest.node)
   const isExactlyDated = cause === 'boot-start' || cause === 'oom'
   const sinceS = isExactlyDated ? atS : (runs[guest.id]?.seenS ?? 0)
-  const loss = { cause, atS, isOld: nowS - sinceS > DAY_S, hadStorageFault: stop.hadStorageFault === true }
-  if (cause !== 'node-failure' && cause !== 'boot-start') return loss
-  const reboot = findLastReboot(guest.node, evidence)
-  if (reboot?.isClean) return loss
-  const hasBootedWithOthers = model.nodes.some(
-    ({ name }) => name !== guest.node && Math.abs((getNodeTimes(model, name).bootedS ?? 0) - bootedS) < COMMON_BOOT_S,
-  )
-  return {
-    ...loss,
-    nodeFailedAt: addMs(model.at, ((reboot?.lastLifeS ?? bootedS) - nowS) * 1000),
-    wasBlackout: hasBootedWithOthers || reboot?.verdict.cause === 'power-loss',
-  }
+  return { cause, atS, isOld: nowS - sinceS > DAY_S, hadStorageFault: stop.hadStorageFault === true }
 }
 
 /**
@@ -90,20 +76,14 @@ function describeLoss(guest: GuestModel, evidence: RepairEvidence): GuestLoss | 
 export function needsTaskLog(guest: GuestModel, stop: GuestStop, model: ClusterModel): boolean {
   const { nowS, bootedS = 0 } = getNodeTimes(model, guest.node)
   const mayBeNodeStop = stop.user === 'root@pam' && stop.atS < bootedS && nowS - stop.atS < DAY_S
-  return (mayBeNodeStop || isLoss(stop)) && guest.running !== undefined && isNodeReady(guest.node, model)
-}
-
-/** Reports whether a node has finished starting the guests that have "Start at boot". */
-function isNodeReady(node: string, model: ClusterModel): boolean {
-  const { nowS, bootedS } = getNodeTimes(model, node)
-  return bootedS !== undefined && hasFinishedStartingGuests(node, nowS - bootedS, bootedS, model)
+  return (mayBeNodeStop || isLoss(stop)) && guest.running !== undefined
 }
 
 function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEvidence): Hold | undefined {
   const { model, runs, tasks } = evidence
   const { node } = guest
   const nodeModel = model.nodes.find(({ name }) => name === node)
-  if (guest.running === undefined || nodeModel?.stopping !== undefined || !isNodeReady(node, model))
+  if (guest.running === undefined || nodeModel?.stopping !== undefined)
     return { code: 'node-not-ready', sentence: `${node} is not ready yet.` }
   if (nodeModel?.inMaintenance) return { code: 'maintenance', sentence: `${node} is in maintenance.` }
   // The backup of other guests can take all night, and this guest is locked while it has its turn.
@@ -148,7 +128,6 @@ function findDoubt(
 
 function findObjection(
   guest: GuestModel,
-  { cause }: GuestLoss,
   evidence: RepairEvidence,
   reading: Partial<PreStartReading> | undefined,
 ): Hold | undefined {
@@ -162,33 +141,5 @@ function findObjection(
     const sentence = `The task log of ${node} cannot be read, so somebody may have stopped it on purpose.`
     return { code: 'unsure', sentence, lasting: true }
   }
-  return findRival(guest, evidence) ?? (cause === 'oom' ? checkRoom(guest, evidence.model) : undefined)
-}
-
-/** Looks for a guest that may be running, and that is a copy of `guest` or uses one of its devices. */
-function findRival(guest: GuestModel, { model, runs }: RepairEvidence): Hold | undefined {
-  const overlap = (a: readonly string[] = [], b: readonly string[] = []) => a.some((item) => b.includes(item))
-  for (const other of model.guests) {
-    const { stop, task, stoppedMs } = runs[other.id] ?? {}
-    const isJustStarted = task?.kind === 'start' && (task.endS ?? 0) > (stop?.atS ?? Infinity)
-    if (other.id === guest.id || !((other.running ?? stoppedMs === undefined) || isJustStarted)) continue
-    if (overlap(guest.macs, other.macs) || (guest.uuid !== undefined && guest.uuid === other.uuid)) {
-      const sentence = `${formatGuestName(other)} was found running with the same MAC address or UUID.`
-      return { code: 'copy', sentence, lasting: true }
-    }
-    if (other.node === guest.node && overlap(guest.devices, other.devices)) {
-      const sentence = `${formatGuestName(other)} was found using a device that is passed through to both.`
-      return { code: 'device', sentence, lasting: true }
-    }
-    if (other.running === true && other.onboot === undefined)
-      return { code: 'unread', sentence: 'The configurations of the other guests have not all been read yet.' }
-  }
-  return undefined
-}
-
-function checkRoom({ node, type, row }: GuestModel, { nodes }: ClusterModel): Hold | undefined {
-  const { memoryBytes = 0, memoryMaxBytes = 0 } = nodes.find(({ name }) => name === node)?.resourceRow ?? {}
-  const neededBytes = type === 'lxc' ? Math.min(row.memoryMaxBytes, CONTAINER_ROOM_BYTES) : row.memoryMaxBytes
-  if (memoryMaxBytes - memoryBytes >= neededBytes) return undefined
-  return { code: 'memory', sentence: `${node} does not have enough free memory for it.` }
+  return checkCrashLoop(guest, evidence)
 }

@@ -25,14 +25,15 @@ function report(draft: Draft, code: EventCode, repair: GuestRepair, rest: string
   })
 }
 
-const getVerb = ({ loss }: GuestRepair) => (loss?.cause === 'io-error' ? 'resume' : 'start')
+const getVerb = ({ loss, lastAction }: GuestRepair) =>
+  loss?.cause === 'io-error' && lastAction !== 'start-guest' ? 'resume' : 'start'
 
 export function reportAttempt(draft: Draft, code: 'guest-starting' | 'guest-would-start', repairCase: RepairCase) {
   const { repair, loss, purpose } = repairCase
   const basis = [
     `Guest: ${EVIDENCE[loss.cause]}`,
     `Storage: ${loss.hadStorageFault ? 'it was away or full, and is active now' : 'it is active'}.`,
-    ...(purpose === 'guest-repair' ? ['Other guests: none runs with its MAC address, UUID or devices.'] : []),
+    ...(purpose === 'guest-order' ? [] : ['Other guests: they leave it enough memory, and none has taken its place.']),
   ]
   if (code === 'guest-starting')
     report(draft, code, repair, `. The watchdog will ${getVerb(repair)} it now.`, { basis })

@@ -1,7 +1,6 @@
 import { listActiveHolds } from '../../actions/holds.ts'
 import { SAME_EVENT_S } from '../../cluster/guest-stops.ts'
 import type { Hold } from '../../codes.ts'
-import { runsWatchdog } from '../../dependencies/queries.ts'
 import { formatCount, formatDurationText } from '../../format.ts'
 import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
@@ -12,14 +11,13 @@ import type {
   ObservedGuest,
   RepairPurpose,
 } from '../../state/features/guest-repairs.ts'
-import { getMeta } from '../../state/initial.ts'
 import type { Policy } from '../../state/policy.ts'
 import { DAY_MS, elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 
 // This file has the reasons not to bring a lost guest back.
 
-/** A failure within this time after a start may have been caused by that start. */
-export const SOON_MS = 15 * MINUTE_MS
+/** A kill within this time after a start may have been caused by that start. */
+const SOON_MS = 15 * MINUTE_MS
 /** Mains can fail again and again in a storm, which is not the guest's fault. */
 const MAX_DAILY_REPAIRS_WITH_NODE = 10
 const MAX_DAILY_REPAIRS = 3
@@ -45,9 +43,10 @@ export type RepairCase = {
 
 /** Returns the first reason not to repair a guest. Dry-run is the reason only if there is no other. */
 export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
-  const { observed, loss, purpose, repair } = repairCase
-  if (purpose === 'guest-repair' && isRefusalFinal(repair, loss)) return repair.hold
-  const { node, host, guestHost, patching, obstacle, lock } = observed
+  const { observed, purpose, repair } = repairCase
+  const isOrder = purpose === 'guest-order'
+  if (!isOrder && wasReplaced(repair)) return repair.hold
+  const { node, host, guestHost, patching, obstacle, unreadiness, lock } = observed
   const [hold] = listActiveHolds(
     draft.state,
     purpose,
@@ -56,6 +55,7 @@ export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostG
   )
   if (hold !== undefined && hold.code !== 'dry-run') return hold
   if (obstacle !== undefined) return obstacle
+  if (unreadiness !== undefined && !isOrder) return unreadiness
   if (purpose === 'guest-repair') return findRestartHold(draft, repairCase, lost) ?? hold
   return lock === undefined ? hold : { code: 'locked', sentence: `It is locked (${lock}).` }
 }
@@ -63,13 +63,6 @@ export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostG
 /** Reports whether another guest has run in this one's place. When that one stops, only a person can choose between them. */
 export function wasReplaced({ hold }: GuestRepair): boolean {
   return hold?.code === 'copy' || hold?.code === 'device'
-}
-
-/** Reports whether a refusal lasts until a person starts the guest, even if its node fails again. */
-export function isRefusalFinal(repair: GuestRepair, loss: GuestLoss): boolean {
-  // A supposed crash can still turn out to have been a blackout, when slower nodes have booted.
-  if (repair.hold?.code === 'crash-loop') return !(loss.wasBlackout && isSameLoss(repair, loss))
-  return wasReplaced(repair)
 }
 
 export function isSameLoss(repair: GuestRepair, { atS }: GuestLoss): boolean {
@@ -84,23 +77,12 @@ function findRestartHold(draft: Draft, repairCase: RepairCase, lost: LostGuests)
     const sentence = 'Its storage was not seen to fail and recover, so the cause may still be there.'
     return { code: 'cause-unknown', sentence, lasting: true }
   }
-  return checkCrashLoop(draft, repairCase) ?? checkKills(draft, repairCase, lost) ?? checkBudget(draft, repairCase)
+  return checkKills(draft, repairCase, lost) ?? checkBudget(draft, repairCase)
 }
 
 /** Returns the repairs of the last day, without the current one. */
 export function listEarlierRepairs({ state, now }: Draft, { history, loss }: GuestRepair): GuestRepair['history'] {
   return history.filter(({ at, lostS }) => lostS !== loss?.atS && elapsedSinceMs(state, at, now) < DAY_MS)
-}
-
-function checkCrashLoop(draft: Draft, { observed, loss, repair }: RepairCase): Hold | undefined {
-  const { node, host } = observed
-  const last = listEarlierRepairs(draft, repair).at(-1)
-  if (loss.nodeFailedAt === undefined || last?.node !== node || loss.wasBlackout) return undefined
-  if (elapsedMs(last.at, loss.nodeFailedAt) > SOON_MS) return undefined
-  const hasOwnMachineRebooted = getMeta(draft.state).rebootedAt !== undefined && last.at.bootId !== draft.now.bootId
-  if (hasOwnMachineRebooted && host !== undefined && runsWatchdog(draft.state, host) === 'no') return undefined
-  const sentence = `${node} failed again soon after the watchdog had started it, so it may be what crashes the node.`
-  return { code: 'crash-loop', sentence, lasting: true }
 }
 
 /** Stops guests that do not fit on their node together from being killed and started in turn. */

@@ -24,10 +24,10 @@ import { reportAttempt, reportFailure, reportHold, reportSuccess } from './repai
 import {
   findRepairHold,
   findRepairPurpose,
-  isRefusalFinal,
   isSameLoss,
   listEarlierRepairs,
   type RepairCase,
+  wasReplaced,
 } from './repair-holds.ts'
 import { buildEnableAction, hasAttemptsLeft, planGuestStarts, type StartRequest } from './starter.ts'
 
@@ -173,9 +173,9 @@ function trackLoss(draft: Draft, cluster: string, observed: ObservedGuest): Gues
     return repair.loss.cause === cause ? repair : save(draft, { ...repair, loss: { ...repair.loss, cause } })
   const purpose = findRepairPurpose(draft.state.policy, loss, repair)
   if (purpose === undefined) return repair
-  // Each failure of its node gives the loss of a guest a new date, even if the guest has not run in between.
+  // Each boot of its node gives the loss of a guest a new date, even if the guest has not run in between.
   const isRepeated = purpose === 'guest-repair' && cause === 'node-failure' && repair !== undefined
-  if (isRepeated && isRefusalFinal(repair, loss)) return repair
+  if (isRepeated && wasReplaced(repair)) return repair
   return save(draft, { ...blank, loss: { cause, atS }, orderedAt: repair?.orderedAt })
 }
 
@@ -221,8 +221,13 @@ function beginAttempt(draft: Draft, repairCase: RepairCase, action: StartAction)
   const lostS = repair.loss?.atS ?? loss.atS
   const history = [...listEarlierRepairs(draft, repair), { at: draft.now, node, cause: loss.cause, lostS }]
   const mustEnable = action.do === 'request-ha-state' || undefined
-  send(draft, { ...repair, node, history, mustEnable, hold: undefined, orderedAt: undefined }, purpose, action)
-  reportAttempt(draft, 'guest-starting', repairCase)
+  const sent = send(
+    draft,
+    { ...repair, node, history, mustEnable, hold: undefined, orderedAt: undefined },
+    purpose,
+    action,
+  )
+  reportAttempt(draft, 'guest-starting', { ...repairCase, repair: sent })
 }
 
 function send(draft: Draft, repair: GuestRepair, purpose: RepairPurpose, request: StartAction): GuestRepair {

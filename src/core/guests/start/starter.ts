@@ -95,6 +95,8 @@ export function planGuestStart(draft: Draft, reason: StartReason, request: Start
   if (lockText !== undefined) return { kind: 'blocked', hold: { code: 'locked', sentence: lockText } }
   if (request.isHeld || !mayRetry(draft, attempt)) return { kind: 'wait' }
   if (!hasAttemptsLeft(reason, attempt)) return { kind: 'give-up' }
+  const mountText = describeMissingMount(status)
+  if (mountText !== undefined) return { kind: 'blocked', hold: { code: 'mount', sentence: mountText } }
   if (status.missingStorage !== undefined && mustWaitForStorage(draft, rules, attempt)) {
     const sentence = `storage ${status.missingStorage} is not active on ${status.node}`
     return { kind: 'blocked', hold: { code: 'storage', sentence } }
@@ -125,6 +127,10 @@ export function buildStartAction(node: string, guest: string) {
 
 export function buildEnableAction(node: string, guest: string): StartAction {
   return { do: 'request-ha-state', node, guest, state: 'started' }
+}
+
+export function describeMissingMount({ missingMount, node }: StartStatus): string | undefined {
+  return missingMount && `its bind mount may be empty, because storage ${missingMount} is not active on ${node}`
 }
 
 /** Describes a lock that prevents a start. Hibernated guests and HA guests can start despite a lock. */

@@ -16,6 +16,8 @@ export type StartStatus = {
   readonly isPaused?: boolean
   /** A storage that the guest needs, and that is known to be inactive. */
   readonly missingStorage?: string
+  /** An inactive storage behind a bind mount. Only the plan and updates set it; a repair has `unreadiness`. */
+  readonly missingMount?: string
 }
 
 export type StartAction =
@@ -30,9 +32,6 @@ export type GuestLoss = {
   readonly isOld: boolean
   /** Whether a storage of the guest was away or full when it was lost. */
   readonly hadStorageFault: boolean
-  /** If the guest was lost at a boot, the node's last sign of life before that boot. */
-  readonly nodeFailedAt?: Instant
-  readonly wasBlackout?: boolean
 }
 
 /** A guest that is lost, or whose repair has not ended yet. */
@@ -51,6 +50,8 @@ export type ObservedGuest = StartStatus & {
   readonly loss?: GuestLoss
   /** The reason why the guest cannot be started now. */
   readonly obstacle?: Hold
+  /** The reason why a start could do harm. A person's order overrules it. */
+  readonly unreadiness?: Hold
   /** A further reason, which applies only to `guests.restart`. */
   readonly objection?: Hold
   /** Whether the guest's configuration and its node's task log were read just now. */
@@ -102,7 +103,12 @@ export type GuestRepair = {
  * - `refused`: it will not, unless the owner changes something.
  * - `held`: it is open, for example during a pause.
  */
-export type RepairOutlook = { readonly kind: 'off' | 'refused' | 'held' | 'expected'; readonly reason?: string }
+export type RepairOutlook = {
+  readonly kind: 'off' | 'refused' | 'held' | 'expected'
+  readonly reason?: string
+  /** Set if the guest would not be ready, so that "Start at boot" is no remedy. */
+  readonly isUnready?: true
+}
 
 export type RepairPurpose = 'missed-start' | 'guest-repair' | 'guest-order' | 'ha-enable'
 

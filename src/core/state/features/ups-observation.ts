@@ -140,6 +140,10 @@ export type PowerPlanGuest = {
   readonly storages?: readonly string[]
   /** One of `storages` that is known to be inactive. */
   readonly missingStorage?: string
+  /** For a stopped guest, an inactive storage behind one of its bind mounts. */
+  readonly missingMount?: string
+  /** Set for a stopped guest that a person had paused, or whose start a person has cancelled. */
+  readonly isKeptOff?: true
   /** When a task stopped the guest, if that was since its node booted and was not part of a `stopall`. */
   readonly stoppedByTaskAt?: Instant
   readonly upMs?: number

@@ -159,7 +159,10 @@ function mustRevertSetting({ draft, host }: UpdateRunEditor, setting: SharedSett
 
 /** Returns the guests that are not back yet, in start order. Those that have to wait for a storage come last. */
 function listUnrestoredGuests({ host }: UpdateRunEditor, context: HostContext): readonly GuestMove[] {
-  const rank = (move: GuestMove) => (findPlacedGuest(context, move)?.missingStorage === undefined ? 0 : 1)
+  const rank = (move: GuestMove) => {
+    const { missingStorage, missingMount } = findPlacedGuest(context, move) ?? {}
+    return (missingStorage ?? missingMount) === undefined ? 0 : 1
+  }
   const moves = host.guests.filter(({ step }) => step === 'leaving' || step === 'away')
   return moves.toReversed().sort((a, b) => rank(a) - rank(b))
 }
@@ -192,8 +195,13 @@ function startGuestAgain(editor: UpdateRunEditor, move: GuestMove, guest: GuestF
   const request = { ...guest, cluster: editor.host.cluster, status: guest, attempt: editor.findAttempt(action) }
   const step = planGuestStart(editor.draft, 'update', request)
   if (step.kind === 'send') editor.send(action)
-  if (step.kind === 'blocked')
-    editor.waitWithoutDeadline(step.hold.code, `${guest.name} cannot be started: ${step.hold.sentence}.`)
+  if (step.kind === 'blocked') {
+    const sentence = `${guest.name} cannot be started: ${step.hold.sentence}.`
+    // Other waits end when the attempts are used up, but no start is attempted without a mount.
+    const isOverdue = editor.elapsedMs(editor.host.since) >= editor.policy.waitDeadlineMs
+    if (step.hold.code === 'mount' && isOverdue) return giveUpOnGuest(editor, move, sentence)
+    editor.waitWithoutDeadline(step.hold.code, sentence)
+  }
   if (step.kind !== 'give-up') return false
   return giveUpOnGuest(editor, move, editor.describeFailure(action) + describeLastTaskFailure(guest))
 }

@@ -1,6 +1,11 @@
 import { INITIAL_ATTEMPT, isInFlight, sendPowerPlanAction } from '../../actions/attempt.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
-import { describeBlockingLock, planGuestStarts, type StartRequest } from '../../guests/start/starter.ts'
+import {
+  describeBlockingLock,
+  describeMissingMount,
+  planGuestStarts,
+  type StartRequest,
+} from '../../guests/start/starter.ts'
 import { findPresence, getBootTime } from '../../power/presence/presence.ts'
 import { isGuestPending, isIdle } from '../../queries/plan-progress.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
@@ -97,7 +102,8 @@ export function releaseGuests(editor: OutageEditor): void {
 /** On a low battery, and while its node shuts down, a task that stops a guest may be that of upsmon's script. */
 function wasStoppedByPerson(editor: OutageEditor, guest: GuestProgress): boolean {
   const { state, outage } = editor
-  const stoppedAt = findTrustedStatus(editor, guest)?.stoppedByTaskAt
+  const { stoppedByTaskAt: stoppedAt, isKeptOff } = findTrustedStatus(editor, guest) ?? {}
+  if (isKeptOff && !guest.ha && !isInFlight(editor.draft, guest.attempt)) return true
   if (stoppedAt === undefined || guest.ha || outage.urgent !== undefined) return false
   if (findPresence(state, guest.host ?? '')?.stop !== undefined) return false
   const { step, stopAskedAt, startedAt = outage.startedAt } = guest
@@ -163,7 +169,8 @@ function startsAutomatically(editor: OutageEditor, guest: GuestProgress): boolea
 function giveUpStartingGuest(editor: OutageEditor, key: string, guest: GuestProgress): void {
   editor.setGuest(key, { ...guest, step: 'given-up' })
   const guestStatus = indexGuestsById(editor.getClusterState(guest.cluster)?.guests ?? []).get(guest.guest)
-  const error = (guestStatus && describeBlockingLock(guest.guest, guestStatus)) ?? guest.attempt.lastError
+  const obstacle = guestStatus && (describeBlockingLock(guest.guest, guestStatus) ?? describeMissingMount(guestStatus))
+  const error = obstacle ?? guest.attempt.lastError
   const errorSuffix = error === undefined ? '' : `: ${stripFinalPeriod(error)}`
   editor.report(
     'power-guest-not-back',

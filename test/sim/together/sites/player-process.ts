@@ -1,17 +1,7 @@
-import { registerHooks } from 'node:module'
-import { fileURLToPath } from 'node:url'
-import { applyEdits } from '../../mutant.ts'
+import './edited-source.ts'
 import type { Job } from './player.ts'
 
-// The process of a `Player`. The edits exist only in its memory, so the product needs no switch for them.
-const edited = applyEdits({ name: 'of this process', edits: JSON.parse(process.argv[2] ?? '[]') })
-registerHooks({
-  load(url, context, nextLoad) {
-    const source = url.startsWith('file:') ? edited.get(fileURLToPath(url)) : undefined
-    return source === undefined ? nextLoad(url, context) : { format: 'module-typescript', source, shortCircuit: true }
-  },
-})
-
+// This is the process of a `Player`.
 process.on('disconnect', () => process.exit())
 process.on('message', async (job: Job) => {
   const { playStory } = await import('./night.ts')

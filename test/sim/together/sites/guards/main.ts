@@ -5,9 +5,11 @@ import type { Night } from '../night.ts'
 import { onEveryCore, type Play, Player } from '../player.ts'
 import { parseSeeds } from '../seeds.ts'
 import { drawStory, type Story } from '../story.ts'
+import { findFailingTest } from './failing-test.ts'
 import { SITE_MUTANTS, type SiteMutant, SURVIVORS } from './mutants.ts'
+import { START_CONDITIONS } from './start-conditions.ts'
 
-// `npm run test:guards` prints which random night notices each mutant. CONTRIBUTING.md describes the options.
+// `npm run test:guards` prints which random night or test notices each mutant. CONTRIBUTING.md describes the options.
 const { values: options, positionals: names } = parseArgs({
   options: { search: { type: 'string' }, trials: { type: 'string', default: '3' } },
   allowPositionals: true,
@@ -19,10 +21,16 @@ const kept = new Map<string, Story>(keptLines.map((line) => JSON.parse(line)))
 const searchedSeeds = options.search === undefined ? [] : parseSeeds('--search', options.search)
 const searchedStories = searchedSeeds.map((seed) => drawStory(seed))
 
-const unknown = names.find((name) => ![...SITE_MUTANTS, ...SURVIVORS].some((mutant) => mutant.name === name))
-if (unknown !== undefined) throw new Error(`There is no mutant "${unknown}". They are listed in guards/mutants.ts.`)
+const unknown = names.find(
+  (name) => ![...SITE_MUTANTS, ...SURVIVORS, ...START_CONDITIONS].some((mutant) => mutant.name === name),
+)
+if (unknown !== undefined)
+  throw new Error(
+    `There is no mutant "${unknown}". They are listed in guards/mutants.ts and guards/start-conditions.ts.`,
+  )
 const isSelected = ({ name }: { name: string }) => names.length === 0 || names.includes(name)
 const mutants = SITE_MUTANTS.filter(isSelected)
+const conditions = START_CONDITIONS.filter(isSelected)
 const survivors = SURVIVORS.filter(isSelected)
 
 /** Returns the kept story, followed by the first stories of the search in which the mutant could matter. */
@@ -87,12 +95,19 @@ await onEveryCore(mutants, async (mutant, { play: playUnchanged }) => {
   if (mask === undefined) report('noticed', name, notice.harm)
   else report('masked', name, `by ${mask.name}. Only without both, ${notice.harm}`)
 })
+await onEveryCore(conditions, async (condition) => {
+  const title = await findFailingTest(condition)
+  if (title === undefined) report('LOST', condition.name, `no test in ${condition.file} fails without this condition`)
+  else report('noticed', condition.name, title)
+})
 for (const { name, kind, reason } of survivors) report(kind, name, reason)
 
 print(
-  `\nOf ${mutants.length + survivors.length} mutants, the random nights notice ${counts.noticed}. ${counts.masked} are masked, and ${counts.gap} are gaps.`,
+  `\nOf ${mutants.length + conditions.length + survivors.length} mutants, ${counts.noticed} are noticed, ${counts.masked} are masked, and ${counts.gap} are gaps.`,
 )
 if (counts.LOST > 0) {
-  print(`No story notices the ${counts.LOST} that are marked LOST. To find new ones, run again with --search 1-100000.`)
+  print(
+    `Nothing notices the ${counts.LOST} that are marked LOST. To find new stories, run again with --search 1-100000.`,
+  )
   process.exitCode = 1
 }

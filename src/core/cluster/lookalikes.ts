@@ -1,0 +1,44 @@
+import { type GuestRun, type GuestRuns, wasStoppedAlone } from './guest-runs.ts'
+import type { ClusterModel, GuestModel } from './model-types.ts'
+import { STATUS_EXPIRY_S } from './node-times.ts'
+
+// Two guests are lookalikes if both claim something that usually belongs to one. This file records which of them run side
+// by side nevertheless, as they can on separate networks or with a pool of devices.
+
+export type Claim = { readonly kind: 'identity' | 'address' | 'device'; readonly key: string }
+
+export function listClaims({ node, macs = [], uuid, fixedAddresses = [], devices = [] }: GuestModel): readonly Claim[] {
+  return [
+    ...macs.concat(uuid ?? []).map((key): Claim => ({ kind: 'identity', key })),
+    ...fixedAddresses.map((key): Claim => ({ kind: 'address', key })),
+    ...devices.map((device): Claim => ({ kind: 'device', key: `${node} ${device}` })),
+  ]
+}
+
+/** Updates `lookalikes` in the records of the running guests. Returns `runs` itself if nothing has changed. */
+export function recordLookalikes(runs: GuestRuns, { guests }: ClusterModel): GuestRuns {
+  const isRunning = ({ id, frozen }: GuestModel) => runs[id]?.upMs !== undefined && frozen === undefined
+  const claims = guests.flatMap((guest) => listClaims(guest).map(({ key }) => ({ key, guest })))
+  const claimants = Map.groupBy(claims, ({ key }) => key)
+  const changed: Record<string, GuestRun> = {}
+  for (const guest of guests.filter(isRunning)) {
+    const run = runs[guest.id]
+    if (run === undefined) continue
+    const known = run.lookalikes ?? []
+    const ids = new Set(known.filter((id) => runs[id] !== undefined))
+    for (const { kind, key } of listClaims(guest)) {
+      for (const { guest: other } of claimants.get(key) ?? []) {
+        if (other !== guest && isRunning(other) && areStatusesConcurrent(guest, other)) ids.add(other.id)
+        // An owner who has started a copy by mistake stops it again, and may later use it as a stand-in.
+        else if (kind !== 'device' && wasStoppedAlone(runs[other.id])) ids.delete(other.id)
+      }
+    }
+    if ([...ids].join() !== known.join()) changed[guest.id] = { ...run, lookalikes: [...ids] }
+  }
+  return Object.keys(changed).length === 0 ? runs : { ...runs, ...changed }
+}
+
+/** The guests of a node that hangs can still be listed as running when a copy starts on another node. */
+function areStatusesConcurrent(a: GuestModel, b: GuestModel): boolean {
+  return a.node === b.node || Math.min(a.row.uptimeS, b.row.uptimeS) > STATUS_EXPIRY_S
+}

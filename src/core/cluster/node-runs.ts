@@ -1,0 +1,104 @@
+import { wasBootAfterBlackout } from '../power/blackout.ts'
+import { findEventHost } from '../state/node-hosts.ts'
+import { addMs, DAY_S, HOUR_S, MINUTE_S } from '../time.ts'
+import { findLastReboot, type StopEvidence } from './guest-stops.ts'
+import { listBulkStops } from './guest-tasks.ts'
+import type { ClusterModel } from './model-types.ts'
+import { getNodeTimes, STATUS_LAG_S } from './node-times.ts'
+import { findStartall, type Startall, type StartallEvidence } from './startall.ts'
+import { listNodeStorages } from './storage-problems.ts'
+
+// This file keeps the facts about a node that the repair of its guests needs later. Times are in seconds on its clock.
+
+/** A boot is recorded once its `startall` has begun. */
+export type RecordedBoot = Startall & {
+  readonly bootedS: number
+  readonly bootId?: string
+  /** Whether the boot followed a crash or a hang, or anything else that is not known to be harmless. */
+  readonly isAfterFailure: boolean
+}
+
+export type NodeRun = {
+  /** When the record began. */
+  readonly sinceS: number
+  /** The recent boots, oldest first. */
+  readonly boots: readonly RecordedBoot[]
+  /** For each inactive storage, the time after which a guest that is seen running is known to run without it. */
+  readonly absentStorages: Readonly<Record<string, number>>
+}
+export type NodeRuns = Readonly<Record<string, NodeRun | undefined>>
+
+type NodeEvidence = StopEvidence & StartallEvidence
+
+const BOOT_MEMORY_S = 2 * DAY_S
+const MAX_BOOTS = 50
+/** The verdict on a reboot, and the boots of slower nodes, arrive within this time. */
+const EXPLANATION_S = 15 * MINUTE_S
+/** A storage can fail first in an outage that later stops its guests, as a NAS without a UPS does. */
+const SAME_OUTAGE_S = HOUR_S
+
+/** Returns `before` itself if nothing has changed. */
+export function updateNodeRuns(before: NodeRuns, evidence: NodeEvidence): NodeRuns {
+  const entries = evidence.model.nodes.map(
+    ({ name, online }) => [name, online ? updateNodeRun(name, before[name], evidence) : before[name]] as const,
+  )
+  return entries.every(([name, run]) => run === before[name]) ? before : Object.fromEntries(entries)
+}
+
+function updateNodeRun(node: string, before: NodeRun | undefined, evidence: NodeEvidence): NodeRun {
+  const { model } = evidence
+  const { nowS } = getNodeTimes(model, node)
+  const run = before ?? { sinceS: nowS, boots: [], absentStorages: {} }
+  const boots = updateBoots(node, run, evidence)
+  const absent = listNodeStorages(node, model).flatMap(({ storage, active }) => (active ? [] : storage))
+  if (before?.boots === boots && absent.join() === Object.keys(before.absentStorages).join()) return before
+  const absentS = before === undefined ? nowS - MINUTE_S : nowS + SAME_OUTAGE_S
+  const absentStorages = Object.fromEntries(absent.map((name) => [name, run.absentStorages[name] ?? absentS]))
+  return { ...run, boots, absentStorages }
+}
+
+function updateBoots(node: string, run: NodeRun, evidence: NodeEvidence): NodeRun['boots'] {
+  const { nowS, bootedS = 0, bootId } = getNodeTimes(evidence.model, node)
+  const known = findCurrentBoot(run, node, evidence.model)
+  const startall = known === undefined || known.state === 'running' ? findStartall(node, evidence) : undefined
+  const boot = known ?? (startall && { ...startall, bootedS, bootId, isAfterFailure: bootedS > run.sinceS })
+  if (boot === undefined) return run.boots
+  const earlier = run.boots.filter((each) => each !== known && Math.abs(nowS - each.atS) < BOOT_MEMORY_S)
+  const mayBeExplained = known === undefined || nowS - boot.atS < EXPLANATION_S
+  const isAfterFailure =
+    boot.isAfterFailure && !(mayBeExplained && isExplained(node, earlier.at(-1)?.atS ?? run.sinceS, evidence))
+  const { state } = startall ?? boot
+  if (state === known?.state && isAfterFailure === known.isAfterFailure) return run.boots
+  return [...earlier, { ...boot, state, isAfterFailure }].slice(-MAX_BOOTS)
+}
+
+/** Returns the record of the boot that a node is in. The boot ID still matches after its clock has been set. */
+export function findCurrentBoot(run: NodeRun | undefined, node: string, model: ClusterModel): RecordedBoot | undefined {
+  const last = run?.boots.at(-1)
+  const { bootedS, bootId } = getNodeTimes(model, node)
+  if (last === undefined || bootedS === undefined) return undefined
+  const isCurrent = bootId && last.bootId ? bootId === last.bootId : last.atS >= bootedS - STATUS_LAG_S
+  return isCurrent ? last : undefined
+}
+
+/** Reports whether a node's current boot followed a shutdown, a test or a known blackout. It was running at `aliveS`. */
+function isExplained(node: string, aliveS: number, evidence: NodeEvidence): boolean {
+  const { state, model, tasks } = evidence
+  const { isClean, verdict } = findLastReboot(node, evidence) ?? {}
+  if (isClean || verdict?.cause === 'timer-test' || verdict?.plannedAs !== undefined) return true
+  // The journal may be unavailable, but a node that shuts down also stops its guests.
+  const { bootedS = 0 } = getNodeTimes(model, node)
+  if (listBulkStops(tasks, node).some(({ user, startS }) => user === 'root@pam' && aliveS < startS && startS < bootedS))
+    return true
+  const { cluster } = model
+  const otherBoots = model.nodes.flatMap(({ name }) => (name === node ? [] : (findBootTime(name, model) ?? [])))
+  const at = findBootTime(node, model) ?? model.at
+  const lastLifeAt = addMs(at, (aliveS - bootedS) * 1000)
+  const host = findEventHost(state, cluster, node)
+  return wasBootAfterBlackout(state, { cluster, host, at, lastLifeAt, otherBoots, cause: verdict?.cause }, model.at)
+}
+
+function findBootTime(node: string, model: ClusterModel) {
+  const { nowS, bootedS } = getNodeTimes(model, node)
+  return bootedS === undefined ? undefined : addMs(model.at, (bootedS - nowS) * 1000)
+}

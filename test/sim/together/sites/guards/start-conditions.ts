@@ -1,0 +1,121 @@
+import { type Edit, edit } from '../../../mutant.ts'
+
+/** A condition of a guest's start. `edits` remove it, and then a test in `file` whose title contains `title` must fail. */
+export type StartCondition = {
+  readonly name: string
+  readonly edits: readonly Edit[]
+  readonly file: string
+  readonly title: string
+}
+
+const testIn = (file: string) => (title: string) => ({ file, title })
+const ready = testIn('test/sim/together/guest-readiness.test.ts')
+const wanted = testIn('test/sim/together/guest-wanted.test.ts')
+const restarts = testIn('test/sim/together/guest-restarts.test.ts')
+const missed = testIn('src/core/cluster/missed-starts.test.ts')
+const records = testIn('src/core/cluster/guest-runs.test.ts')
+const folders = testIn('src/core/cluster/storage-folders.test.ts')
+
+type Row = readonly [name: string, from: string, to: string, test: Pick<StartCondition, 'file' | 'title'>]
+
+const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
+  'guests/start/readiness.ts': [
+    ['startall has begun', "return { code: 'no-startall', sentence }", 'return', ready('a boot gate is waited for')],
+    ['a guest has run in this boot', '(runs[id]?.seenS ?? 0) > (get', '0 > (get', ready('has run in a masked boot')],
+    ['its mounts are there', 'checkMounts(guest, model, facts) ??', '', ready('waits for its share')],
+    ['a mount is of this boot', 'storage.isFromNode ? 0 : STATUS_EXPIRY_S', '0', ready('still lists as active')],
+    ['it ran with the share', 'nodeRuns[node]?.absentStorages[storage] ?? ', '', ready('minutes without a share')],
+    ['it serves the share', '!isServedBy(guest, storage, model, dependencies)', 'true', ready('share that it serves')],
+    ['it fits beside newcomers', 'newcomers.length === 0', 'true', ready('a boot starts another guest')],
+    ['it fits after a kill', '!wasKilled && ', '', restarts('waits until its node has room')],
+    ['it ran beside the others', '!companions.has(other.vmid)', 'true', ready('fits beside those')],
+    ['others still grow', 'sum + getGrowthBytes(other)', 'sum', ready('has yet to take')],
+    ['passthrough takes all memory', 'return hasPciDevice ?', 'return false ?', ready('needs its whole size')],
+    ['no rival runs', 'ownKeys.has(key)', 'false', ready('is not started beside one')],
+    ['the rivals have been read', 'running && onboot === undefined', 'false', ready('a guest with a rival stays off')],
+    ['lookalikes are no rivals', 'runs[guest.id]?.lookalikes?.includes(other.id)', 'false', ready('is no rival')],
+  ],
+  'cluster/startall.ts': [
+    ['startall was not killed', "'ended' : 'stopped'", "'ended' : 'ended'", ready('log cannot be fetched')],
+    ['startall was not interrupted', 'log.wasInterrupted', 'false', ready('is remembered for that boot')],
+    ['startall is of this boot', 'startS >= bootedS - STATUS_LAG_S', 'true', ready('pve-guests masked')],
+    ['startall is no bulk start', '!hasSkippedGuest(each, evidence)', 'true', ready('bulk start of chosen guests')],
+    ['a start by hand is no startall', '!startedVmids.has(vmid)', 'true', ready('pve-guests masked')],
+  ],
+  'cluster/storage-folders.ts': [
+    ['a share holds more than backups', '!holdsOnlyBackups', 'true', folders('waits for')],
+  ],
+  'cluster/lookalikes.ts': [
+    ['an address is a claim', '...fixedAddresses.map', '...[].map', ready('is not started beside one')],
+    ['a stopped copy is a rival', 'ids.delete(other.id)', 'ids', ready('later stands in')],
+  ],
+  'cluster/guest-tasks.ts': [
+    ['no task stopped the VM', '[`qm', '[`no', restarts('before the crash stays off')],
+    ['no task stopped the container', ', `vz', ', `no', wanted('a container stays off')],
+    ['nobody paused it', "task.type === 'qmpause'", 'false', wanted('minutes before a crash')],
+    ['nobody cancelled its start', '&& wasCancelled(task)', '&& false', wanted('has cancelled')],
+  ],
+  'cluster/guest-stops.ts': [
+    ['no stopall was interrupted', 'unfinishedStop !== undefined', 'false', wanted('crashed in a stopall')],
+    ['the reboot was not clean', 'return reboot?.isClean ?', 'return false ?', wanted('stop tasks are lost')],
+    ['HA is asked to run it', "(ha?.requestState ?? 'started') !== 'started'", 'false', wanted('its owner disables')],
+    ['it ran until the boot', '&& !wasStoppedBeforeBoot', '', restarts('before the crash stays off')],
+    ['it has not been moved', '|| history.node !== guest.node', '', wanted('moved while no watchdog ran')],
+    ['a reboot ends no loss', 'if (current.isCarriedOver)', 'if (false)', wanted('waits for its storage')],
+  ],
+  'cluster/guest-runs.ts': [
+    ['a backup is no run', "=== 'backup' && run.stoppedMs !== undefined", '&& false', records('during its backup')],
+    ['it needs what it held last', '(last && getHeldBytes(last)) || ', '', ready('what it held last')],
+  ],
+  'cluster/node-runs.ts': [
+    ['a blackout is no failure', 'return wasBootAfter', 'return false && wasBootAfter', wanted('known blackouts')],
+    ['a share may fail first', 'nowS + SAME_OUTAGE_S', '0', ready('minutes without a share')],
+  ],
+  'guests/start/crash-loops.ts': [
+    ['a third failure is a loop', 'FAILURES = 3', 'FAILURES = 4', wanted('third failure within six hours')],
+    ['a second failure is no loop', 'FAILURES = 3', 'FAILURES = 2', wanted('third failure within six hours')],
+    ['a loop is within six hours', 'lastS - atS < CRASH_LOOP_S', 'true', wanted('six hours apart')],
+    ['a loop spares "Start at boot"', 'guest.onboot ?? runs[guest.id]?.onboot', 'false', wanted('is still started')],
+  ],
+  'guests/start/lost-guests.ts': [
+    ['there is no split brain', 'viewComparison.splitBrainMessage === undefined', 'true', missed('is not started')],
+    ['the cluster is known', 'section?.fresh === true', 'true', missed('is not started')],
+    ['its node is not stopping', 'nodeModel?.stopping !== undefined', 'false', missed('is not started')],
+    ['its node is not in maintenance', 'nodeModel?.inMaintenance', 'false', missed('is not started')],
+    ['no task is running', 'if (task !== undefined)', 'if (false)', wanted('while a task runs')],
+    ['its storage is active', 'if (storage !== undefined)', 'if (false)', missed('is not started')],
+    ['its storage has room', ' ?? describeFullStorage(guest, model)', '', restarts('storage is full')],
+    ['no tag excludes it', 'if (isExcludedFromRecovery(guest))', 'if (false)', restarts('the reason says')],
+    ['it is not locked', 'lock !== undefined && !isStaleBackupLock', 'false', restarts('the reason says')],
+    ['the task log was read', 'reading.tasks === undefined', 'false', restarts('the reason says')],
+  ],
+  'guests/start/repair-holds.ts': [
+    ['the owner has consented', 'guests?.restart ?', 'true ?', restarts('without consent')],
+    ['no copy has run', '!isOrder && wasReplaced(repair)', 'false', ready('nor once that one stops')],
+    ['it ran within a day', 'if (loss.isOld)', 'if (false)', restarts('after a blackout of')],
+    ['the cause has ended', '!loss.hadStorageFault', 'false', restarts('without a storage fault')],
+    ['its start killed no other', 'if (!hasKilledOthers)', 'if (true)', restarts('gets another guest killed')],
+    ['it has repairs left', 'MAX_DAILY_REPAIRS = 3', 'MAX_DAILY_REPAIRS = 4', restarts('three times a day')],
+  ],
+  'guests/start/repairs.ts': [
+    [
+      'a retry reads again',
+      'if (repairCase.observed.',
+      'if (repairCase.repair.attempt.attempts > 0 || repairCase.observed.',
+      wanted('a retry reads'),
+    ],
+  ],
+  'guests/start/starter.ts': [
+    ['it has attempts left', 'maxAttempts: 6', 'maxAttempts: 7', restarts('after six attempts')],
+    ['the plan waits for mounts', 'mountText !== undefined', 'false', ready('the plan starts its container')],
+  ],
+  'updates/cluster-state.ts': [['updates wait for mounts', 'sources.readiness,', '', ready('after a drain')]],
+  'ups/guests/start.ts': [['the plan respects a pause', 'if (isKeptOff &&', 'if (false &&', wanted('on battery')]],
+  '../clients/proxmox/polling/stale-nodes.ts': [
+    ['a stale list is corrected', 'uptimeS === known.uptimeS || ', '', wanted('after pvestatd has died')],
+  ],
+}
+
+export const START_CONDITIONS: readonly StartCondition[] = Object.entries(ROWS_BY_SOURCE).flatMap(([source, rows]) =>
+  rows.map(([name, from, to, test]) => ({ name, edits: edit(source, from, to), ...test })),
+)
