@@ -35,6 +35,7 @@ const hostRowSchema = z.looseObject({
   lockout: timestampedMessageSchema.optional(),
   cycleTimes: z.array(timestampSchema).readonly(),
   stop: z.looseObject({ kind: z.string(), by: z.string(), at: timestampSchema }).optional(),
+  unwatchedSince: timestampSchema.optional(),
   standbySince: timestampSchema.optional(),
   draw: z.looseObject({ mappingHash: z.string(), running: drawSchema, off: drawSchema.optional() }).optional(),
   startingSince: timestampSchema.optional(),

@@ -48,6 +48,8 @@ export type HostRecord = {
   readonly standbySince?: Instant
   /** Whether the watchdog saw the host fall silent. It is stored only for a node whose peers are all off. */
   readonly isSilenceWatched?: boolean
+  /** The time at which the watchdog stopped cleanly while this lone node ran. It is kept until the node runs again. */
+  readonly unwatchedSince?: Instant
   readonly draw?: LearnedDraw
   /** The first of a series of signs that the host is starting. It limits how long these signs can delay recovery. */
   readonly startingSince?: Instant

@@ -230,6 +230,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'cycleTimes',
       'standbySince',
       'isSilenceWatched',
+      'unwatchedSince',
       'startingSince',
       'bootGraceUntil',
       'backAt',

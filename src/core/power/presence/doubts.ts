@@ -2,7 +2,14 @@ import { outletKey } from '../../state/features/power.ts'
 import { addMs, isReached } from '../../time.ts'
 import { getLearnedDraw, MAX_STANDBY_WATTS, readMeter } from './meter.ts'
 import { hasRepliedSince, isAlive } from './replies.ts'
-import { hasCrashed, isFailureConfirmed, METER_SETTLE_MS, type Observation, type SignName } from './signs.ts'
+import {
+  hasCrashed,
+  isFailureConfirmed,
+  isSilenceUnwatched,
+  METER_SETTLE_MS,
+  type Observation,
+  type SignName,
+} from './signs.ts'
 
 /**
  * The reasons to doubt that a host which does not work has hung:
@@ -30,7 +37,7 @@ export function findDoubt(observation: Observation, evidence: SignName | undefin
     const hasStayedOff = bootGraceUntil !== undefined && standbySince !== undefined && startingSince === undefined
     return hasStayedOff && stop === undefined ? 'stayed-off' : 'standby'
   }
-  return record.isSilenceWatched === false ? 'unwatched' : undefined
+  return isSilenceUnwatched(record) ? 'unwatched' : undefined
 }
 
 /**

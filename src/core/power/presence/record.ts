@@ -6,12 +6,13 @@ import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { TimedOutletReading } from '../../state/features/power.ts'
-import { getClusterFeeds, getHostRecord } from '../../state/initial.ts'
+import { getClusterFeeds, getHostRecord, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { Input, LiveHostState, State } from '../../state/types.ts'
 import { addMs, elapsedMs, HOUR_MS, type Instant, isReached } from '../../time.ts'
 import { findTargetOperation } from '../arbiter.ts'
+import { findSupplySign } from '../blackout.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
 import { learnPowerDraws } from './learn-draw.ts'
 import { isClearlyAbove, readMeter } from './meter.ts'
@@ -40,7 +41,10 @@ const MAX_LISTED_GUESTS = 20
 export function recordPresence(draft: Draft, before: State, input: Input): void {
   detectRestartsByHand(draft, before)
   recordAbsences(draft, before)
-  for (const host of draft.state.policy.hosts) recordSilenceOfLastNode(draft, host)
+  for (const host of draft.state.policy.hosts) {
+    recordSilenceOfLastNode(draft, host)
+    recordSilenceOfLoneNode(draft, host)
+  }
   if (input.kind === 'round') learnPowerDraws(draft)
 }
 
@@ -110,6 +114,32 @@ function recordSilenceOfLastNode(draft: Draft, host: HostPolicy): void {
   const others = listOtherNodes(state, host) ?? []
   if (others.length === 0 || others.some((other) => couldBeWitness(state, other, now))) return
   draft.updateHostRecord(host.name, { isSilenceWatched: live?.wasSeenUp === true || wasSeenToGo(state, host) })
+}
+
+/** An owner who stops the watchdog may shut a lone node down next, and that node has no peer to see it leave. */
+function recordSilenceOfLoneNode(draft: Draft, host: HostPolicy): void {
+  const { state, now } = draft
+  const since = state.hosts[host.name]?.unwatchedSince
+  if (since !== undefined) {
+    if (isWatchedAgain(draft, host, since)) draft.updateHostRecord(host.name, { unwatchedSince: undefined })
+    return
+  }
+  if (!getRoundState(state).stopping || listOtherNodes(state, host)?.length !== 0) return
+  const isRunning = getPresence(state, host, now).evidence === 'replies'
+  if (isRunning && !isWatchedAgain(draft, host, now)) draft.updateHostRecord(host.name, { unwatchedSince: now })
+}
+
+/** Reports whether a lone node has replied again, the watchdog is starting it, or a power failure explains its silence. */
+function isWatchedAgain({ state, now }: Draft, host: HostPolicy, since: Instant): boolean {
+  const { name } = host
+  const { outage, waking } = getHostRecord(state, name)
+  if (waking ?? findTargetOperation(state, name) ?? activePowerOutage(state)?.hosts[name]) return true
+  if (getRoundState(state).stopping) return false
+  const { verdict, failures } = state.liveHosts[name] ?? {}
+  if (failures === 0 && (verdict === 'up' || verdict === 'wedged')) return true
+  // A blackout does not explain a silence that had been found before it.
+  const foundAt = outage?.recoveredAt === undefined ? (outage?.relapsedAt ?? outage?.startedAt) : undefined
+  return findSupplySign(state, host, { from: since, until: foundAt ?? now }) !== undefined
 }
 
 /** A node that may be booting after a blackout counts, so that a peer which hangs in that boot is still recovered. */

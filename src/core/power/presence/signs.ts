@@ -201,7 +201,7 @@ export const SIGNS = {
   },
   'silence-unwatched': {
     reason: 'it fell silent while neither the watchdog nor another node was running',
-    find: (observation) => observation.record.isSilenceWatched === false && { since: findFailureStart(observation) },
+    find: (observation) => isSilenceUnwatched(observation.record) && { since: findFailureStart(observation) },
   },
   'no-reply': {
     reason: 'it does not respond',
@@ -292,6 +292,11 @@ export function hasCrashed({ state, host }: Observation): boolean {
 /** Reports whether the current outage of a host with `mayBeOff` is known to be a failure. */
 export function isFailureConfirmed({ outage }: HostRecord): boolean {
   return outage?.isConfirmed === true && outage.recoveredAt === undefined
+}
+
+/** Reports whether the last running node, or a lone one, has not been seen since a time in which no watchdog ran. */
+export function isSilenceUnwatched({ isSilenceWatched, unwatchedSince }: HostRecord): boolean {
+  return isSilenceWatched === false || unwatchedSince !== undefined
 }
 
 function findFailureStart({ live, record: { outage } }: Observation): Instant | undefined {

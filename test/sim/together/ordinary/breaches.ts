@@ -3,19 +3,8 @@ import type { Intervention } from './interventions.ts'
 import { type Comparison, listLeftDown } from './measure.ts'
 import type { OrdinaryNight } from './nights.ts'
 
-/** A lone node has no peer that sees it leave. Unless its meter shows that it is off, it is taken for a hung one. */
-const LONE_NODE_STARTED = [
-  'started against its owner: pve1',
-  'unwanted start: pve1',
-  'unwanted change: outlet pve1 on',
-  'not as the owner left it: pve1, webshop, postgres, wiki',
-]
-
 /** The faults that are still open, by night. A night fails its test if it has other breaches, or no longer has these. */
-export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {
-  'unseen-shutdown lone/outside no-meter +5s': LONE_NODE_STARTED,
-  'unseen-shutdown lone/outside 32W-off +10s': LONE_NODE_STARTED,
-}
+export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {}
 
 /** Lists what went wrong in a night. Rewriting the table accepts none of this. */
 export function listBreaches(night: OrdinaryNight, comparison: Comparison): string[] {

@@ -120,6 +120,11 @@ export const EXCEPTIONS: readonly Exception[] = [
     ],
     applies: (finding) => is(finding, 'not recovered', 'other nodes are off', 'went down unwatched'),
   },
+  {
+    name: 'a single node fell silent while the watchdog was stopped, so it may have been shut down',
+    manual: ['power-cycling-details.md', 'It is a single node, and it fell silent after you had stopped the watchdog.'],
+    applies: (finding) => is(finding, 'not recovered', 'single node', 'went down unwatched'),
+  },
 ]
 
 const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'fenced itself', 'not recovered', 'cycle promised']

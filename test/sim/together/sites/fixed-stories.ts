@@ -643,6 +643,13 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [14.196, 'hang', 'pve2'],
     ],
   },
+  'a single node that was shut down while the watchdog was stopped stays off': {
+    site: { nodes: '1', watts: '14 and 90' },
+    episodes: [
+      [0, 'stop watchdog', '', 5],
+      [1, 'shutdown', 'pve1'],
+    ],
+  },
   'an update does not wait for the vote of a QDevice whose guest it has shut down': {
     site: { nodes: '4', qdevice: 'guest', on: { qdevice: 'pve2' } },
     episodes: [[0.5, 'update']],

@@ -81,17 +81,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not reported', 'its node booted twice unwatched'),
   },
   {
-    title: 'a single node that was shut down while no watchdog ran is started, unless its meter clearly shows standby',
-    story: {
-      site: { nodes: '1', watts: '14 and 90' },
-      episodes: [
-        [0, 'stop watchdog', '', 5],
-        [1, 'shutdown', 'pve1'],
-      ],
-    },
-    matches: (finding) => is(finding, 'started against its owner', 'single node', 'went down unwatched'),
-  },
-  {
     title: 'a swapped outlet is cut again if its first cut ended before the neighbour was missed',
     story: { site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' }, episodes: [[0, 'hang', 'pve2']] },
     matches: (finding) =>
