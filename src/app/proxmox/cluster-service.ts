@@ -10,6 +10,7 @@ import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import { findQdeviceProvider } from '../../core/dependencies/order.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
+import { describeBlackout } from '../../core/power/blackout.ts'
 import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isMerelyLeased } from '../../core/queries/plan-impact.ts'
@@ -295,9 +296,12 @@ export class ClusterService {
       },
       onInitialLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines, true),
       listEvents: (window) => this.#eventsInWindow(window),
-      getExternalEvidence: (host, { untilMs }) => {
+      getExternalEvidence: (host, window, peerBootsMs) => {
         const state = this.#deps.state()
-        return { timer: wasTimerTestRunning(state, host, untilMs) ? 'test' : state.hosts[host]?.timer && 'in-use' }
+        return {
+          blackout: describeBlackout(state, host, { ...window, peerBootsMs }, clock.now()),
+          timer: wasTimerTestRunning(state, host, window.untilMs) ? 'test' : state.hosts[host]?.timer && 'in-use',
+        }
       },
     })
   }

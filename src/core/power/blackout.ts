@@ -1,4 +1,5 @@
-import { runsWatchdog } from '../dependencies/queries.ts'
+import { getDependencies, listServices, runsWatchdog } from '../dependencies/queries.ts'
+import type { RebootWindow } from '../reboots/event-evidence.ts'
 import type { RebootCause } from '../reboots/types.ts'
 import { getClusterFeeds, getHostRecord, getMeta } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -10,7 +11,7 @@ import { findTargetOperation } from './arbiter.ts'
 // This file defines a blackout. One node's boot alone is no sign of one, because a crash or a reset looks the same.
 
 /** The signs of a blackout, with a sentence for people. */
-export const BLACKOUT_SIGNS = {
+const BLACKOUT_SIGNS = {
   ups: 'A UPS reported a power failure.',
   outlet: 'Its outlet had just got power again.',
   nodes: 'Another node booted at the same time.',
@@ -29,12 +30,15 @@ export type NodeBoot = {
   /** The latest boots of the cluster's other nodes. */
   readonly otherBoots: readonly Instant[]
   readonly cause?: RebootCause
+  /** When the node last ran before the boot. By default, it is the time of its last reply to a probe. */
+  readonly lastLifeAt?: Instant
 }
 
 /** Machines that get power together boot within this time of each other. */
 const COMMON_BOOT_MS = 3 * MINUTE_MS
-/** A node's kernel starts within this time of getting power, even if the node has to be woken. */
-const MAX_FIRMWARE_MS = 5 * MINUTE_MS
+/** A sign counts since the node's last life if that is this recent. Otherwise it must be close to the boot. */
+const MAX_DOWNTIME_MS = 15 * MINUTE_MS
+const USUAL_FIRMWARE_MS = 5 * MINUTE_MS
 /** A power cycle ends within this time of turning its outlet on. */
 const CYCLE_END_MS = 2 * MINUTE_MS
 
@@ -46,16 +50,19 @@ export function findBlackoutSign(
   boots: readonly Instant[],
 ): BlackoutSign | undefined {
   const supplySign = findSupplySign(state, host, period)
-  if (supplySign !== undefined) return supplySign
+  if (supplySign !== undefined || (host && findPoweredSince(state, host))) return supplySign
   const recent = boots.filter((at) => isWithin(period, at))
   if (recent.some((at, index) => recent.slice(index + 1).some((other) => areTogether(at, other)))) return 'nodes'
   return isWithin(period, getMeta(state).rebootedAt) && runsOutsideNodes(state) ? 'own-machine' : undefined
 }
 
-/** Returns only the signs that come from the power supply. Unlike boots, they also count after a clean shutdown. */
+/**
+ * Returns only the signs that come from the power supply. Unlike boots, they also count after a clean shutdown. An outlet
+ * that counts its time on settles the question either way.
+ */
 export function findSupplySign(state: State, host: HostPolicy | undefined, period: Period): BlackoutSign | undefined {
-  if (hasMainsFailed(state, period)) return 'ups'
-  return host !== undefined && hasOutletLostPower(state, host, period) ? 'outlet' : undefined
+  if (host && findPoweredSince(state, host)) return hasOutletLostPower(state, host, period) ? 'outlet' : undefined
+  return hasMainsFailed(state, period) ? 'ups' : undefined
 }
 
 /** Reports whether a UPS went on battery in a period, or came back from it. */
@@ -88,15 +95,29 @@ export function wasBootAfterBlackout(state: State, boot: NodeBoot, now: Instant)
   return boot.cause === 'power-loss' || findSignAtBoot(state, boot, now) !== undefined
 }
 
-/** Returns the sign of a blackout that explains a node's boot, if there is one. */
-export function findSignAtBoot(state: State, boot: NodeBoot, now: Instant): BlackoutSign | undefined {
+/** Describes the sign of a blackout that explains why a host was down in `window`, if there is one. */
+export function describeBlackout(
+  state: State,
+  host: string,
+  window: RebootWindow & { readonly peerBootsMs: readonly number[] },
+  now: Instant,
+): string | undefined {
+  const cluster = getPolicyIndex(state.policy).host(host)?.cluster ?? ''
+  const toInstant = (wallMs: number) => addMs(now, wallMs - now.wallMs)
+  const boot = { cluster, host, at: toInstant(window.untilMs), otherBoots: window.peerBootsMs.map(toInstant) }
+  const sign = findSignAtBoot(state, { ...boot, lastLifeAt: toInstant(window.fromMs) }, now)
+  return sign && BLACKOUT_SIGNS[sign]
+}
+
+function findSignAtBoot(state: State, boot: NodeBoot, now: Instant): BlackoutSign | undefined {
   const { cluster, at, otherBoots } = boot
   const host = boot.host === undefined ? undefined : getPolicyIndex(state.policy).host(boot.host)
   const latest = addMs(at, COMMON_BOOT_MS)
-  const period = { from: addMs(at, -MAX_FIRMWARE_MS), until: isReached(latest, now) ? latest : now }
-  // A node that has replied since an earlier blackout has failed for another reason.
-  const lastReplyAt = host && state.liveHosts[host.name]?.silentAfter
-  if (lastReplyAt !== undefined && isWithin({ ...period, until: at }, lastReplyAt)) period.from = lastReplyAt
+  // A node that has run since an earlier blackout has failed for another reason.
+  const lastLifeAt = boot.lastLifeAt ?? (host && state.liveHosts[host.name]?.silentAfter)
+  const isRecent = lastLifeAt !== undefined && isWithin({ from: addMs(at, -MAX_DOWNTIME_MS), until: at }, lastLifeAt)
+  const from = isRecent ? lastLifeAt : addMs(at, -USUAL_FIRMWARE_MS)
+  const period = { from, until: isReached(latest, now) ? latest : now }
   if (host !== undefined && isWithin(period, getHostRecord(state, host.name).outage?.onAt)) return undefined
   const otherClusters = Object.keys(getClusterFeeds(state).peers).filter((name) => name !== cluster)
   const companions = [...otherBoots, ...listNodeBoots(state, otherClusters)].filter((other) => areTogether(at, other))
@@ -109,9 +130,20 @@ export function listNodeBoots(state: State, clusters = Object.keys(getClusterFee
   return clusters.flatMap((cluster) => Object.values(peers[cluster]?.boots ?? {}).map(({ at }) => at))
 }
 
+/** Reports whether a blackout that leaves a host off would show a sign, if this many other nodes boot by themselves. */
+export function wouldBlackoutShow(state: State, host: HostPolicy, bootingNodeCount: number): boolean {
+  const isCounted = host.levels[0]?.some(
+    ({ device, outlet }) => state.liveDevices[device]?.readings[outlet]?.onForMs !== undefined,
+  )
+  return isCounted || Object.keys(state.upsUnits).length > 0 || bootingNodeCount >= 2 || runsOutsideNodes(state)
+}
+
 /** A watchdog that does not know where it runs can rule out the hosts that are down. */
 function runsOutsideNodes(state: State): boolean {
-  return state.policy.hosts.every(({ name }) => {
+  const places = listServices(getDependencies(state), 'watchdog')[0]?.providers ?? []
+  if (places.some(({ node }) => node !== undefined)) return false
+  return state.policy.hosts.every(({ name, cluster }) => {
+    if (getMeta(state).clusterNodes?.[cluster]?.includes(name) === false) return true
     const runsThere = runsWatchdog(state, name)
     return runsThere === 'no' || (runsThere === 'unknown' && state.liveHosts[name]?.verdict === 'down')
   })

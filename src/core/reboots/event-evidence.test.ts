@@ -33,18 +33,6 @@ describe('evidence from the event history', () => {
     const off = event('person-switched-off', -MINUTE, { host: 'pve1', outlet: 'strip/1' })
     expect(extractEventEvidence('pve1', window, [off])).toEqual({ outletOff: 'person-switched-off of pve1' })
   })
-
-  it('hosts that went down in the same half minute are found in the event history', () => {
-    const down = (host: string, afterMs: number) => event('host-down', afterMs, { host })
-    const events = [
-      down('pve2', MINUTE),
-      down('pve1', MINUTE + 20_000),
-      down('nas', MINUTE + 50_000),
-      down('x', 5 * MINUTE),
-    ]
-    expect(extractEventEvidence('pve1', window, events)).toEqual({ diedTogether: ['pve2', 'nas'] })
-    expect(extractEventEvidence('pve1', window, events.slice(0, 1))).toEqual({})
-  })
 })
 
 describe('the severity of a reboot', () => {

@@ -16,11 +16,6 @@ export type RebootWindow = {
  */
 const MARGIN_BEFORE_REBOOT_MS = 90_000
 const MARGIN_AFTER_REBOOT_MS = 60_000
-/**
- * Hosts that are declared down within this time of each other are treated as having failed together. Simultaneous
- * failures are detected at most one or two probe rounds apart.
- */
-const SIMULTANEOUS_FAILURE_MS = 30_000
 
 const AUTOMATIC_POWER_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
 const MANUAL_POWER_OFF_EVENTS: readonly EventCode[] = ['switched-off', 'person-switched-off']
@@ -35,7 +30,7 @@ export function extractEventEvidence(
   host: string,
   window: RebootWindow,
   events: readonly Event[],
-): Pick<ExternalEvidence, 'ownCycle' | 'ownShutdown' | 'outletOff' | 'diedTogether'> {
+): Pick<ExternalEvidence, 'ownCycle' | 'ownShutdown' | 'outletOff'> {
   const { fromMs, untilMs } = getRebootHistoryWindow(window)
   const nearbyEvents = events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs)
   const cycleEvent = nearbyEvents.findLast(
@@ -45,7 +40,6 @@ export function extractEventEvidence(
     (event) => event.host === host && MANUAL_POWER_OFF_EVENTS.includes(event.code),
   )
   const shutdownEvent = nearbyEvents.findLast((event) => event.host === host && event.facts?.action === 'shut-down')
-  const otherDownHosts = findSimultaneouslyFailedHosts(host, nearbyEvents)
   return {
     ...(cycleEvent === undefined
       ? {}
@@ -58,16 +52,5 @@ export function extractEventEvidence(
         }),
     ownShutdown: shutdownEvent?.sentence,
     outletOff: manualOffEvent?.sentence,
-    ...(otherDownHosts.length === 0 ? {} : { diedTogether: otherDownHosts }),
   }
-}
-
-function findSimultaneouslyFailedHosts(host: string, events: readonly Event[]): readonly string[] {
-  const downEvents = events.filter(({ code }) => code === 'host-down')
-  const hostDownEvent = downEvents.findLast((event) => event.host === host)
-  if (hostDownEvent === undefined) return []
-  const concurrentEvents = downEvents.filter(
-    (event) => event.host !== host && Math.abs(event.at.wallMs - hostDownEvent.at.wallMs) <= SIMULTANEOUS_FAILURE_MS,
-  )
-  return [...new Set(concurrentEvents.flatMap((event) => (event.host === undefined ? [] : [event.host])))]
 }

@@ -41,13 +41,7 @@ export function diagnoseFromExternalEvidence({
   if (external.outletOff !== undefined) return buildDiagnosis('power-loss', 'certain', external.outletOff)
   if (external.upsLost !== undefined) return buildDiagnosis('power-loss', 'certain', external.upsLost)
   if (external.controller !== undefined) return buildDiagnosis('hard-reset', 'certain', external.controller)
-  const otherDownHosts = external.diedTogether ?? []
-  if (otherDownHosts.length === 0) return undefined
-  return buildDiagnosis(
-    'power-loss',
-    'probable',
-    `These hosts went down at the same time (within 30 s): ${otherDownHosts.join(', ')}.`,
-  )
+  return external.blackout === undefined ? undefined : buildDiagnosis('power-loss', 'probable', external.blackout)
 }
 
 /**

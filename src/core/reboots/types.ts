@@ -102,8 +102,8 @@ export type ExternalEvidence = {
   readonly controller?: string
   /** Whether the node was testing its hardware timer, or used one. */
   readonly timer?: 'test' | 'in-use'
-  /** The other hosts that went down within 30 seconds of this node. */
-  readonly diedTogether?: readonly string[]
+  /** The sign of a blackout at the time of the reboot, as a sentence. */
+  readonly blackout?: string
   /** Whether HA was active on the node when it was last seen. Undefined if unknown. */
   readonly haActive?: boolean
   /**

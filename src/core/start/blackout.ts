@@ -1,12 +1,19 @@
 import { listActiveHolds } from '../actions/holds.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
+import {
+  findBlackoutSign,
+  findPoweredSince,
+  hasMainsFailed,
+  hasOutletLostPower,
+  listNodeBoots,
+} from '../power/blackout.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { findStandingStop, getPresence } from '../power/presence/presence.ts'
 import { activePowerOutage, findUpsHostPolicy } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { SeenRunning } from '../state/features/starts.ts'
-import { getClusterFeeds, getRoundState } from '../state/initial.ts'
+import { getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../time.ts'
@@ -42,7 +49,7 @@ export function followBlackouts(draft: Draft, host: HostPolicy): void {
   if (lastLifeAt !== undefined && seen.lost === undefined) {
     // The signs are still there after an attempt has failed, and must not begin another.
     if (elapsedMs(lastLifeAt, now) > getSignWindowMs(state)) return mark(undefined)
-    const lostWith = findCommonLoss(state, host, lastLifeAt)
+    const lostWith = findCommonLoss(draft, host, lastLifeAt)
     return mark(lostWith === undefined ? seen : { bootId: now.bootId, lost: { with: lostWith, at: lastLifeAt } })
   }
   const sign =
@@ -76,12 +83,13 @@ function getSignWindowMs({ policy: { failureThreshold, intervalMs, deviceCheckMs
 }
 
 /** Returns the source of power that failed when the host fell silent, if any did. */
-function findCommonLoss(state: State, host: HostPolicy, lastLifeAt: Instant): 'mains' | 'outlet' | undefined {
+function findCommonLoss({ state, now }: Draft, host: HostPolicy, lastLifeAt: Instant): 'mains' | 'outlet' | undefined {
   const isJustAfter = (at: Instant | undefined) => at !== undefined && elapsedMs(lastLifeAt, at) > 0
+  const period = { from: lastLifeAt, until: now }
   const hasUps = findUpsHostPolicy(state.policy.ups, host.name) !== undefined
-  if (!hasUps && Object.values(state.upsUnits).some(({ since }) => isJustAfter(since))) return 'mains'
+  if (!hasUps && hasMainsFailed(state, period)) return 'mains'
   const hasDeviceFailed = listDevices(state, host).some((device) => !device?.reachable && isJustAfter(device?.since))
-  return hasDeviceFailed || isJustAfter(findPoweredSince(state, host)) ? 'outlet' : undefined
+  return hasDeviceFailed || hasOutletLostPower(state, host, period) ? 'outlet' : undefined
 }
 
 type Sign = 'blackout' | 'undecided' | 'none'
@@ -93,33 +101,30 @@ function judgeLoss({ state, now }: Draft, host: HostPolicy, { lost }: SeenRunnin
     const limitMs = getRoundState(state).isolatedSince === undefined ? MAX_UNSEEN_MS : MAX_ISOLATED_MS
     return elapsedSinceMs(state, lost.at, now) > limitMs ? 'none' : 'undecided'
   }
-  const poweredSince = findPoweredSince(state, host)
-  const hasLostPower = poweredSince === undefined ? lost.with === 'mains' : elapsedMs(lost.at, poweredSince) > 0
+  const isCounted = findPoweredSince(state, host) !== undefined
+  const hasLostPower = isCounted
+    ? hasOutletLostPower(state, host, { from: lost.at, until: now })
+    : lost.with === 'mains'
   return hasLostPower ? 'blackout' : 'none'
 }
 
-/** The watchdog's machine went down without warning. That was a blackout, unless an outlet or a node ran through it. */
+/** The watchdog's machine went down without warning. A slower node, outlet or UPS may yet show that the power failed. */
 function judgeOwnBoot({ state, now }: Draft, host: HostPolicy, { lost }: SeenRunning): Sign {
   // The host was out of sight before this blackout, which also explains why its outlet has lost power.
   if (lost?.with === 'outlet') return 'none'
   const { startedAt } = getRoundState(state)
-  const poweredSince = findPoweredSince(state, host)
-  const nodeBoots = Object.values(getClusterFeeds(state).peers[host.cluster]?.boots ?? {}).map(({ at }) => at)
-  const starts = [addMs(now, -now.monoMs), ...(poweredSince === undefined ? nodeBoots : [poweredSince])]
-  return starts.every((at) => elapsedMs(at, startedAt) <= MAX_OWN_BOOT_MS) ? 'blackout' : 'none'
+  const period = { from: addMs(startedAt, -MAX_OWN_BOOT_MS), until: now }
+  const isCounted = findPoweredSince(state, host) !== undefined
+  const nodeBoots = isCounted ? [] : listNodeBoots(state, [host.cluster])
+  const hasAnyRunThrough = [addMs(now, -now.monoMs), ...nodeBoots].some((at) => elapsedMs(at, period.from) > 0)
+  if (hasAnyRunThrough) return 'none'
+  if (findBlackoutSign(state, host, period, listNodeBoots(state)) !== undefined) return 'blackout'
+  const mayStillShow = !isCounted && elapsedMs(startedAt, now) < MAX_OWN_BOOT_MS
+  return mayStillShow ? 'undecided' : 'none'
 }
 
 function listDevices({ liveDevices }: State, { levels: [primary = []] }: HostPolicy) {
   return primary.map(({ device }) => liveDevices[device])
-}
-
-/** Returns the time since which one of the host's outlets has had power, if a device that responds counts that. */
-export function findPoweredSince({ liveDevices }: State, { levels: [primary = []] }: HostPolicy): Instant | undefined {
-  const times = primary.flatMap(({ device, outlet }) => {
-    const reading = liveDevices[device]?.reachable ? liveDevices[device].readings[outlet] : undefined
-    return reading?.onForMs === undefined ? [] : [addMs(reading.at, -reading.onForMs)]
-  })
-  return times.toSorted((a, b) => elapsedMs(b, a))[0]
 }
 
 function startAfterBlackout(draft: Draft, host: HostPolicy): void {

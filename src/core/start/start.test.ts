@@ -10,6 +10,7 @@ import { EMPTY_SNAPSHOT, initialState } from '../state/initial.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
 import type { Effect, HostRecord, Input, State } from '../state/types.ts'
 import { addMs, DAY_MS, type Instant, MINUTE_MS } from '../time.ts'
+import { listFirmwareRisks } from '../ups/firmware-risks.ts'
 import {
   computeRestartMethods,
   isKnownToBeWakeable,
@@ -280,6 +281,34 @@ describe('blackouts', () => {
     bench.set({ upsStatus: 'OB' }).pass(3).set({ upsStatus: 'OL' }).pass(8)
     expect(bench.packets > 0).toBe(isWoken)
   })
+
+  const OWN_NODE = { ...PVE1, name: 'pve2', levels: [], runsHere: true }
+
+  test.each([
+    [4, true],
+    [12, false],
+  ])('a watchdog on a node reaches the outlet %i min after a blackout (woken: %s)', (minutes, isWoken) => {
+    const bench = blackout(new Bench({ hosts: [PVE1, OWN_NODE] })).set({ isStripReachable: false })
+    expect(bench.pass(minutes).packets).toBe(0)
+    expect(bench.set({ isStripReachable: true }).pass(2).packets > 0).toBe(isWoken)
+  })
+
+  test.each([
+    ['outside the nodes', [{ ...PVE1, levels: [] }], false],
+    ['on a node, with an outlet that counts', [PVE1, OWN_NODE], false],
+    ['on a node, with no other sign', [{ ...PVE1, levels: [] }, OWN_NODE], true],
+  ])('the risks say whether a watchdog %s would leave a host off', (_, hosts, isListed) => {
+    const bench = new Bench({ hosts })
+    bench.record({ starts: { cut: { at: bench.now, startedBy: 'wake', failed: ['firmware'] } } })
+    expect(listFirmwareRisks(bench.state).some(({ code }) => code === 'firmware-stays-off')).toBe(isListed)
+  })
+})
+
+test('an order to start a lone node ends the doubt about its unwatched silence', () => {
+  const bench = new Bench().set({ isUp: false }).pass(4)
+  bench.record({ unwatchedSince: bench.now }).pass(1)
+  expect(bench.state.hosts.pve1?.unwatchedSince).toBeDefined()
+  expect(bench.turnOn().pass(1).state.hosts.pve1?.unwatchedSince).toBeUndefined()
 })
 
 describe('results', () => {

@@ -1,4 +1,5 @@
 import { runsWatchdog } from '../dependencies/queries.ts'
+import { wouldBlackoutShow } from '../power/blackout.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import { dependsOnWaking, isStartedAfterBlackout, predictFirmware, predictStartAfterCut } from '../start/start.ts'
 import { getClusterFeeds } from '../state/initial.ts'
@@ -29,20 +30,31 @@ function findFirmwareRisk(state: State, host: HostPolicy, isStaged: boolean): Ri
   if (firmware === 'boots' || mayBeOff) return undefined
   const subjects = [name]
   const isOwn = runsWatchdog(state, name) === 'yes'
-  if (firmware === 'stays-off' && (isOwn || (!isStaged && !isStartedAfterBlackout(state, host)))) {
+  if (firmware === 'stays-off' && (isOwn || (!isStaged && !wouldBeWoken(state, host)))) {
     const sentence = `The firmware of ${name} stays off when power returns, and nothing would start it after a blackout.`
     const withWaking = { ...state, policy: { ...state.policy, wakeAfterBlackout: true } }
     const waking = { cause: 'waking', remedy: 'Set `recovery.wakeAfterBlackout: true`.' }
-    const canBeWoken = !isOwn && isStartedAfterBlackout(withWaking, host)
+    const canBeWoken = !isOwn && wouldBeWoken(withWaking, host)
     return createRisk('firmware-stays-off', sentence, { subjects, ...(canBeWoken && waking) })
   }
   const needsWaking = !isOwn && dependsOnWaking(state, name)
   // The test of an outlet settles the question, unless it had the help of packets that would not follow a blackout.
-  const hadHelp = state.hosts[name]?.starts?.cut?.startedBy === 'wake' && !isStartedAfterBlackout(state, host)
+  const hadHelp = state.hosts[name]?.starts?.cut?.startedBy === 'wake' && !wouldBeWoken(state, host)
   const isUntestable = isOwn || levels.length === 0 || needsWaking || (hadHelp && !isStaged)
   if (!isUntestable || !(isStaged || getClusterFeeds(state).peers[cluster]?.nodes.includes(name))) return undefined
   const note = needsWaking ? ' Many network cards forget Wake-on-LAN without power.' : ''
   return createRisk('boot-untested', `It is untested whether ${name} starts again after it has lost power.${note}`, {
     subjects,
   })
+}
+
+/** The watchdog wakes a host only if it can tell the blackout from a reset of its own node. */
+function wouldBeWoken(state: State, host: HostPolicy): boolean {
+  const bootingNodes = state.policy.hosts.filter(
+    (other) =>
+      other.name !== host.name &&
+      getClusterFeeds(state).peers[other.cluster]?.nodes.includes(other.name) &&
+      predictFirmware(state, other, 'cut') !== 'stays-off',
+  )
+  return isStartedAfterBlackout(state, host) && wouldBlackoutShow(state, host, bootingNodes.length)
 }

@@ -28,11 +28,12 @@ export type RebootWatchDeps = {
   readonly rebootCallbacks: RebootCallbacks
   /** Returns all events in the given time range, oldest first. The range is in the watchdog's wall clock time. */
   readonly listEvents: (window: RebootWindow) => readonly Event[]
-  /** Returns the data that the host's UPS, management controller and timer, if any, have on `window`. */
+  /** Returns the data that the host's power supply, management controller and timer, if any, have on `window`. */
   readonly getExternalEvidence?: (
     host: string,
     window: RebootWindow,
-  ) => Pick<ExternalEvidence, 'upsLost' | 'controller' | 'timer'>
+    peerBootsMs: readonly number[],
+  ) => Pick<ExternalEvidence, 'blackout' | 'upsLost' | 'controller' | 'timer'>
   /**
    * Called with the lines that a node has logged since the last read. Some lines may be repeated after the watchdog
    * restarts.

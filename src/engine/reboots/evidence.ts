@@ -16,6 +16,8 @@ export type DetectedBoot = NodeKey & {
   readonly previousObservation?: NodeObservation
   /** The other nodes of the cluster. */
   readonly peers: readonly string[]
+  /** The latest boots of those that have reported their uptime. */
+  readonly peerBootsMs: readonly number[]
 }
 
 /** The evidence for one reboot, ready to be classified. */
@@ -148,7 +150,7 @@ function collectExternalEvidence(
     ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_LOOKAHEAD_MS)
   return {
     ...extractEventEvidence(host, window, listEvents(getRebootHistoryWindow(window))),
-    ...getExternalEvidence?.(host, window),
+    ...getExternalEvidence?.(host, window, detectedBoot.peerBootsMs),
     ...peerEvidence,
     ...(netconsoleLines === undefined ? {} : { netconsole: netconsoleLines.map(({ text }) => text) }),
   }

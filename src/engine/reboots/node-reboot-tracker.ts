@@ -60,6 +60,7 @@ export class NodeRebootTracker {
   #eventAt: Instant | undefined
   #clockSkewS = 0
   #isAlone = false
+  #views: ClusterViews['views'] = {}
   #unexplainedBoot: UnexplainedBoot | undefined
   #runningAnalysis: Promise<void> | undefined
   #requestedAnalysis: Promise<void> | undefined
@@ -140,6 +141,7 @@ export class NodeRebootTracker {
 
   /** Checks whether the node has rebooted. Call it whenever the cluster's state changes. */
   inspect(views: ClusterViews): void {
+    this.#views = views.views
     const { own: nodeStatus, status } = views.views[this.key.node] ?? {}
     this.#isAlone = status?.value.members.every(({ local, online }) => local || !online) === true
     if (nodeStatus === undefined || nodeStatus.at === this.#lastSeenAt) return
@@ -292,6 +294,7 @@ export class NodeRebootTracker {
       ...this.key,
       bootedMs: observation.bootedMs,
       peers,
+      peerBootsMs: peers.flatMap((node) => toNodeObservation({ ...this.key, node }, this.#views[node])?.bootedMs ?? []),
       host,
       bootId: observation.bootId,
       kernel: observation.kernel,

@@ -178,7 +178,7 @@ describe('a reboot', () => {
     })
   })
 
-  it('the cause of a reboot is narrowed down by which hosts failed with it', async () => {
+  it('a reboot is not called a loss of power only because another host fell silent with it', async () => {
     bench.startWatch()
     await bench.advance(5 * MINUTE)
     bench.pve1.cutPower()
@@ -187,7 +187,7 @@ describe('a reboot', () => {
     bench.report('host-down', { host: 'nas' })
     bench.report('host-down', { host: 'pve1' })
     await bench.cutPower(bench.pve1, MINUTE)
-    expect(bench.rebootReports[0]?.verdict).toMatchObject({ cause: 'power-loss', confidence: 'probable' })
+    expect(bench.rebootReports[0]?.verdict).toMatchObject({ cause: 'abrupt-undetermined' })
   })
 
   it('a reboot is explained only by netconsole lines from its own time window', async () => {
