@@ -306,7 +306,7 @@ describe('blackouts', () => {
 
 test('an order to start a lone node ends the doubt about its unwatched silence', () => {
   const bench = new Bench().set({ isUp: false }).pass(4)
-  bench.record({ unwatchedSince: bench.now }).pass(1)
+  bench.record({ unwatchedSince: bench.now }).rebootWatchdog().pass(4)
   expect(bench.state.hosts.pve1?.unwatchedSince).toBeDefined()
   expect(bench.turnOn().pass(1).state.hosts.pve1?.unwatchedSince).toBeUndefined()
 })

@@ -91,6 +91,13 @@ describe('a lone node that is silent when the watchdog starts', () => {
       },
     ],
     [
+      'it hung just before a quick restart',
+      async ({ site, wait }) => {
+        site.act(hang)
+        await Promise.all([site.watchdog.terminate(), wait(0.1)])
+      },
+    ],
+    [
       'it has replied since the last clean stop',
       async ({ site, wait, stopWatchdog }) => {
         await stopWatchdog()

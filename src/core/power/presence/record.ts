@@ -32,6 +32,8 @@ const DEVICE_TIMEOUT_MS = 30_000
 const ON_TIME_TOLERANCE_MS = 5_000
 /** The time of day identifies a shutdown only if it is more recent than this. */
 const RECENT_STOP_MS = 12 * HOUR_MS
+/** A restart of the watchdog that is quicker than this cannot hide a whole shutdown. */
+const QUICK_RESTART_MS = 10_000
 const MAX_LISTED_GUESTS = 20
 
 /**
@@ -134,7 +136,9 @@ function isWatchedAgain({ state, now }: Draft, host: HostPolicy, since: Instant)
   const { name } = host
   const { outage, waking } = getHostRecord(state, name)
   if (waking ?? findTargetOperation(state, name) ?? activePowerOutage(state)?.hosts[name]) return true
-  if (getRoundState(state).stopping) return false
+  const { stopping, startedAt } = getRoundState(state)
+  if (stopping) return false
+  if (since.bootId === startedAt.bootId && elapsedMs(since, startedAt) < QUICK_RESTART_MS) return true
   const { verdict, failures } = state.liveHosts[name] ?? {}
   if (failures === 0 && (verdict === 'up' || verdict === 'wedged')) return true
   // A blackout does not explain a silence that had been found before it.
