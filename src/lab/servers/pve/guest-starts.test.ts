@@ -224,13 +224,26 @@ test('the API shows what a guest uses, and that a VM with a PCI device holds all
 test('a start beyond the physical memory kills the guest that holds the most, and is recorded', () => {
   const site = siteWith(
     { memoryMiB: 20_000, usedMemoryMiB: 1_000 },
-    { memoryMiB: 16_000, usedMemoryMiB: 15_000 },
+    { memoryMiB: 16_000, usedMemoryMiB: 16_000 },
     { memoryMiB: 16_000, hasPassthrough: true, running: false },
   )
   site.call('POST', 'qemu/102/status/start')
   site.pass(10)
   expect(site.running()).toEqual([100, 102])
   expect(site.cluster.harmfulStarts).toMatchObject([{ guest: 'vm2', victim: 'vm1', user: 'anna@pve!script' }])
+})
+
+test('a guest that is the largest when the memory runs out is killed itself', () => {
+  const site = siteWith({}, { memoryMiB: 32_000 })
+  site.act({ kind: 'guest-memory', guest: '101', usedMiB: 32_000 })
+  expect(site.running()).toEqual([100])
+})
+
+test('a container with a bind mount cannot be migrated', () => {
+  const site = siteWith(binding('/mnt/pve/nas'))
+  const upid = site.call('POST', 'lxc/100/migrate', { target: 'pve3' })
+  site.pass(60)
+  expect(site.log(upid).join()).toContain("cannot migrate local bind mount point 'mp0'")
 })
 
 test('a pause and a cancelled start leave their tasks', () => {

@@ -139,7 +139,8 @@ function restoreCopy(
     return actionRefused('not-possible-now', `the VMID ${vmid} is in use`)
   const seed = unique ? undefined : (original.seed ?? original.id)
   const identity = { id: `${original.type}/${vmid}`, vmid, name, seed }
-  const copy = { ...original, ...identity, node: to, lock: undefined, system: undefined, snapshots: [] }
+  const storage = cluster.storages[0]?.name ?? original.storage
+  const copy = { ...original, ...identity, node: to, storage, lock: undefined, system: undefined, snapshots: [] }
   haltGuest(world, copy)
   cluster.guests.push(copy)
   addTask(world, cluster, { ...guestTask(copy, 'restore'), forMs: 0 })

@@ -25,9 +25,9 @@ type GuestAction =
   | { readonly kind: 'guest-resume'; readonly guest: string }
   /** A person pauses a VM through Proxmox, or presses Stop on a guest's start task. */
   | { readonly kind: 'guest-pause' | 'guest-cancel-start'; readonly guest: string }
-  /** Sets the memory that the guest uses. If its node lacks the room, the kernel kills other guests. */
+  /** Sets the memory that the guest uses. If its node lacks the room, the kernel kills the largest guest. */
   | { readonly kind: 'guest-memory'; readonly guest: string; readonly usedMiB: number }
-  /** A person restores a backup under a new VMID on the node `to`, and starts it. It keeps its fixed addresses. */
+  /** A person restores a backup to the first storage of the node `to`, and starts it. It keeps its fixed addresses. */
   | {
       readonly kind: 'guest-restore'
       readonly guest: string

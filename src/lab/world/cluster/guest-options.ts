@@ -12,6 +12,13 @@ export function listPciDevices({ devices = {} }: Guest): string[] {
   return Object.entries(devices).flatMap(([key, value]) => (key.startsWith('hostpci') ? value.split(',', 1) : []))
 }
 
+/** Returns the key of a bind mount that ties a container to its node, such as `mp0`. */
+export function findLocalBindMount({ type, hasPassthrough, devices = {} }: Guest): string | undefined {
+  if (type === 'lxc' && hasPassthrough) return 'mp0'
+  const isLocal = (value: string) => value.startsWith('/') && !value.includes(',shared=1')
+  return Object.entries(devices).find(([key, value]) => /^mp\d+$/.test(key) && isLocal(value))?.[0]
+}
+
 export const guestLabel = ({ type, vmid }: Guest) => `${type === 'lxc' ? 'CT' : 'VM'} ${vmid}`
 
 /** Returns the error of a task that fails because the guest is locked (`check_lock` in PVE/AbstractConfig.pm). */

@@ -1,4 +1,5 @@
 import type { World } from '../types.ts'
+import { findLocalBindMount } from './guest-options.ts'
 import { appendJournal } from './journal.ts'
 import { isStorageEnabled } from './storage.ts'
 import type { Cluster, Guest, Node, Service } from './types.ts'
@@ -147,7 +148,7 @@ function hasRequiredDeviceMapping({ mappings }: Cluster, node: Node, { mapping }
 function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node): boolean {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (guest.diskNode !== undefined || !hasRequiredDeviceMapping(cluster, target, guest)) return false
-  if (guest.hasPassthrough && guest.type === 'lxc') return false
+  if (findLocalBindMount(guest) !== undefined) return false
   const isUsable = ({ name }: Node) =>
     storage === undefined ||
     (isStorageEnabled(storage, name) && (storage.shared || storage.unmountedAtMsByNode?.[name] === undefined))

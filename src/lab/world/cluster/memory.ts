@@ -28,8 +28,8 @@ export function memoryUsedBytes(cluster: Cluster, node: Node): number {
 }
 
 /**
- * Kills the largest guests until the one that has just started or grown fits, and returns them. That guest is still
- * filling its memory, so it is killed last.
+ * Kills the largest guests until the one that has just started or grown fits, and returns the other guests among them.
+ * That guest counts with as much as it could take before the memory ran out.
  */
 export function makeRoomFor(world: World, cluster: Cluster, node: Node, growing: Guest): Guest[] {
   const limitBytes = node.health.guestMemoryLimitBytes ?? node.memoryBytes - node.ownMemoryBytes
@@ -37,11 +37,13 @@ export function makeRoomFor(world: World, cluster: Cluster, node: Node, growing:
     .filter((guest) => guest !== growing)
     .sort((a, b) => memoryHeldBytes(b) - memoryHeldBytes(a))
   const victims: Guest[] = []
-  for (const guest of [...others, growing]) {
-    if (guestMemoryUsedBytes(cluster, node) <= limitBytes) break
-    logOomKill(world, cluster, node, guest)
-    haltGuest(world, guest)
-    victims.push(guest)
+  while (growing.running && guestMemoryUsedBytes(cluster, node) > limitBytes) {
+    const takenBytes = limitBytes - guestMemoryUsedBytes(cluster, node) + memoryHeldBytes(growing)
+    const largest = others.shift()
+    const victim = largest !== undefined && memoryHeldBytes(largest) >= takenBytes ? largest : growing
+    logOomKill(world, cluster, node, victim)
+    haltGuest(world, victim)
+    if (victim !== growing) victims.push(victim)
   }
   return victims
 }

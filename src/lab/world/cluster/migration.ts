@@ -1,4 +1,5 @@
 import type { World } from '../types.ts'
+import { findLocalBindMount } from './guest-options.ts'
 import { canRunGuests, GUEST_START_MS } from './guests.ts'
 import { scheduleStepAt } from './schedule.ts'
 import { isStorageActive } from './storage.ts'
@@ -13,11 +14,9 @@ export const MIGRATION_DURATION_MS = 20_000
 export function findMigrationError(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (!canRunGuests(target)) return `Can't connect to destination address using public key`
-  if (guest.hasPassthrough) {
-    return guest.type === 'qemu'
-      ? `can't migrate VM which uses local devices: hostpci0`
-      : `cannot migrate local bind mount point 'mp0'`
-  }
+  const bindMount = findLocalBindMount(guest)
+  if (bindMount !== undefined) return `cannot migrate local bind mount point '${bindMount}'`
+  if (guest.hasPassthrough) return `can't migrate VM which uses local devices: hostpci0`
   if (storage !== undefined && !storage.shared && guest.snapshots.length > 0) {
     const isReplicated = cluster.replications.some((job) => job.guest === guest.id && job.target === target.name)
     if (guest.type === 'qemu' && guest.running && !isReplicated) {
