@@ -145,8 +145,50 @@ test('a Docker host with too many containers, or with a response that is too lar
   const image = pull('app:1')
   for (let index = 0; index <= MAX_CONTAINERS_PER_HOST; index++) docker.run(`c${index}`, image)
   expect(await list()).toMatchObject({ ok: false, sentence: expect.stringContaining('more than 1000 containers') })
-  docker.run('odd', { ...image, Id: '../info' })
+  for (const container of docker.containers) container.Id = '../info'
   expect(await list()).toMatchObject({ ok: false, sentence: expect.stringContaining('not from Docker’s API') })
   docker.run('large', image, { label: 'x'.repeat(MAX_DOCKER_RESPONSE_BYTES) })
   expect(await list()).toMatchObject({ ok: false, sentence: expect.stringContaining('larger than') })
+})
+
+test.each([
+  ['is the infra container of a Podman pod', { Image: '', ImageID: 'sha256:' }],
+  ['has no image ID', { ImageID: undefined }],
+  ['has a path as its image ID', { ImageID: '../info' }],
+  ['has a path as its ID, and no name', { Id: `../info${'o'.repeat(100_000)}`, Names: null, Image: 'moved' }],
+  ['has an endless reference', { Image: 'x'.repeat(100_000) }],
+])('a container that %s is unchecked, and the others on its host are checked', async (_title, fields) => {
+  const { docker, pull, list, check } = await openSite('app:1')
+  const image = pull('app:1')
+  for (const name of ['odd', 'web']) docker.run(name, image)
+  Object.assign(docker.containers[0]!, fields)
+  expect(await check()).toEqual({ states: ['unchecked', 'current'], notices: [] })
+  expect(docker.requests.join()).not.toContain('info')
+  expect(JSON.stringify(await list()).length).toBeLessThan(5_000)
+})
+
+test('an image whose details cannot be read leaves only its own container unchecked, unless many fail', async () => {
+  const tags = ['a:1', 'b:1', 'c:1', 'd:1']
+  const { docker, pull, list, check } = await openSite(...tags)
+  for (const tag of tags) docker.run(tag[0]!, pull(tag))
+  docker.broken = new RegExp(docker.images[0]!.Id)
+  expect((await check()).states).toEqual(['unchecked', 'current', 'current', 'current'])
+  docker.broken = /sha256/
+  expect(await list()).toMatchObject({ ok: false })
+})
+
+test('an image with too many digests leaves only its own container unchecked', async () => {
+  const { registry, docker, pull, list, check } = await openSite('app:1', 'db:1')
+  const image = pull('app:1')
+  for (let index = 0; index < 1_000; index++) image.RepoDigests.push(`${registry.address}/app@${digestOf(`${index}`)}`)
+  docker.run('odd', image)
+  docker.run('web', pull('db:1'))
+  expect((await check()).states).toEqual(['unchecked', 'current'])
+  expect(JSON.stringify(await list()).length).toBeLessThan(10_000)
+})
+
+test('a tag that is longer than a registry may have is not an update', async () => {
+  const { docker, pull, check } = await openSite('app:1.0', `app:1.${'9'.repeat(200)}`)
+  docker.run('web', pull('app:1.0'))
+  expect((await check()).notices).toEqual([])
 })

@@ -13,6 +13,10 @@ export class DockerHostEmulator {
   readonly requests: string[] = []
   /** The paths that are refused, as by a socket proxy. */
   forbidden: RegExp | undefined
+  /** The paths at which the connection breaks. */
+  broken: RegExp | undefined
+  /** Replaces the body of every response. */
+  body: string | undefined
   url = ''
 
   static async open(socketPath?: string): Promise<DockerHostEmulator> {
@@ -20,7 +24,8 @@ export class DockerHostEmulator {
     const server = createServer(({ method, url = '' }, response) => {
       docker.requests.push(`${method} ${url}`)
       if (docker.forbidden?.test(url)) response.writeHead(403).end('<html>\nForbidden\n</html>')
-      else response.end(`${JSON.stringify(docker.#respond(url))}\n`)
+      else if (docker.broken?.test(url)) response.destroy()
+      else response.end(docker.body ?? `${JSON.stringify(docker.#respond(url))}\n`)
     })
     await once(server.listen(socketPath ?? { port: 0, host: '127.0.0.1' }), 'listening')
     onTestFinished(() => server.close().closeAllConnections())

@@ -54,6 +54,11 @@ test('a Docker host is read through a real sshd, but not with a forced command o
   expect([existsSync(file('ran')), site.written().images]).toEqual([false, undefined])
   writeFileSync(file('authorized'), `restrict ${publicKey}\n`)
   expect(await add()).toContain('media runs 1 container')
+  docker.broken = /sha256/
+  expect(await add()).toContain('media runs 1 container')
+  docker.broken = /./
+  expect(await add()).toContain('media was not added')
+  docker.broken = undefined
 
   // The server does not report `ForceCommand`, so the setting of the power failure plan has to apply here too.
   const { images, hosts, stateDirectory } = site.written()

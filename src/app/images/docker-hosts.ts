@@ -1,9 +1,11 @@
 import { join } from 'node:path'
-import { createHttpDockerApi, listRunningContainers } from '../../clients/images/docker.ts'
-import { createSshDockerApi } from '../../clients/ssh/docker-api.ts'
+import type { RunningContainer } from '../../clients/images/docker.ts'
 import { type SshSettings, toForcedCommand } from '../../clients/ssh/settings.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { parseDockerUrl } from '../../core/images/docker-url.ts'
+import type { Result } from '../../core/result.ts'
+import { runInSubprocess } from '../../io/process/run-in-child.ts'
+import type { DockerFailure } from '../../ports/docker.ts'
 import { KNOWN_HOSTS_FILE } from '../proxmox/configured-clusters.ts'
 
 type ImagesSection = NonNullable<Configuration['images']>
@@ -43,11 +45,31 @@ export function resolveDockerHost(
   return { name, ssh, socketPath }
 }
 
-/** Lists a host's containers. `sshUser` is the local user that runs the SSH client. */
-export function readDockerHost(host: DockerHost, signal: AbortSignal, sshUser?: { uid: number; gid: number }) {
-  const api =
-    'ssh' in host
-      ? createSshDockerApi(host.ssh, host.name, host.socketPath, sshUser)
-      : createHttpDockerApi(host.origin, host.socketPath)
-  return listRunningContainers(host.name, api, signal)
+/** `sshUser` is the local user that runs the SSH client. */
+export type DockerRequest = { readonly host: DockerHost; readonly sshUser?: { uid: number; gid: number } }
+type DockerResult = Result<{ containers: readonly RunningContainer[] }, DockerFailure>
+
+const CHILD_SCRIPT = new URL('./docker-process.ts', import.meta.url)
+const CHILD_LIMITS = { timeoutMs: 10 * 60_000, heapMib: 96, killSignal: 'SIGTERM' } as const
+
+/** The hosts that must get no further SSH session. A child process cannot remember them until the next check. */
+const hostsIgnoringScripts = new WeakMap<DockerHost, DockerFailure>()
+
+/** Lists a host's containers in a child process. */
+export async function readDockerHost(
+  host: DockerHost,
+  signal: AbortSignal,
+  sshUser?: DockerRequest['sshUser'],
+): Promise<DockerResult> {
+  const earlierFailure = hostsIgnoringScripts.get(host)
+  if (earlierFailure !== undefined) return earlierFailure
+  const result = await runInSubprocess<DockerResult>(CHILD_SCRIPT, { host, sshUser }, { ...CHILD_LIMITS, signal })
+  if (!result.ok)
+    return {
+      ok: false,
+      sentence: `Reading its containers ${result.sentence}. Check that the URL leads to Docker’s API.`,
+    }
+  const { response } = result
+  if (!response.ok && response.hasIgnoredScript) hostsIgnoringScripts.set(host, response)
+  return response
 }

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { DockerHostEmulator } from '../../../test/images/docker-host.ts'
 import { folderWith, StrictRegistry } from '../../../test/images/strict-registry.ts'
 import { openStore } from '../../store/open.ts'
 import { SystemClock } from '../system-clock.ts'
@@ -46,4 +47,31 @@ test('an image check that takes too long is aborted and reported', async () => {
   const report = runImageCheck(SETTINGS, { updates: true }, new AbortController().signal)
   vi.advanceTimersByTime(IMAGE_CHECK_TIMEOUT_MS)
   expect((await report).unread).toEqual([{ place: 'all files', why: expect.stringContaining('longer than 30 min') }])
+})
+
+test('a Docker host whose reply exhausts the memory is reported, and the next host is still checked', async ({
+  signal,
+}) => {
+  const [bad, good] = [await DockerHostEmulator.open(), await DockerHostEmulator.open()]
+  bad.body = `${'['.repeat(2_000_000)}${']'.repeat(2_000_000)}`
+  good.run('web', good.addImage('localhost/mine'))
+  const dockerHosts = Object.entries({ bad, good }).map(([name, { url }]) => ({
+    name,
+    origin: url.replace('tcp', 'http'),
+  }))
+  expect(await runImageCheck({ ...SETTINGS, dockerHosts }, { updates: true }, signal)).toMatchObject({
+    unread: [{ dockerHost: 'bad', why: expect.stringContaining('MiB of memory') }],
+    containers: [{ host: 'good', name: 'web' }],
+  })
+})
+
+test('a result that is too large does not reach the daemon', async () => {
+  const paths = [folderWith({ [`${'x'.repeat(240)}.Dockerfile`]: 'FROM $UNSET\n'.repeat(30_000) })]
+  const store = { transact: () => ({ ok: false }) } as never
+  const service = new ImageService({ clock: new SystemClock(), store, dispatch: vi.fn() })
+  onTestFinished(() => service.configure(undefined))
+  await service.configure({ ...SETTINGS, paths })
+  await expect.poll(() => service.lastCheck !== undefined).toBe(true)
+  expect(service.lastCheck?.report.skipped.length).toBe(0)
+  expect(service.lastCheck?.report.unread).toMatchObject([{ why: expect.stringContaining('larger than 8 MiB') }])
 })

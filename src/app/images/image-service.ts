@@ -25,6 +25,8 @@ type StoredImageCheck = ImageCheck & { readonly settings: string; readonly memor
  * the wall clock can jump.
  */
 const SCHEDULE_POLL_INTERVAL_MS = 10 * 60_000
+/** The daemon keeps and stores the report, whose size a cloned repository could otherwise choose. */
+const MAX_REPORT_MIB = 8
 
 /** Checks the configured images periodically, keeps the schedule across restarts, and reports each finding once. */
 export class ImageService {
@@ -67,7 +69,7 @@ export class ImageService {
     const { clock, store, dispatch } = this.#deps
     const report = await runImageCheck(
       settings,
-      { updates: true, pausedUntilMs: this.#lastCheck?.report.pausedUntilMs },
+      { updates: true, pausedUntilMs: this.#lastCheck?.report.pausedUntilMs, maxReportMib: MAX_REPORT_MIB },
       signal,
     )
     if (signal.aborted) return

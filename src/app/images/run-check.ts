@@ -1,12 +1,12 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import type { CheckRequest } from '../../clients/images/check.ts'
 import { cloneRepository } from '../../clients/images/clone.ts'
 import type { RunningContainer } from '../../clients/images/docker.ts'
 import { MissingSecretError, type Revealable } from '../../config/secret.ts'
 import type { ImageReport, ProblemWithLocation } from '../../core/images/types.ts'
 import { runInSubprocess } from '../../io/process/run-in-child.ts'
+import type { ProcessRequest, ProcessResponse } from './check-process.ts'
 import { type ImageCheckSettings, readDockerHost } from './docker-hosts.ts'
 
 export type ImageSettings = Omit<ImageCheckSettings, 'everyMs'>
@@ -21,7 +21,8 @@ const MAX_HEAP_MIB = 512
  */
 export async function runImageCheck(
   settings: ImageSettings,
-  options: Pick<CheckRequest, 'updates' | 'pausedUntilMs'> & Partial<Pick<CheckRequest, 'registries'>>,
+  options: Pick<ProcessRequest, 'updates' | 'pausedUntilMs' | 'maxReportMib'> &
+    Partial<Pick<ProcessRequest, 'registries'>>,
   signal: AbortSignal,
 ): Promise<ImageReport> {
   const unread: ProblemWithLocation[] = []
@@ -41,7 +42,6 @@ export async function runImageCheck(
     if (cloned.ok) sources.push({ path, name: basename(url, '.git') })
     else unread.push({ place: url, why: cloned.sentence })
   }
-  // The hosts are read in this process, which remembers the SSH servers that must not be given another session.
   const containers: RunningContainer[] = []
   for (const host of settings.dockerHosts ?? []) {
     const listed = await readDockerHost(host, signal)
@@ -51,20 +51,21 @@ export async function runImageCheck(
   const registries = settings.registries.map(({ username, password, ...access }) => {
     return { ...access, ...resolveLogin({ username, password }, access.registry, unread) }
   })
-  const request: CheckRequest = {
+  const request: ProcessRequest = {
     ...options,
     sources,
     containers,
     registries: [...(options.registries ?? []), ...registries],
     ignore: settings.ignore,
   }
-  const result = await runInSubprocess<ImageReport>(CHILD_SCRIPT, request, {
+  const run = await runInSubprocess<ProcessResponse>(CHILD_SCRIPT, request, {
     timeoutMs: IMAGE_CHECK_TIMEOUT_MS,
     heapMib: MAX_HEAP_MIB,
     signal,
   })
   await Promise.allSettled(clones.map((path) => rm(path, { recursive: true, force: true })))
-  if (result.ok) return { ...result.response, unread: [...unread, ...result.response.unread] }
+  const result = run.ok ? run.response : run
+  if (result.ok) return { ...result.report, unread: [...unread, ...result.report.unread] }
   unread.push({ place: 'all files', why: `The check ${result.sentence}. Try checking fewer directories.` })
   return { images: [], skipped: [], unread, pausedUntilMs: options.pausedUntilMs ?? {} }
 }

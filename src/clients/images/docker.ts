@@ -8,6 +8,7 @@ import {
   type DockerFailure,
   type DockerResponse,
   MAX_DOCKER_RESPONSE_BYTES,
+  NO_RESPONSE,
 } from '../../ports/docker.ts'
 import { DIGEST_PATTERN, formatImageReference, parseReference, splitReference } from './reference.ts'
 
@@ -29,20 +30,29 @@ export type RunningContainer = {
 
 export const MAX_CONTAINERS_PER_HOST = 1_000
 const MAX_NAME_LENGTH = 100
+/** A longer reference is invalid, and remains so when it is cut to this length. */
+const MAX_REFERENCE_LENGTH = 600
+const MAX_DIGESTS_PER_IMAGE = 50
+/** If more requests for details fail, the host is at fault and not a single container. */
+const MAX_FAILED_DETAILS = 3
 const ID_PATTERN = /^(?:sha256:)?[a-f\d]{12,64}$/
 const OPT_OUT_LABELS = ['diun.enable', 'wud.watch']
 
 /** Connects to `origin`, or to a Unix socket if its path is given. */
 export function createHttpDockerApi(origin: string, socketPath?: string): DockerApi {
-  return async (paths, signal) => {
+  return async (paths, signal, maxFailures = 0) => {
     const responses: DockerResponse[] = []
     let maxResponseBytes = MAX_DOCKER_RESPONSE_BYTES
+    let failures = 0
     for (const path of paths) {
       const limits = { timeoutMs: DOCKER_REQUEST_TIMEOUT_MS, maxResponseBytes, signal }
       const response = await httpCall({ method: 'GET', url: `${origin}${path}`, socketPath, ...limits })
       if (!response.ok) {
         const sentence = `Could not read ${socketPath ?? origin}: ${response.sentence}. Check that Docker is running and that the watchdog may connect to it.`
-        return { ok: false, sentence }
+        failures += 1
+        if (failures > maxFailures) return { ok: false, sentence }
+        responses.push(NO_RESPONSE)
+        continue
       }
       maxResponseBytes -= Buffer.byteLength(response.text)
       responses.push(response)
@@ -51,7 +61,10 @@ export function createHttpDockerApi(origin: string, socketPath?: string): Docker
   }
 }
 
-/** Lists the running containers that have not opted out. Their environment, command and labels are not returned. */
+/**
+ * Lists the running containers that have not opted out. Their environment, command and labels are not returned. Every
+ * field has a bounded size, because the result passes through the daemon.
+ */
 export async function listRunningContainers(
   host: string,
   api: DockerApi,
@@ -65,33 +78,57 @@ export async function listRunningContainers(
       ok: false,
       sentence: `It runs more than ${MAX_CONTAINERS_PER_HOST} containers. Label some with diun.enable=false.`,
     }
+  const inspectable = watched.filter(hasIds)
   // Once a tag has moved to another image, the list shows an ID, and only the container's details have the reference
   // (moby, daemon/list.go, refreshImage). The details include the environment, so they are requested only then.
-  const unnamed = watched.filter((row) => ID_PATTERN.test(asText(row.Image)))
-  const paths = [...new Set([...watched.map(getImagePath), ...unnamed.map(getContainerPath)])]
-  if (paths.length === 0) return { ok: true, containers: [] }
-  const reply = await api(paths, signal)
-  if (!reply.ok) return reply
-  const details = new Map(reply.responses.map(({ text }, index) => [paths[index], parseJsonObject(text)]))
-  const images = new Map(lists.images.map((image) => [image.Id, image]))
+  const unnamed = inspectable.filter((row) => ID_PATTERN.test(asText(row.Image)))
+  const paths = [...new Set([...inspectable.map(getImagePath), ...unnamed.map(getContainerPath)])]
+  const reply = paths.length === 0 ? undefined : await api(paths, signal, MAX_FAILED_DETAILS)
+  if (reply?.ok === false) return reply
+  const responses = new Map(reply?.responses.map((response, index) => [paths[index], response]))
+  const listedImages = new Map(lists.images.map((image) => [image.Id, image]))
+  const images = new Map<unknown, ImageFacts>()
   const pulledTags = new Set(lists.images.flatMap(listPulledTags))
   const containers = watched.map((row): RunningContainer => {
-    const image = maybeText(asRow(details.get(getContainerPath(row))?.Config)?.Image) ?? asText(row.Image)
-    const { RepoDigests, Os, Architecture } = { ...images.get(row.ImageID), ...details.get(getImagePath(row)) }
-    const repoDigests = asTexts(RepoDigests)
+    const details = parseJsonObject(responses.get(getContainerPath(row))?.text ?? '')
+    const image = (maybeText(asRow(details?.Config)?.Image) ?? asText(row.Image)).slice(0, MAX_REFERENCE_LENGTH)
+    const container = { host, name: getContainerName(row), image }
+    if (!hasIds(row)) {
+      const uncheckedReason = 'The host reports no image for it. That is normal for the infra container of a pod.'
+      return { ...container, imageId: '', digests: [], uncheckedReason }
+    }
+    const facts = images.get(row.ImageID) ?? parseImage(listedImages.get(row.ImageID), responses.get(getImagePath(row)))
+    images.set(row.ImageID, facts)
     // An image can lose its digests when a pull moves its tag. The image that now has the tag then shows the origin.
-    const wasPulled = repoDigests.map(getRepository).includes(getRepository(image)) || pulledTags.has(normalize(image))
+    const wasPulled = facts.repositories?.has(getRepository(image)) || pulledTags.has(normalize(image))
     return {
-      host,
-      name: getContainerName(row),
-      image,
+      ...container,
       imageId: asText(row.ImageID),
-      digests: repoDigests.map((text) => splitReference(text).digest ?? '').filter((text) => DIGEST_PATTERN.test(text)),
-      platform: Architecture ? `${asText(Os)}/${asText(Architecture)}` : undefined,
-      uncheckedReason: findUncheckedReason(row, image, wasPulled),
+      digests: facts.digests,
+      platform: facts.platform,
+      uncheckedReason: facts.uncheckedReason ?? findUncheckedReason(row, image, wasPulled),
     }
   })
   return { ok: true, containers }
+}
+
+type ImageFacts = Pick<RunningContainer, 'digests' | 'platform' | 'uncheckedReason'> & {
+  readonly repositories?: ReadonlySet<string>
+}
+
+function parseImage(listed: Row | undefined, details: DockerResponse = NO_RESPONSE): ImageFacts {
+  if (details.status === NO_RESPONSE.status)
+    return { digests: [], uncheckedReason: 'The details of its image could not be read. Try `docker image inspect`.' }
+  const { RepoDigests, Os, Architecture } = { ...listed, ...parseJsonObject(details.text) }
+  const repoDigests = asTexts(RepoDigests)
+  const digests = new Set(repoDigests.map((text) => splitReference(text).digest ?? ''))
+  if (digests.size > MAX_DIGESTS_PER_IMAGE)
+    return { digests: [], uncheckedReason: `Its image has more than ${MAX_DIGESTS_PER_IMAGE} digests.` }
+  return {
+    digests: [...digests].filter((text) => DIGEST_PATTERN.test(text)),
+    platform: Architecture ? `${asText(Os)}/${asText(Architecture)}`.slice(0, MAX_NAME_LENGTH) : undefined,
+    repositories: new Set(repoDigests.map(getRepository)),
+  }
 }
 
 async function readLists(
@@ -106,13 +143,15 @@ async function readLists(
     return { ok: false, sentence }
   }
   const [containers, images] = reply.responses.map(({ text }) => asRows(parseJson(text)))
-  const hasIds = ({ Id, ImageID }: Row) => ID_PATTERN.test(asText(Id)) && ID_PATTERN.test(asText(ImageID))
-  if (images !== undefined && containers?.every(hasIds)) return { ok: true, containers, images }
+  const isFromDocker = containers?.length === 0 || containers?.some(({ Id }) => ID_PATTERN.test(asText(Id)))
+  if (images !== undefined && containers !== undefined && isFromDocker) return { ok: true, containers, images }
   return { ok: false, sentence: 'The response is not from Docker’s API. Check the URL.' }
 }
 
+/** Podman lists a container that has no image with the `ImageID` "sha256:". */
+const hasIds = ({ Id, ImageID }: Row) => ID_PATTERN.test(asText(Id)) && ID_PATTERN.test(asText(ImageID))
 const getImagePath = (container: Row) => `/images/${container.ImageID}/json`
-const getContainerPath = (container: Row) => `/containers/${container.Id}/json`
+const getContainerPath = (container: Row) => `/containers/${asText(container.Id)}/json`
 const getLabel = (container: Row, name: string) => asText(asRow(container.Labels)?.[name])
 const asTexts = (value: unknown) => (Array.isArray(value) ? value.map(asText) : [])
 
@@ -123,7 +162,7 @@ function hasOptedOut(container: Row): boolean {
 /** A linked container has further names, such as `/web/db`. */
 function getContainerName({ Names, Id }: Row): string {
   const name = asTexts(Names).find((candidate) => /^\/[\w.-]+$/.test(candidate))
-  return name?.slice(1, MAX_NAME_LENGTH) ?? asText(Id)
+  return name?.slice(1, MAX_NAME_LENGTH) ?? asText(Id).slice(0, MAX_NAME_LENGTH)
 }
 
 function findUncheckedReason(container: Row, image: string, wasPulled: boolean): string | undefined {

@@ -15,7 +15,7 @@ export type ImageReference = {
 const MAX_NAME_LENGTH = 255
 const REGISTRY_PATTERN = /^(?:[a-z0-9]+(?:(?:\.|-+)[a-z0-9]+)*|\[[a-f0-9:]+\])(?::\d+)?$/i
 const REPOSITORY_PATTERN = /^[a-z0-9]+(?:(?:[._/]|__|-+)[a-z0-9]+)*$/
-const TAG_PATTERN = /^\w[\w.-]{0,127}$/
+export const TAG_PATTERN = /^\w[\w.-]{0,127}$/
 export const DIGEST_PATTERN = /^(?:sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-9]{128})$/
 
 export type ReferenceParts = { readonly name: string; readonly tag?: string; readonly digest?: string }

@@ -7,7 +7,7 @@ import type { Failure, Result } from '../../core/result.ts'
 import { HOUR_MS } from '../../core/time.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
-import { DIGEST_PATTERN, DOCKER_HUB } from './reference.ts'
+import { DIGEST_PATTERN, DOCKER_HUB, TAG_PATTERN } from './reference.ts'
 
 // The settings for a registry that implements the OCI distribution API and token authentication
 // (distribution.github.io/distribution/spec/auth). The client was tested with registry 2.8.
@@ -159,7 +159,7 @@ export class RegistryClient {
       if (response.status !== 200) return this.#httpFailure(response)
       const tags = parseJsonObject(response.text)?.tags
       if (tags !== null && !Array.isArray(tags)) return this.#failure('returned an invalid tag list')
-      pages.push((tags ?? []).filter((tag) => typeof tag === 'string'))
+      pages.push((tags ?? []).filter((tag) => typeof tag === 'string' && TAG_PATTERN.test(tag)))
       const next = /<([^>]+)>\s*;\s*rel="?next/.exec(getHeader(response, 'link'))?.[1]
       url = next === undefined ? null : URL.parse(next, url.href)
     }

@@ -4,7 +4,13 @@ import { constants, setPriority } from 'node:os'
 import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
 
-export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
+export type SubprocessLimits = {
+  readonly timeoutMs: number
+  readonly heapMib: number
+  readonly signal: AbortSignal
+  /** SIGKILL by default. SIGTERM lets the subprocess end the programs that it has started. */
+  readonly killSignal?: 'SIGKILL' | 'SIGTERM'
+}
 
 /**
  * Sends one request to a new subprocess and returns its response. Using a subprocess keeps heavy work from blocking the
@@ -18,12 +24,13 @@ export function runInSubprocess<Reply>(
 ): Promise<Result<{ response: Reply }>> {
   const { promise, resolve } = Promise.withResolvers<Result<{ response: Reply }>>()
   const fail = (sentence: string) => resolve({ ok: false, sentence })
+  const { killSignal = 'SIGKILL' } = limits
   const child = fork(program, {
     execArgv: ['--disable-warning=ExperimentalWarning', `--max-old-space-size=${limits.heapMib}`],
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     signal: limits.signal,
-    killSignal: 'SIGKILL',
+    killSignal,
   })
   const timer = setTimeout(() => fail(`took longer than ${formatDurationText(limits.timeoutMs)}`), limits.timeoutMs)
   child.on('message', (answer) => resolve({ ok: true, response: answer as Reply }))
@@ -32,7 +39,7 @@ export function runInSubprocess<Reply>(
   child.on('spawn', () => child.send(request))
   return promise.finally(() => {
     clearTimeout(timer)
-    child.kill('SIGKILL')
+    child.kill(killSignal)
   })
 }
 
