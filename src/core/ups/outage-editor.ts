@@ -90,7 +90,7 @@ export class OutageEditor {
   }
 }
 
-const guestsByHost = memoizeByIdentity((guests: PowerOutage['guests']) =>
+export const guestsByHost = memoizeByIdentity((guests: PowerOutage['guests']) =>
   Map.groupBy(Object.values(guests), (guest) => guest.host),
 )
 

@@ -87,7 +87,7 @@ export type PowerPlanCluster = {
   readonly trusted: boolean
   readonly nodes: readonly PowerPlanNode[]
   readonly guests: readonly PowerPlanGuest[]
-  /** The guests that were running when the cluster last had quorum. It is set only if `trusted` is false. */
+  /** The guests that were running or unknown when the cluster last had quorum. It is set only if `trusted` is false. */
   readonly lastRunning?: readonly PowerPlanGuest[]
   readonly ha: PowerPlanHaState
   readonly quorum?: { readonly present: number; readonly needed: number; readonly qdeviceVotes: number }

@@ -1,8 +1,10 @@
 import { formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
+import { getBootTime } from '../../power/presence/presence.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
+import { elapsedMs } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /** Returns a guest's key in the record of a power failure, such as `main/qemu/100`. */
@@ -19,8 +21,14 @@ export function withLastKnownRunningGuests(clusterStatus: PowerPlanCluster, { po
   if (clusterStatus.trusted || previous === undefined) return clusterStatus
   return {
     ...clusterStatus,
-    lastRunning: previous.trusted ? previous.guests.filter(({ running }) => running) : previous.lastRunning,
+    lastRunning: previous.trusted ? previous.guests.filter(({ running }) => running !== false) : previous.lastRunning,
   }
+}
+
+/** Reports whether a guest's node has booted since the plan stopped the guest, so that Proxmox may have started it. */
+export function hasBootedSinceStop(state: State, { host = '', stoppedAt }: GuestProgress): boolean {
+  const boot = getBootTime(state, host)
+  return boot !== undefined && stoppedAt !== undefined && elapsedMs(stoppedAt, boot.at) > 0
 }
 
 export type RunningGuest = { readonly cluster: string; readonly guest: PowerPlanGuest }

@@ -2,7 +2,6 @@ import { INITIAL_ATTEMPT, mayRetry, sendPowerPlanAction } from '../../actions/at
 import { groupByShutdownOrder, stopsWithNode } from '../../dependencies/order.ts'
 import { getDependencies } from '../../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
-import { getBootTime } from '../../power/presence/presence.ts'
 import { isIdle } from '../../queries/plan-progress.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
@@ -18,7 +17,7 @@ import {
   recordDuration,
 } from '../timing/measured-durations.ts'
 import { listAlertGuests } from './alert-guests.ts'
-import { describeGuestLock, guestKey, recordGuestBlocked, runningGuestsOfHost } from './progress.ts'
+import { describeGuestLock, guestKey, hasBootedSinceStop, recordGuestBlocked, runningGuestsOfHost } from './progress.ts'
 import { type HostedGuest, listStorageUsers, listStrandedGuests, listUsersToStopBefore } from './users.ts'
 
 /** The time allowed for a forced stop, after the guest's own shutdown timeout. */
@@ -32,7 +31,9 @@ const MIN_GUEST_SHUTDOWN_MS = 20_000
 export function recordClusterGuests(editor: OutageEditor, name: string): void {
   for (const host of editor.hosts()) {
     if (host.cluster !== name) continue
-    const lastRunningGuests = (editor.getClusterState(name)?.lastRunning ?? []).filter(({ node }) => node === host.node)
+    const lastRunningGuests = (editor.getClusterState(name)?.lastRunning ?? []).filter(
+      ({ node, running }) => running && node === host.node,
+    )
     const guests = [
       ...runningGuestsOfHost(editor.state, host.host),
       ...lastRunningGuests.map((guest) => ({ cluster: name, guest })),
@@ -69,9 +70,7 @@ export function markGuestsForShutdown(editor: OutageEditor, host: HostProgress):
  */
 function isStillToStop({ state }: OutageEditor, guest: GuestProgress | undefined): boolean {
   if (guest === undefined || guest.step === 'running') return true
-  const boot = getBootTime(state, guest.host ?? '')
-  const { step, stoppedAt } = guest
-  return step === 'stopped' && boot !== undefined && stoppedAt !== undefined && elapsedMs(stoppedAt, boot.at) > 0
+  return guest.step === 'stopped' && hasBootedSinceStop(state, guest)
 }
 
 /**

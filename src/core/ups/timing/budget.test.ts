@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest'
 import { collectGarbage } from '../../../../bench/gc.ts'
 import type { NightOptions } from '../../../../test/sim/power/power-night.ts'
-import { haTwo, MINUTE, night } from '../../../../test/sim/power/story.ts'
+import { haTwo, MINUTE, night, three } from '../../../../test/sim/power/story.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import { Draft } from '../../state/draft.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
+import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
+import { withLastKnownRunningGuests } from '../guests/progress.ts'
 import { computeBatteryBudget, estimateHostShutdown } from './budget.ts'
 import { nodeDurationKey, recordDuration } from './measured-durations.ts'
 
@@ -44,4 +47,73 @@ it('a measured duration takes effect at once, even the second time in one decisi
     return estimateHostShutdown(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs
   }
   expect(after(MINUTE)).toBeLessThan(after(2 * MINUTE))
+})
+
+/** Returns the state early in a power failure, when the one guest of pve1 is recorded and still runs. */
+function beginPowerFailure(): State {
+  const site = night({ world: three })
+  site.world.mains(false)
+  site.run(MINUTE)
+  return site.state
+}
+
+const mapRows = <Row>(rows: Record<string, Row>, change: (row: Row) => object) =>
+  Object.fromEntries(Object.entries(rows).map(([key, row]) => [key, { ...row, ...change(row) }]))
+const withReport = (state: State, change: (site: PowerPlanCluster) => object) => ({
+  ...state,
+  powerSites: mapRows(state.powerSites, (site) => withLastKnownRunningGuests({ ...site, ...change(site) }, state)),
+})
+const withStatus = (state: State, running: boolean | undefined) =>
+  withReport(state, ({ guests }) => ({ guests: guests.map((guest) => ({ ...guest, running })) }))
+const withoutQuorum = (state: State) => withReport(state, () => ({ trusted: false, guests: [] }))
+const withoutRecords = (state: State) => ({
+  ...state,
+  powerOutages: mapRows(state.powerOutages, () => ({ guests: {} })),
+})
+const withoutOutage = (state: State) => ({ ...state, powerOutages: {} })
+const withNodesOffline = (state: State) =>
+  withReport(withStatus(state, undefined), ({ nodes }) => ({
+    nodes: nodes.map((node) => ({ ...node, online: false })),
+  }))
+const withStoppedRecords = (state: State) => ({
+  ...state,
+  powerOutages: mapRows(state.powerOutages, ({ guests, startedAt }) => ({
+    guests: mapRows(guests, () => ({ step: 'stopped', stoppedAt: startedAt })),
+  })),
+})
+const estimateFirstHost = (state: State) => estimateHostShutdown(state, state.policy.ups, state.policy.ups.hosts[0])
+
+it.each<[string, (state: State) => State]>([
+  ['quorum is lost on mains power', (state) => withoutQuorum(withoutOutage(state))],
+  ['pvestatd is dead', (state) => withStatus(withoutOutage(state), undefined)],
+  ['pvestatd died before quorum was lost', (state) => withoutQuorum(withStatus(withoutRecords(state), undefined))],
+  ['its node left the cluster before the power failure', (state) => withNodesOffline(withoutRecords(state))],
+  ['the API has not responded since a restart', (state) => ({ ...state, powerSites: {} })],
+])('a guest stays in the budget if %s', (_title, change) => {
+  const state = beginPowerFailure()
+  expect(estimateFirstHost(change(state))).toEqual({ ...estimateFirstHost(state), guests: 1 })
+})
+
+it.each<[string, (state: State) => State]>([
+  ['it is seen stopped', (state) => withStatus(state, false)],
+  ['it had stopped before quorum was lost', (state) => withoutQuorum(withStatus(withoutRecords(state), false))],
+  ['its node is off on mains power', (state) => withNodesOffline(withoutOutage(state))],
+])('a guest needs no time if %s', (_title, change) => {
+  expect(estimateFirstHost(change(beginPowerFailure())).guestsMs).toBe(0)
+})
+
+it('without quorum, a guest that the plan has stopped needs no time until its node boots again', () => {
+  const before = withoutQuorum(beginPowerFailure())
+  const stopped = withStoppedRecords(before)
+  const peers = { [stopped.policy.hosts[0].cluster]: { boots: { pve1: { at: stopped.liveRound.now.at } } } }
+  const booted = { ...stopped, feeds: { feeds: { peers, peersConfigured: [] } } }
+  expect([before, stopped, booted].map((state) => estimateFirstHost(state).guests)).toEqual([1, 0, 1])
+})
+
+it('the guests of a cluster that was never read get the longest time, and a host without a cluster gets none', () => {
+  const state = { ...withoutRecords(beginPowerFailure()), powerSites: {} }
+  const getGuestsMs = (peersConfigured: string[]) =>
+    estimateFirstHost({ ...state, feeds: { feeds: { peers: {}, peersConfigured } } }).guestsMs
+  expect(getGuestsMs([state.policy.hosts[0].cluster])).toBe(state.policy.ups.guestDeadlineMs)
+  expect(getGuestsMs([])).toBe(0)
 })

@@ -1,12 +1,14 @@
 import { groupByShutdownOrder, isKeptForLast } from '../../dependencies/order.ts'
 import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import { getBootTime } from '../../power/presence/presence.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { PowerPlanCluster, PowerPlanNode } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection, memoizeByIdentity } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
-import { guestKey, isUnstoppable, type RunningGuest, runningGuestsOfHost } from '../guests/progress.ts'
+import { hasUnlistedGuests, listPresumedGuests } from '../guests/presumed.ts'
+import { guestKey, isUnstoppable, type RunningGuest } from '../guests/progress.ts'
 import { countRemainingVotes } from '../ha/quorum.ts'
 import { withOrderedStages } from '../order.ts'
 import { findRemaining, isLeftToNode, listAlertGuestKeys } from '../remaining.ts'
@@ -120,13 +122,18 @@ export type ShutdownEstimate = {
 
 /**
  * Estimates how long it takes to shut down a host and its guests. Guests with the same shutdown order stop in parallel.
+ * If nothing is known about a node's guests, they get the longest time that the plan allows.
  */
 export function estimateHostShutdown(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {
-  const cache = estimateCache(state.powerSites)(measuredTimesCacheKey(state.learnedTimes))(policy)
-  const estimate =
-    cache.get(hostPlan.host) ?? computeEstimate(state, policy, hostPlan, runningGuestsOfHost(state, hostPlan.host))
-  cache.set(hostPlan.host, estimate)
-  return estimate
+  const { host } = hostPlan
+  const outage = activePowerOutage(state)
+  const cache = estimateCache(state.powerSites)(measuredTimesCacheKey(state.learnedTimes))(policy)(
+    outage?.guests ?? NO_RECORDS,
+  )
+  const key = outage === undefined ? host : `${host} ${outage.phase} ${getBootTime(state, host)?.at.wallMs}`
+  const estimate = cache.get(key) ?? computeEstimate(state, policy, hostPlan, listPresumedGuests(state, host))
+  cache.set(key, estimate)
+  return hasUnlistedGuests(state, host) ? { ...estimate, guestsMs: policy.guestDeadlineMs, learned: false } : estimate
 }
 
 /**
@@ -134,9 +141,12 @@ export function estimateHostShutdown(state: State, policy: UpsPolicy, hostPlan: 
  */
 const estimateCache = memoizeByCollection((_sites: State['powerSites']) =>
   memoizeByIdentity((_version: object) =>
-    memoizeByIdentity((_policy: UpsPolicy) => new Map<string, ShutdownEstimate>()),
+    memoizeByIdentity((_policy: UpsPolicy) =>
+      memoizeByIdentity((_records: object) => new Map<string, ShutdownEstimate>()),
+    ),
   ),
 )
+const NO_RECORDS = {}
 /** Returns a cache key that changes whenever the measured shutdown durations change. */
 const measuredTimesCacheKey = memoizeByCollection((_learned: State['learnedTimes']) => ({}))
 
@@ -165,11 +175,7 @@ export function estimateFinalShutdownMs(
   hostPlan: UpsHostPolicy,
   hasOtherGuests = false,
 ): number {
-  // Without quorum, the cluster does not say which guests are running.
-  const guests = Object.values(state.powerSites).flatMap(({ cluster, nodes, guests }) => {
-    const node = nodes.find(({ host }) => host === hostPlan.host)?.node
-    return guests.filter((guest) => guest.node === node && guest.running !== false).map((guest) => ({ cluster, guest }))
-  })
+  const guests = listPresumedGuests(state, hostPlan.host)
   // A container that runs only the watchdog stops within seconds, which the node's own time covers.
   const isOwnContainer = ({ cluster, guest: { guest, downMs } }: RunningGuest) =>
     guest.startsWith('lxc/') && downMs === undefined && isWatchdogGuest(getDependencies(state), cluster, guest)
@@ -187,8 +193,14 @@ export function estimateFinalShutdownMs(
 /** Estimates how long it takes to stop the guests that are kept for the alerts, before a host can shut down. */
 export function estimateAlertGuestsMs(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): number {
   const keys = listAlertGuestKeys(state, hostPlan.host)
-  const alertGuests = Object.values(state.powerSites).flatMap(({ cluster, guests }) =>
-    guests.filter(({ guest }) => keys.includes(guestKey({ cluster, guest }))).map((guest) => ({ cluster, guest })),
+  if (keys.length === 0) return 0
+  const listed = Object.values(state.powerSites).flatMap(({ cluster, guests }) =>
+    guests.map((guest) => ({ cluster, guest })),
+  )
+  const presumed = [...(findRemaining(state)?.hosts ?? [])].flatMap((host) => listPresumedGuests(state, host))
+  // A guest that is in both lists adds no time, because it has the same place in the shutdown order.
+  const alertGuests = [...listed, ...presumed].filter(({ cluster, guest: { guest } }) =>
+    keys.includes(guestKey({ cluster, guest })),
   )
   return computeEstimate(state, withStandInDuration(state, policy), hostPlan, alertGuests).guestsMs
 }
