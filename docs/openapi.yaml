@@ -200,7 +200,7 @@ paths:
                       properties:
                         code:
                           type: string
-                          enum: [ restart-needed, no-proxmox, no-channel, no-heartbeat, no-power-device, no-reset, outlet-unproven, runs-in-unmatched, unrecoverable-host, no-alert-path, circular-dependency, plan-cannot-finish, stays-off, no-guest-restart, no-vm-reset, dry-run ]
+                          enum: [ restart-needed, no-proxmox, no-channel, no-heartbeat, no-power-device, no-reset, outlet-unproven, runs-in-unmatched, unrecoverable-host, no-alert-path, circular-dependency, plan-cannot-finish, stays-off, dry-run ]
                         sentence: { type: string }
                         command: { type: string }
                         isLimit: { description: "true if it takes more hardware, another layout or act mode to close the gap", type: boolean }

@@ -140,6 +140,21 @@ export const referenceTargetSchema = z.object({
   probes: z.array(probeStatusSchema),
 })
 
+const protectionGapSchema = z.object({
+  code: z.enum(PROTECTION_GAP_CODES),
+  sentence: z.string(),
+  command: z.string(),
+  isLimit: z
+    .boolean()
+    .optional()
+    .describe('true if it takes more hardware, another layout or act mode to close the gap'),
+})
+
+/** A watchdog of version 0.5.0 sends two further codes, which are also under its `risks`. */
+function dropUnknownGaps(gaps: unknown): unknown {
+  return Array.isArray(gaps) ? gaps.filter((gap) => PROTECTION_GAP_CODES.includes(gap?.code)) : gaps
+}
+
 export const statusResponse = z.object({
   version: z.string(),
   at: isoTimestampSchema,
@@ -163,17 +178,7 @@ export const statusResponse = z.object({
     .describe('the problems with hosts, power and clusters, most severe first; superseded by `problems`'),
   risks: z.array(riskSchema).optional().describe('what would go wrong in a failure, by cause, the gravest first'),
   unprotected: z
-    .array(
-      z.object({
-        code: z.enum(PROTECTION_GAP_CODES),
-        sentence: z.string(),
-        command: z.string(),
-        isLimit: z
-          .boolean()
-          .optional()
-          .describe('true if it takes more hardware, another layout or act mode to close the gap'),
-      }),
-    )
+    .preprocess(dropUnknownGaps, z.array(protectionGapSchema))
     .optional()
     .describe('the remaining setup steps, each with the command to run; superseded by `risks`'),
   hosts: z.array(hostStatusSchema),

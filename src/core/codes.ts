@@ -364,7 +364,5 @@ export const PROTECTION_GAP_CODES = [
   'circular-dependency',
   'plan-cannot-finish',
   'stays-off',
-  'no-guest-restart',
-  'no-vm-reset',
   'dry-run',
 ] as const

@@ -1,5 +1,3 @@
-import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { PacedClock } from '../../../src/app/system-clock.ts'
@@ -7,28 +5,23 @@ import { homeLab } from '../../../src/lab/world/index.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { Etcd } from '../../peers/etcd.ts'
 import { missingPeers } from '../../peers/find-peer.ts'
+import { missingRelease, unpackRelease } from '../../released/unpack.ts'
 import { InProcess } from '../site/in-process.ts'
 import { type LabSite, openSite } from '../site/lab-site.ts'
 import { labCluster } from '../site/power-site.ts'
 import { PairSite } from './pair-site.ts'
 
 const RELEASE = '3772619'
-const ROOT = join(import.meta.dirname, '../../..')
 const PACE = 12
 /** Twenty real seconds, within which the leader must have disarmed HA and stopped. */
 const DISARM_MS = 240_000
 
-const hasRelease = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: ROOT }).status === 0
-const reason = missingPeers('etcd') ?? (hasRelease ? undefined : `commit ${RELEASE} is not in this clone`)
+const reason = missingPeers('etcd') ?? missingRelease(RELEASE)
 if (reason !== undefined) console.warn(`skipped: a pair of mixed versions: ${reason}`)
 
 /** Unpacks the release into `directory`, and returns the class that runs its daemon. */
 async function importRelease(directory: string): Promise<typeof InProcess> {
-  const archive = `${directory}.tar`
-  mkdirSync(directory)
-  execFileSync('git', ['archive', '-o', archive, RELEASE, 'package.json', 'src', 'test/e2e/site'], { cwd: ROOT })
-  execFileSync('tar', ['-xf', archive, '-C', directory])
-  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
+  unpackRelease(RELEASE, directory, ['src', 'test/e2e/site'])
   return (await import(join(directory, 'test/e2e/site/in-process.ts'))).InProcess
 }
 

@@ -1,16 +1,15 @@
-import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { toStoredCollection, toStoredRow } from '../../../src/core/state/stored-names.ts'
+import { missingRelease, unpackRelease } from '../../released/unpack.ts'
 import { realCore } from '../core.ts'
 import { MINUTE, SECOND } from '../setup.ts'
 import { ProofNight, type ProofSiteOptions } from './proof-night.ts'
 import { adaptReleasedDecide } from './released-names.ts'
 
-const ROOT = join(import.meta.dirname, '../../..')
 const RELEASE = '3772619'
 /** With this variable, the load test is interrupted at every step too, and the watchdog stays away for longer. */
 const IS_DEEP = process.env.PROOFS_DEEP === '1'
@@ -90,19 +89,14 @@ test('after a power failure at any step, no further OFF is sent, and everything 
   })
 })
 
-const hasRelease = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: ROOT }).status === 0
+const hasRelease = missingRelease(RELEASE) === undefined
 if (!hasRelease) console.warn(`skipped: a takeover by an older version: commit ${RELEASE} is not in this clone`)
 
 /** Unpacks the released version, and returns its decision and its check of stored rows. */
 async function importRelease() {
   const folder = mkdtempSync(join(tmpdir(), 'release-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const archive = join(folder, 'release.tar')
-  execFileSync('git', ['archive', '-o', archive, RELEASE, 'package.json', 'src/core', 'src/store/rows.ts'], {
-    cwd: ROOT,
-  })
-  execFileSync('tar', ['-xf', archive, '-C', folder])
-  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
+  unpackRelease(RELEASE, folder, ['src/core', 'src/store/rows.ts'])
   const load = (path: string) => import(pathToFileURL(join(folder, 'src', path)).href)
   const [core, updates, rows] = await Promise.all(
     ['core/state/decide.ts', 'core/updates/step.ts', 'store/rows.ts'].map(load),
