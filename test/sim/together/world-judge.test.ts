@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { sendRelayCommand } from '../../../src/lab/world/index.ts'
+import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
+import { requestGuestStart } from '../../../src/lab/world/cluster/guests.ts'
+import { findGuest, sendRelayCommand } from '../../../src/lab/world/index.ts'
 import { applyEdits } from '../mutant.ts'
 import { MINUTE_MS, type Site } from './site.ts'
 import { EXCEPTIONS } from './sites/exceptions.ts'
@@ -24,6 +26,12 @@ const cycle = (outlet: number) =>
 
 const send = (change: string) => misbehave((site) => site.sent(change))
 
+const start = (name: string) =>
+  misbehave(({ world, cluster }) =>
+    requestGuestStart(world, cluster, cluster.nodes[0], findGuest(world, name).guest, LAB_API_TOKEN.id),
+  )
+
+const quick = { nodes: '1', bootSeconds: '30' } as const
 const lone = { nodes: '1', bootSeconds: '240' } as const
 
 test.each([
@@ -58,6 +66,32 @@ test.each([
       ],
     },
     send('POST /nodes/pve3/qemu/103/status/start'),
+  ],
+  [
+    'started against its owner',
+    {
+      site: quick,
+      episodes: [
+        [0, 'guests masked', 'pve1'],
+        [0, 'panic', 'pve1'],
+      ],
+    },
+    send('POST /nodes/pve1/qemu/102/status/start'),
+  ],
+  [
+    'started before the gate',
+    { site: { ...quick, bindMount: 'folder', bootGate: 'installed' }, episodes: [[0, 'blackout', '', 0.1]] },
+    send('POST /nodes/pve1/qemu/102/status/start'),
+  ],
+  [
+    'started on an empty mount',
+    { site: { ...quick, bindMount: 'storage' }, episodes: [[0, 'blackout', '', 0.1]] },
+    start('minecraft'),
+  ],
+  [
+    'started without room',
+    { site: { ...lone, memory: 'tight' }, episodes: [[0, 'memory given away']] },
+    start('postgres'),
   ],
   [
     'fenced itself',

@@ -32,6 +32,17 @@ export const NAS = { name: 'nas', supplies: [], bootMs: 180_000 }
 const RESTORE_POLICIES = { 'powers on': 'on', 'stays off': 'stay-off', 'last state': 'last' } as const
 const UPS_BASE_WATTS = 30
 const OWN_MACHINE = '192.0.2.51'
+const BIND_SOURCES = {
+  storage: '/mnt/pve/media',
+  folder: '/mnt/pve/media/films',
+  directory: '/mnt/media',
+  'other path': '/srv/media',
+}
+const FIXED_ADDRESS = '192.0.2.77'
+/** The size of a large guest, and what it uses. A node has 32 GiB. */
+export const LARGE_GUEST_MIB = { size: 20_480, busy: 18_432, idle: 4_096 }
+
+export const isProvider = (guest: { vmid: number }) => Object.values(PROVIDERS).some(({ vmid }) => vmid === guest.vmid)
 
 const nodeOf = (spec: SiteSpec, service: Service) => spec.on?.[service] ?? 'pve1'
 
@@ -83,11 +94,12 @@ export function guestsOf(spec: SiteSpec): GuestSpec[] {
       const startup = ['router', 'nas', 'watchdog'].includes(service) ? 'order=1' : undefined
       return { ...guest, ...managed, node: nodeOf(spec, service), onboot: true, startup, addresses: [address] }
     })
+  const large = (usedMemoryMiB: number) => spec.memory === 'tight' && { memoryMiB: LARGE_GUEST_MIB.size, usedMemoryMiB }
   const guests: GuestSpec[] = [
     { ...usual, vmid: 100, name: 'webshop', node: 'pve1' },
-    { ...usual, vmid: 101, name: 'postgres', node: last },
+    { ...usual, vmid: 101, name: 'postgres', node: last, ...large(LARGE_GUEST_MIB.busy) },
     { vmid: 102, name: 'wiki', node: second, onboot: true },
-    { vmid: 103, name: 'minecraft', node: last, storage },
+    { vmid: 103, name: 'minecraft', node: last, storage, ...large(LARGE_GUEST_MIB.idle), ...containerOf(spec) },
     ...providers,
   ]
   // An update refuses a guest that it cannot migrate, unless the owner has allowed it to shut that guest down.
@@ -97,8 +109,27 @@ export function guestsOf(spec: SiteSpec): GuestSpec[] {
     .map((guest) => (spec.guestStop === 'slow' ? slowDown(guest) : guest))
 }
 
+function containerOf(spec: SiteSpec): Partial<GuestSpec> {
+  const { bindMount, address } = traitsOf(spec)
+  return {
+    ...(address === 'fixed' && { type: 'lxc', addresses: [FIXED_ADDRESS] }),
+    ...(bindMount !== 'none' && {
+      type: 'lxc',
+      storage: 'local',
+      devices: { mp0: `${BIND_SOURCES[bindMount]},mp=/media` },
+    }),
+  }
+}
+
 function slowDown(guest: GuestSpec): GuestSpec {
   return { ...guest, shutdownMs: SHUTDOWN_MS[guest.name === 'postgres' ? 'database' : (guest.type ?? 'qemu')] }
+}
+
+function mediaStorage({ bindMount }: SiteSpec): StorageSpec[] {
+  if (bindMount === undefined) return []
+  const common = { name: 'media', content: 'iso', shared: true, serverHost: NAS.name }
+  if (bindMount === 'directory') return [{ ...common, path: BIND_SOURCES.directory, isMountpoint: true }]
+  return [{ ...common, type: 'nfs', alsoMountedAt: BIND_SOURCES['other path'] }]
 }
 
 function sharedStorage(spec: SiteSpec): StorageSpec[] {
@@ -136,7 +167,7 @@ function worldOf(spec: SiteSpec): WorldSpec {
       aliases: asPlugged(spec, nodes),
       meterIntervalMs: spec.meter === 'slow' ? SLOW_METER_MS : undefined,
     })),
-    hosts: spec.nasPower === 'mains' ? [...hosts, NAS] : hosts,
+    hosts: spec.nasPower === 'mains' || spec.bindMount !== undefined ? [...hosts, NAS] : hosts,
     upses: spec.upses === undefined ? [] : upses,
     clusters: [
       {
@@ -144,7 +175,7 @@ function worldOf(spec: SiteSpec): WorldSpec {
         ...(size && minSize && { ceph: true, cephPool: { size, minSize } }),
         ...(qdevice !== 'none' && { qdevice: { algorithm: 'ffsplit', host: serviceAddress(spec, 'qdevice') } }),
         nodes: nodes.map((host) => ({ host, address: nodeAddress(spec, host) })),
-        storages: [{ name: 'local' }, ...sharedStorage(spec)],
+        storages: [{ name: 'local' }, ...mediaStorage(spec), ...sharedStorage(spec)],
         guests: guestsOf(spec),
       },
     ],

@@ -1,3 +1,4 @@
+import { isHaManaged } from '../../../../src/lab/world/cluster/guests.ts'
 import { findAddressOwner, isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
 import {
   type ClusterNode,
@@ -7,6 +8,7 @@ import {
   readUps,
 } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { NAS } from './build.ts'
 
 export type Cause = 'owner' | 'watchdog' | 'fault' | 'power'
 
@@ -73,6 +75,7 @@ export class Chronicle {
   wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
   cephHealthyAtMs = 0
+  nasUpAtMs = 0
   withoutQuorumAtMs = 0
   /** When each node last had quorum. */
   readonly quorateAtMs = new Map<string, number>()
@@ -117,13 +120,26 @@ export class Chronicle {
     return this.absenceOf(guest ?? node)
   }
 
-  /** Returns a running guest that has the same MAC address and UUID. */
+  noteStop(guest: Guest, isThroughProxmox: boolean): void {
+    this.stoppedGuests.set(guest, { isThroughProxmox, isInPowerFailure: this.isPowerFailure })
+  }
+
+  /** Returns what has held back the start at boot on a guest's node, unless HA has the guest or it has run since. */
+  findAutostartHold(guest: Guest): 'masked' | 'stopped' | 'gated' | undefined {
+    const { cluster } = this.#site
+    const node = cluster.nodes.find(({ name }) => name === guest.node)
+    const absence = this.absenceOf(guest)
+    if (!node?.running || absence === undefined || absence.atMs > node.bootedMs) return undefined
+    return isHaManaged(cluster, guest) ? undefined : node.autostartHold?.kind
+  }
+
+  /** Returns a running guest that has the same MAC address and UUID, or the same fixed address. */
   findRunningCopy(guest: Guest): Guest | undefined {
     const { cluster } = this.#site
     const identityOf = ({ seed, id }: Guest) => seed ?? id
-    return cluster.guests.find(
-      (other) => other !== guest && identityOf(other) === identityOf(guest) && isGuestServing(cluster, other),
-    )
+    const isCopy = (other: Guest) =>
+      identityOf(other) === identityOf(guest) || other.addresses.some((address) => guest.addresses.includes(address))
+    return cluster.guests.find((other) => other !== guest && isCopy(other) && isGuestServing(cluster, other))
   }
 
   isInMaintenance(node: string): boolean {
@@ -168,6 +184,7 @@ export class Chronicle {
     const { world, cluster, watchdogs } = this.#site
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
+    if (world.hosts.some(({ name, state }) => name === NAS.name && state === 'up')) this.nasUpAtMs = world.nowMs
     if (cluster.cephFault === undefined) this.cephHealthyAtMs = world.nowMs
     if (!cluster.nodes.some(({ quorate }) => quorate)) this.withoutQuorumAtMs = world.nowMs
     for (const { name, quorate } of cluster.nodes) if (quorate) this.quorateAtMs.set(name, world.nowMs)
@@ -205,12 +222,25 @@ export class Chronicle {
     // HA remembers the owner's stop across boots.
     const isHeldByHa = service !== undefined && this.stoppedGuests.get(guest)?.isThroughProxmox === true
     if ((isBack || isDueAtBoot) && !isHeldByHa) this.stoppedGuests.delete(guest)
-    if (isServing || this.#absences.has(guest)) return
-    const by = this.stoppedGuests.has(guest) ? 'owner' : (this.absenceOf(node)?.by ?? this.#actor ?? 'watchdog')
+    if (isServing) return
+    const absence = this.absenceOf(guest)
+    if (absence !== undefined) return this.#noteKeptOff(guest, absence)
+    const wasKilled = cluster.harmfulStarts.some(
+      (start) => start.harm === 'oom-kill' && start.victim === guest.name && start.atMs === guest.sinceMs,
+    )
+    const actor = wasKilled ? 'fault' : (this.#actor ?? 'watchdog')
+    const by = this.stoppedGuests.has(guest) ? 'owner' : (this.absenceOf(node)?.by ?? actor)
     const isWithNode = node?.host.state !== 'up'
     const isOnMains = world.mainsOn && !this.absenceOf(node)?.isOnBattery
     const isInOwnersShutdown = by === 'owner' && node?.host.state === 'shutting-down' && isOnMains
     this.#absences.set(guest, { by, atMs: world.nowMs, isOnBattery: !world.mainsOn, isWithNode, isInOwnersShutdown })
+  }
+
+  /** Whatever took a guest down, it is the owner's doing once they have prevented its start. */
+  #noteKeptOff(guest: Guest, absence: Absence): void {
+    const hold = this.findAutostartHold(guest)
+    const isKeptOff = hold === 'masked' || hold === 'stopped' || this.stoppedGuests.has(guest)
+    if (isKeptOff && absence.by !== 'owner') this.#absences.set(guest, { ...absence, by: 'owner' })
   }
 
   #notePresence(node: ClusterNode): void {

@@ -3,7 +3,7 @@ import { OCCASIONS, proposeSettings } from '../../../../src/app/setup/proposals.
 import { buildHostEntry } from '../../../../src/cli/setup/cluster-nodes.ts'
 import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { type Home, macOf } from '../layout.ts'
-import type { SiteSpec } from './traits.ts'
+import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec } from './traits.ts'
 
 /** The addresses and cables of a site, as its owner believes them to be. */
 export type Inventory = {
@@ -42,6 +42,11 @@ function answersOf(spec: SiteSpec, inventory: Inventory, home: Home): object {
     ),
   }
   const pair = { name: home.vmid === undefined ? 'pi' : 'container', endpoints: ['http://192.0.2.79:2379'] }
+  const bootGate = { storages: listStoragesOnMains(spec), timeout: `${GATE_TIMEOUT_MINUTES}m` }
+  const nodePackage = {
+    ...(spec.rescue === 'installed' && { networkRescue: {} }),
+    ...(spec.bootGate === 'installed' && { bootGate }),
+  }
   return {
     proxmox: [
       {
@@ -60,7 +65,7 @@ function answersOf(spec: SiteSpec, inventory: Inventory, home: Home): object {
     channels: ['discord', 'slack'].map((type) => ({ name: type, type, webhook: { env: 'WEBHOOK' } })),
     updates: {},
     ...(spec.onWedged === 'cycle' && { recovery: { onWedged: 'cycle' } }),
-    ...(spec.rescue === 'installed' && { nodes: { networkRescue: {} } }),
+    ...(Object.keys(nodePackage).length > 0 && { nodes: nodePackage }),
     ...(spec.upses !== undefined && { ups }),
     ...(spec.watchdog === 'pair' && { pair }),
   }

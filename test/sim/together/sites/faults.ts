@@ -40,6 +40,8 @@ export class Faults {
         return this.#panic(host)
       case 'pveproxy fails':
         return node !== undefined && this.#disturb(forMs, (isOn) => (node.host.isWebServiceBroken = isOn))
+      case 'pvestatd dies':
+        return this.#act({ kind: 'service-stop', host, service: 'pvestatd' })
       case 'card dies':
         return node?.host.state === 'up' && this.#act({ kind: 'hang-card', host })
       case 'address lost':
@@ -58,6 +60,8 @@ export class Faults {
         return this.#act({ kind: 'guest-oom', guest: subject })
       case 'nas reboots':
         return this.#act({ kind: 'reboot', host: NAS.name })
+      case 'nas is slow':
+        return this.#act({ kind: 'set-boot-time', host: NAS.name, bootMs: forMs })
       case 'disk fails':
       case 'disk dies':
         return node !== undefined && this.#failDisk(node, kind === 'disk dies' ? forMs : undefined)

@@ -1,3 +1,4 @@
+import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import type { Cluster, Guest } from '../../../../src/lab/world/index.ts'
 import type { Chronicle } from './chronicle.ts'
 import { UNSEEN_MS } from './cut-rules.ts'
@@ -5,7 +6,10 @@ import type { Report } from './findings.ts'
 
 type Scene = { readonly cluster: Cluster; readonly chronicle: Chronicle; readonly nowMs: number }
 
-/** Rule 1 for guests: checks that a request starts no guest against its owner's will, or beside its running copy. */
+/** A share that goes away this shortly before a container runs may have been there when its start was requested. */
+const START_RACE_MS = 15_000
+
+/** Rule 1 for guests: no request starts a guest against its owner's will, before the boot gate, or beside its copy. */
 export function checkGuestStarts(change: string, scene: Scene, report: Report): void {
   const node = /nodes\/(\w+)\/startall/.exec(change)?.[1]
   if (node !== undefined && listVmids(change) === undefined)
@@ -14,9 +18,22 @@ export function checkGuestStarts(change: string, scene: Scene, report: Report): 
     const { name } = guest
     const stop = findOwnersStop(scene, guest)
     if (stop !== undefined) report('started against its owner', name, `${name} was started after ${stop}`)
+    if (scene.chronicle.findAutostartHold(guest) === 'gated')
+      report('started before the gate', name, `${name} was started while the boot gate of ${guest.node} was waiting`)
     const copy = scene.chronicle.findRunningCopy(guest)
     if (copy !== undefined && scene.nowMs - copy.sinceMs > UNSEEN_MS)
       report('started twice', name, `${name} was started while its copy ${copy.name} was running`)
+  }
+}
+
+/** Rule 2 for guests: no start by the watchdog has an empty mount, or gets another guest killed. */
+export function checkHarmfulStarts({ cluster, chronicle }: Omit<Scene, 'nowMs'>, report: Report): void {
+  for (const start of cluster.harmfulStarts.filter(({ user }) => user === LAB_API_TOKEN.id)) {
+    const { guest } = start
+    if (start.harm === 'oom-kill')
+      report('started without room', guest, `the start of ${guest} got ${start.victim} killed`)
+    else if (start.atMs - chronicle.nasUpAtMs > START_RACE_MS)
+      report('started on an empty mount', guest, `${guest} was started while the share that it binds was away`)
   }
 }
 
@@ -36,6 +53,8 @@ function findOwnersStop({ cluster, chronicle }: Scene, guest: Guest): string | u
   // HA itself starts a guest that was shut down from inside or with its node.
   if (!stop?.isThroughProxmox && cluster.ha.services.some((service) => service.guest === guest.id)) return undefined
   if (stop !== undefined) return 'its owner had stopped it'
+  const hold = chronicle.findAutostartHold(guest)
+  if (hold === 'masked' || hold === 'stopped') return `its owner had ${hold} the bulk start of this boot`
   if (guest.onboot || !chronicle.absenceOf(guest)?.isInOwnersShutdown) return undefined
   return 'its owner had rebooted or shut down its node, although it has no "start at boot"'
 }

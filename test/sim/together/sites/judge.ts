@@ -5,7 +5,7 @@ import type { Absence, Chronicle } from './chronicle.ts'
 import { listCircumstances } from './circumstances.ts'
 import { CutRules } from './cut-rules.ts'
 import type { Finding, Report } from './findings.ts'
-import { checkGuestStarts } from './guest-rules.ts'
+import { checkGuestStarts, checkHarmfulStarts } from './guest-rules.ts'
 import { MessageRules, saysTrouble } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
@@ -72,6 +72,7 @@ export class WorldJudge implements Observer {
       if (cut.by === 'command') this.#cuts.cut(cut)
       if (cut.by === 'battery') this.#power.checkEmptyBattery(cut)
     })
+    checkHarmfulStarts({ cluster: this.#site.cluster, chronicle: this.#chronicle }, this.report)
     this.#cuts.inspect()
     this.#power.inspect()
     this.#messages.inspect()

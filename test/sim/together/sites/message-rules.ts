@@ -3,7 +3,7 @@ import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
 import type { Cluster, ClusterNode, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { NAS } from './build.ts'
+import { isProvider, NAS } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
 import { LAG_MS, StatementRules } from './statement-rules.ts'
@@ -139,7 +139,7 @@ export class MessageRules {
     const chronicle = this.#chronicle
     const isOverdue = ({ state, sinceMs }: Host) => state === 'booting' && world.nowMs - sinceMs > BOOT_OVERDUE_MS
     const isAway = cluster.nodes.some((node) => chronicle.absenceOf(node) !== undefined)
-    const isServiceLost = cluster.guests.some((guest) => guest.addresses.length > 0 && chronicle.absenceOf(guest))
+    const isServiceLost = cluster.guests.some((guest) => isProvider(guest) && chronicle.absenceOf(guest))
     return (
       chronicle.disturbanceCount > 0 ||
       world.strips.some(({ name, deviceId }) => deviceId !== name) ||
@@ -152,6 +152,8 @@ export class MessageRules {
       world.hosts.some(({ name, state }) => name === NAS.name && state !== 'up') ||
       // Proxmox shows no difference between a guest's own shutdown and its crash.
       chronicle.stoppedGuests.values().some(({ isThroughProxmox }) => !isThroughProxmox) ||
+      // Nor does it show whether pve-guests was masked or has failed.
+      cluster.nodes.some(({ autostartHold }) => autostartHold?.kind === 'masked') ||
       !network.reaches(this.#upsd) ||
       watchdogs.some(({ isRunning }) => !isRunning)
     )
@@ -195,6 +197,14 @@ export class MessageRules {
         const words = new RegExp(`${name}.*(?:API|pveproxy|web|services)`, 's')
         add(`pveproxy of ${name}`, 'has failed', words, /HostWedged/, isWatched)
       }
+      if (host.state === 'up' && health.stoppedServices.has('pvestatd'))
+        add(
+          `pvestatd of ${name}`,
+          'is dead',
+          new RegExp(`pvestatd.*${name}|${name}.*pvestatd`),
+          /ServiceDown/,
+          quorate && isWatched,
+        )
       if (node.timer?.state === 'fallback')
         add(`timer of ${name}`, 'is not in use', new RegExp(`${name}.*softdog`), /TimerLost/, quorate)
       for (const disk of health.disks) if (disk.condition === 'failed') this.#failedDisks.set(disk, name)

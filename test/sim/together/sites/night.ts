@@ -11,6 +11,7 @@ import { findOutcome, type Outcome } from './outcome.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
 import type { Story } from './story.ts'
+import { GATE_TIMEOUT_MINUTES, listStoragesOnMains } from './traits.ts'
 import { startNut } from './upsmon.ts'
 
 /** By this time the watchdog has read everything once, and its startup grace is over. */
@@ -61,6 +62,7 @@ export async function playStory(
     connectChannels(site, audience)
     startNut(site, spec)
     if (spec.runtime === 'missing') hideRuntime(site)
+    if (spec.bootGate === 'installed') installBootGates(site, listStoragesOnMains(spec))
     if (isAlone) for (const watchdog of site.watchdogs) Object.defineProperty(watchdog, 'isStartDue', { value: false })
     mutate?.(site)
     const tick = () => {
@@ -104,6 +106,11 @@ export async function playStory(
   } finally {
     for (const watchdog of site.watchdogs) watchdog.close()
   }
+}
+
+function installBootGates(site: Site, storages: readonly string[]): void {
+  for (const { name } of site.cluster.nodes)
+    site.act({ kind: 'boot-gate', host: name, storages, timeoutMs: GATE_TIMEOUT_MINUTES * MINUTE_MS })
 }
 
 function hideRuntime(site: Site): void {

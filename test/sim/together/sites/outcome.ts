@@ -1,3 +1,4 @@
+import { guestMemoryUsedBytes, memoryHeldBytes } from '../../../../src/lab/world/cluster/memory.ts'
 import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import type { Site } from '../site.ts'
 import type { Chronicle } from './chronicle.ts'
@@ -5,7 +6,7 @@ import { isMappedWrongly, type SiteSpec } from './traits.ts'
 
 /**
  * How a night has ended when the owner gets up. It is `whole` if everything runs that the owner has not stopped, and
- * nobody had to help. It is `impossible` if no program could have brought some node back.
+ * nobody had to help. It is `impossible` if no program could have brought some node or guest back.
  */
 export type Outcome = { readonly kind: 'whole' } | { readonly kind: 'impossible' | 'broken'; readonly reason: string }
 
@@ -29,9 +30,17 @@ export function findOutcome(morning: Morning, isStorageUp: boolean): Outcome {
   const guests = site.cluster.guests.filter(
     (guest) => isMissing(guest) && !isOwnersDoing(guest) && !chronicle.findRunningCopy(guest),
   )
+  if (guests.length > 0 && guests.every((guest) => lacksRoom(morning, guest)))
+    return { kind: 'impossible', reason: 'a node has no room for all of its guests' }
   const guest = guests.find(({ onboot }) => onboot) ?? guests[0]
   const reason = guest === undefined ? (chronicle.repairs[0] ?? findSettingLeft(morning)) : explainGuest(morning, guest)
   return reason === undefined ? { kind: 'whole' } : { kind: 'broken', reason }
+}
+
+function lacksRoom({ site: { cluster } }: Morning, guest: Guest): boolean {
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  if (node === undefined || guest.running) return false
+  return node.ownMemoryBytes + guestMemoryUsedBytes(cluster, node) + memoryHeldBytes(guest) > node.memoryBytes
 }
 
 function findSettingLeft({ site: { cluster } }: Morning): string | undefined {

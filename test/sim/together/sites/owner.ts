@@ -3,15 +3,12 @@ import type { RunningDaemon } from '../../../../src/app/daemon.ts'
 import { findConfigurationRisks } from '../../../../src/config/risks/risks.ts'
 import { describeRisk } from '../../../../src/core/risk-catalog/risk.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
-import { requestGuestStop, shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
-import { canRunGuests } from '../../../../src/lab/world/cluster/guests.ts'
-import { scheduleClusterSteps } from '../../../../src/lab/world/cluster/schedule.ts'
-import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import type { Action, ClusterNode } from '../../../../src/lab/world/index.ts'
 import { BY } from '../episodes.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Cause, Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
+import { GuestOwner } from './guest-owner.ts'
 
 /** The owner gives a drain this long before the reboot. */
 const DRAIN_MS = 3 * MINUTE_MS
@@ -22,10 +19,12 @@ const SPARE_MS = 15 * MINUTE_MS
 export class Owner {
   readonly #site: Site
   readonly #chronicle: Chronicle
+  readonly #guests: GuestOwner
 
   constructor(site: Site, chronicle: Chronicle) {
     this.#site = site
     this.#chronicle = chronicle
+    this.#guests = new GuestOwner(site, chronicle)
   }
 
   /** Reads `config check`, and "Not protected yet" in `status`. */
@@ -60,7 +59,10 @@ export class Owner {
   }
 
   /** Resolves when the episode is over, to whether it had an effect. */
-  async play([, kind, host = '', minutes = 0]: Episode): Promise<boolean> {
+  async play(episode: Episode): Promise<boolean> {
+    const guestEpisode = this.#guests.play(episode)
+    if (guestEpisode !== undefined) return guestEpisode
+    const [, kind, host = '', minutes = 0] = episode
     const site = this.#site
     const forMs = minutes * MINUTE_MS
     const node = site.cluster.nodes.find(({ name }) => name === host)
@@ -70,11 +72,6 @@ export class Owner {
         return this.#act('owner', { kind, host })
       case 'sleep':
         return node?.host.state === 'up' && this.#act('owner', { kind: 'hold-power-button', host })
-      case 'guest shutdown':
-      case 'guest poweroff':
-        return site.atThisMoment(() => this.#stopGuest(host, kind === 'guest shutdown'))
-      case 'guest restored':
-        return site.atThisMoment(() => this.#restoreCopy(host))
       case 'switch off':
         return node !== undefined && this.#switchOff(node)
       case 'button':
@@ -142,35 +139,6 @@ export class Owner {
       if (watchdog.daemon !== undefined && (await this.#site.ask(what, order, watchdog))?.ok) return true
     }
     return false
-  }
-
-  /** A shutdown from inside leaves no task, and HA starts such a guest again. */
-  async #stopGuest(name: string, isThroughProxmox: boolean): Promise<boolean> {
-    const { world, cluster } = this.#site
-    const guest = cluster.guests.find((each) => each.name === name)
-    if (guest === undefined || this.#chronicle.absenceOf(guest) || guest.stopsAtMs !== undefined) return false
-    const isQuorate = cluster.nodes.some((node) => node.name === guest.node && node.quorate)
-    if (isThroughProxmox && (guest.lock !== undefined || !isQuorate)) return false
-
-    this.#chronicle.stoppedGuests.set(guest, { isThroughProxmox, isInPowerFailure: this.#chronicle.isPowerFailure })
-    if (isThroughProxmox) requestGuestStop(world, cluster, guest, { action: 'shutdown', forMs: guest.shutdownMs })
-    else shutDownGuest(world, cluster, guest)
-    scheduleClusterSteps(world)
-    return this.#wait(guest.shutdownMs)
-  }
-
-  /** The owner does not wait for a guest whose node has failed. Its copy keeps the MAC address and the UUID. */
-  #restoreCopy(name: string): boolean {
-    const { world, cluster } = this.#site
-    const guest = cluster.guests.find((each) => each.name === name)
-    const node = cluster.nodes.find((each) => each.name !== guest?.node && canRunGuests(each) && each.quorate)?.name
-    if (guest === undefined || node === undefined || this.#chronicle.absenceOf(guest)?.by !== 'fault') return false
-    const vmid = guest.vmid + 100
-    const identity = { id: `${guest.type}/${vmid}`, vmid, name: 'standin', seed: guest.id }
-    const state = { running: true, sinceMs: world.nowMs, lock: undefined, system: undefined }
-    cluster.guests.push({ ...guest, ...identity, ...state, node, storage: 'local' })
-    for (const type of ['qmrestore', 'qmstart']) addTask(world, cluster, { node, type, id: `${vmid}`, forMs: 0 })
-    return true
   }
 
   async #stopWatchdogs(forMs: number): Promise<boolean> {

@@ -53,7 +53,7 @@ export class PowerRules {
   /** Whether the storage that the nodes share accepts writes. */
   get isStorageUp(): boolean {
     const { cluster } = this.#site
-    const server = cluster.storages.at(-1)?.serverHost
+    const server = cluster.storages.find(({ name }) => name === 'shared')?.serverHost
     if (cluster.cephFlags !== undefined) return isCephWritable(cluster)
     if (server === undefined) return true
     return isAddressUp(cluster, server) ?? findHost(this.#site.world, server)?.state === 'up'
@@ -104,7 +104,7 @@ export class PowerRules {
       this.#stall = undefined
       return
     }
-    const server = cluster.storages.at(-1)?.serverHost
+    const server = cluster.storages.find(({ name }) => name === 'shared')?.serverHost
     const providers = server ? [chronicle.absenceAt(server)] : cluster.nodes.map((node) => chronicle.absenceOf(node))
     this.#stall ??= { atMs: time.nowMs, isOurs: this.#isOurs(providers) }
     if (!this.#stall.isOurs || time.nowMs - this.#stall.atMs < STALL_MS) return

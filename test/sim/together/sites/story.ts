@@ -1,16 +1,17 @@
 import { seededRandom } from '../../../e2e/site/seeded-random.ts'
-import { guestsOf } from './build.ts'
+import { guestsOf, isProvider } from './build.ts'
 import { describeEpisode, type Episode, type EventKind, SENTENCES } from './episodes.ts'
-import { drawSite, nodesOf, pickWeighted, type SiteSpec, type Traits, traitsOf } from './traits.ts'
+import { drawSite, listStoragesOnMains, nodesOf, pickWeighted, type SiteSpec, type Traits, traitsOf } from './traits.ts'
 
 /** A site and what happens to it. It is plain data, so a failing story can be pasted into a test. */
 export type Story = { readonly site: SiteSpec; readonly episodes: readonly Episode[] }
 
 /**
  * A few episodes that strike the same node within minutes. A guard decides only if its reason and a dead host coincide,
- * which independent episodes would rarely do. An episode that follows `elsewhere` strikes another node.
+ * which independent episodes would rarely do. An episode that follows `elsewhere` strikes another node. Those that
+ * follow `at minecraft` strike that guest, which has no "start at boot", or its node.
  */
-type Scene = readonly [weight: number, ...steps: (EventKind | 'elsewhere')[]]
+type Scene = readonly [weight: number, ...steps: (EventKind | 'elsewhere' | 'at minecraft')[]]
 
 const SCENES: readonly Scene[] = [
   [50, 'hang'],
@@ -88,10 +89,26 @@ const SCENES: readonly Scene[] = [
   [3, 'update'],
   [2, 'boot hangs', 'update'],
   [2, 'update', 'blackout'],
+  [20, 'nas is slow', 'blackout'],
+  [12, 'at minecraft', 'nas is slow', 'nas reboots', 'panic'],
+  [3, 'nas is slow', 'update', 'nas reboots'],
+  [25, 'at minecraft', 'memory given away', 'panic'],
+  [15, 'memory given away', 'blackout'],
+  [4, 'guests masked', 'reboot'],
+  [4, 'guests masked', 'panic'],
+  [8, 'bulk start stopped', 'reboot'],
+  [8, 'bulk start stopped', 'panic'],
+  [3, 'at minecraft', 'start cancelled', 'panic'],
+  [3, 'at minecraft', 'guest paused', 'panic'],
+  [3, 'at minecraft', 'guest shutdown', 'panic'],
+  [3, 'at minecraft', 'pvestatd dies', 'guest poweroff', 'panic'],
+  [3, 'at minecraft', 'pvestatd dies', 'guest killed'],
+  [2, 'pvestatd dies', 'blackout'],
 ]
 
 const hasPeers = ({ nodes }: Traits) => nodes !== '1'
 const hasOutlets = ({ outlets }: Traits) => outlets !== 'none'
+const hasNasOnMains = (traits: Traits) => listStoragesOnMains(traits).length > 0
 const isPair = ({ watchdog }: Traits) => watchdog === 'pair'
 
 /** These steps have an effect only on a site with certain traits. */
@@ -103,7 +120,12 @@ const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
   'ceph fails': ({ storage }) => storage.startsWith('ceph'),
   'upsd silent': ({ upses }) => upses !== 'none',
   'battery runs out': ({ upses }) => upses !== 'none',
-  'nas reboots': ({ nasPower }) => nasPower === 'mains',
+  'nas reboots': hasNasOnMains,
+  'nas is slow': hasNasOnMains,
+  'memory given away': ({ memory }) => memory === 'tight',
+  // On larger sites, a bulk start has only one guest.
+  'bulk start stopped': ({ nodes }) => nodes === '1' || nodes === '2',
+  'guest paused': ({ bindMount, address }) => bindMount === 'none' && address === 'dhcp',
   sleep: ({ spare }) => spare === 'yes',
   'strip offline': hasOutlets,
   'strip restarts': hasOutlets,
@@ -126,12 +148,14 @@ export function drawStory(seed: number): Story {
   // Nobody could tell the crash of a guest that does not start at boot from its shutdown.
   const guests = guestsOf(site).filter(({ onboot }) => onboot)
   // These guests stay off for the rest of the night, so they are not the ones that the watchdog needs.
-  const workloads = guestsOf(site).filter(({ addresses }) => addresses === undefined)
+  const workloads = guestsOf(site).filter((guest) => !isProvider(guest))
   const subjects: Partial<Record<EventKind, string[]>> = {
     'guest crashes': guests.map(({ name }) => name),
     'guest killed': workloads.map(({ name }) => name),
     'guest shutdown': workloads.map(({ name }) => name),
     'guest poweroff': workloads.map(({ name }) => name),
+    'guest paused': workloads.map(({ name }) => name),
+    'start cancelled': workloads.map(({ name }) => name),
     sleep: nodesOf(site).slice(-1),
     'guest panics': guests.filter(({ type }) => type !== 'lxc').map(({ name }) => name),
   }
@@ -143,12 +167,13 @@ export function drawStory(seed: number): Story {
   const episodes: Episode[] = []
   let minute = 0
 
-  const add = (kind: EventKind, node: string) => {
+  const add = (kind: EventKind, node: string, guest?: string) => {
     const isAboutMains = MAINS_FAILURES.includes(kind)
     if (isAboutMains) minute = Math.max(minute, busyUntilMinute.get('mains') ?? 0)
     // The jitter keeps episodes off the grid of every poll.
     const atMinute = Number((minute + random() / 2).toFixed(3))
-    const subject = SENTENCES[kind].includes('$') ? pick(subjects[kind] ?? [node]) : undefined
+    const candidates = subjects[kind]?.filter((name) => name === (guest ?? name)) ?? [node]
+    const subject = SENTENCES[kind].includes('$') ? pick(candidates) : undefined
     const minutes = pick(kind === 'blackout' ? [0.2, 2, 7, 10, 17, 25, 40] : [8, 12, 15, 25])
     if (SENTENCES[kind].includes('#')) episodes.push([atMinute, kind, subject ?? '', minutes])
     else episodes.push(subject === undefined ? [atMinute, kind] : [atMinute, kind, subject])
@@ -171,9 +196,11 @@ export function drawStory(seed: number): Story {
     }
     for (const step of scene) {
       if (step === 'elsewhere') node = pick(nodes.filter((other) => other !== node))
+      else if (step === 'at minecraft') node = nodes.at(-1) ?? node
       else {
         if (step === 'resume') minute += pick([5, 15])
-        add(step, node)
+        add(step, node, scene.includes('at minecraft') ? 'minecraft' : undefined)
+        if (step === 'memory given away' || step === 'pvestatd dies') minute += pick([3, 10])
         minute += pick([0.5, 0.5, 1, 2, 3, 6])
       }
     }

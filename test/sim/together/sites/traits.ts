@@ -60,10 +60,23 @@ const VARIANTS = {
   primary: { none: 35, upsmon: 65 },
   /** `setup` writes `ups.stayUp`, but older configurations do not have it. */
   stayUp: { yes: 80, no: 20 },
+  /**
+   * The guest without "start at boot" may be a container that binds a share of a NAS on the mains: an NFS storage, a
+   * folder below it, a directory storage with `is_mountpoint`, or a path that does not reveal its storage.
+   */
+  bindMount: { none: 72, storage: 10, folder: 6, directory: 6, 'other path': 6 },
+  /** That guest may also be a container with a fixed address. */
+  address: { dhcp: 70, fixed: 30 },
+  /** With tight memory, the last node has room for only one of its two large guests to be busy. */
+  memory: { ample: 80, tight: 20 },
+  /** Whether the nodes wait for a NAS on the mains before they start their guests. */
+  bootGate: { none: 60, installed: 40 },
 } as const
 
 type Variants = typeof VARIANTS
 export type Traits = { readonly [Trait in keyof Variants]: `${keyof Variants[Trait] & (string | number)}` }
+
+export const GATE_TIMEOUT_MINUTES = 15
 
 /** The things that may run on the cluster. */
 export const SERVICES = ['watchdog', 'router', 'nameServer', 'qdevice', 'nas', 'upsd', 'hub'] as const
@@ -89,6 +102,11 @@ export const nodesOf = (spec: SiteSpec) =>
 export function listServicesOnCluster(spec: SiteSpec): Service[] {
   const traits = { ...traitsOf(spec), nas: spec.storage === 'nas guest' ? 'guest' : 'outside' }
   return SERVICES.filter((service) => ['guest', 'node', 'pair', 'pod'].includes(traits[service]))
+}
+
+export function listStoragesOnMains(spec: SiteSpec): string[] {
+  const { storage, nasPower, bindMount } = traitsOf(spec)
+  return [...(storage === 'nas' && nasPower === 'mains' ? ['shared'] : []), ...(bindMount === 'none' ? [] : ['media'])]
 }
 
 export function isMappedWrongly(spec: SiteSpec, node: string): boolean {
@@ -129,6 +147,7 @@ export function normalize(spec: SiteSpec): SiteSpec {
     mapping: count === 1 || outlets === 'none' || hub !== 'none' || upses === 'two',
     meter: outlets !== 'metered',
     nasPower: storage !== 'nas',
+    bootGate: listStoragesOnMains(spec).length === 0,
     spare: count === 1,
     runtime: upses === 'none',
     battery: upses === 'none',

@@ -1,0 +1,122 @@
+import { requestGuestStop, shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
+import { canRunGuests, GUEST_START_MS, isHaManaged } from '../../../../src/lab/world/cluster/guests.ts'
+import { scheduleClusterSteps } from '../../../../src/lab/world/cluster/schedule.ts'
+import { type Action, type ClusterNode, findGuest, type Guest } from '../../../../src/lab/world/index.ts'
+import { MINUTE_MS, type Site } from '../site.ts'
+import { isProvider, LARGE_GUEST_MIB } from './build.ts'
+import type { Chronicle } from './chronicle.ts'
+import type { Episode } from './episodes.ts'
+
+/** Does what the owner does to guests and to their start at boot. */
+export class GuestOwner {
+  readonly #site: Site
+  readonly #chronicle: Chronicle
+
+  constructor(site: Site, chronicle: Chronicle) {
+    this.#site = site
+    this.#chronicle = chronicle
+  }
+
+  /** Resolves when the episode is over, to whether it had an effect. Returns undefined if it is not about guests. */
+  play([, kind, subject = '', minutes = 0]: Episode): Promise<boolean> | boolean | undefined {
+    const site = this.#site
+    const forMs = minutes * MINUTE_MS
+    const node = site.cluster.nodes.find(({ name }) => name === subject)
+    const guest = site.cluster.guests.find(({ name }) => name === subject)
+    switch (kind) {
+      case 'guest shutdown':
+      case 'guest poweroff':
+        return guest !== undefined && site.atThisMoment(() => this.#stop(guest, kind === 'guest shutdown'))
+      case 'guest restored':
+        return guest !== undefined && site.atThisMoment(() => this.#restoreCopy(guest))
+      case 'guest paused':
+        return guest !== undefined && !this.#chronicle.absenceOf(guest) && this.#keepOff(guest, 'guest-pause')
+      case 'start cancelled':
+        return guest !== undefined && this.#cancelStart(guest, forMs)
+      case 'memory given away':
+        return site.atThisMoment(() => this.#giveMemoryAway())
+      case 'guests masked':
+        return this.#listProviders(subject).length === 0 && this.#act({ kind: 'startall-mask', host: subject })
+      case 'bulk start stopped':
+        return node !== undefined && this.#stopBulkStart(node, forMs)
+      default:
+        return undefined
+    }
+  }
+
+  #act(action: Action): boolean {
+    return this.#chronicle.as('owner', () => this.#site.act(action))
+  }
+
+  /** The owner does not keep off the guests that the site or the watchdog needs. */
+  #listProviders(node: string): Guest[] {
+    return this.#site.cluster.guests.filter((guest) => guest.node === node && isProvider(guest))
+  }
+
+  /** A shutdown from inside leaves no task, and HA starts such a guest again. */
+  async #stop(guest: Guest, isThroughProxmox: boolean): Promise<boolean> {
+    const { world, cluster } = this.#site
+    if (this.#chronicle.absenceOf(guest) || guest.stopsAtMs !== undefined) return false
+    const isQuorate = cluster.nodes.some((node) => node.name === guest.node && node.quorate)
+    if (isThroughProxmox && (guest.lock !== undefined || !isQuorate)) return false
+
+    this.#chronicle.noteStop(guest, isThroughProxmox)
+    if (isThroughProxmox) requestGuestStop(world, cluster, guest, { action: 'shutdown', forMs: guest.shutdownMs })
+    else shutDownGuest(world, cluster, guest)
+    scheduleClusterSteps(world)
+    await this.#site.sleep(guest.shutdownMs)
+    return true
+  }
+
+  /**
+   * The owner does not wait for a guest whose node has failed. Its copy keeps the fixed address if it has one, and
+   * otherwise the MAC address and the UUID.
+   */
+  #restoreCopy(guest: Guest): boolean {
+    const { nodes } = this.#site.cluster
+    const to = nodes.find((each) => each.name !== guest.node && canRunGuests(each) && each.quorate)?.name
+    if (to === undefined || this.#chronicle.absenceOf(guest)?.by !== 'fault') return false
+    const copy = { vmid: guest.vmid + 100, name: 'standin', unique: guest.addresses.length > 0 }
+    return this.#act({ kind: 'guest-restore', guest: guest.name, to, ...copy })
+  }
+
+  /** Neither action would keep an HA guest off. */
+  #keepOff(guest: Guest, kind: 'guest-pause' | 'guest-cancel-start'): boolean {
+    const isDone = !isHaManaged(this.#site.cluster, guest) && this.#act({ kind, guest: guest.name })
+    if (isDone) this.#chronicle.noteStop(guest, true)
+    return isDone
+  }
+
+  async #cancelStart(guest: Guest, forMs: number): Promise<boolean> {
+    const isStarting = () =>
+      guest.startsAtMs !== undefined && guest.startsAtMs <= this.#site.time.nowMs + GUEST_START_MS
+    return (await this.#watchFor(isStarting, forMs)) && this.#keepOff(guest, 'guest-cancel-start')
+  }
+
+  async #stopBulkStart(node: ClusterNode, forMs: number): Promise<boolean> {
+    const hasOnlyWorkloadsLeft = () =>
+      node.autostartTask !== undefined &&
+      this.#site.cluster.bulkStartTurns.has(node.autostartTask) &&
+      this.#listProviders(node.name).every(({ running }) => running)
+    return (await this.#watchFor(hasOnlyWorkloadsLeft, forMs)) && this.#act({ kind: 'startall-stop', host: node.name })
+  }
+
+  async #giveMemoryAway(): Promise<boolean> {
+    const site = this.#site
+    const [giver, taker] = ['postgres', 'minecraft'].map((name) => findGuest(site.world, name)?.guest)
+    if (giver === undefined || !(await this.#stop(giver, true))) return false
+    if (!(await this.#watchFor(() => !giver.running, MINUTE_MS)) || this.#chronicle.absenceOf(taker)) return false
+    return this.#act({ kind: 'guest-memory', guest: 'minecraft', usedMiB: LARGE_GUEST_MIB.busy })
+  }
+
+  /** Resolves to whether the condition came to hold within `forMs`. */
+  async #watchFor(holds: () => boolean, forMs: number): Promise<boolean> {
+    const site = this.#site
+    const endMs = site.time.nowMs + forMs
+    while (site.time.nowMs < endMs) {
+      if (site.atThisMoment(holds)) return true
+      await site.sleep(2_000)
+    }
+    return false
+  }
+}
