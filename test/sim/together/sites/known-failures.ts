@@ -138,6 +138,13 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'started against its owner', 'single node', 'watchdog restarted during its shutdown'),
   },
   {
+    title: 'a guest with "start at boot" that its owner has shut down is called critical',
+    story: { site: { nodes: '1' }, episodes: [[15, 'guest shutdown', 'postgres']] },
+    matches: (finding) =>
+      is(finding, 'called critical', 'guest with "start at boot" kept off') &&
+      /should be running/.test(finding.sentence),
+  },
+  {
     title: 'a spare that stays off after a blackout is not reported',
     story: {
       site: { spare: 'yes', outlets: 'none', firmware: 'stays off', wakeOnLan: 'forgotten' },
