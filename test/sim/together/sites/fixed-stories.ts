@@ -658,4 +658,80 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     site: { watts: '6.5 and 9', guestStop: 'slow' },
     episodes: [[0.9, 'shutdown', 'pve3']],
   },
+  'a container is not started on the empty mount point of a late share': {
+    site: { nodes: '1', bindMount: 'storage' },
+    episodes: [[0.2, 'blackout', '', 2]],
+  },
+  'a container is not started on the empty folder of a directory storage': {
+    site: { nodes: '1', bindMount: 'directory' },
+    episodes: [[0.2, 'blackout', '', 2]],
+  },
+  'a container that binds a path of unknown origin waits for the shares': {
+    site: { nodes: '1', bindMount: 'other path' },
+    episodes: [[0.2, 'blackout', '', 2]],
+  },
+  'the plan does not start a container on an empty mount': {
+    site: { nodes: '1', upses: 'one', bindMount: 'storage' },
+    episodes: [
+      [0, 'nas is slow', '', 25],
+      [0.2, 'blackout', '', 17],
+    ],
+  },
+  'a guest is not started if Proxmox has given its memory to another one': {
+    site: { nodes: '1', memory: 'tight' },
+    episodes: [
+      [0.2, 'memory given away'],
+      [5, 'panic', 'pve1'],
+    ],
+  },
+  'no guest is started in a boot in which the owner has masked pve-guests': {
+    site: { nodes: '1' },
+    episodes: [
+      [0, 'guests masked', 'pve1'],
+      [0.2, 'panic', 'pve1'],
+    ],
+  },
+  'no guest is started after the owner has stopped the bulk start': {
+    site: { nodes: '1' },
+    episodes: [
+      [0, 'bulk start stopped', 'pve1', 8],
+      [0.2, 'panic', 'pve1'],
+    ],
+  },
+  'no guest is started while the boot gate waits': {
+    site: { nodes: '1', bindMount: 'folder', bootGate: 'installed' },
+    episodes: [
+      [0, 'nas is slow', '', 12],
+      [0.2, 'blackout', '', 2],
+    ],
+  },
+  'a container is not started beside a copy with its fixed address': {
+    site: { address: 'fixed' },
+    episodes: [
+      [0.2, 'hang', 'pve3'],
+      [1.2, 'guest restored', 'minecraft'],
+    ],
+  },
+  'a VM that its owner had paused stays off after a crash': {
+    site: { nodes: '1' },
+    episodes: [
+      [0.2, 'guest paused', 'minecraft'],
+      [3, 'panic', 'pve1'],
+    ],
+  },
+  'a start that the owner has cancelled is not tried again': {
+    site: { nodes: '1' },
+    episodes: [
+      [0, 'start cancelled', 'minecraft', 8],
+      [0.2, 'panic', 'pve1'],
+    ],
+  },
+  'a guest that was powered off while pvestatd was dead stays off after a crash': {
+    site: { nodes: '1' },
+    episodes: [
+      [0.2, 'pvestatd dies', 'pve1'],
+      [7, 'guest poweroff', 'minecraft'],
+      [10, 'panic', 'pve1'],
+    ],
+  },
 }
