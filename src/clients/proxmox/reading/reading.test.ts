@@ -285,6 +285,7 @@ describe('a guest’s settings', () => {
     }
     expect(readGuestConfig(config)).toEqual({
       macs: ['bc:24:11:0a:0b:0c', 'bc:24:11:00:00:01'],
+      fixedAddresses: ['10.0.0.6 vmbr0.1', '10.0.0.5 vmbr0.1', '2001:db8::5 vmbr0.1'],
       startNeeds: expect.objectContaining({ bridges: ['vmbr0'] }),
       onboot: false,
       agent: true,

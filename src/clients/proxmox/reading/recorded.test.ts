@@ -99,6 +99,7 @@ describe('recorded responses of a healthy cluster', () => {
       cpus: 1,
       memoryBytes: 268_435_456,
       memoryMaxBytes: 536_870_912,
+      hostMemoryBytes: 0,
       diskBytes: 0,
       diskMaxBytes: 0,
       netInBytes: 0,
