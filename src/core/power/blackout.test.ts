@@ -5,7 +5,7 @@ import type { RebootCause } from '../reboots/types.ts'
 import { Draft } from '../state/draft.ts'
 import type { State } from '../state/types.ts'
 import { addMs, MINUTE_MS } from '../time.ts'
-import { wasBootAfterBlackout } from './blackout.ts'
+import { describeBlackout, wasBootAfterBlackout } from './blackout.ts'
 
 /** The numbers are minutes before the boot of pve2. */
 type Situation = {
@@ -48,6 +48,7 @@ test.each<[string, boolean, Situation]>([
   ['an operator had it power-cycled', false, { outletOn: 1, cycleEnd: 0.5 }],
   ['it was power-cycled along with another node', false, { otherBoot: 1, recovery: 1 }],
   ['its cause is a power cycle', false, { outletOn: 1, cause: 'own-cycle' }],
+  ['it panicked, and its peer fenced itself', false, { otherBoot: -1, cause: 'panic' }],
   ['its cause is a loss of power', true, { cause: 'power-loss' }],
   ['another node booted just after it', true, { otherBoot: -2 }],
   ['another node booted four minutes earlier', false, { otherBoot: 4 }],
@@ -59,4 +60,16 @@ test.each<[string, boolean, Situation]>([
   const otherBoots = [before(situation.otherBoot ?? 600)!]
   const boot = { cluster: 'main', host: 'pve2', at: NOON, otherBoots, cause: situation.cause }
   expect(wasBootAfterBlackout(build(situation), boot, addMs(NOON, 5 * MINUTE_MS))).toBe(expected)
+})
+
+test.each<[string, string | undefined, Situation, number[]]>([
+  ['two quicker nodes booted together', 'Two nodes', { lastReply: 10 }, [5, 5]],
+  ['two quicker nodes booted together after an hour', 'Two nodes', { lastReply: 60 }, [6, 6]],
+  ['two other nodes booted at different times', undefined, { lastReply: 12 }, [5, 10]],
+  ['its outlet got power long before its owner started it', 'Its outlet', { lastReply: 90, outletOn: 60 }, []],
+  ['a UPS bridged a flicker long before its owner reset it', undefined, { lastReply: 90, mainsBack: 60 }, []],
+])('a node was down, and %s (sign: %s)', (_, expected, situation, peerBoots) => {
+  const peerBootsMs = peerBoots.map((minutes) => before(minutes)!.wallMs)
+  const window = { fromMs: before(situation.lastReply)!.wallMs, untilMs: NOON.wallMs, peerBootsMs }
+  expect(describeBlackout(build(situation), 'pve2', window, NOON)?.slice(0, expected?.length)).toBe(expected)
 })

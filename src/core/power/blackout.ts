@@ -13,8 +13,8 @@ import { findTargetOperation } from './arbiter.ts'
 /** The signs of a blackout, with a sentence for people. */
 const BLACKOUT_SIGNS = {
   ups: 'A UPS reported a power failure.',
-  outlet: 'Its outlet had just got power again.',
-  nodes: 'Another node booted at the same time.',
+  outlet: 'Its outlet had been without power.',
+  nodes: 'Two nodes booted at the same time.',
   'own-machine': 'The watchdog’s machine booted at the same time.',
 } as const
 export type BlackoutSign = keyof typeof BLACKOUT_SIGNS
@@ -91,8 +91,12 @@ export function findPoweredSince({ liveDevices }: State, { levels: [primary = []
 
 /** Reports whether a blackout explains a node's boot. A sign may appear some minutes after the boot. */
 export function wasBootAfterBlackout(state: State, boot: NodeBoot, now: Instant): boolean {
-  if (boot.cause === 'own-cycle') return false
-  return boot.cause === 'power-loss' || findSignAtBoot(state, boot, now) !== undefined
+  if (boot.cause === 'own-cycle' || boot.cause === 'panic') return false
+  // A node that has run since an earlier blackout has failed for another reason.
+  const { at, host = '', lastLifeAt = state.liveHosts[host]?.silentAfter } = boot
+  const isRecent = lastLifeAt !== undefined && isWithin({ from: addMs(at, -MAX_DOWNTIME_MS), until: at }, lastLifeAt)
+  const from = isRecent ? lastLifeAt : addMs(at, -USUAL_FIRMWARE_MS)
+  return boot.cause === 'power-loss' || findSignAtBoot(state, boot, from, now) !== undefined
 }
 
 /** Describes the sign of a blackout that explains why a host was down in `window`, if there is one. */
@@ -102,26 +106,25 @@ export function describeBlackout(
   window: RebootWindow & { readonly peerBootsMs: readonly number[] },
   now: Instant,
 ): string | undefined {
-  const cluster = getPolicyIndex(state.policy).host(host)?.cluster ?? ''
+  const policy = getPolicyIndex(state.policy).host(host)
   const toInstant = (wallMs: number) => addMs(now, wallMs - now.wallMs)
-  const boot = { cluster, host, at: toInstant(window.untilMs), otherBoots: window.peerBootsMs.map(toInstant) }
-  const sign = findSignAtBoot(state, { ...boot, lastLifeAt: toInstant(window.fromMs) }, now)
+  const at = toInstant(window.untilMs)
+  // A host whose firmware stays off may be started hours after its outlet got power.
+  const downtime = { from: toInstant(window.fromMs), until: at }
+  if (policy && hasOutletLostPower(state, policy, downtime)) return BLACKOUT_SIGNS.outlet
+  const boot = { cluster: policy?.cluster ?? '', host, at, otherBoots: window.peerBootsMs.map(toInstant) }
+  const sign = findSignAtBoot(state, boot, toInstant(Math.max(window.fromMs, window.untilMs - MAX_DOWNTIME_MS)), now)
   return sign && BLACKOUT_SIGNS[sign]
 }
 
-function findSignAtBoot(state: State, boot: NodeBoot, now: Instant): BlackoutSign | undefined {
+function findSignAtBoot(state: State, boot: NodeBoot, from: Instant, now: Instant): BlackoutSign | undefined {
   const { cluster, at, otherBoots } = boot
   const host = boot.host === undefined ? undefined : getPolicyIndex(state.policy).host(boot.host)
   const latest = addMs(at, COMMON_BOOT_MS)
-  // A node that has run since an earlier blackout has failed for another reason.
-  const lastLifeAt = boot.lastLifeAt ?? (host && state.liveHosts[host.name]?.silentAfter)
-  const isRecent = lastLifeAt !== undefined && isWithin({ from: addMs(at, -MAX_DOWNTIME_MS), until: at }, lastLifeAt)
-  const from = isRecent ? lastLifeAt : addMs(at, -USUAL_FIRMWARE_MS)
   const period = { from, until: isReached(latest, now) ? latest : now }
   if (host !== undefined && isWithin(period, getHostRecord(state, host.name).outage?.onAt)) return undefined
   const otherClusters = Object.keys(getClusterFeeds(state).peers).filter((name) => name !== cluster)
-  const companions = [...otherBoots, ...listNodeBoots(state, otherClusters)].filter((other) => areTogether(at, other))
-  return findBlackoutSign(state, host, period, [at, ...companions])
+  return findBlackoutSign(state, host, period, [at, ...otherBoots, ...listNodeBoots(state, otherClusters)])
 }
 
 /** Returns the latest boot of each node that has reported its uptime. By default, it covers all clusters. */

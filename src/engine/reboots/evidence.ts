@@ -16,7 +16,7 @@ export type DetectedBoot = NodeKey & {
   readonly previousObservation?: NodeObservation
   /** The other nodes of the cluster. */
   readonly peers: readonly string[]
-  /** The latest boots of those that have reported their uptime. */
+  /** The latest boots of those that have reported their uptime, except for planned reboots. */
   readonly peerBootsMs: readonly number[]
 }
 

@@ -4,7 +4,7 @@ import { hasRebootedSince } from '../../core/reboots/boot-change.ts'
 import { scanLiveJournal } from '../../core/reboots/live.ts'
 import { findLogMatches } from '../../core/reboots/log-matches.ts'
 import { parseMembershipChanges } from '../../core/reboots/membership-changes.ts'
-import { getRebootSeverity } from '../../core/reboots/severity.ts'
+import { getRebootSeverity, isExpectedReboot } from '../../core/reboots/severity.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { JOURNAL_POLL_INTERVAL_MS, type RebootWatchDeps, type RebootWatchTarget } from './deps.ts'
@@ -287,6 +287,15 @@ export class NodeRebootTracker {
     return (await investigateReboots(this.#deps, investigation, this.#closing.signal)) ?? []
   }
 
+  /** A peer that was rebooted on purpose is no sign of a blackout. */
+  #findUnplannedBootMs(peer: NodeKey): number | undefined {
+    const observation = toNodeObservation(peer, this.#views[peer.node])
+    const [reboot] = this.#deps.journalTails.listReboots(peer, 1)
+    if (observation && reboot && matchesObservedBoot(reboot, observation) && isExpectedReboot(reboot.verdict))
+      return undefined
+    return observation?.bootedMs
+  }
+
   #buildDetectedBoot({ observation, peers }: UnexplainedBoot): DetectedBoot {
     const previousObservation = this.#unexplainedBoot === undefined ? undefined : this.#lastObservation
     const { host } = this
@@ -294,7 +303,7 @@ export class NodeRebootTracker {
       ...this.key,
       bootedMs: observation.bootedMs,
       peers,
-      peerBootsMs: peers.flatMap((node) => toNodeObservation({ ...this.key, node }, this.#views[node])?.bootedMs ?? []),
+      peerBootsMs: peers.flatMap((node) => this.#findUnplannedBootMs({ ...this.key, node }) ?? []),
       host,
       bootId: observation.bootId,
       kernel: observation.kernel,

@@ -60,6 +60,19 @@ describe('a watchdog in a guest of pve1', () => {
   })
 })
 
+test('a crash during the planned reboot of another node is not called a loss of power', async () => {
+  const { site, wait, posts } = await open({ outlets: 'none' })
+  site.act({ kind: 'reboot', host: 'pve1' })
+  await wait(0.7)
+  site.act({ kind: 'hang', host: 'pve2' })
+  await wait(0.5)
+  site.act({ kind: 'hold-power-button', host: 'pve2' })
+  await wait(0.2)
+  site.act({ kind: 'press-power-button', host: 'pve2' })
+  await wait(6)
+  expect(posts()).toContain('The logs do not show why it failed.')
+})
+
 describe('a lone node that is silent when the watchdog starts', () => {
   const LONE = { nodes: '1', outlets: 'unmetered' } as const
   const hang = { kind: 'hang', host: 'pve1' } as const
@@ -72,6 +85,18 @@ describe('a lone node that is silent when the watchdog starts', () => {
     expect(posts()).toMatch(/may have been shut down while the watchdog was not running.*press its power button/)
     await blackout()
     expect(await wait(15, () => stateOf('pve1') === 'booting')).toBe(false)
+  })
+
+  test('is left off after a later power failure that its UPS bridges', async () => {
+    const { site, wait, cuts, stopWatchdog } = await open({ ...LONE, upses: 'one' })
+    await stopWatchdog()
+    site.act({ kind: 'shutdown', host: 'pve1' })
+    await wait(9)
+    site.act({ kind: 'mains-off' })
+    await wait(2)
+    site.act({ kind: 'mains-on' })
+    await wait(18)
+    expect(cuts()).toEqual([])
   })
 
   test.each<[string, (night: Awaited<ReturnType<typeof open>>) => Promise<unknown>]>([

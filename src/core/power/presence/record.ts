@@ -135,7 +135,9 @@ function recordSilenceOfLoneNode(draft: Draft, host: HostPolicy): void {
 function isWatchedAgain({ state, now }: Draft, host: HostPolicy, since: Instant): boolean {
   const { name } = host
   const { outage, waking } = getHostRecord(state, name)
-  if (waking ?? findTargetOperation(state, name) ?? activePowerOutage(state)?.hosts[name]) return true
+  if (waking ?? findTargetOperation(state, name)) return true
+  const progress = activePowerOutage(state)?.hosts[name]
+  if (progress !== undefined && !progress.unseen) return true
   const { stopping, startedAt } = getRoundState(state)
   if (stopping) return false
   if (since.bootId === startedAt.bootId && elapsedMs(since, startedAt) < QUICK_RESTART_MS) return true
