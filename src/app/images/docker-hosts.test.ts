@@ -26,6 +26,14 @@ test('an SSH server that has ignored the script gets no session in the next chec
   expect(readLog()).toBe(log)
 })
 
+test('a host that could not be reached is tried again in the next check', async ({ signal }) => {
+  const { host, readLog } = createSshHost('exit 255')
+  expect(await readDockerHost(host, signal)).toMatchObject({ ok: false })
+  const log = readLog()
+  await readDockerHost(host, signal)
+  expect(readLog()).not.toBe(log)
+})
+
 test('cancelling the read of a Docker host ends its SSH client', async () => {
   const { host, readLog } = createSshHost(
     `trap 'echo ended >> "$0.log"' TERM; echo waiting >> "$0.log"; sleep 20 & wait`,

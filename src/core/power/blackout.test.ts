@@ -73,3 +73,9 @@ test.each<[string, string | undefined, Situation, number[]]>([
   const window = { fromMs: before(situation.lastReply)!.wallMs, untilMs: NOON.wallMs, peerBootsMs }
   expect(describeBlackout(build(situation), 'pve2', window, NOON)?.slice(0, expected?.length)).toBe(expected)
 })
+
+test('the boot of a watchdog that may run on the node is no sign of a blackout', () => {
+  const services = [{ kind: 'watchdog', providers: [], unknownHosts: ['pve2'] }]
+  const state = { ...build({ ownBoot: 0.5 }), dependencies: { site: { services } } } as never
+  expect(wasBootAfterBlackout(state, { cluster: 'main', host: 'pve2', at: NOON, otherBoots: [] }, NOON)).toBe(false)
+})

@@ -73,6 +73,14 @@ test('a crash during the planned reboot of another node is not called a loss of 
   expect(posts()).toContain('The logs do not show why it failed.')
 })
 
+test('a node that hangs while the watchdog is stopped is recovered if its peers confirm it', async () => {
+  const { site, wait, cuts, stopWatchdog } = await open({ outlets: 'unmetered' })
+  await stopWatchdog()
+  site.act({ kind: 'hang', host: 'pve2' })
+  await wait(20, () => cuts().length > 0)
+  expect(cuts()).toEqual(['pve2'])
+})
+
 describe('a lone node that is silent when the watchdog starts', () => {
   const LONE = { nodes: '1', outlets: 'unmetered' } as const
   const hang = { kind: 'hang', host: 'pve1' } as const

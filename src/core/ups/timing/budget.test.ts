@@ -8,6 +8,8 @@ import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { withLastKnownRunningGuests } from '../guests/progress.ts'
+import { recordClusterGuests } from '../guests/stop.ts'
+import { OutageEditor } from '../outage-editor.ts'
 import { computeBatteryBudget, estimateHostShutdown } from './budget.ts'
 import { nodeDurationKey, recordDuration } from './measured-durations.ts'
 
@@ -116,4 +118,15 @@ it('the guests of a cluster that was never read get the longest time, and a host
     estimateFirstHost({ ...state, feeds: { feeds: { peers: {}, peersConfigured } } }).guestsMs
   expect(getGuestsMs([state.policy.hosts[0].cluster])).toBe(state.policy.ups.guestDeadlineMs)
   expect(getGuestsMs([])).toBe(0)
+})
+
+it.each([
+  [true, true],
+  [undefined, false],
+])('quorum is lost after a guest’s status was running: %s (recorded for a restart: %s)', (running, isRecorded) => {
+  const state = withoutQuorum(withStatus(withoutRecords(beginPowerFailure()), running))
+  const [outage] = Object.values(state.powerOutages)
+  const editor = new OutageEditor(new Draft(state, state.liveRound.now.at), state.policy.ups, outage)
+  recordClusterGuests(editor, state.policy.hosts[0].cluster)
+  expect(Object.keys(editor.outage.guests).length > 0).toBe(isRecorded)
 })
