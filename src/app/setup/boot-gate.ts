@@ -73,7 +73,6 @@ async function surveyNodes({ hosts }: Configuration, cluster: ProxmoxConfigurati
     if (server !== undefined && !asBoolean(row.disable)) servers.set(asText(row.storage), server)
   }
   const folders = parseStorageFolders(storages.filter(({ disable }) => !asBoolean(disable)))
-  const canBeLate = (name: string) => folders.some(({ storage, isMount }) => storage === name && isMount)
   const onlineNodes = members
     .filter(({ type, online }) => type === 'node' && asBoolean(online))
     .map(({ name, ip }) => ({ name: asText(name), ip: maybeText(ip) }))
@@ -90,8 +89,8 @@ async function surveyNodes({ hosts }: Configuration, cluster: ProxmoxConfigurati
       ...guest,
       disks: guest.storages?.filter((name) => servers.has(name)) ?? [],
       mounts: listMountSources(guest.hostPaths ?? [], node, folders, isActive)
-        .map(({ storage }) => storage)
-        .filter(canBeLate),
+        .filter(({ isMount }) => isMount)
+        .map(({ storage }) => storage),
     })
     if (guests !== undefined) nodes.push([host, { guests: guests.map(toGated), servers }])
   }

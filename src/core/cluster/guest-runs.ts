@@ -31,6 +31,8 @@ const SEEN_STEP_S = 2 * HOUR_S
 /** To save writes, `heldBytes` rises only by more than this ratio and size. It falls by this ratio with each step of `seenS`. */
 const HELD_STEP_RATIO = 1.1
 const MIN_HELD_STEP_BYTES = 128 * 2 ** 20
+/** The memory of a guest that is still booting says nothing about its needs. */
+const FIRST_MEASUREMENT_S = 2 * MINUTE_S
 
 /** Returns `before` itself if nothing has changed. `previous` is the model of the last update. */
 export function updateGuestRuns(before: GuestRuns, evidence: StopEvidence, previous?: ClusterModel): GuestRuns {
@@ -70,7 +72,7 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     return { ...history, stoppedMs: run.stoppedMs ?? nowMs, stop: explainStop(guest, history, evidence) }
   }
   const hasIoError = guest.frozen === 'io-error'
-  const seenS = hasIoError || guest.frozen === 'paused' ? run.seenS : findSeenTimeS(guest, run, model)
+  const seenS = hasIoError || guest.frozen === 'paused' ? run.seenS : findSeenTimeS(guest, run, evidence)
   const task = findLatestTask(guest, { node, seenS, task: run.task }, tasks)
   const isPausedByPerson =
     guest.frozen === 'paused' && !isManagedByHa(guest) && (task?.kind === 'pause' || run.stop?.isKeptOff)
@@ -97,7 +99,7 @@ export function getHeldBytes({ running, row }: GuestModel): number {
 function followHeldBytes(guest: GuestModel, run: GuestRun, seenS: number | undefined): number | undefined {
   const bytes = getHeldBytes(guest)
   const { heldBytes } = run
-  if (heldBytes === undefined) return bytes || undefined
+  if (heldBytes === undefined) return bytes > 0 && guest.row.uptimeS >= FIRST_MEASUREMENT_S ? bytes : undefined
   if (seenS !== run.seenS && guest.row.uptimeS > HOUR_S) return Math.max(bytes, Math.round(heldBytes / HELD_STEP_RATIO))
   return bytes > Math.max(heldBytes * HELD_STEP_RATIO, heldBytes + MIN_HELD_STEP_BYTES) ? bytes : heldBytes
 }
@@ -145,7 +147,7 @@ function isReallyRunning(guest: GuestModel, run: GuestRun, model: ClusterModel):
 }
 
 /** Returns a time at which the guest was certainly running. It changes only if that makes a difference. */
-function findSeenTimeS(guest: GuestModel, run: GuestRun, model: ClusterModel): number {
+function findSeenTimeS(guest: GuestModel, run: GuestRun, { model, listAbsenceTimes }: StopEvidence): number {
   const { nowS, bootedS = 0 } = getNodeTimes(model, guest.node)
   const readS = nowS - guest.ageMs / 1000
   const latestS = Math.max(readS - STATUS_LAG_S, bootedS + STATUS_LAG_S)
@@ -154,7 +156,9 @@ function findSeenTimeS(guest: GuestModel, run: GuestRun, model: ClusterModel): n
   if (!hasOutlivedOldStatus(guest, run.upMs ?? model.at.wallMs, model.at.wallMs)) return seenS
   // A shutdown can fail, and a backup in stop mode starts the guest again without a task.
   const hasOutlivedStop = task?.endS !== undefined && readS - task.endS > STATUS_EXPIRY_S
-  if (seenS < bootedS || hasOutlivedStop) return latestS
+  const hasOutlivedStorage =
+    run.hostPaths && listAbsenceTimes?.(guest.node).some((atS) => seenS < atS && atS <= latestS)
+  if (seenS < bootedS || hasOutlivedStop || hasOutlivedStorage) return latestS
   const stepS = Math.floor((model.at.wallMs / 1000 - STATUS_EXPIRY_S) / SEEN_STEP_S) * SEEN_STEP_S
   const nodeStepS = stepS + nowS - model.at.wallMs / 1000
   return nodeStepS > seenS + MINUTE_S ? nodeStepS : seenS

@@ -45,6 +45,8 @@ export type StopEvidence = {
   readonly missedGuestIds: ReadonlySet<string>
   readonly oomKills: LostGuests['oomKills']
   readonly reboots?: LastReboots
+  /** Returns the times after which the guests that run on a node are known to do without one of its storages. */
+  readonly listAbsenceTimes?: (node: string) => readonly number[]
 }
 
 /** The parts of a guest's record that explain a stop. */
@@ -121,8 +123,10 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
   return findCauseWithoutTask(guest, history, evidence)
 }
 
-function mayHaveStoppedWithNode({ task, stoppedMs = Infinity }: GuestHistory, { at }: ClusterModel): boolean {
-  return task === undefined ? at.wallMs - stoppedMs < POLL_DELAY_S * 1000 : task.kind === 'node-stop'
+function mayHaveStoppedWithNode({ node, task, stoppedMs = Infinity }: GuestHistory, model: ClusterModel): boolean {
+  if (task === undefined) return model.at.wallMs - stoppedMs < POLL_DELAY_S * 1000
+  const { nowS, bootedS = 0 } = getNodeTimes(model, node)
+  return task.kind === 'node-stop' && (bootedS > task.startS || nowS - task.startS < NODE_SHUTDOWN_S)
 }
 
 function findKeptOff({ stop, task }: GuestHistory): GuestStop | undefined {

@@ -1,3 +1,5 @@
+import { memoizeByIdentity } from '../state/memoize.ts'
+import { MINUTE_MS } from '../time.ts'
 import { type GuestRun, type GuestRuns, wasStoppedAlone } from './guest-runs.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { STATUS_EXPIRY_S } from './node-times.ts'
@@ -7,16 +9,19 @@ import { STATUS_EXPIRY_S } from './node-times.ts'
 
 export type Claim = { readonly kind: 'identity' | 'address' | 'device'; readonly key: string }
 
-export function listClaims({ node, macs = [], uuid, fixedAddresses = [], devices = [] }: GuestModel): readonly Claim[] {
-  return [
+export const listClaims = memoizeByIdentity(
+  ({ node, macs = [], uuid, fixedAddresses = [], devices = [] }: GuestModel): readonly Claim[] => [
     ...macs.concat(uuid ?? []).map((key): Claim => ({ kind: 'identity', key })),
     ...fixedAddresses.map((key): Claim => ({ kind: 'address', key })),
     ...devices.map((device): Claim => ({ kind: 'device', key: `${node} ${device}` })),
-  ]
-}
+  ],
+)
 
 /** Updates `lookalikes` in the records of the running guests. Returns `runs` itself if nothing has changed. */
-export function recordLookalikes(runs: GuestRuns, { guests }: ClusterModel): GuestRuns {
+export function recordLookalikes(runs: GuestRuns, { guests, at }: ClusterModel): GuestRuns {
+  // The cause of a stop is known only once its task has been listed.
+  const isPutAside = ({ id }: GuestModel) =>
+    wasStoppedAlone(runs[id]) && at.wallMs - (runs[id]?.stoppedMs ?? 0) > MINUTE_MS
   const isRunning = ({ id, frozen }: GuestModel) => runs[id]?.upMs !== undefined && frozen === undefined
   const claims = guests.flatMap((guest) => listClaims(guest).map(({ key }) => ({ key, guest })))
   const claimants = Map.groupBy(claims, ({ key }) => key)
@@ -30,7 +35,7 @@ export function recordLookalikes(runs: GuestRuns, { guests }: ClusterModel): Gue
       for (const { guest: other } of claimants.get(key) ?? []) {
         if (other !== guest && isRunning(other) && areStatusesConcurrent(guest, other)) ids.add(other.id)
         // An owner who has started a copy by mistake stops it again, and may later use it as a stand-in.
-        else if (kind !== 'device' && wasStoppedAlone(runs[other.id])) ids.delete(other.id)
+        else if (kind !== 'device' && isPutAside(other)) ids.delete(other.id)
       }
     }
     if ([...ids].join() !== known.join()) changed[guest.id] = { ...run, lookalikes: [...ids] }

@@ -10,7 +10,7 @@ import type { Task } from './types.ts'
 
 export type Startall = {
   readonly state: 'running' | 'ended' | 'stopped'
-  /** A time within the boot, in seconds on the node's clock. It is the start of the task, if that was found. */
+  /** A time within the boot, in seconds on the node's clock. It is that of the task, if that was found. */
   readonly atS: number
 }
 
@@ -32,14 +32,20 @@ export function findStartall(node: string, evidence: StartallEvidence): Startall
     [ownLog ?? [], model.tasks].flatMap((tasks) => tasks.filter(isCandidate).map((task) => [task.upid, task])),
   )
   const task = [...byId.values()].sort((a, b) => a.startS - b.startS).find((each) => !hasSkippedGuest(each, evidence))
-  if (task !== undefined) return { state: getState(task), atS: task.startS }
+  if (task !== undefined) return { state: getState(task), atS: getTaskTimeS(task) }
   if (ownLog === undefined || !isShownByRunningGuests(node, ownLog, evidence)) return undefined
   return { state: 'ended', atS: getNodeTimes(model, node).nowS }
 }
 
-function isInCurrentBoot({ node, startS }: Task, model: ClusterModel): boolean {
-  const { nowS, bootedS = Infinity } = getNodeTimes(model, node)
-  return startS >= bootedS - STATUS_LAG_S && startS <= nowS + STATUS_LAG_S
+/** The clock may be set while a task runs, so its end is preferred. But a task that a crash has cut short ends in the next boot. */
+function getTaskTimeS(task: Task): number {
+  return isTaskSuccessful(task) ? (task.endS ?? task.startS) : task.startS
+}
+
+function isInCurrentBoot(task: Task, model: ClusterModel): boolean {
+  const { nowS, bootedS = Infinity } = getNodeTimes(model, task.node)
+  const atS = getTaskTimeS(task)
+  return atS >= bootedS - STATUS_LAG_S && atS <= nowS + STATUS_LAG_S
 }
 
 /**
@@ -71,8 +77,11 @@ function hasSkippedGuest({ node, log, status }: Task, { model, runs }: StartallE
  */
 function isShownByRunningGuests(node: string, log: readonly Task[], { model, runs }: StartallEvidence): boolean {
   const running = model.guests.filter((guest) => guest.node === node && runs[guest.id]?.upMs !== undefined)
-  const sinceBoot = log.filter((task) => isInCurrentBoot(task, model))
-  if (sinceBoot.length === log.length) return running.length > 0
-  const startedVmids = new Set(sinceBoot.filter(isStartTask).map(({ id }) => Number(id)))
+  if (log.every((task) => isInCurrentBoot(task, model))) return running.length > 0
+  // After a crash, the node's own log can lack the first task of the next boot.
+  const starts = [...log, ...model.tasks].filter(
+    (task) => task.node === node && isStartTask(task) && isInCurrentBoot(task, model),
+  )
+  const startedVmids = new Set(starts.map(({ id }) => Number(id)))
   return running.some(({ onboot, vmid }) => onboot === true && !startedVmids.has(vmid))
 }

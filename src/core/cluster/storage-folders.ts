@@ -38,7 +38,10 @@ function findPath({ storage, type, path, mountpoint, pool }: Row): string | unde
   return maybeText(path) ?? (NETWORK_FILE_SYSTEMS.includes(asText(type)) ? `/mnt/pve/${asText(storage)}` : undefined)
 }
 
-export type MountSource = { readonly path: string; readonly storage: string; readonly isGuess: boolean }
+export type MountSource = Pick<StorageFolder, 'storage' | 'isMount'> & {
+  readonly path: string
+  readonly isGuess: boolean
+}
 
 /**
  * Returns the storages that `paths` are on. A path outside every storage can still lead to one through a link or another
@@ -56,9 +59,11 @@ export function listMountSources(
   )
   return paths.flatMap((path) => {
     const named = folders.filter((folder) => isWithin(path, folder.path))
-    const isGuess = named.length === 0 && !SYSTEM_PATH.test(path)
-    const sources = isGuess ? possible : named
-    return sources.map(({ storage }) => ({ path, storage, isGuess }))
+    const isUnknown = named.length === 0 && !SYSTEM_PATH.test(path)
+    const guessed = possible.filter((folder) => isUnknown || isWithin(folder.path, path))
+    return [...new Set([...named, ...guessed])].map((folder) => {
+      return { path, storage: folder.storage, isMount: folder.isMount, isGuess: !named.includes(folder) }
+    })
   })
 }
 

@@ -3,11 +3,12 @@ import { listActiveHolds } from '../actions/holds.ts'
 import { getGrantedPrivileges } from '../cluster/granted-privileges.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { isStatusFromLastBoot } from '../cluster/node-times.ts'
+import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
 import { isExcludedFromRecovery } from './recover.ts'
 import { checkCrashLoop, wouldBeCrashLoop } from './start/crash-loops.ts'
-import { findUnreadiness, type ReadinessFacts } from './start/readiness.ts'
+import { findUnreadiness } from './start/readiness.ts'
 import { findRepairPurpose, wasReplaced } from './start/repair-holds.ts'
 
 // This file predicts whether the watchdog will bring a guest back, for messages and for `what-if`. It decides nothing.

@@ -88,10 +88,12 @@ test('restarts and resets are offered until the owner decides, and only if a gue
     const clusters = [
       { cluster: 'main', nodes: [], guests: [{ id: 'qemu/100', running: true, agent: true, tags: [], ...guest }] },
     ]
-    return listUnprotected(site(), { ...COMPLETE, clusters, undecidedRepairs }).map(({ command }) => command)
+    return listRisks(site(), { ...COMPLETE, clusters, undecidedRepairs })
+      .filter(({ code, isAccepted }) => ['no-guest-restart', 'no-vm-reset'].includes(code) && !isAccepted)
+      .map(({ command }) => command)
   }
-  const restart = 'sudo proxmox-watchdog setup proxmox --restart-guests'
-  const reset = 'sudo proxmox-watchdog setup proxmox --reset-hung-vms'
+  const restart = 'setup proxmox --restart-guests'
+  const reset = 'setup proxmox --reset-hung-vms'
   expect(listOffers({})).toEqual([restart, reset])
   expect(listOffers({}, ['recover'])).toEqual([reset])
   expect(listOffers({}, [])).toEqual([])

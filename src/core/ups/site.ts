@@ -5,9 +5,10 @@ import { findPowerTask } from '../cluster/guest-tasks.ts'
 import { detectHaTransition, MOVING_SERVICE_STATES } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes, isStatusFromLastBoot } from '../cluster/node-times.ts'
+import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
-import { findMissingMount, type ReadinessFacts } from '../guests/start/readiness.ts'
+import { findMissingMount } from '../guests/start/readiness.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
 import type {
   PowerPlanCluster,

@@ -4,8 +4,8 @@ import { findFailedStart } from '../../core/cluster/guest-tasks.ts'
 import { recordLookalikes } from '../../core/cluster/lookalikes.ts'
 import { listMissedGuestIds, type PreStartReading } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { type NodeRuns, updateNodeRuns } from '../../core/cluster/node-runs.ts'
 import { getNodeTimes } from '../../core/cluster/node-times.ts'
+import type { NodeRuns, ReadinessFacts } from '../../core/cluster/readiness-facts.ts'
 import type { StartallEvidence } from '../../core/cluster/startall.ts'
 import type { GuestConfig } from '../../core/cluster/types.ts'
 import { getDependencies } from '../../core/dependencies/queries.ts'
@@ -16,7 +16,8 @@ import {
   type RepairEvidence,
   withConfig,
 } from '../../core/guests/start/lost-guests.ts'
-import { checkStartall, type ReadinessFacts } from '../../core/guests/start/readiness.ts'
+import { updateNodeRuns } from '../../core/guests/start/node-runs.ts'
+import { checkStartall } from '../../core/guests/start/readiness.ts'
 import { findGuestToConfirm } from '../../core/guests/start/repairs.ts'
 import { asRow } from '../../core/lenient-parse.ts'
 import type { LostGuests } from '../../core/state/features/guest-repairs.ts'
@@ -90,6 +91,7 @@ export class GuestRecorder {
       state: this.#deps.state(),
       tasks: nodeTasks === undefined ? model.tasks : [...nodeTasks, ...model.tasks],
       taskErrors: inspection?.taskErrors,
+      listAbsenceTimes: (node: string) => Object.values(this.#nodeRuns[node]?.absentStorages ?? {}),
       missedGuestIds: listMissedGuestIds(boots, model),
     }
     const runs = this.#recordGuests(evidence)

@@ -4,7 +4,7 @@ import { cephFallbackReading, usesCeph } from '../../core/checks/storage/ceph.ts
 import { type CephLayoutReading, cephLayoutReading } from '../../core/checks/storage/ceph-layout.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import type { ReadinessFacts } from '../../core/guests/start/readiness.ts'
+import type { ReadinessFacts } from '../../core/cluster/readiness-facts.ts'
 import { hasOwnCeph } from '../../core/placement/ceph.ts'
 import { failure } from '../../core/result.ts'
 import type { DependencyMap } from '../../core/state/features/dependencies.ts'

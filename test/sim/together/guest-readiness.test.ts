@@ -18,6 +18,8 @@ function listRisks({ site }): string[] {
 describe('the startall of this boot', () => {
   test('in a boot with pve-guests masked nothing is started, and the owner gets the reason and the button', async () => {
     const night = await open(LONE)
+    // The crash loses this task, and with it the next entry of the log.
+    night.addTask({ type: 'aptupdate', id: '' })
     night.act('startall-mask', { host: 'pve1' })
     night.crash()
     await night.wait(2)
@@ -29,13 +31,23 @@ describe('the startall of this boot', () => {
     expect(await night.comesBack('minecraft', 1)).toBe(true)
   })
 
+  test('the startall of an earlier boot does not count on a node whose boot ID is unknown', async () => {
+    const night = await open({}, { prepare: removeLastEndpoint })
+    night.crash('pve3')
+    await night.wait(4)
+    night.act('startall-mask', { host: 'pve3' })
+    night.crash('pve3')
+    expect(await night.comesBack('minecraft')).toBe(false)
+  })
+
   test('a bulk start of chosen guests is not taken for that of a masked boot', async () => {
     const night = await open(LONE)
     night.act('startall-mask', { host: 'pve1' })
     night.crash()
     await night.wait(2)
-    night.addTask({ type: 'startall', id: '', lines: ['Starting VM 101'] })
-    expect(await night.comesBack('minecraft')).toBe(false)
+    night.addTask({ type: 'startall', id: '', lines: ['Starting VM 101'], forMs: MINUTE })
+    expect(await night.comesBack('minecraft', 7)).toBe(false)
+    expect(night.messages()).toContain('may be masked')
   })
 
   test('a guest that has run in a masked boot is brought back after a kill', async () => {
@@ -90,7 +102,15 @@ describe('the startall of this boot', () => {
   test.each([
     ['only the node’s own log has its startall', () => {}],
     ['the log no longer reaches the boot', (cluster) => Object.assign(cluster, { tasks: [], earlierTasks: [] })],
-    ['the clock was wrong at the boot', ({ tasks }) => tasks.map((task) => (task.startMs -= 60 * MINUTE))],
+    [
+      'the clock was wrong at the boot',
+      ({ tasks }) => tasks.map((task) => Object.assign(task, { startMs: 0, endMs: 0 })),
+    ],
+    ['the clock was set during startall', ({ tasks }) => (tasks.find(({ type }) => type === 'startall').startMs = 0)],
+    [
+      'startall lost quorum',
+      ({ tasks }) => (tasks.find(({ type }) => type === 'startall').status = 'cluster not ready - no quorum?'),
+    ],
   ])('a lost guest is started if %s', async (_, change) => {
     const night = await open(LONE)
     night.site.kill(3 * MINUTE)
@@ -134,8 +154,8 @@ describe('bind mounts', () => {
   )
 
   test.each([
-    [10, false],
-    [200, true],
+    [3, false],
+    [10, true],
   ])(
     'after running for %i minutes without a share, whether a container starts without it is %s',
     async (minutes, isStarted) => {
@@ -174,6 +194,27 @@ describe('bind mounts', () => {
       if (isBack) night.act('press-power-button', { host: 'nas' })
       expect(await night.comesBack('minecraft', 45)).toBe(isBack)
       expect(night.lines('its bind mount may be empty').length > 0).toBe(!isBack)
+    },
+  )
+
+  test('a mounted directory is not waited for by the container that a tag names as its server', async () => {
+    const night = await openWithShare('/tank', { type: 'dir', isMountpoint: true })
+    night.act('shutdown', { host: 'nas' })
+    night.crash()
+    expect(await night.comesBack('minecraft', 8)).toBe(false)
+    night.act('guest-tags', { guest: 'minecraft', tags: [/provides-storage\.\w+/.exec(night.messages())[0]] })
+    expect(await night.comesBack('minecraft')).toBe(true)
+  })
+
+  test.each([true, false])(
+    'a disabled storage is ignored only if the container ran without it: %s',
+    async (disabled) => {
+      const night = await openWithShare('/mnt/pve/media', { disabled })
+      night.act('shutdown', { host: 'nas' })
+      night.crash()
+      await night.wait(3)
+      night.site.cluster.storages.find(({ name }) => name === 'media').disabled = true
+      expect(await night.comesBack('minecraft')).toBe(disabled)
     },
   )
 
@@ -261,6 +302,17 @@ describe('memory', () => {
     expect(await night.comesBack('minecraft')).toBe(false)
   })
 
+  test('a booting guest that was never measured counts with its configured size', async () => {
+    const night = await open(LONE, {
+      prepare: (_, guest) =>
+        Object.assign(guest('wiki'), { running: false, memoryBytes: 8 * GIB, usedMemoryBytes: GIB / 2 }),
+    })
+    leaveFree(night, 1)
+    night.crash()
+    expect(await night.comesBack('minecraft', 2.5)).toBe(false)
+    expect(await night.comesBack('minecraft', 2)).toBe(true)
+  })
+
   test('a killed VM needs only what it held last, and not its size or its peak', async () => {
     const night = await open(LONE, { prepare })
     night.act('guest-memory', { guest: 'minecraft', usedMiB: 3_000 })
@@ -276,7 +328,8 @@ describe('memory', () => {
     const night = await open({ ...LONE, version: '8.4' }, { prepare: withCard })
     night.act('guest-oom', { guest: 'minecraft' })
     leaveFree(night, 6)
-    expect(await night.comesBack('minecraft')).toBe(false)
+    await night.wait(3)
+    expect(night.lines('SENT')).toEqual([])
   })
 })
 
@@ -316,11 +369,19 @@ describe('rivals', () => {
     },
   )
 
+  test('a neighbour becomes a rival if it is given the device of a guest that waits', async () => {
+    const devices = { usb0: 'host=1a86:55d4' }
+    const night = await open(NAS, { prepare: (_, guest) => (guest('minecraft').devices = devices) })
+    await night.blackout()
+    night.guest('wiki').devices = devices
+    expect(await night.comesBack('minecraft', 8)).toBe(false)
+  })
+
   test('a copy that its owner has stopped again is a rival when it later stands in', async () => {
     const night = await open({}, { prepare: share({ seed: 'copy' }, 'wiki') })
     await night.wait(4)
     night.act('guest-shutdown', { guest: 'wiki' })
-    await night.wait(2)
+    await night.wait(3)
     night.crash('pve3')
     night.act('guest-start', { guest: 'wiki' })
     expect(await night.comesBack('minecraft')).toBe(false)

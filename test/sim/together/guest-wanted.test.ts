@@ -167,6 +167,19 @@ describe('what a person has done', () => {
     expect(await night.comesBack('minecraft', 12)).toBe(true)
   })
 
+  test('a bulk shutdown of a VM that is paused on an I/O error is not undone', async () => {
+    const night = await open(LONE)
+    const { storage } = night.guest('minecraft')
+    night.act('storage-full', { storage })
+    night.act('guest-freeze', { guest: 'minecraft', state: 'io-error' })
+    await night.wait(2)
+    night.addTask({ type: 'stopall', id: '', forMs: 20_000 })
+    night.addTask({ type: 'qmshutdown', id: '103' })
+    night.act('guest-stop', { guest: 'minecraft' })
+    night.act('storage-freed', { storage })
+    expect(await night.comesBack('minecraft', 17)).toBe(false)
+  })
+
   test('the tags that a message advises keep a guest off', async () => {
     const night = await openWithLateNas()
     const tags = [...new Set(night.messages().match(/no-alert|no-recover/g))]

@@ -1,9 +1,9 @@
 import { isManagedByHa } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
+import type { ReadinessFacts } from '../../cluster/readiness-facts.ts'
 import type { Hold } from '../../codes.ts'
 import { HOUR_S } from '../../time.ts'
-import type { ReadinessFacts } from './readiness.ts'
 
 // A node that keeps failing is left with the guests that Proxmox itself starts, in case one of the others is the cause.
 

@@ -5,6 +5,7 @@ import { type GuestStop, isLoss, type StopEvidence } from '../../cluster/guest-s
 import { confirmMissedStart, type PreStartReading } from '../../cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
+import type { ReadinessFacts } from '../../cluster/readiness-facts.ts'
 import { describeFullStorage, describeInactiveStorage } from '../../cluster/storage-problems.ts'
 import { CONSOLE_TASKS, findGuestTask, isRunning } from '../../cluster/tasks.ts'
 import type { GuestConfig } from '../../cluster/types.ts'
@@ -13,7 +14,7 @@ import type { GuestLoss, ObservedGuest } from '../../state/features/guest-repair
 import { DAY_S } from '../../time.ts'
 import { findGuestStorageProblem, isExcludedFromRecovery } from '../recover.ts'
 import { checkCrashLoop } from './crash-loops.ts'
-import { findUnreadiness, type ReadinessFacts } from './readiness.ts'
+import { findUnreadiness } from './readiness.ts'
 
 // This file reduces the state of a cluster to the few facts that the repair of a guest rests on.
 
@@ -93,6 +94,12 @@ function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEviden
   const task = findGuestTask(runningTasks, guest.vmid, node)
   if (task !== undefined) return { code: 'task', sentence: `A ${task.type} task is running.` }
   const lastTask = runs[guest.id]?.task
+  if (
+    loss.cause === 'io-error' &&
+    lastTask?.kind === 'node-stop' &&
+    lastTask.startS > (getNodeTimes(model, node).bootedS ?? 0)
+  )
+    return { code: 'node-not-ready', sentence: `Somebody has shut down the guests of ${node}.` }
   const isStarting =
     loss.cause === 'ha-error'
       ? guest.ha?.state !== 'error'

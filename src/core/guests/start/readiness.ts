@@ -1,32 +1,27 @@
-import { type GuestRuns, getHeldBytes } from '../../cluster/guest-runs.ts'
+import { type GuestRun, type GuestRuns, getHeldBytes } from '../../cluster/guest-runs.ts'
 import { groupGuestsByNode, isManagedByHa } from '../../cluster/guest-state.ts'
 import { type Claim, listClaims } from '../../cluster/lookalikes.ts'
-import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
-import { findCurrentBoot, type NodeRuns } from '../../cluster/node-runs.ts'
+import type { ClusterModel, GuestModel, StorageModel } from '../../cluster/model-types.ts'
 import { getNodeTimes, STATUS_EXPIRY_S } from '../../cluster/node-times.ts'
-import { listMountSources, type MountSource, type StorageFolder } from '../../cluster/storage-folders.ts'
+import type { ReadinessFacts } from '../../cluster/readiness-facts.ts'
+import { listMountSources, type MountSource } from '../../cluster/storage-folders.ts'
 import { listNodeStorages } from '../../cluster/storage-problems.ts'
 import type { Hold } from '../../codes.ts'
 import { isAt, listNeeds, listServices } from '../../dependencies/queries.ts'
 import { formatGuestName } from '../../format.ts'
 import type { DependencyMap } from '../../state/features/dependencies.ts'
-import { MINUTE_S } from '../../time.ts'
+import { HOUR_S, MINUTE_S } from '../../time.ts'
+import { findCurrentBoot } from './node-runs.ts'
 
 // This file answers whether a guest is ready to start. It looks for harm that Proxmox itself does not prevent.
-
-/** The facts about a cluster that its model lacks. */
-export type ReadinessFacts = {
-  readonly runs: GuestRuns
-  readonly nodeRuns: NodeRuns
-  /** Undefined until the storage definitions have been read. */
-  readonly folders: readonly StorageFolder[] | undefined
-  readonly dependencies: DependencyMap
-}
 
 /** A guest takes up its memory within this time of its start. */
 const GROWTH_S = 10 * MINUTE_S
 /** A kill frees what the guest held, and the process that ran out of memory takes a little of that at once. */
 const FREED_RATIO = 0.95
+
+/** On battery, a guest can outlast a NAS that has no UPS by this long. */
+const MAX_BATTERY_S = 2 * HOUR_S
 
 const RIVALRY: Readonly<Record<Claim['kind'], string>> = {
   identity: 'running with the same MAC address or UUID',
@@ -39,12 +34,12 @@ const RIVALRY: Readonly<Record<Claim['kind'], string>> = {
  * be after a crash of its node.
  */
 export function findUnreadiness(guest: GuestModel, model: ClusterModel, facts: ReadinessFacts): Hold | undefined {
-  const strangers = listStrangers(guest, model, facts.runs)
+  const others = listOtherGuests(guest, model, facts.runs)
   return (
     checkStartall(guest, model, facts) ??
-    checkRivals(guest, strangers, facts.runs) ??
+    checkRivals(guest, others, facts.runs) ??
     checkMounts(guest, model, facts) ??
-    checkMemory(guest, strangers, model, facts.runs)
+    checkMemory(guest, others, model, facts.runs)
   )
 }
 
@@ -71,36 +66,38 @@ export function checkStartall(
   }
 }
 
-/** Returns the guests that may be running when `guest` starts, except those that ran beside it on its node. */
-function listStrangers(guest: GuestModel, model: ClusterModel, runs: GuestRuns): readonly GuestModel[] {
+/** Returns the guests that may be running when `guest` starts. A prediction needs only those that a boot would add. */
+function listOtherGuests(guest: GuestModel, model: ClusterModel, runs: GuestRuns): readonly GuestModel[] {
   if (isPredicted(guest)) {
     const neighbours = groupGuestsByNode(model.guests).get(guest.node) ?? []
     return neighbours.filter((other) => other.onboot && !other.running && !other.template && !isManagedByHa(other))
   }
-  const run = runs[guest.id]
-  const companions = new Set(run?.node === guest.node ? run.companions : [])
-  return model.guests.filter(
-    (other) => other.id !== guest.id && mayBeRunning(other, runs) && !companions.has(other.vmid),
-  )
+  return model.guests.filter((other) => other.id !== guest.id && mayBeRunning(other, model, runs))
+}
+
+function wasCompanion({ node, vmid }: GuestModel, run: GuestRun | undefined): boolean {
+  return run?.node === node && run.companions?.includes(vmid) === true
 }
 
 /** A guest that has just been started is still listed as stopped. */
-function mayBeRunning({ id, running }: GuestModel, runs: GuestRuns): boolean {
-  const { stop, task, stoppedMs } = runs[id] ?? {}
-  const isJustStarted = task?.kind === 'start' && (task.endS ?? 0) > (stop?.atS ?? Infinity)
+function mayBeRunning({ id, node, running }: GuestModel, model: ClusterModel, runs: GuestRuns): boolean {
+  const { task, stoppedMs } = runs[id] ?? {}
+  const isJustStarted = task?.kind === 'start' && getNodeTimes(model, node).nowS - (task.endS ?? 0) < MINUTE_S
   return (running ?? stoppedMs === undefined) || isJustStarted
 }
 
-function checkRivals(guest: GuestModel, strangers: readonly GuestModel[], runs: GuestRuns): Hold | undefined {
+function checkRivals(guest: GuestModel, others: readonly GuestModel[], runs: GuestRuns): Hold | undefined {
   const ownKeys = new Set(listClaims(guest).map(({ key }) => key))
-  for (const other of strangers) {
+  for (const other of others) {
     const { kind } = listClaims(other).find(({ key }) => ownKeys.has(key)) ?? {}
     if (kind === undefined || runs[guest.id]?.lookalikes?.includes(other.id)) continue
+    // The configurations on a node without an endpoint are not polled, so no lookalikes are recorded there.
+    if (runs[guest.id]?.onboot === undefined && wasCompanion(other, runs[guest.id])) continue
     const verb = isPredicted(guest) ? 'has "Start at boot", and would be' : 'was found'
     const sentence = `${formatGuestName(other)} ${verb} ${RIVALRY[kind]}.`
     return { code: kind === 'device' ? 'device' : 'copy', sentence, lasting: true }
   }
-  if (!strangers.some(({ running, onboot }) => running && onboot === undefined)) return undefined
+  if (!others.some(({ running, onboot }) => running && onboot === undefined)) return undefined
   return { code: 'unread', sentence: 'The configurations of the other guests have not all been read yet.' }
 }
 
@@ -110,7 +107,8 @@ function checkMounts(guest: GuestModel, model: ClusterModel, facts: ReadinessFac
   if (missing === undefined) return undefined
   const { path, storage, isGuess } = missing
   const sentence = `It uses ${path}, which ${isGuess ? 'may be' : 'is'} on storage ${storage}, and that is not active on ${guest.node}.`
-  return { code: 'mount', sentence }
+  const hint = isGuess ? ` If it serves that storage itself, tag it ${getServerTag(storage)}.` : ''
+  return { code: 'mount', sentence: sentence + hint }
 }
 
 /** Returns a storage without which the guest would find an empty folder. Proxmox checks only that the folder exists. */
@@ -122,26 +120,37 @@ export function findMissingMount(
   const { id, node } = guest
   const paths = guest.onboot === undefined ? runs[id]?.hostPaths : guest.hostPaths
   if (paths === undefined) return undefined
-  const enabled = listNodeStorages(node, model).map(({ storage }) => storage)
+  const { seenS = 0, stop } = runs[id] ?? {}
+  const lastRunS = stop?.cause === 'power-failure' ? seenS - MAX_BATTERY_S : seenS
+  const enabled = new Map(listNodeStorages(node, model).map((status) => [status.storage, status]))
   const wasActive = (storage: string) =>
-    enabled.includes(storage) && (runs[id]?.seenS ?? 0) < (nodeRuns[node]?.absentStorages[storage] ?? Infinity)
+    lastRunS < (nodeRuns[node]?.absentStorages[storage] ?? (enabled.has(storage) ? Infinity : 0))
+  const isMissing = ({ storage, isMount, isGuess }: MountSource) => {
+    const status = enabled.get(storage)
+    if (status === undefined) return !isGuess && wasActive(storage)
+    return isMount ? !isActiveInThisBoot(status, model) : status.active !== true
+  }
   // Without its definition, any storage may be a mount.
-  const candidates = folders ?? enabled.map((storage) => ({ storage, path: `/mnt/pve/${storage}`, isMount: true }))
+  const candidates =
+    folders ?? [...enabled.keys()].map((storage) => ({ storage, path: `/mnt/pve/${storage}`, isMount: true }))
   return listMountSources(paths, node, candidates, wasActive).find(
-    ({ storage }) => !isActiveInThisBoot(storage, node, model) && !isServedBy(guest, storage, model, dependencies),
+    (source) => isMissing(source) && !isServedBy(guest, source.storage, model, dependencies),
   )
 }
 
 /** The cluster's list keeps showing a storage as active for some minutes, even across a boot of its node. */
-function isActiveInThisBoot(name: string, node: string, model: ClusterModel): boolean {
-  const storage = listNodeStorages(node, model).find((each) => each.storage === name)
-  if (storage?.active !== true) return false
-  const { nowS, bootedS = nowS } = getNodeTimes(model, node)
+function isActiveInThisBoot(storage: StorageModel, model: ClusterModel): boolean {
+  if (storage.active !== true) return false
+  const { nowS, bootedS = nowS } = getNodeTimes(model, storage.node)
   return storage.ageMs / 1000 + (storage.isFromNode ? 0 : STATUS_EXPIRY_S) < nowS - bootedS
 }
 
+const getServerTag = (storage: string) => `provides-storage.${storage.toLowerCase()}`
+
 /** Reports whether a storage can return only once the guest runs, because that is its server, router or name server. */
-function isServedBy({ id }: GuestModel, storage: string, { cluster }: ClusterModel, map: DependencyMap): boolean {
+function isServedBy({ id, tags }: GuestModel, storage: string, { cluster }: ClusterModel, map: DependencyMap): boolean {
+  // The map has no entry for a mounted directory, because Proxmox does not know its server.
+  if (tags.some((tag) => tag.toLowerCase() === getServerTag(storage))) return true
   return listServices(map, 'storage')
     .filter((service) => service.cluster === cluster && service.name === storage)
     .flatMap((service) => [service, ...listNeeds(map, service)])
@@ -150,17 +159,19 @@ function isServedBy({ id }: GuestModel, storage: string, { cluster }: ClusterMod
 
 function checkMemory(
   guest: GuestModel,
-  strangers: readonly GuestModel[],
+  others: readonly GuestModel[],
   model: ClusterModel,
   runs: GuestRuns,
 ): Hold | undefined {
   const { id, node } = guest
   const wasKilled = runs[id]?.stop?.cause === 'oom'
-  const newcomers = strangers.filter((other) => other.node === node)
+  const newcomers = others.filter((other) => other.node === node && !wasCompanion(other, runs[id]))
   if (guest.frozen !== undefined || (!wasKilled && newcomers.length === 0)) return undefined
   const growing = (groupGuestsByNode(model.guests).get(node) ?? []).filter(
     (other) =>
-      other.id !== id && other.row.uptimeS < GROWTH_S && (mayBeRunning(other, runs) || newcomers.includes(other)),
+      other.id !== id &&
+      other.row.uptimeS < GROWTH_S &&
+      (mayBeRunning(other, model, runs) || newcomers.includes(other)),
   )
   const getGrowthBytes = (each: GuestModel) => Math.max(0, getNeededBytes(each, runs) - getHeldBytes(each))
   const { memoryBytes = 0, memoryMaxBytes = 0 } = model.nodes.find(({ name }) => name === node)?.resourceRow ?? {}

@@ -14,6 +14,7 @@ const wanted = testIn('test/sim/together/guest-wanted.test.ts')
 const restarts = testIn('test/sim/together/guest-restarts.test.ts')
 const missed = testIn('src/core/cluster/missed-starts.test.ts')
 const records = testIn('src/core/cluster/guest-runs.test.ts')
+const readiness = testIn('src/core/guests/start/readiness.test.ts')
 const folders = testIn('src/core/cluster/storage-folders.test.ts')
 
 type Row = readonly [name: string, from: string, to: string, test: Pick<StartCondition, 'file' | 'title'>]
@@ -22,13 +23,20 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
   'guests/start/readiness.ts': [
     ['startall has begun', "return { code: 'no-startall', sentence }", 'return', ready('a boot gate is waited for')],
     ['a guest has run in this boot', '(runs[id]?.seenS ?? 0) > (get', '0 > (get', ready('has run in a masked boot')],
+    ['startall has ended', "case 'running':", "case 'none':", readiness('once startall has ended')],
+    ['no rival is starting', ' || isJustStarted', '', readiness('has just been started')],
     ['its mounts are there', 'checkMounts(guest, model, facts) ??', '', ready('waits for its share')],
     ['a mount is of this boot', 'storage.isFromNode ? 0 : STATUS_EXPIRY_S', '0', ready('still lists as active')],
     ['it ran with the share', 'nodeRuns[node]?.absentStorages[storage] ?? ', '', ready('minutes without a share')],
-    ['it serves the share', '!isServedBy(guest, storage, model, dependencies)', 'true', ready('share that it serves')],
+    [
+      'it serves the share',
+      '!isServedBy(guest, source.storage, model, dependencies)',
+      'true',
+      ready('share that it serves'),
+    ],
     ['it fits beside newcomers', 'newcomers.length === 0', 'true', ready('a boot starts another guest')],
     ['it fits after a kill', '!wasKilled && ', '', restarts('waits until its node has room')],
-    ['it ran beside the others', '!companions.has(other.vmid)', 'true', ready('fits beside those')],
+    ['it ran beside the others', '!wasCompanion(other, runs[id])', 'true', ready('fits beside those')],
     ['others still grow', 'sum + getGrowthBytes(other)', 'sum', ready('has yet to take')],
     ['passthrough takes all memory', 'return hasPciDevice ?', 'return false ?', ready('needs its whole size')],
     ['no rival runs', 'ownKeys.has(key)', 'false', ready('is not started beside one')],
@@ -37,8 +45,9 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
   ],
   'cluster/startall.ts': [
     ['startall was not killed', "'ended' : 'stopped'", "'ended' : 'ended'", ready('log cannot be fetched')],
+    ['a lost quorum is no stop', "status.includes('no quorum')", 'false', ready('startall lost quorum')],
     ['startall was not interrupted', 'log.wasInterrupted', 'false', ready('is remembered for that boot')],
-    ['startall is of this boot', 'startS >= bootedS - STATUS_LAG_S', 'true', ready('pve-guests masked')],
+    ['startall is of this boot', 'atS >= bootedS - STATUS_LAG_S', 'true', ready('pve-guests masked')],
     ['startall is no bulk start', '!hasSkippedGuest(each, evidence)', 'true', ready('bulk start of chosen guests')],
     ['a start by hand is no startall', '!startedVmids.has(vmid)', 'true', ready('pve-guests masked')],
   ],
@@ -47,6 +56,7 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
   ],
   'cluster/lookalikes.ts': [
     ['an address is a claim', '...fixedAddresses.map', '...[].map', ready('is not started beside one')],
+    ['both really ran', ' && areStatusesConcurrent(guest, other)', '', readiness('on another node')],
     ['a stopped copy is a rival', 'ids.delete(other.id)', 'ids', ready('later stands in')],
   ],
   'cluster/guest-tasks.ts': [
@@ -67,7 +77,8 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
     ['a backup is no run', "=== 'backup' && run.stoppedMs !== undefined", '&& false', records('during its backup')],
     ['it needs what it held last', '(last && getHeldBytes(last)) || ', '', ready('what it held last')],
   ],
-  'cluster/node-runs.ts': [
+  'guests/start/node-runs.ts': [
+    ['the record is of this boot', 'last.atS >= bootedS - STATUS_LAG_S', 'true', ready('boot ID is unknown')],
     ['a blackout is no failure', 'return wasBootAfter', 'return false && wasBootAfter', wanted('known blackouts')],
     ['a share may fail first', 'nowS + SAME_OUTAGE_S', '0', ready('minutes without a share')],
   ],
@@ -83,6 +94,7 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
     ['its node is not stopping', 'nodeModel?.stopping !== undefined', 'false', missed('is not started')],
     ['its node is not in maintenance', 'nodeModel?.inMaintenance', 'false', missed('is not started')],
     ['no task is running', 'if (task !== undefined)', 'if (false)', wanted('while a task runs')],
+    ['no bulk shutdown stopped it', "lastTask?.kind === 'node-stop'", 'false', wanted('a bulk shutdown')],
     ['its storage is active', 'if (storage !== undefined)', 'if (false)', missed('is not started')],
     ['its storage has room', ' ?? describeFullStorage(guest, model)', '', restarts('storage is full')],
     ['no tag excludes it', 'if (isExcludedFromRecovery(guest))', 'if (false)', restarts('the reason says')],

@@ -1,41 +1,25 @@
-import { wasBootAfterBlackout } from '../power/blackout.ts'
-import { findEventHost } from '../state/node-hosts.ts'
-import { addMs, DAY_S, HOUR_S, MINUTE_S } from '../time.ts'
-import { findLastReboot, type StopEvidence } from './guest-stops.ts'
-import { listBulkStops } from './guest-tasks.ts'
-import type { ClusterModel } from './model-types.ts'
-import { getNodeTimes, STATUS_LAG_S } from './node-times.ts'
-import { findStartall, type Startall, type StartallEvidence } from './startall.ts'
-import { listNodeStorages } from './storage-problems.ts'
+import { findLastReboot, type StopEvidence } from '../../cluster/guest-stops.ts'
+import { listBulkStops } from '../../cluster/guest-tasks.ts'
+import type { ClusterModel } from '../../cluster/model-types.ts'
+import { getNodeTimes, STATUS_LAG_S } from '../../cluster/node-times.ts'
+import type { NodeRun, NodeRuns, RecordedBoot } from '../../cluster/readiness-facts.ts'
+import { findStartall, type StartallEvidence } from '../../cluster/startall.ts'
+import { listNodeStorages } from '../../cluster/storage-problems.ts'
+import { wasBootAfterBlackout } from '../../power/blackout.ts'
+import { isExpectedReboot } from '../../reboots/severity.ts'
+import { findEventHost } from '../../state/node-hosts.ts'
+import { addMs, DAY_S, MINUTE_S } from '../../time.ts'
 
 // This file keeps the facts about a node that the repair of its guests needs later. Times are in seconds on its clock.
 
-/** A boot is recorded once its `startall` has begun. */
-export type RecordedBoot = Startall & {
-  readonly bootedS: number
-  readonly bootId?: string
-  /** Whether the boot followed a crash or a hang, or anything else that is not known to be harmless. */
-  readonly isAfterFailure: boolean
-}
-
-export type NodeRun = {
-  /** When the record began. */
-  readonly sinceS: number
-  /** The recent boots, oldest first. */
-  readonly boots: readonly RecordedBoot[]
-  /** For each inactive storage, the time after which a guest that is seen running is known to run without it. */
-  readonly absentStorages: Readonly<Record<string, number>>
-}
-export type NodeRuns = Readonly<Record<string, NodeRun | undefined>>
-
 type NodeEvidence = StopEvidence & StartallEvidence
 
-const BOOT_MEMORY_S = 2 * DAY_S
+const MEMORY_S = 2 * DAY_S
 const MAX_BOOTS = 50
 /** The verdict on a reboot, and the boots of slower nodes, arrive within this time. */
 const EXPLANATION_S = 15 * MINUTE_S
-/** A storage can fail first in an outage that later stops its guests, as a NAS without a UPS does. */
-const SAME_OUTAGE_S = HOUR_S
+/** A storage can fail a little earlier than its node, for the same reason. */
+const SAME_OUTAGE_S = 5 * MINUTE_S
 
 /** Returns `before` itself if nothing has changed. */
 export function updateNodeRuns(before: NodeRuns, evidence: NodeEvidence): NodeRuns {
@@ -50,11 +34,17 @@ function updateNodeRun(node: string, before: NodeRun | undefined, evidence: Node
   const { nowS } = getNodeTimes(model, node)
   const run = before ?? { sinceS: nowS, boots: [], absentStorages: {} }
   const boots = updateBoots(node, run, evidence)
-  const absent = listNodeStorages(node, model).flatMap(({ storage, active }) => (active ? [] : storage))
-  if (before?.boots === boots && absent.join() === Object.keys(before.absentStorages).join()) return before
-  const absentS = before === undefined ? nowS - MINUTE_S : nowS + SAME_OUTAGE_S
-  const absentStorages = Object.fromEntries(absent.map((name) => [name, run.absentStorages[name] ?? absentS]))
-  return { ...run, boots, absentStorages }
+  // A storage that is inactive at the first look may have been so for long.
+  const absentS = before === undefined ? nowS - DAY_S : nowS + SAME_OUTAGE_S
+  // An entry outlasts its storage, because an owner may disable one that has failed.
+  const absent = new Map(Object.entries(run.absentStorages).filter(([, atS]) => nowS - atS < MEMORY_S))
+  for (const { storage, active } of listNodeStorages(node, model)) {
+    if (active) absent.delete(storage)
+    else absent.set(storage, run.absentStorages[storage] ?? absentS)
+  }
+  const known = Object.keys(run.absentStorages)
+  const isSame = before?.boots === boots && known.length === absent.size && known.every((name) => absent.has(name))
+  return isSame ? before : { ...run, boots, absentStorages: Object.fromEntries(absent) }
 }
 
 function updateBoots(node: string, run: NodeRun, evidence: NodeEvidence): NodeRun['boots'] {
@@ -63,7 +53,9 @@ function updateBoots(node: string, run: NodeRun, evidence: NodeEvidence): NodeRu
   const startall = known === undefined || known.state === 'running' ? findStartall(node, evidence) : undefined
   const boot = known ?? (startall && { ...startall, bootedS, bootId, isAfterFailure: bootedS > run.sinceS })
   if (boot === undefined) return run.boots
-  const earlier = run.boots.filter((each) => each !== known && Math.abs(nowS - each.atS) < BOOT_MEMORY_S)
+  const earlier = run.boots.filter((each) => each !== known && Math.abs(nowS - each.atS) < MEMORY_S)
+  // The task has turned out to be a person's bulk start, or has to be looked up again.
+  if (boot.state === 'running' && startall === undefined) return earlier
   const mayBeExplained = known === undefined || nowS - boot.atS < EXPLANATION_S
   const isAfterFailure =
     boot.isAfterFailure && !(mayBeExplained && isExplained(node, earlier.at(-1)?.atS ?? run.sinceS, evidence))
@@ -91,7 +83,13 @@ function isExplained(node: string, aliveS: number, evidence: NodeEvidence): bool
   if (listBulkStops(tasks, node).some(({ user, startS }) => user === 'root@pam' && aliveS < startS && startS < bootedS))
     return true
   const { cluster } = model
-  const otherBoots = model.nodes.flatMap(({ name }) => (name === node ? [] : (findBootTime(name, model) ?? [])))
+  const wasPlanned = (name: string) => {
+    const reboot = findLastReboot(name, evidence)
+    return reboot !== undefined && isExpectedReboot(reboot.verdict)
+  }
+  const otherBoots = model.nodes.flatMap(({ name }) =>
+    name === node || wasPlanned(name) ? [] : (findBootTime(name, model) ?? []),
+  )
   const at = findBootTime(node, model) ?? model.at
   const lastLifeAt = addMs(at, (aliveS - bootedS) * 1000)
   const host = findEventHost(state, cluster, node)
