@@ -137,10 +137,11 @@ test.each([
     'broken',
     'a guest stays down, although a post names it',
     {
-      site: lone,
+      site: { nodes: '1' },
       episodes: [
-        [0, 'hang', 'pve1'],
-        [10, 'hang', 'pve1'],
+        [0, 'panic', 'pve1'],
+        [6, 'panic', 'pve1'],
+        [12, 'panic', 'pve1'],
       ],
     },
   ],

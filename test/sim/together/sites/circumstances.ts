@@ -36,6 +36,13 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'other node asleep': others.some((node) => chronicle.absenceOf(node)?.isAsleep),
     'other node hung just after its cut': chronicle.cutBeforeOtherHang.has(subject),
     'spare lost power': spec.spare === 'yes' && subjectNode === cluster.nodes.at(-1) && absence?.by === 'power',
+    'spare hung without a meter':
+      spec.spare === 'yes' &&
+      spec.outlets === 'unmetered' &&
+      subjectNode === cluster.nodes.at(-1) &&
+      subjectNode?.host.state === 'hung',
+    'reset by HA without quorum':
+      spec.ha === 'yes' && absence?.by === 'fault' && !cluster.nodes.some(({ quorate }) => quorate),
     'hung when started by hand after the plan':
       absence?.isAfterPlan === true && traitsOf(spec).firmware !== 'powers on',
     'router’s node hung in an update': routerHost?.state === 'hung' && chronicle.rebootedByUpdate.has(routerHost.name),

@@ -286,4 +286,51 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
     matches: (finding) => is(finding, 'cut itself', 'single node', 'cut off, with the leader outside'),
   },
+  {
+    title: 'a node that HA has reset after its only peer hung is cut if it boots slowly',
+    story: { site: { nodes: '2', ha: 'yes', bootSeconds: '360' }, episodes: [[0.402, 'hang', 'pve1']] },
+    matches: (finding) => is(finding, 'cut while booting', 'reset by HA without quorum'),
+  },
+  {
+    title: 'a spare that hangs on an outlet without a meter is taken to be asleep, and nobody is told',
+    story: { site: { nodes: '4', outlets: 'unmetered', spare: 'yes' }, episodes: [[0.447, 'hang', 'pve4']] },
+    matches: (finding) =>
+      is(finding, 'not recovered', 'spare hung without a meter') ||
+      is(finding, 'not reported', 'spare hung without a meter') ||
+      is(finding, 'blocked in silence', 'spare hung without a meter'),
+  },
+  {
+    title: 'while Ceph reports an error, nothing warns that a hung node would not be recovered',
+    story: {
+      site: { storage: 'ceph 3/2' },
+      episodes: [
+        [0.214, 'ceph fails'],
+        [3.088, 'hang', 'pve3'],
+      ],
+    },
+    matches: (finding) => is(finding, 'blocked in silence', 'Ceph error'),
+  },
+  {
+    title: 'a shutdown is called critical if it came while HA had reset the watchdog’s node in a network outage',
+    story: {
+      site: { ha: 'yes', watchdog: 'guest' },
+      episodes: [
+        [0.164, 'network fails', '', 15],
+        [6.491, 'shutdown', 'pve2'],
+      ],
+    },
+    matches: (finding) => is(finding, 'called critical', 'went down unwatched', 'watchdog in a guest under HA fencing'),
+  },
+  {
+    title: 'a guest that HA moved just before quorum was lost is said to be down and immovable',
+    story: {
+      site: { ha: 'yes', storage: 'nas', bootSeconds: '120' },
+      episodes: [
+        [0.705, 'hang', 'pve3'],
+        [3.579, 'partition', 'pve2', 25],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'untrue', 'no quorum', 'other node failed') && finding.sentence.includes('was not immovable'),
+  },
 ]
