@@ -29,6 +29,7 @@ import type { Instant } from './time.ts'
 import { recordUpsReadings } from './ups/battery/units.ts'
 import { withLastKnownRunningGuests } from './ups/guests/progress.ts'
 import { stepPowerFailurePlan } from './ups/step.ts'
+import { recordShutdownTasks } from './ups/timing/measured-durations.ts'
 
 /**
  * An optional step of `decide`. The caller injects it, so that the code for a feature is loaded only if that feature is
@@ -98,6 +99,7 @@ export function recordInput(draft: Draft, input: Input): void {
     case 'ups-read':
       return recordUpsReadings(draft, input.readings)
     case 'power-site':
+      recordShutdownTasks(draft, input.site)
       return draft.put('powerSites', input.site.cluster, withLastKnownRunningGuests(input.site, draft.state))
     case 'logins-tested':
       return draft.put('feeds', 'feeds', {

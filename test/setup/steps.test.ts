@@ -239,6 +239,7 @@ describe('setup ups', () => {
       ...unit(LAB_UPSD_USER.password),
       ['Use this power failure plan', false],
       ['Which hosts', ENTER],
+      ['When should the hosts shut down', 'clock'],
       ['shut down last', 'pve2'],
       ['Time on battery', '2m, 10m'],
       ['MAC addresses', 'pve9=bc:24:11:00:00:09'],
@@ -251,7 +252,7 @@ describe('setup ups', () => {
       ['Password for root@pam', LAB_ROOT.password],
     ])
     expect(exit).toBe('ok')
-    expect(output).toContain('Stage secondaries, after 5 min: pve2, pve3 and pve4 shut down.')
+    expect(output).toContain('Stage secondaries, when a third of the battery is used')
     expect(output).toContain('Stage secondaries, after 2 min: pve1, pve3 and pve4 shut down.')
     expect(site.written().ups.hosts.map(({ mac }: { mac?: string }) => mac)).toEqual([
       undefined,
@@ -274,6 +275,7 @@ describe('setup ups', () => {
     const login = { upsUser: LAB_UPSD_USER.username, upsPasswordFile: site.secret(LAB_UPSD_USER.password) }
     await site.setup('ups', { ups: `${address}:${port}`, ...login, upsHosts: 'pve1', grantLater: true, yes: true })
     const rest: Exchange[] = [
+      ['When should the hosts shut down', ENTER],
       ['Use this power failure plan', ENTER],
       ['MAC addresses', ENTER],
     ]
@@ -308,11 +310,29 @@ describe('setup ups', () => {
       ['NUT server', ENTER],
       ['User name for upsd', ENTER],
       ['up until the battery is low', ENTER],
+      ['When should the hosts shut down', ENTER],
       ['Use this power failure plan', ENTER],
       ['MAC addresses', ENTER],
       WRITE,
     ])
     expect(site.written().ups.stayUp).toBe(true)
+  })
+
+  test('a first plan goes by the battery, and an existing one keeps its timing until the owner chooses', async () => {
+    const site = await connected()
+    const { address, port } = site.lab.state().upsd!
+    const run = async (options: object) => {
+      const { exit } = await site.setup('ups', { ups: `${address}:${port}`, grantLater: true, yes: true, ...options })
+      const { timing, stableForWhenCharged } = site.written().ups
+      return [exit === 'usage', timing, stableForWhenCharged]
+    }
+    expect(await run({})).toEqual([false, 'battery', '1m'])
+    expect(await run({ upsTiming: 'sundial' })).toEqual([true, 'battery', '1m'])
+    expect(await run({ upsTiming: 'clock' })).toEqual([false, 'clock', undefined])
+    writeFileSync(site.file, readFileSync(site.file, 'utf8').replace(/^ +timing: .*\n/m, ''))
+    expect(await run({})).toEqual([false, undefined, undefined])
+    expect(await run({ upsTiming: 'battery' })).toEqual([false, 'battery', '1m'])
+    expect(await run({ upsAfter: '2m,4m' })).toEqual([false, 'clock', undefined])
   })
 })
 

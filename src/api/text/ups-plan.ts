@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../core/escape.ts'
 import { formatCount, formatDurationText, formatList } from '../../core/format.ts'
 import type { Forecast, ForecastCluster, ForecastTimelineEntry } from '../../core/plan/ups/types.ts'
-import type { StagePolicy } from '../../core/state/ups-policy.ts'
+import { hasLastTime, RESERVE_PERCENT, type StagePolicy, type UpsPolicy } from '../../core/state/ups-policy.ts'
 
 export const FORECAST_TRUNCATED_MESSAGE =
   'The forecast is limited to 24 hours; the power failure would still be in progress at that point.'
@@ -13,15 +13,27 @@ export function formatForecastTitle(forecast: Forecast): string {
 }
 
 /** Describes a shutdown stage, such as `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
-export function describeShutdownStage(stage: StagePolicy, stayingHosts?: ReadonlySet<string>): string {
+export function describeShutdownStage(
+  stage: StagePolicy,
+  policy: UpsPolicy,
+  stayingHosts?: ReadonlySet<string>,
+): string {
   const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
   const conditions = [
-    ...(afterMs === undefined ? [] : [`after ${formatDurationText(afterMs)}`]),
+    ...(afterMs === undefined ? [] : [describeTime(stage, policy, `after ${formatDurationText(afterMs)}`)]),
     ...(chargeBelowPercent === undefined ? [] : [`below ${chargeBelowPercent} % charge`]),
     ...(runtimeBelowMs === undefined ? [] : [`with less than ${formatDurationText(runtimeBelowMs)} left`]),
   ]
   const targets = describeShutdownTargets(stage, stayingHosts)
   return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${targets}.`
+}
+
+function describeTime(stage: StagePolicy, { timing, stages }: UpsPolicy, byClock: string): string {
+  if (timing !== 'battery') return byClock
+  const byBattery = hasLastTime(stage, stages)
+    ? `in time to keep ${RESERVE_PERCENT} % of the battery`
+    : 'when a third of the battery is used'
+  return `${byBattery} (${byClock} without reliable readings)`
 }
 
 /** Says what a stage shuts down. Of the `stayingHosts`, that is only their other guests. */

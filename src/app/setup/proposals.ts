@@ -1,5 +1,5 @@
 import type { ConfigurationDraft } from './draft.ts'
-import { hasCustomStages, setPrimaryHost, suggestPrimaryHost } from './draft-plan.ts'
+import { hasCustomStages, setPrimaryHost, setTiming, suggestPrimaryHost } from './draft-plan.ts'
 
 /** What `setup` has found out about the machine that it runs on. */
 export type LocalMachine = {
@@ -20,7 +20,7 @@ const PROPOSALS = {
   'restarts-offered': [proposeGuestRestarts],
   'first-hosts': [proposeGateway, proposeWakingAfterBlackout, proposeShortFirstCut],
   'first-channel': [proposeWeeklyReport],
-  'first-ups': [proposeStayingUp],
+  'first-ups': [proposeStayingUp, proposeBatteryTiming],
   'ups-hosts-added': [proposePrimaryHost],
 } as const
 
@@ -70,6 +70,11 @@ function proposeWeeklyReport(draft: ConfigurationDraft): void {
 /** A new plan keeps the watchdog running until the battery is low. */
 function proposeStayingUp(draft: ConfigurationDraft): void {
   if (draft.get(['ups']) !== undefined && draft.get(['ups', 'stayUp']) === undefined) draft.set(['ups', 'stayUp'], true)
+}
+
+function proposeBatteryTiming(draft: ConfigurationDraft): void {
+  if (draft.get(['ups']) !== undefined && draft.get(['ups', 'timing']) === undefined && !hasCustomStages(draft))
+    setTiming(draft, 'battery')
 }
 
 function proposePrimaryHost(draft: ConfigurationDraft, machine: LocalMachine): void {

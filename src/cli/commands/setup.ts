@@ -92,9 +92,10 @@ export function setupCommand(cli: Cli): Command {
     .option('--ups-password-file <file>', 'the upsd user’s password')
     .option('--ups-hosts <hosts>', 'the hosts that the UPS powers, separated by commas; all by default')
     .option('--ups-last <host>', 'the host that shuts down last')
+    .option('--ups-timing <battery|clock>', 'what decides when the hosts shut down; battery for a first UPS')
     .option(
       '--ups-after <first,last>',
-      'time on battery before shutdown: one value for most hosts and one for the --ups-last host; 5m,15m by default',
+      'time on battery before shutdown: one value for most hosts and one for the --ups-last host; implies --ups-timing clock, whose default is 5m,15m',
     )
     .option('--ups-stay-up', 'keep the watchdog’s host up until the battery is low; the default for a first UPS')
     .option('--ups-wake <host=mac,...>', 'Wake-on-LAN MAC addresses for hosts that have no outlet')

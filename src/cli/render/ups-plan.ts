@@ -92,7 +92,7 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
   const rows = hosts.map((host) => [
     host.host,
     host.stage ?? 'stays up',
-    host.guests === 0 ? '' : `${host.guests} in ${formatDurationText(host.guestsMs)}`,
+    host.guests === 0 ? '' : `${host.guests} in ${formatDurationText(host.usualGuestsMs)}`,
     formatDurationText(host.nodeMs),
     powerOffTimeCell(host),
     host.backAfterMs === undefined || mainsMs === undefined

@@ -62,6 +62,7 @@ export type SetupOptions = DeviceOptions & {
   readonly upsPasswordFile?: string
   readonly upsHosts?: string
   readonly upsLast?: string
+  readonly upsTiming?: string
   readonly upsAfter?: string
   readonly upsWake?: string
   readonly upsStayUp?: boolean
@@ -86,7 +87,7 @@ export type SetupOptions = DeviceOptions & {
 /** Maps each optional setup step to the command-line options that enable it. */
 export const OPTIONS_BY_OPTIONAL_STEP = {
   power: ['device', 'outlet', 'devicePasswordFile', 'cycleWedgedHosts'],
-  ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake', 'upsStayUp'],
+  ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsTiming', 'upsAfter', 'upsWake', 'upsStayUp'],
   updates: ['sshFor', 'resetHungCards'],
   pbs: [],
 } as const satisfies Partial<Record<SetupStep, readonly (keyof SetupOptions)[]>>

@@ -6,6 +6,7 @@ import {
   listPrimaryHosts,
   listUpsHosts,
   setPrimaryHost,
+  setTiming,
   suggestPrimaryHost,
 } from '../../app/setup/draft-plan.ts'
 import { proposeSettings } from '../../app/setup/proposals.ts'
@@ -48,13 +49,18 @@ export async function setUpUps(session: SetupSession): Promise<void> {
   session.localHostName ??= state?.policy.hosts.find((host) => runsWatchdog(state, host.name) === 'yes')?.name
   if (isFirstPlan) proposeSettings(session.draft, 'first-ups', { host: findLocalHost(session) })
   await chooseStayingUp(session, state)
+  // A new site is asked only if it declines the proposed plan.
+  const hasChosenTiming = !isFirstPlan || dialogue.hasAnyOption('upsTiming', 'upsAfter')
+  if (hasChosenTiming) await session.attempt(() => chooseTiming(session))
   if (dialogue.hasAnyOption('upsHosts', 'upsLast', 'upsAfter') || !(await proposeShutdownPlan(session, name, state))) {
     await session.attempt(() => chooseHosts(session, name))
+    if (!hasChosenTiming) await session.attempt(() => chooseTiming(session))
     await session.attempt(() => chooseStages(session))
     showStages(session, state)
   }
   await session.attempt(() => askForMacAddresses(session))
-  if (mayStopWithHost(session, state)) showPrimarySettings(session, name, state)
+  const hasNodeStayingUp = state !== undefined && findRemaining(withDraftPlan(session, state)) !== undefined
+  if (mayStopWithHost(session, state) || hasNodeStayingUp) showPrimarySettings(session, name, state)
 }
 
 const listUnitNames = (session: SetupSession) => session.configuration().ups?.units.map(({ name }) => name) ?? []
@@ -101,6 +107,28 @@ async function chooseStayingUp(session: SetupSession, state: State | undefined):
   draft.set(path, await dialogue.confirm('Keep the watchdog’s host up until the battery is low?', true))
 }
 
+const TIMING_CHOICES = [
+  {
+    value: 'battery',
+    label: 'By the battery',
+    hint: 'a failure that uses less than a third of it usually stops nothing',
+  },
+  { value: 'clock', label: 'By the clock', hint: 'by default after 5 and 15 minutes; safer for a worn battery' },
+] as const
+
+/** Without an answer, a plan keeps its timing. Times that are given with `--ups-after` mean the clock. */
+async function chooseTiming({ dialogue, draft }: SetupSession): Promise<SetupResult> {
+  const current = TIMING_CHOICES.find(({ value }) => value === draft.get(['ups', 'timing']))?.value
+  if (dialogue.has('upsTiming') || (dialogue.canPrompt && !dialogue.has('upsAfter'))) {
+    const question = {
+      option: 'upsTiming',
+      initialValue: current ?? (hasCustomStages(draft) ? 'clock' : 'battery'),
+    } as const
+    setTiming(draft, await dialogue.select('When should the hosts shut down?', TIMING_CHOICES, question))
+  } else if (dialogue.has('upsAfter') && current === 'battery') setTiming(draft, 'clock')
+  return { ok: true }
+}
+
 /** Returns the state of the running watchdog as it will be with the plan that is being written. */
 function withDraftPlan(session: SetupSession, state: State): State {
   return { ...state, policy: { ...state.policy, ups: session.configuration().ups?.policy } }
@@ -142,7 +170,7 @@ function showStages(session: SetupSession, runningState: State | undefined): voi
   if (configured === undefined || configured.stages.length === 0) return
   const policy = state === undefined ? configured : withOrderedStages(state, configured)
   const stages = [
-    ...policy.stages.map((stage) => describeShutdownStage(stage, state && findRemaining(state)?.hosts)),
+    ...policy.stages.map((stage) => describeShutdownStage(stage, policy, state && findRemaining(state)?.hosts)),
     ...(state === undefined ? explainStayingUp(session) : explainOrder(state, policy)),
   ]
   session.dialogue.print(
@@ -336,6 +364,7 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
       ? initialValue
       : await dialogue.select(message, choices, { option: 'upsLast', initialValue, unattendedDefault: initialValue }),
   )
+  if (draft.get(['ups', 'timing']) === 'battery' && !dialogue.has('upsAfter')) return { ok: true }
   const question = 'Time on battery before shutdown (one duration for the other hosts, then one for the last host)'
   const times = splitList(
     await dialogue.text(question, { option: 'upsAfter', initialValue: '5m, 15m', unattendedDefault: '' }),

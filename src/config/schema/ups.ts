@@ -156,6 +156,12 @@ export const upsSchema = section(
       deprecated: true,
       description: 'The former name of `stages`. It is still accepted, but cannot be combined with `stages`.',
     }),
+    timing: z
+      .enum(['clock', 'battery'])
+      .optional()
+      .describe(
+        'With `clock`, a stage begins at its `after` time. With `battery`, it also waits until a third of the battery is used, and the last stage for as long as it can. The shutdown then ends before the charge falls to 35 %, and `after` alone applies if the readings are missing or stuck. `setup` writes `battery` for new sites. Default: `clock`.',
+      ),
     stayUp: z
       .boolean()
       .optional()
@@ -191,6 +197,11 @@ export const upsSchema = section(
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
       .describe('How long mains power must be stable before it is considered restored.'),
+    stableWhenChargedMs: duration(0, 24 * HOUR_MS)
+      .optional()
+      .describe(
+        'A shorter `stableFor`, which applies while the battery has the charge for another shutdown. If mains power fails again, `stableFor` applies, and grows up to fourfold if that keeps happening. `setup` writes 1m for new sites.',
+      ),
     returnChargePercent: percentSchema()
       .default(20)
       .describe('Hosts are not started until the battery charge has reached this percentage.'),
@@ -204,7 +215,7 @@ export const upsSchema = section(
       .prefault('10s')
       .describe('How long an outlet stays off when it is power-cycled to start a host.'),
   },
-  { stableMs: 'stableFor' },
+  { stableMs: 'stableFor', stableWhenChargedMs: 'stableForWhenCharged' },
 )
   .refine((settings) => settings.stages === undefined || settings.phases === undefined, {
     error: '`phases` (the former name of `stages`) and `stages` are both set; keep only `stages`',

@@ -70,3 +70,15 @@ export function findFailedStart(tasks: readonly Task[], vmid: number): Task | un
     ?.find((each) => isStartTask(each) && !isRunning(each))
   return task === undefined || isTaskSuccessful(task) ? undefined : task
 }
+
+/** Returns the times of a guest's latest successful shutdown. One of an earlier guest with the same ID does not count. */
+export function findShutdownTask(tasks: readonly Task[], vmid: number): { startS: number; endS: number } | undefined {
+  for (const task of groupById(tasks).get(String(vmid)) ?? []) {
+    const { type, startS, endS = startS } = task
+    if (type === 'qmdestroy' || type === 'vzdestroy') return undefined
+    // The task for a VM that was not running succeeds at once.
+    if ((type === 'qmshutdown' || type === 'vzshutdown') && isTaskSuccessful(task) && endS > startS)
+      return { startS, endS }
+  }
+  return undefined
+}

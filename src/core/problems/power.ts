@@ -19,6 +19,7 @@ import { guestKey } from '../ups/guests/progress.ts'
 import { findRemaining } from '../ups/remaining.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
 import { bootDurationKey, longestRecentDurationMs } from '../ups/timing/measured-durations.ts'
+import { findStableWaitMs } from '../ups/timing/stable-mains.ts'
 import { describeHeldShutdown, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState, formatRoundedDuration } from './format.ts'
 import type { Cause, Consequence, ProblemContext } from './types.ts'
@@ -192,8 +193,10 @@ function formatStageTargets({ shedTags, hosts }: StagePolicy, nameTarget: (host:
 }
 
 function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOutage): Progress {
-  const { stableMs = 0, bootPatienceMs = 0 } = state.policy.ups ?? {}
+  const { ups } = state.policy
+  const { bootPatienceMs = 0 } = ups ?? {}
   if (outage.phase === 'on-battery') {
+    const stableMs = ups === undefined ? 0 : findStableWaitMs(state, ups, outage, now)
     const atMs = now.wallMs + stableMs - elapsedMs(outage.mainsBackAt ?? now, now)
     const hasStoppedAnything =
       listHostsInSteps(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting').length > 0 ||

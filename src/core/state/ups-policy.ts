@@ -4,6 +4,8 @@ export type UpsPolicy = {
   readonly hosts: readonly UpsHostPolicy[]
   /** The shutdown stages, in order. All hosts and guests keep running until the first stage is due. */
   readonly stages: readonly StagePolicy[]
+  /** With `battery`, a stage waits beyond its `afterMs` while the battery allows that. The default is `clock`. */
+  readonly timing?: 'clock' | 'battery'
   /** Whether the hosts of the watchdog and of upsd stay up, without their other guests, until the battery is low. */
   readonly stayUp?: boolean
   /** A power failure that is shorter than this is recorded, but does not start the plan. */
@@ -27,6 +29,8 @@ export type UpsPolicy = {
   readonly haDeadlineMs: number
   /** How long mains power must be present without interruption before it is treated as restored. */
   readonly stableMs: number
+  /** Replaces `stableMs` while the battery has the charge for another shutdown. */
+  readonly stableWhenChargedMs?: number
   /** The minimum battery charge at which hosts are started again. */
   readonly returnChargePercent: number
   /** The time to wait for a host's firmware to power it on after mains returns. */
@@ -83,3 +87,11 @@ export type StagePolicy = {
   /** The hosts to shut down in this stage, after the guests that match `shedTags`. */
   readonly hosts: readonly string[]
 }
+
+/** Reports whether a stage shuts hosts down at the same time as the last one. The order may have split that stage. */
+export function hasLastTime({ afterMs, hosts }: StagePolicy, stages: readonly StagePolicy[]): boolean {
+  return hosts.length > 0 && afterMs === stages.at(-1)?.afterMs
+}
+
+/** A worn battery can fail without a warning while it still shows a third of its charge. */
+export const RESERVE_PERCENT = 35

@@ -87,7 +87,10 @@ const PLAN_GUEST = {
   missingMount: 'storage',
   ...keep('isKeptOff'),
   stoppedByTaskAt: 'keep',
+  shutdownTask: keep('startS', 'endS'),
 } as const
+
+const GAUGE_READING = keep('afterMs', 'chargePercent', 'runtimeMs')
 
 /** An update recognizes the action that it has sent by these fields. */
 export const ACTION_KEY = {
@@ -177,6 +180,7 @@ const POLICY: Rule<Policy> = {
   ups: {
     ...keep('stayUp', 'debounceMs', 'marginMs', 'guestDownMs', 'guestDeadlineMs', 'nodeDownMs', 'nodeDeadlineMs'),
     ...keep('haDeadlineMs', 'stableMs', 'returnChargePercent', 'firmwareWaitMs', 'bootPatienceMs', 'outletHoldMs'),
+    ...keep('timing', 'stableWhenChargedMs'),
     units: { ...keep('deadMs', 'nominalWatts'), name: 'ups' },
     hosts: UPS_HOST,
     stages: STAGE,
@@ -329,14 +333,15 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   },
   powerOutages: {
     ...keep('startedAt', 'phase', 'dryRun', 'loggedOutAt', 'mainsBackAt', 'returningAt', 'endedAt', 'relapses'),
-    ...keep('notBackReported', 'unsavedReported', 'blindReported'),
+    ...keep('notBackReported', 'unsavedReported', 'blindReported', 'hasFlapped'),
     ...codes('id'),
     urgent: { ...NOTE, ...keep('code') },
     timeline: NOTE,
     units: [
       {
         ...keep('onBatteryMs', 'earlierMs', 'unwatchedMs', 'confirmedAt', 'since', 'wattMs', 'meteredAt'),
-        ...keep('lowestChargePercent', 'lowestRuntimeMs', 'unseen'),
+        ...keep('lowestChargePercent', 'lowestRuntimeMs', 'unseen', 'shutdownMs'),
+        gauge: { first: GAUGE_READING, latest: GAUGE_READING },
         ...keys('unit'),
       },
     ],
@@ -377,7 +382,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       },
     ],
   },
-  learnedTimes: { ...keep('tookMs'), ...keys('key') },
+  learnedTimes: { ...keep('tookMs', 'taskEndS'), ...keys('key') },
   updateRuns: {
     ...keep('startedAt', 'startedS', 'securityOnly', 'ignoresWindows', 'isProof', 'drain', 'surveyed', 'turn'),
     ...codes('id'),

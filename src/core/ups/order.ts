@@ -4,7 +4,7 @@ import { describeService, getDependencies, isAt, listServices, runsWatchdog } fr
 import { formatGuestName, formatList } from '../format.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import type { State } from '../state/types.ts'
-import type { StagePolicy, UpsPolicy } from '../state/ups-policy.ts'
+import { RESERVE_PERCENT, type StagePolicy, type UpsPolicy } from '../state/ups-policy.ts'
 import { formatGuestList } from './guests/progress.ts'
 import {
   type HostedGuest,
@@ -124,10 +124,12 @@ function explainStayingUp(state: State, { guests, alertPath }: Remaining, host: 
   const alertNames = listNames([...alertPath.guests.values()].map(({ provider }) => provider))
   const names = [...listNames([...guests.values()]), ...alertNames]
   if (listInstancesLeftToHosts(state).some((place) => place.host === host)) names.push(OTHER_INSTANCE)
+  const when =
+    state.policy.ups?.timing === 'battery'
+      ? `before the charge falls to ${RESERVE_PERCENT} %`
+      : 'at a low battery, or shortly before if the runtime would not suffice'
   const alertText =
-    alertNames.length === 0
-      ? ''
-      : ` The alerts need ${formatList(alertNames)}, which the plan stops at a low battery, or shortly before if the runtime would not suffice.`
+    alertNames.length === 0 ? '' : ` The alerts need ${formatList(alertNames)}, which the plan stops ${when}.`
   const guestsText = names.length === 0 ? 'without any guest' : `with only ${formatList(names)}`
   const quorumText = findStagedOwnHost(state) === undefined ? '' : ', or before quorum is lost'
   return `${host} stays up ${guestsText} until the battery is low. Its other guests shut down in that stage${quorumText}.${alertText}`

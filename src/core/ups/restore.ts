@@ -1,15 +1,16 @@
 import { INITIAL_ATTEMPT, isInFlight, sendPowerPlanAction } from '../actions/attempt.ts'
 import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, formatList, stripFinalPeriod } from '../format.ts'
+import { hasRepliedSince } from '../power/presence/presence.ts'
 import { isHeldByPlan, isLeftToRecovery, isShutdownOver } from '../queries/plan-progress.ts'
 import { estimateMaxBatteryRuntimeMs, getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
 import type { GuestProgress, HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
-import { DAY_MS, elapsedMs } from '../time.ts'
+import { DAY_MS, elapsedMs, type Instant } from '../time.ts'
 import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
-import { startGuests } from './guests/start.ts'
+import { startGuests, startGuestsOnBootedNodes } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/release.ts'
-import { isShuttingDownUnasked, reportIfInMaintenance } from './hosts/presence.ts'
+import { findUnaidedBoot, isShuttingDownUnasked, reportIfInMaintenance } from './hosts/presence.ts'
 import {
   endUpsCycleRequests,
   hasStartTimedOut,
@@ -20,6 +21,7 @@ import {
 } from './hosts/start.ts'
 import type { OutageEditor } from './outage-editor.ts'
 import { endOutage } from './report.ts'
+import { findStableWaitMs } from './timing/stable-mains.ts'
 
 /**
  * The maximum duration of the restore phase. After that, the power failure plan ends even if hosts or guests are still
@@ -65,14 +67,18 @@ function beginRestoreIfMainsStable(edit: OutageEditor): void {
     .hosts()
     .some(({ hostPlan }) => isUnderForcedShutdown(state, hostPlan) || isHostOnBattery(state, policy, hostPlan, now))
   if (isOnBattery) {
-    if (outage.mainsBackAt !== undefined) edit.set({ mainsBackAt: undefined })
+    if (outage.mainsBackAt !== undefined) {
+      edit.set({ mainsBackAt: undefined, hasFlapped: true })
+      cancelGuestStarts(edit)
+    }
     return reportBlindWait(edit)
   }
+  const waitMs = findStableWaitMs(state, policy, outage, now)
+  const confirmation = getMainsConfirmation(state, policy, outage, now)
   if (outage.mainsBackAt === undefined) {
-    const confirmation = getMainsConfirmation(state, policy, outage, now)
     if (confirmation === 'awaited') return
     edit.set({ mainsBackAt: now, urgent: undefined })
-    const waitText = formatDurationText(policy.stableMs)
+    const waitText = formatDurationText(waitMs)
     if (confirmation === 'said')
       edit.report('power-mains-back', `Mains is back. Waiting ${waitText} to make sure it is stable.`)
     else
@@ -80,13 +86,24 @@ function beginRestoreIfMainsStable(edit: OutageEditor): void {
         'power-mains-unsaid',
         `${MAINS_UNCONFIRMED_MESSAGE} Everything that was shut down will be started in ${waitText}.`,
       )
-    edit.draft.scheduleWakeIn(policy.stableMs)
+    edit.draft.scheduleWakeIn(waitMs)
     return
   }
-  const remainingMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)
-  if (remainingMs > 0) return edit.draft.scheduleWakeIn(remainingMs)
+  const remainingMs = waitMs - elapsedMs(outage.mainsBackAt, now)
+  if (remainingMs > 0) {
+    edit.draft.scheduleWakeIn(remainingMs)
+    if (confirmation !== 'said') return
+    if (!hasComeBackUnaided(edit, outage.mainsBackAt)) return startGuestsOnBootedNodes(edit)
+  }
   if (edit.hosts().some(({ step }) => step === 'stopping-guests' || step === 'shutting-down')) return
   if (!edit.hosts().some((host) => isShuttingDownUnasked(edit, host))) beginRestore(edit)
+}
+
+/** If the hosts have booted without the plan, waiting for stable mains would spare the battery nothing. */
+function hasComeBackUnaided(edit: OutageEditor, mainsBackAt: Instant): boolean {
+  const isBack = ({ host, step }: HostProgress) => step === 'off' && hasRepliedSince(edit.state, host, mainsBackAt)
+  const hosts = edit.hosts()
+  return hosts.some(({ host }) => findUnaidedBoot(edit, host) !== undefined) && hosts.filter(isHeldByPlan).every(isBack)
 }
 
 /** If upsd went down with its host, the watchdog cannot see mains return, but the owner can. */
@@ -124,7 +141,7 @@ function beginRestore(edit: OutageEditor): void {
       : `starting ${formatList(shutDownHosts.map(({ host }) => host))}${shutDownHosts.length === 1 ? '' : ', in reverse order of shutdown'}`
   const isConfirmed = getMainsConfirmation(edit.state, edit.policy, edit.outage, edit.now) === 'said'
   const reason = isConfirmed
-    ? `Mains has been back for ${formatDurationText(edit.policy.stableMs)}`
+    ? `Mains has been back for ${formatDurationText(elapsedMs(edit.outage.mainsBackAt ?? edit.now, edit.now))}`
     : 'Mains is assumed to be back'
   const waits = Map.groupBy(
     shutDownHosts.filter(({ hostPlan }) => !mayStart(edit, hostPlan)),
@@ -154,6 +171,10 @@ function handleRepeatedMainsFailure(edit: OutageEditor): void {
     units: resetTimeOnBattery(edit),
   })
   for (const host of edit.hosts()) edit.setHost(host.host, resetHostProgress(edit, host))
+  cancelGuestStarts(edit)
+}
+
+function cancelGuestStarts(edit: OutageEditor): void {
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
     if (guest.step === 'to-start' || guest.step === 'starting') {
       edit.setGuest(key, { ...guest, step: 'stopped', attempt: INITIAL_ATTEMPT })
@@ -208,7 +229,8 @@ export function stepRestore(edit: OutageEditor): void {
   const missing = edit.hosts().filter(isHeldByPlan)
   // Wait for the hosts that are still down before restoring HA and starting guests. Stop waiting once every one of them
   // has failed to start in time.
-  if (isWithinBootTimeout && missing.some((host) => !hasStartTimedOut(edit, host))) return
+  if (isWithinBootTimeout && missing.some((host) => !hasStartTimedOut(edit, host)))
+    return startGuestsOnBootedNodes(edit)
   if (missing.length > 0) reportStalledRestore(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
   const areClustersRestored = clusters.map((name) =>

@@ -1,7 +1,7 @@
 import { oldestMajorVersion } from '../audit/access/features.ts'
 import { findMissingPrivileges, type Permissions } from '../audit/access/privileges.ts'
 import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts'
-import { findPowerTask } from '../cluster/guest-tasks.ts'
+import { findPowerTask, findShutdownTask } from '../cluster/guest-tasks.ts'
 import { detectHaTransition, MOVING_SERVICE_STATES } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes, isStatusFromLastBoot } from '../cluster/node-times.ts'
@@ -109,6 +109,7 @@ function toPowerPlanGuest(
     missingMount: running === false && readiness ? findMissingMount(guest, model, readiness)?.storage : undefined,
     isKeptOff: running === false ? readiness?.runs[id]?.stop?.isKeptOff : undefined,
     stoppedByTaskAt: running === false ? findStopTaskTime(guest, model) : undefined,
+    shutdownTask: findShutdownTask(model.tasks, guest.vmid),
     ...(upS === undefined ? {} : { upMs: upS * 1_000 }),
     ...(downS === undefined ? {} : { downMs: downS * 1_000 }),
     ha: isManagedByHa(guest),

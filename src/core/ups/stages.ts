@@ -16,6 +16,7 @@ import { advanceHostShutdown, isBatteryTooLowToWait, isQuorumLossImminent, mustO
 import { isStayingUp, retryOtherGuests } from './hosts/stay-up.ts'
 import type { OutageEditor } from './outage-editor.ts'
 import { findRemaining } from './remaining.ts'
+import { mayOverlap } from './timing/budget.ts'
 import { findStageStartReason, type StageStartReason } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
@@ -128,8 +129,9 @@ function mayStageBegin(edit: OutageEditor, index: number): boolean {
     .some((host) => findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) !== undefined)
   const stageHosts = edit.hosts().filter(({ stage }) => stage === index)
   if (isUrgent || stageHosts.some((host) => findQuorumTrigger(edit, host, index) !== undefined)) return true
-  // A host that is kept for last still waits for the others, but stops its guests meanwhile.
-  if (stageHosts.some((host) => isKeptForLast(state, host) && isBatteryTooLowToWait(edit, host))) return true
+  // These hosts still wait for the others, but stop their guests meanwhile.
+  const mayHurry = (host: HostProgress) => isKeptForLast(state, host) || mayOverlap(state, policy, stageHosts)
+  if (stageHosts.some((host) => mayHurry(host) && isBatteryTooLowToWait(edit, host))) return true
   return edit
     .hosts()
     .filter((host) => host.stage < index && !isShutdownOver(host) && !isIdle(host) && !waitsForLaterStages(edit, host))
@@ -168,7 +170,7 @@ function beginStage(
     ...(names.length === 0 ? [] : [`shutting down ${formatList(names)}, guests first`]),
     ...(emptied.length === 0 ? [] : [`keeping ${formatList(emptied)} up without other guests`]),
   ].join('; ')
-  if (due.triggerCode === 'budget' && stage.plan.afterMs !== undefined) {
+  if (due.triggerCode === 'budget' && stage.plan.afterMs !== undefined && edit.policy.timing !== 'battery') {
     edit.report(
       'power-stage-moved',
       `Stage ${stage.name} is starting before its configured delay of ${formatDurationText(stage.plan.afterMs)} has passed: ${due.sentence}.`,

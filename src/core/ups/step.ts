@@ -106,6 +106,7 @@ function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined 
   }
   if (!shouldBegin) return undefined
   const edit = new OutageEditor(draft, policy, newPowerOutage(draft, policy, [...rows.values()]))
+  recordBatteryUsage(edit)
   edit.report('power-outage-begun', outageStartMessage(edit, [...rows.keys()]))
   // upsmon may shut a node down before its stage begins.
   for (const cluster of Object.keys(draft.state.powerSites)) recordClusterGuests(edit, cluster)
@@ -171,13 +172,13 @@ function outageStartMessage(edit: OutageEditor, units: readonly string[]): strin
   return `Power failure: UPS ${formatList(units)} ${units.length === 1 ? 'is' : 'are'} powering ${formatList(poweredHosts)}.${nextStepText}`
 }
 
-function describeFirstStage({ state, outage, now }: OutageEditor): string {
+function describeFirstStage({ state, policy, outage, now }: OutageEditor): string {
   const [stage] = outage.stages
   if (stage === undefined) return ' No shutdown stage is configured, so nothing will be shut down.'
   if (stage.plan.afterMs === undefined) return ''
   if (outage.dryRun) return ' The watchdog is in dry-run mode, so steps will be reported but not carried out.'
   const byTimeMs = elapsedMs(now, addMs(outage.startedAt, stage.plan.afterMs))
   const byBatteryMs = upcomingStages(state, outage, now).find(({ index }) => index === 0)?.dueInMs ?? byTimeMs
-  const inMs = Math.min(byTimeMs, byBatteryMs)
+  const inMs = policy.timing === 'battery' ? byBatteryMs : Math.min(byTimeMs, byBatteryMs)
   return ` If the outage continues, stage ${stage.name} will begin ${inMs > 0 ? `in ${formatDurationText(inMs)}` : 'now'}.`
 }

@@ -154,10 +154,10 @@ async function checkHost(
 ): Promise<PlanCheckResult[]> {
   const state = deps.state()
   const { host } = hostPlan
-  const { guests, guestsMs, nodeMs, learned } = estimateHostShutdown(state, policy, hostPlan)
+  const { guests, usualGuestsMs, nodeMs, learned } = estimateHostShutdown(state, policy, hostPlan)
   const guestsText =
-    guests === 0 ? '' : `${formatDurationText(guestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
-  const sourceLabel = learned ? 'measured' : 'based on the configuration; not measured yet'
+    guests === 0 ? '' : `${formatDurationText(usualGuestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
+  const sourceLabel = learned ? 'measured' : 'estimated; not measured yet'
   const restartMethod = findRestartMethods(state, policy).get(host)
   return [
     ...(await Promise.all(hostPlan.shutdownBy.map((method) => checkShutdownMethod(deps, host, method)))),

@@ -24,7 +24,7 @@ export function buildUpsSection(state: State, now: Instant): OverviewSections['u
   return {
     units,
     plan: withOrderedStages(state, ups).stages.map((stage) =>
-      describeShutdownStage(stage, findRemaining(state)?.hosts),
+      describeShutdownStage(stage, ups, findRemaining(state)?.hosts),
     ),
   }
 }

@@ -1,4 +1,4 @@
-import type { HostWatts, PowerRestorePolicy } from './spec.ts'
+import type { HostWatts, PowerRestorePolicy, UpsGauge } from './spec.ts'
 
 /**
  * The state of a simulated host.
@@ -106,6 +106,7 @@ export type Ups = {
   readonly baseWatts: number
   readonly chargingWatts: number
   readonly lowBatteryPercent: number
+  readonly gauge?: UpsGauge
   /**
    * Whether the UPS's own circuit breaker is on. The UPS has mains power only if this breaker is on and the site has
    * mains power.

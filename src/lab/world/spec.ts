@@ -81,7 +81,16 @@ export type UpsSpec = {
    * The UPS reports a low battery if it is on battery and the charge is at or below this percentage. The default is 20.
    */
   readonly lowBatteryPercent?: number
+  readonly gauge?: UpsGauge
 }
+
+/**
+ * How the readings of a UPS differ from its battery:
+ * - `optimistic`: it is empty when it shows a third, and so never reports a low battery.
+ * - `stuck`: its charge stops falling at 90 %, with the same result.
+ * - `missing`: it reports a low battery, but neither charge nor runtime.
+ */
+export type UpsGauge = 'optimistic' | 'stuck' | 'missing'
 
 export type WorldSpec = {
   readonly hosts: readonly HostSpec[]

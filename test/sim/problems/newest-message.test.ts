@@ -15,7 +15,7 @@ async function begin(spec: SiteSpec) {
 }
 
 test('while mains flaps, a channel that cannot edit gets few posts, and the last one is true', async () => {
-  const { site, wait, posts } = await begin({ upses: 'one' })
+  const { site, wait, posts } = await begin({ upses: 'one', timing: 'clock' })
   const titles = () => posts().map(({ message }) => message.title)
   for (let count = 0; count < 4; count += 1) {
     site.act({ kind: 'mains-off' })
@@ -79,7 +79,7 @@ test('a backup that fails on a running node is not hidden under the death of the
 
 test('the preview of a plan that stops the watchdog’s own node shows no failure', async () => {
   const on = { watchdog: 'pve3', router: 'pve1' }
-  const { site } = await begin({ upses: 'one', watchdog: 'guest', router: 'guest', stayUp: 'no', on })
+  const { site } = await begin({ upses: 'one', timing: 'clock', watchdog: 'guest', router: 'guest', stayUp: 'no', on })
   const { daemon } = site.watchdog
   const { timeline = [], ends } = (daemon && forecastOutage(daemon.state(), daemon.now())) ?? {}
   expect(timeline.filter(({ code }) => code === 'power-node-not-off')).toEqual([])
@@ -194,7 +194,7 @@ test('a lone node that stays dead is one problem, and is not called partially mo
 })
 
 test('the end of a power failure does not miss a guest that its owner stopped meanwhile', async () => {
-  const { site, wait, texts } = await begin({ upses: 'one', guestStop: 'slow' })
+  const { site, wait, texts } = await begin({ upses: 'one', timing: 'clock', guestStop: 'slow' })
   site.act({ kind: 'mains-off' })
   await wait(3)
   site.act({ kind: 'guest-shutdown', guest: 'minecraft' })

@@ -96,7 +96,7 @@ describe('a lone node that is silent when the watchdog starts', () => {
   })
 
   test('is left off after a later power failure that its UPS bridges', async () => {
-    const { site, wait, cuts, stopWatchdog } = await open({ ...LONE, upses: 'one' })
+    const { site, wait, cuts, stopWatchdog } = await open({ ...LONE, upses: 'one', timing: 'clock' })
     await stopWatchdog()
     site.act({ kind: 'shutdown', host: 'pve1' })
     await wait(9)

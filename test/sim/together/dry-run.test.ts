@@ -53,7 +53,11 @@ async function runSetupAct(site: Site): Promise<string> {
 
 test('in a power failure, dry-run says what it would have shut down and when, and shuts nothing down', async () => {
   const audience = new Audience()
-  const { site, wait, stateOf } = await openSite({ upses: 'one', watchdog: 'guest' }, configureDryRun, audience)
+  const { site, wait, stateOf } = await openSite(
+    { upses: 'one', timing: 'clock', watchdog: 'guest' },
+    configureDryRun,
+    audience,
+  )
   const shown = () => audience.screen('discord').at(-1)?.text
   site.act({ kind: 'mains-off' })
   await wait(2)

@@ -158,6 +158,7 @@ describe('the last running node', () => {
     const { site, wait, act, outcome } = await watch({
       ...spec,
       upses: 'one',
+      timing: 'clock',
       firmware: 'stays off',
       wakeOnLan: 'forgotten',
     })
@@ -317,7 +318,7 @@ describe('HA maintenance', () => {
 
 describe('a UPS', () => {
   // pve1 is on `ups`, and pve2 and pve3 are on `second`.
-  const TWO_UPSES: SiteSpec = { upses: 'two' }
+  const TWO_UPSES: SiteSpec = { upses: 'two', timing: 'clock' }
 
   test.each([
     ['does not hold a host whose own UPS reports mains power', 'pve1', 'cycled'],

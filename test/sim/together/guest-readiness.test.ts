@@ -246,7 +246,7 @@ describe('bind mounts', () => {
     [15, true],
     [60, false],
   ])('if a share returns after %i minutes, whether the plan starts its container is %s', async (minutes, isStarted) => {
-    const night = await openWithShare('/srv/media', {}, { upses: 'one' }, { guests: {} })
+    const night = await openWithShare('/srv/media', {}, { upses: 'one', timing: 'clock' }, { guests: {} })
     night.act('set-boot-time', { host: 'nas', bootMs: minutes * MINUTE })
     await night.blackout(19)
     expect(await night.comesBack('minecraft', 45)).toBe(isStarted)

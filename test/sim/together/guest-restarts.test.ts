@@ -248,7 +248,7 @@ describe('a guest that was killed for memory', () => {
 })
 
 test('a guest that its owner stops on battery stays off, although its node is then shut down', async () => {
-  const night = await open({ upses: 'one' })
+  const night = await open({ upses: 'one', timing: 'clock' })
   night.act('mains-off')
   await night.wait(1)
   night.act('guest-shutdown', { guest: 'minecraft' })
@@ -261,7 +261,7 @@ test('a guest that its owner stops on battery stays off, although its node is th
 })
 
 test('a bulk shutdown on battery is not undone if the node stays up', async () => {
-  const night = await open({ ...LONE, upses: 'one' })
+  const night = await open({ ...LONE, upses: 'one', timing: 'clock' })
   night.act('mains-off')
   await night.wait(0.7)
   night.addTask({ type: 'stopall', id: '', forMs: 20_000 })
@@ -272,7 +272,7 @@ test('a bulk shutdown on battery is not undone if the node stays up', async () =
 })
 
 test('before mains is stable, the plan lets go of a guest that has run again, but not of one that was backed up', async () => {
-  const night = await open({ upses: 'one' }, { guests: {} })
+  const night = await open({ upses: 'one', timing: 'clock' }, { guests: {} })
   await night.blackout(8)
   await night.wait(0.3)
   for (const host of ['pve2', 'pve3']) night.act('press-power-button', { host })

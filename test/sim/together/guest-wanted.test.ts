@@ -127,7 +127,7 @@ describe('what a person has done', () => {
   })
 
   test('a VM that its owner paused stays off after a shutdown on battery', async () => {
-    const night = await open({ upses: 'one' })
+    const night = await open({ upses: 'one', timing: 'clock' })
     night.act('guest-pause', { guest: 'minecraft' })
     await night.wait(1)
     await night.blackout(12)

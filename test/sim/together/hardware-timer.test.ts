@@ -160,7 +160,7 @@ test('only a node without HA is enabled without a test, and nothing is promised 
 test.each<[string, SiteSpec, (site: Site) => unknown]>([
   ['quorum-cost', { nodes: '2' }, () => {}],
   ['node-offline', CLUSTER, (site) => site.act({ kind: 'shutdown', host: 'pve2' })],
-  ['power-failure', { ...LONE, upses: 'one' }, (site) => site.act({ kind: 'mains-off' })],
+  ['power-failure', { ...LONE, upses: 'one', timing: 'clock' }, (site) => site.act({ kind: 'mains-off' })],
   ['disarmed', LONE, (site) => Object.assign(site.cluster.nodes[0] ?? {}, { timer: { state: 'disarmed' } })],
 ])('a timer test is refused with %s', async (code, spec, prepare) => {
   const { site, updates, ask } = await open(spec)

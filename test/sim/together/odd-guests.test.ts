@@ -43,7 +43,15 @@ const ODDITIES: Record<string, (site: Site) => unknown> = {
 
 /** Plays a power failure on three nodes with HA, expects everything to be as before, and returns the diary. */
 async function expectReturn(spec: SiteSpec, minutes: number, change?: (site: Site) => unknown): Promise<string> {
-  const traits: SiteSpec = { ha: 'yes', storage: 'nas', watchdog: 'guest', upses: 'one', primary: 'upsmon', ...spec }
+  const traits: SiteSpec = {
+    ha: 'yes',
+    storage: 'nas',
+    watchdog: 'guest',
+    upses: 'one',
+    timing: 'clock',
+    primary: 'upsmon',
+    ...spec,
+  }
   const { site, wait } = await openSite(traits, (site) => startPrimary(site, traits))
   const { guests, nodes, ha } = site.cluster
   site.act({ kind: 'mains-off' })
@@ -77,7 +85,7 @@ describe.each(['8.4', '9.2'] as const)('Proxmox VE %s', (version) => {
 })
 
 test('the plan does not wait for a guest that HA gives up on when mains is back', async () => {
-  const { site, wait } = await openSite({ ha: 'yes', storage: 'nas', upses: 'one' })
+  const { site, wait } = await openSite({ ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' })
   site.act({ kind: 'mains-off' })
   await wait(7)
   Object.assign(findGuest(site, 'postgres'), { bridge: 'missing' })
@@ -101,7 +109,10 @@ test('while HA holds the watchdogs, the guests of a stage stop, and its nodes wa
 
 test('known failure: on 8.4, the boot briefly starts a guest that HA keeps stopped, as the owner was warned', async () => {
   const stop = inState({ state: 'stopped', requestedState: 'stopped' }, { running: false, onboot: true }, 'postgres')
-  const { site, wait } = await openSite({ version: '8.4', ha: 'yes', storage: 'nas', upses: 'one' }, stop)
+  const { site, wait } = await openSite(
+    { version: '8.4', ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' },
+    stop,
+  )
   const risks = listPowerRisks(site.watchdog.daemon!.state()).filter(({ code }) => code === 'stopped-guest-boots')
   expect(risks).toMatchObject([{ subjects: ['postgres'] }])
   site.act({ kind: 'mains-off' })

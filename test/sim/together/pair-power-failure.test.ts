@@ -7,7 +7,7 @@ import { playStory } from './sites/night.ts'
 test('the plan keeps the guest of another instance for last, and that instance can take the plan over', async () => {
   // The instance on its own machine becomes the leader, because the one in the container starts later.
   const { site, wait, stateOf } = await openSite(
-    { watchdog: 'pair', upses: 'one', on: { watchdog: 'pve3' } },
+    { watchdog: 'pair', upses: 'one', timing: 'clock', on: { watchdog: 'pve3' } },
     ({ watchdog }) => watchdog.kill(MINUTE),
   )
   const listRoles = () => site.watchdogs.map(({ daemon }) => daemon?.state().liveRound.now?.pair?.role)
@@ -26,7 +26,7 @@ test('the plan keeps the guest of another instance for last, and that instance c
 test('HA is not armed before the last node has joined, so a guest with a local disk stays on that node', async () => {
   const { outcome, findings } = await playStory(
     {
-      site: { watchdog: 'pair', ha: 'yes', upses: 'one', on: { watchdog: 'pve2' } },
+      site: { watchdog: 'pair', ha: 'yes', upses: 'one', timing: 'clock', on: { watchdog: 'pve2' } },
       episodes: [[2, 'blackout', '', 60]],
     },
     ({ watchdog }) => watchdog.kill(MINUTE),

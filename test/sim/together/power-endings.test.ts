@@ -6,7 +6,7 @@ import { playStory } from './sites/night.ts'
 import type { SiteSpec } from './sites/traits.ts'
 import { startPrimary } from './sites/upsmon.ts'
 
-const CABLE_TO_NODE: SiteSpec = { upses: 'one', upsd: 'node', primary: 'upsmon' }
+const CABLE_TO_NODE: SiteSpec = { upses: 'one', timing: 'clock', upsd: 'node', primary: 'upsmon' }
 
 test('a node that runs upsd for a watchdog outside keeps its guests until its stage, and leaves the ending to upsmon', async () => {
   const night = await playStory({ site: CABLE_TO_NODE, episodes: [[0, 'blackout', '', 42]] })
@@ -32,7 +32,11 @@ test.each<[string, SiteSpec, string]>([
   ['at its stage', { stayUp: 'no' }, 'will probably not come back by itself'],
 ])('before the watchdog stops its own node %s, it says whether the site will come back', async (_title, spec, text) => {
   const audience = new Audience()
-  const { site, wait } = await openSite({ watchdog: 'guest', upses: 'one', ...spec }, undefined, audience)
+  const { site, wait } = await openSite(
+    { watchdog: 'guest', upses: 'one', timing: 'clock', ...spec },
+    undefined,
+    audience,
+  )
   site.act({ kind: 'mains-off' })
   await wait(0.5)
   if (spec.stayUp === undefined) site.act({ kind: 'ups-fsd', ups: 'ups' })
@@ -48,7 +52,7 @@ test.each<[string, SiteSpec, string]>([
   ['is off before the low mark if the primary is another node', APART, 'standby'],
   ['stays up until the low mark if it is the primary', CABLE_TO_NODE, 'up'],
 ])('a node with a locked guest %s', async (_title, traits, expectedState) => {
-  const spec: SiteSpec = { nodes: '1', upses: 'one', watchdog: 'guest', guestStop: 'slow', ...traits }
+  const spec: SiteSpec = { nodes: '1', upses: 'one', timing: 'clock', watchdog: 'guest', guestStop: 'slow', ...traits }
   const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec))
   const getState = () => stateOf(spec.on?.watchdog ?? 'pve1')
   site.act({ kind: 'guest-lock', guest: 'postgres', lock: 'backup' })

@@ -57,7 +57,7 @@ describe('a node that its owner shuts down', () => {
   })
 
   test('is left off if that happens a minute after mains power has returned', async () => {
-    const { site, wait, presence, machine } = await watch({ upses: 'one' })
+    const { site, wait, presence, machine } = await watch({ upses: 'one', timing: 'clock' })
     site.act({ kind: 'mains-off' })
     await wait(2)
     site.act({ kind: 'mains-on' })
@@ -89,7 +89,7 @@ describe('a node that its owner shuts down', () => {
 })
 
 test('a node that the plan has shut down is not said to have been shut down on purpose', async () => {
-  const { site, wait, machine } = await watch({ upses: 'one' })
+  const { site, wait, machine } = await watch({ upses: 'one', timing: 'clock' })
   site.act({ kind: 'mains-off' })
   await wait(9)
   expect(machine()).toBe('standby')
@@ -146,7 +146,10 @@ test('a node whose web service fails after a reboot is only called wedged, and i
 
 describe('a server that upsmon shuts down in its first power failure', () => {
   async function shutDownOnBattery(standby: number) {
-    const night = await watch({ upses: 'one', bootSeconds: '590' }, { standby, idle: 200, booting: 110, hung: 200 })
+    const night = await watch(
+      { upses: 'one', timing: 'clock', bootSeconds: '590' },
+      { standby, idle: 200, booting: 110, hung: 200 },
+    )
     night.site.act({ kind: 'mains-off' })
     await night.wait(1 + UNANNOUNCED)
     night.site.act({ kind: 'shutdown', host: 'pve3' })
@@ -205,6 +208,7 @@ test.each([0, 2.5])(
   async (offset) => {
     const { site, wait, wasCut, machine } = await watch({
       upses: 'one',
+      timing: 'clock',
       meter: 'slow',
       watts: '32 and 140',
       bootSeconds: '590',

@@ -5,7 +5,7 @@ import type { SiteSpec } from './sites/traits.ts'
 
 /** Opens two nodes without a QDevice, so that pve1 loses quorum when pve2 is off. */
 async function openTwoNodes(spec: SiteSpec = {}) {
-  const { site, wait, stateOf } = await openSite({ nodes: '2', upses: 'one', ...spec })
+  const { site, wait, stateOf } = await openSite({ nodes: '2', upses: 'one', timing: 'clock', ...spec })
   const getState = () => site.watchdog.daemon.state()
   return {
     getState,
@@ -37,8 +37,8 @@ test('the last node’s guests stay in its budget without quorum, also after a r
 })
 
 test.each<[string, SiteSpec, number]>([
-  ['the guest that runs upsd', { upsd: 'guest' }, 60_000],
-  ['the router that it keeps for the alerts', { router: 'guest' }, 60_000],
+  ['the guest that runs upsd', { upsd: 'guest' }, 45_000],
+  ['the router that it keeps for the alerts', { router: 'guest' }, 45_000],
   ['no guest if only the watchdog’s container remains', {}, 0],
 ])('without a list of guests, a node that stays up reserves time for %s', async (_title, spec, guestsMs) => {
   const night = await openTwoNodes({ watchdog: 'guest', ...spec })

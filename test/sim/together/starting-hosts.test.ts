@@ -24,7 +24,7 @@ test('learned addresses wake the nodes after a blackout, except the one that its
 })
 
 test('nodes that restore their last state are woken in turn after the plan has cycled their outlets', async () => {
-  const { site, wait, stateOf } = await openSite({ firmware: 'last state', upses: 'one' })
+  const { site, wait, stateOf } = await openSite({ firmware: 'last state', upses: 'one', timing: 'clock' })
   const countOff = () => ['pve2', 'pve3'].filter((node) => stateOf(node) === 'standby').length
   site.act({ kind: 'mains-off' })
   await wait(8)
@@ -46,7 +46,7 @@ test('a node without a meter gets its whole boot grace period after the packet t
 })
 
 test('a check of the plan finds a new address in Proxmox, for the plan and for recovery', async () => {
-  const { site, wait } = await openSite({ nodes: '1', upses: 'one' })
+  const { site, wait } = await openSite({ nodes: '1', upses: 'one', timing: 'clock' })
   const { watchdog, cluster } = site
   const readKnowledge = () => {
     const { powerSites = {}, hosts } = watchdog.daemon?.state() ?? {}
@@ -59,7 +59,12 @@ test('a check of the plan finds a new address in Proxmox, for the plan and for r
 })
 
 test('the plan wakes a node by its learned address while the hub of its outlet is down', async () => {
-  const { site, wait, cuts, stateOf } = await openSite({ upses: 'one', hub: 'guest', outlets: 'unmetered' })
+  const { site, wait, cuts, stateOf } = await openSite({
+    upses: 'one',
+    timing: 'clock',
+    hub: 'guest',
+    outlets: 'unmetered',
+  })
   site.act({ kind: 'mains-off' })
   await wait(8)
   expect(stateOf('pve3')).toBe('standby')

@@ -7,7 +7,7 @@ import { playStory } from './sites/night.ts'
 import type { SiteSpec } from './sites/traits.ts'
 
 /** The recommended installation: three nodes on one UPS, and the watchdog in a container on pve1. */
-const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one' }
+const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one', timing: 'clock' }
 
 /** Plays a power failure that begins in minute 3 of the diary. `prepare` may change the site before the night. */
 async function blackout(spec: SiteSpec, minutes: number, prepare?: (site: Site) => void, ...more: Episode[]) {
@@ -295,7 +295,7 @@ describe('the watchdog’s node does not wait for a low battery', () => {
 
   test('if the other nodes have to go while HA would fence it', async () => {
     const night = await blackout(
-      { upses: 'two', battery: 'too small', ha: 'yes', version: '8.4', primary: 'upsmon' },
+      { upses: 'two', timing: 'clock', battery: 'too small', ha: 'yes', version: '8.4', primary: 'upsmon' },
       8,
     )
     expect(night.minuteOf('pve1 is shutting down')).toBe(night.minuteOf('pve2 is shutting down'))

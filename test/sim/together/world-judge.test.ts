@@ -108,11 +108,14 @@ test.each([
 })
 
 test.each([
-  ['lost power on battery', { site: { ...lone, upses: 'one', battery: 'small' }, episodes: [[0, 'blackout', '', 13]] }],
+  [
+    'lost power on battery',
+    { site: { ...lone, upses: 'one', timing: 'clock', battery: 'small' }, episodes: [[0, 'blackout', '', 13]] },
+  ],
   [
     'not started',
     {
-      site: { ...lone, upses: 'one' },
+      site: { ...lone, upses: 'one', timing: 'clock' },
       episodes: [
         [0, 'blackout', '', 4],
         [1, 'shutdown', 'pve1'],

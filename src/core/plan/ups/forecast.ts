@@ -12,8 +12,14 @@ import { countRemainingVotes } from '../../ups/ha/quorum.ts'
 import { explainOrder, withOrderedStages } from '../../ups/order.ts'
 import { findRemaining } from '../../ups/remaining.ts'
 import { summarizeReturn } from '../../ups/return-risks.ts'
-import { estimateHostShutdown } from '../../ups/timing/budget.ts'
-import { bootDurationKey, guestDurationKey, longestRecentDurationMs } from '../../ups/timing/measured-durations.ts'
+import { estimateHostShutdown, estimateUpsmonWaitMs } from '../../ups/timing/budget.ts'
+import {
+  bootDurationKey,
+  guestDurationKey,
+  longestRecentDurationMs,
+  UNMEASURED_CONTAINER_MS,
+  UNMEASURED_VM_MS,
+} from '../../ups/timing/measured-durations.ts'
 import { ASSUMED_CHARGING_MS } from './battery-model.ts'
 import { ForecastRun } from './forecast-run.ts'
 import { ASSUMED_BOOT_MS } from './site-model.ts'
@@ -47,13 +53,21 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
     units: run.batteries.map((battery) => buildUpsForecast(state, battery, simulation)),
     hosts: ups.hosts.map(({ host }) => buildHostForecast(state, ups, run, host)),
     clusters: buildClusterForecasts(state, ups),
-    order: explainOrder(state, ups),
+    order: [...explainOrder(state, ups), ...explainUpsmonWait(state, ups)],
     comesBack: summarizeReturn(state),
     timeline: buildForecastTimeline(run, simulation),
     mainsBackAfterMs: simulation.mainsRestoredAtMs,
     ends: simulation.hasEnded ? 'over' : 'horizon',
     supposed: describeAssumptions(state, ups, run, assumptions),
   }
+}
+
+function explainUpsmonWait(state: State, policy: UpsPolicy): readonly string[] {
+  const waitMs = estimateUpsmonWaitMs(state, policy)
+  if (waitMs === undefined) return []
+  return [
+    `At a low battery, NUT’s primary may have to wait ${formatDurationText(waitMs)} for the shutdown, so its upsmon.conf needs HOSTSYNC ${Math.ceil(waitMs / 1_000)} or more.`,
+  ]
 }
 
 /**
@@ -212,6 +226,11 @@ function describeAssumptions(
     .filter(
       ({ cluster, guest }) => longestRecentDurationMs(state, guestDurationKey(cluster, guest.guest)) === undefined,
     )
+  const usualTimes = formatList([
+    `${formatDurationText(policy.nodeDownMs)} for a host`,
+    `${formatDurationText(UNMEASURED_VM_MS)} for a VM`,
+    `${formatDurationText(UNMEASURED_CONTAINER_MS)} for a container`,
+  ])
   return [
     assumptions.mainsBackAfterMs === undefined
       ? `mains power returns ${formatDurationText(MAINS_RETURN_DELAY_MS)} after the last shutdown`
@@ -225,7 +244,7 @@ function describeAssumptions(
     ...(unmeasuredShutdowns.length === 0
       ? []
       : [
-          `shutdowns that have not been measured yet take the full time allowed: ${formatList([...unmeasuredShutdowns, ...(guests.length === 0 ? [] : [guests.length === 1 ? '1 guest' : `${guests.length} guests`])])}`,
+          `shutdowns that have not been measured yet take ${usualTimes}: ${formatList([...unmeasuredShutdowns, ...(guests.length === 0 ? [] : [guests.length === 1 ? '1 guest' : `${guests.length} guests`])])}`,
         ]),
     ...(unmeasuredBoots.length === 0
       ? []

@@ -10,7 +10,7 @@ import { guestKey } from '../../ups/guests/progress.ts'
 import { listReleaseBlockers } from '../../ups/ha/quorum.ts'
 import {
   bootDurationKey,
-  guestDurationKey,
+  estimateGuestShutdownMs,
   longestRecentDurationMs,
   nodeDurationKey,
 } from '../../ups/timing/measured-durations.ts'
@@ -152,8 +152,7 @@ export class SiteModel {
       case 'stop-guest': {
         const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
         if (locked === true) return { afterMs: COMMAND_DURATION_MS, complete: () => GUEST_LOCKED_RESULT }
-        const durationMs =
-          longestRecentDurationMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
+        const durationMs = estimateGuestShutdownMs(this.#state, action.cluster, action.guest, action.timeoutMs)
         return succeedAfter(Math.min(durationMs, action.timeoutMs), () =>
           this.#setGuest(action.cluster, action.guest, false),
         )

@@ -146,6 +146,8 @@ export type PowerPlanGuest = {
   readonly isKeptOff?: true
   /** When a task stopped the guest, if that was since its node booted and was not part of a `stopall`. */
   readonly stoppedByTaskAt?: Instant
+  /** The latest successful task that shut the guest down, on its node's clock. */
+  readonly shutdownTask?: { readonly startS: number; readonly endS: number }
   readonly upMs?: number
   readonly downMs?: number
   /**

@@ -102,6 +102,8 @@ export type PowerOutage = {
   readonly endedAt?: Instant
   /** The number of times that mains power failed again while hosts and guests were being restarted. */
   readonly relapses: number
+  /** Set if mains power has returned and failed again before it was stable. */
+  readonly hasFlapped?: true
   readonly units: Readonly<Record<string, OutageBatteryUsage>>
   readonly stages: readonly StageProgress[]
   readonly hosts: Readonly<Record<string, HostProgress>>
@@ -114,6 +116,12 @@ export type PowerOutage = {
   readonly unsavedReported?: boolean
   readonly blindReported?: boolean
 }
+
+/** What a UPS reported after `afterMs` on battery. */
+export type GaugeReading = { readonly afterMs: number; readonly chargePercent?: number; readonly runtimeMs?: number }
+
+/** The first reading of a power failure, and the latest that has moved. */
+export type BatteryGauge = { readonly first: GaugeReading; readonly latest: GaugeReading }
 
 export type OutageBatteryUsage = {
   readonly unit: string
@@ -134,6 +142,9 @@ export type OutageBatteryUsage = {
   readonly meteredAt?: Instant
   readonly lowestChargePercent?: number
   readonly lowestRuntimeMs?: number
+  readonly gauge?: BatteryGauge
+  /** The usual time to shut down everything that the UPS powered when mains failed. */
+  readonly shutdownMs?: number
   /**
    * Set if the UPS was ever unreachable or reported that its output was off. In either case, its hosts may have lost
    * power.
@@ -309,4 +320,9 @@ export type GuestProgress = {
  * Up to five measured durations, newest last. `key` identifies what was measured, such as `guest:main/qemu/100`,
  * `node:pve2` or `boot:pve2`.
  */
-export type MeasuredDurations = { readonly key: string; readonly tookMs: readonly number[] }
+export type MeasuredDurations = {
+  readonly key: string
+  readonly tookMs: readonly number[]
+  /** For a guest, the end of the latest shutdown task that has been counted, on its node's clock. */
+  readonly taskEndS?: number
+}

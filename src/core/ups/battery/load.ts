@@ -3,7 +3,10 @@ import type { OutageBatteryUsage } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
+import { withOrderedStages } from '../order.ts'
 import type { OutageEditor } from '../outage-editor.ts'
+import { estimateUnitShutdown } from '../timing/budget.ts'
+import { advanceGauge, sumTimeOnBatteryMs } from './gauge.ts'
 
 /**
  * The fraction of a UPS's load that is assumed not to come from hosts, if it cannot be measured. It covers other
@@ -138,7 +141,9 @@ function meterDischarge(
     // time of the switch, unless the watchdog's machine has rebooted since then. In all other cases, start counting
     // now.
     const from = previous === undefined && since.bootId === now.bootId ? since : now
-    return { unit, onBatteryMs: 0, wattMs: 0, ...previous, since: from, meteredAt: now }
+    const shutdownMs = estimateUnitShutdown(state, withOrderedStages(state, editor.policy), unit).usualMs
+    const usage = { unit, onBatteryMs: 0, wattMs: 0, shutdownMs, ...previous, since: from, meteredAt: now }
+    return { ...usage, gauge: readGauge(editor, usage, true) }
   }
   if (previous.meteredAt === undefined) return { ...previous, meteredAt: now }
   const intervalMs = elapsedMs(previous.meteredAt, now)
@@ -152,7 +157,13 @@ function meterDischarge(
     meteredAt: now,
     lowestChargePercent,
     lowestRuntimeMs,
+    gauge: readGauge(editor, previous, false),
   }
+}
+
+function readGauge({ state, now }: OutageEditor, usage: OutageBatteryUsage, hasBeenOnMains: boolean) {
+  const { chargePercent, runtimeMs, at = now } = state.liveUps[usage.unit]?.heard ?? {}
+  return advanceGauge(usage.gauge, { afterMs: sumTimeOnBatteryMs(usage, at), chargePercent, runtimeMs }, hasBeenOnMains)
 }
 
 function minOfDefined(a: number | undefined, b: number | undefined): number | undefined {

@@ -13,6 +13,7 @@ import { getRoundState } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
+import { assessBattery, type BatteryOutlook } from './gauge.ts'
 
 /** How long the watchdog waits after startup for a fresh UPS reading before it acts on the stored status. */
 const FIRST_READING_WAIT_MS = 30_000
@@ -59,6 +60,8 @@ export type BatteryStatus = {
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly isLow: boolean
+  /** Set if the plan goes by the battery, and the readings give a runtime. */
+  readonly outlook?: BatteryOutlook
 }
 
 /**
@@ -94,7 +97,16 @@ export function computeHostBattery(
     chargePercent,
     runtimeMs,
     isLow: isRedundant ? batteries.every(({ isLow }) => isLow) : batteries.some(({ isLow }) => isLow),
+    outlook: policy.timing === 'battery' ? chooseOutlook(batteries, isRedundant) : undefined,
   }
+}
+
+/** If a host needs all of its UPSes, one whose readings are missing or stuck makes the clock apply. */
+function chooseOutlook(batteries: readonly BatteryStatus[], isRedundant: boolean): BatteryOutlook | undefined {
+  const outlooks = batteries.flatMap(({ outlook }) => outlook ?? []).sort((a, b) => a.usableMs - b.usableMs)
+  if (isRedundant) return outlooks.at(-1)
+  const [worst] = outlooks
+  return worst && { ...worst, isStuck: batteries.some(({ outlook }) => outlook?.isStuck !== false) }
 }
 
 function isUpsDeliveringPower(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
@@ -131,6 +143,7 @@ function computeUpsBattery(
     chargePercent: lastReading.chargePercent,
     runtimeMs,
     isLow: row.low,
+    outlook: assessBattery(usage, now),
   }
 }
 

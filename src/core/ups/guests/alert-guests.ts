@@ -52,9 +52,11 @@ function isBatteryNeededForNode({ state, policy, outage, now }: OutageEditor, { 
   const battery = computeHostBattery(state, policy, outage, hostPlan, now)
   if (battery === undefined) return false
   if (findUrgentShutdownReason(state, policy, outage, hostPlan, now) !== undefined) return true
-  const { runtimeMs, chargePercent = 0 } = battery
+  const { runtimeMs, chargePercent = 0, outlook } = battery
+  const guestsMs = estimateAlertGuestsMs(state, policy, hostPlan)
+  if (outlook !== undefined && outlook.usableMs <= guestsMs + policy.marginMs) return true
   if (runtimeMs === undefined) return chargePercent <= MIN_CHARGE_PERCENT
-  const needMs = estimateAlertGuestsMs(state, policy, hostPlan) + estimateFinalShutdownMs(state, policy, hostPlan)
+  const needMs = guestsMs + estimateFinalShutdownMs(state, policy, hostPlan)
   const silentUps = hostPlan.units
     .map((unit) => state.liveUps[unit])
     .find((ups) => ups?.reportedProblems.includes('silent'))

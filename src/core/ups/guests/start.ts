@@ -12,6 +12,7 @@ import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
+import { findUnaidedBoot } from '../hosts/presence.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { guestKey, recordGuestBlocked } from './progress.ts'
 
@@ -23,9 +24,10 @@ const GUEST_START_DEADLINE_MS = 30 * 60_000
 const STATUS_DELAY_MS = 30_000
 
 /** Hands the guests that ran before the power failure to the starter. Returns true once each is running or has timed out. */
-export function startGuests(editor: OutageEditor): boolean {
-  for (const guest of Object.values(editor.outage.guests)) if (isGuestPending(guest)) trackGuest(editor, guest)
-  const guests = Object.values(editor.outage.guests)
+export function startGuests(editor: OutageEditor, isChosen = (_guest: GuestProgress) => true): boolean {
+  const listGuests = () => Object.values(editor.outage.guests).filter(isChosen)
+  for (const guest of listGuests()) if (isGuestPending(guest)) trackGuest(editor, guest)
+  const guests = listGuests()
   const requests = guests.flatMap((guest) => toStartRequest(editor, guest) ?? [])
   for (const [{ progress, attempt }, step] of planGuestStarts(editor.draft, 'power-failure', requests)) {
     if (step.kind === 'blocked') recordGuestBlocked(editor, guestKey(progress), step.hold.sentence)
@@ -38,6 +40,21 @@ export function startGuests(editor: OutageEditor): boolean {
     })
   }
   return !guests.some(isGuestPending)
+}
+
+/**
+ * Starts the remaining guests of each node that has booted by itself and has started those with "Start at boot". They
+ * need not wait for stable mains or for the other nodes. HA's guests do, because HA is still disarmed.
+ */
+export function startGuestsOnBootedNodes(editor: OutageEditor): void {
+  const hasStartedItsGuests = (host: string) =>
+    editor.listHostGuests(host).every((guest) => guest.ha || !guest.onboot || findTrustedStatus(editor, guest)?.running)
+  const hosts = editor
+    .hosts()
+    .filter(({ host, step }) => ['off', 'on', 'running'].includes(step) && findUnaidedBoot(editor, host) !== undefined)
+    .map(({ host }) => host)
+    .filter(hasStartedItsGuests)
+  if (hosts.length > 0) startGuests(editor, ({ host = '', ha }) => !ha && hosts.includes(host))
 }
 
 /** A guest whose node has not come back gets no request, so that it does not keep the later guests down. */
@@ -146,6 +163,7 @@ const indexGuestsById = memoizeByIdentity(
 function nodeUpSince(editor: OutageEditor, { host, cluster }: GuestProgress): GuestProgress['startedAt'] {
   const hostProgress = host === undefined ? undefined : editor.outage.hosts[host]
   if (hostProgress?.step === 'on') return hostProgress.onAt ?? hostProgress.since
+  if (editor.outage.phase === 'on-battery') return findUnaidedBoot(editor, host)
   return hostProgress === undefined || hostProgress.step === 'running' ? quorumBackSince(editor, cluster) : undefined
 }
 

@@ -3,11 +3,11 @@ import { listActiveHolds } from '../../actions/holds.ts'
 import { formatGuestName, formatList } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../../power/outlets.ts'
-import { findPresence, hasRepliedSince, isStillClusterMember } from '../../power/presence/presence.ts'
+import { findPresence, getBootTime, hasRepliedSince, isStillClusterMember } from '../../power/presence/presence.ts'
 import { isHeldByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
-import { addMs } from '../../time.ts'
+import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { guestKey } from '../guests/progress.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
@@ -80,6 +80,15 @@ function recordFoundOff(editor: OutageEditor, { host }: HostProgress): void {
   for (const guest of editor.listHostGuests(host)) setGuestStep(editor, guest, 'stopped')
   const sentence = `${host} went off before the watchdog shut it down. It will be started with the other hosts.`
   editor.report('power-node-off', sentence, { host })
+}
+
+/** Returns when a node booted, if it went down in the power failure and its firmware or its owner has started it. */
+export function findUnaidedBoot({ state, outage }: OutageEditor, name = ''): Instant | undefined {
+  const host = outage.hosts[name]
+  if (host === undefined || host.unseen || host.startBegunAt !== undefined) return undefined
+  const downAt = host.shutdownAt ?? host.offAt ?? outage.stages[host.stage]?.begunAt ?? outage.startedAt
+  const bootedAt = getBootTime(state, name)?.at
+  return bootedAt !== undefined && elapsedMs(downAt, bootedAt) > 0 ? bootedAt : undefined
 }
 
 /** Reports whether the plan must not start a host that is down. */

@@ -16,6 +16,7 @@ import { listReleaseBlockers, wouldLoseQuorumWithout } from '../ha/quorum.ts'
 import { describeHaWait, type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { findRemaining, runsUpsd } from '../remaining.ts'
+import { mayOverlap } from '../timing/budget.ts'
 import { hasNoSpareRuntime, isDueRegardlessOfHa, sharesUps } from '../timing/due.ts'
 import { longestRecentDurationMs, nodeDurationKey, recordDuration } from '../timing/measured-durations.ts'
 import {
@@ -375,7 +376,9 @@ function isNextToShutDown(editor: OutageEditor, host: HostProgress): boolean {
   const waitsForQuorum = ({ cluster, step, stage }: HostProgress) =>
     cluster !== host.cluster && step === 'preparing' && editor.outage.stages[stage]?.deferred !== undefined
   const earlierHosts = editor.hosts().filter(({ stage }) => stage >= 0 && stage < host.stage)
+  const isInHurry = mayOverlap(editor.state, editor.policy, [host]) && isBatteryTooLowToWait(editor, host)
   const areEarlierHostsDone = earlierHosts
+    .filter((other) => !isInHurry || !isOnItsWayDown(editor, other))
     .filter((other) => !isKeptForLast(editor.state, other) && !waitsForQuorum(other))
     .every((other) => isShutdownOver(other) || isIdle(other) || mustOvertake(editor, host, other))
   return areEarlierHostsDone

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { collectGarbage } from '../../../../bench/gc.ts'
 import type { NightOptions } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, MINUTE, night, three } from '../../../../test/sim/power/story.ts'
+import { findShutdownTask } from '../../cluster/guest-tasks.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import { Draft } from '../../state/draft.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
@@ -49,6 +50,34 @@ it('a measured duration takes effect at once, even the second time in one decisi
     return estimateHostShutdown(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs
   }
   expect(after(MINUTE)).toBeLessThan(after(2 * MINUTE))
+})
+
+it.each([
+  ['containers', ['lxc/1', 'lxc/2', 'lxc/3'], 45, 210],
+  ['VMs', ['qemu/1', 'qemu/2'], 90, 225],
+  ['more VMs than the deadline allows', ['qemu/1', 'qemu/2', 'qemu/3', 'qemu/4'], 180, 300],
+])('unmeasured %s count by their type, and one of them with its timeout', (_title, ids, usualS, reservedS) => {
+  const { state, policy } = night({ world: three })
+  const ups = { ...policy.ups, guestDownMs: 180_000, guestDeadlineMs: 300_000 }
+  const guests = ids.map((guest, order) => ({ guest, order, node: 'pve1', running: true }))
+  const estimate = estimateHostShutdown(
+    withReport(state, () => ({ guests })),
+    ups,
+    ups.hosts[0],
+  )
+  expect(estimate).toMatchObject({ usualGuestsMs: usualS * 1_000, guestsMs: reservedS * 1_000 })
+})
+
+it.each([
+  ['a container’s shutdown', { type: 'vzshutdown' }, 130],
+  ['a failed shutdown', { status: 'VM quit/powerdown failed - got timeout' }, 20],
+  ['a running shutdown', { status: undefined, endS: undefined }, 20],
+  ['the shutdown of a stopped VM', { endS: 100 }, 20],
+  ['a forced stop', { type: 'qmstop' }, 20],
+  ['the removal of the guest', { type: 'qmdestroy' }, undefined],
+])('the right task is measured after %s', (_title, latest, endS) => {
+  const earlier = { id: '100', type: 'qmshutdown', status: 'OK', startS: 10, endS: 20 }
+  expect(findShutdownTask([earlier, { ...earlier, startS: 100, endS: 130, ...latest }], 100)?.endS).toBe(endS)
 })
 
 /** Returns the state early in a power failure, when the one guest of pve1 is recorded and still runs. */

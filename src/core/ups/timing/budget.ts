@@ -1,5 +1,5 @@
 import { groupByShutdownOrder, isKeptForLast } from '../../dependencies/order.ts'
-import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
+import { getDependencies, isWatchdogGuest, listServices } from '../../dependencies/queries.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import { getBootTime } from '../../power/presence/presence.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
@@ -13,15 +13,14 @@ import { countRemainingVotes } from '../ha/quorum.ts'
 import { withOrderedStages } from '../order.ts'
 import { findRemaining, isLeftToNode, listAlertGuestKeys } from '../remaining.ts'
 import {
+  estimateGuestShutdownMs,
   guestDurationKey,
-  longestGuestDurationMs,
   longestRecentDurationMs,
   nodeDurationKey,
 } from './measured-durations.ts'
 
 /** The time allowed for disarming HA and setting the Ceph flag. */
 export const HA_RELEASE_MS = 30_000
-const MIN_UNMEASURED_GUEST_MS = 60_000
 
 export type BatteryBudget = {
   /**
@@ -49,19 +48,9 @@ export type BatteryBudget = {
  */
 export function computeBatteryBudget(state: State, configured: UpsPolicy, unit: string): BatteryBudget | undefined {
   const policy = withOrderedStages(state, configured)
-  const poweredHosts = policy.hosts.filter(({ units }) => units.includes(unit))
-  // A host that is kept for last has to outlast the hosts on other UPSes too.
-  const hostPlans = poweredHosts.some((hostPlan) => isKeptForLast(state, hostPlan)) ? policy.hosts : poweredHosts
-  let requiredMs = 0
-  for (const { hosts } of policy.stages) {
-    requiredMs += stageDurationMs(
-      hostPlans
-        .filter(({ host }) => hosts.includes(host))
-        .map((hostPlan) => estimateHostShutdown(state, policy, hostPlan)),
-    )
-  }
-  if (requiredMs === 0) return undefined
-  requiredMs += HA_RELEASE_MS
+  const hostPlans = listBudgetedHosts(state, policy, unit)
+  if (!policy.stages.some(({ hosts }) => hostPlans.some(({ host }) => hosts.includes(host)))) return undefined
+  let { requiredMs } = estimateUnitShutdown(state, policy, unit)
   const runtimeMs = state.liveUps[unit]?.heard?.runtimeMs
   const waitMs = Math.max(0, ...findHostClusters(state, hostPlans).flatMap((site) => lrmWaitsByStage(site, policy)))
   const isWaitCovered = runtimeMs === undefined || runtimeMs >= requiredMs + waitMs + policy.marginMs
@@ -74,6 +63,25 @@ export function computeBatteryBudget(state: State, configured: UpsPolicy, unit: 
         marginMs: runtimeMs - requiredMs - policy.marginMs,
         ...(waitMs > 0 && !isWaitCovered && { cannotWaitForHa: true }),
       }
+}
+
+function listBudgetedHosts(state: State, policy: UpsPolicy, unit: string): readonly UpsHostPolicy[] {
+  const poweredHosts = policy.hosts.filter(({ units }) => units.includes(unit))
+  // A host that is kept for last has to outlast the hosts on other UPSes too.
+  return poweredHosts.some((hostPlan) => isKeptForLast(state, hostPlan)) ? policy.hosts : poweredHosts
+}
+
+/** Estimates how long it takes to shut down the hosts of a UPS. The stages of `policy` must have been ordered. */
+export function estimateUnitShutdown(state: State, policy: UpsPolicy, unit: string): StagesEstimate {
+  return sumUpStages(state, policy, estimateStages(state, policy, listBudgetedHosts(state, policy, unit)))
+}
+
+function estimateStages(state: State, policy: UpsPolicy, hostPlans: readonly UpsHostPolicy[]): ShutdownEstimate[][] {
+  return policy.stages.map(({ hosts }) =>
+    hostPlans
+      .filter(({ host }) => hosts.includes(host))
+      .map((hostPlan) => estimateHostShutdown(state, policy, hostPlan)),
+  )
 }
 
 function findHostClusters({ powerSites }: State, hostPlans: readonly UpsHostPolicy[]): readonly PowerPlanCluster[] {
@@ -111,11 +119,12 @@ export function lrmWaitMs(
 export type ShutdownEstimate = {
   readonly host: string
   readonly guests: number
+  /** The time for the guests if one of them needs its whole timeout. */
   readonly guestsMs: number
+  readonly usualGuestsMs: number
   readonly nodeMs: number
   /**
-   * Whether `guestsMs` and `nodeMs` are based entirely on measurements. Configured values are used for anything that
-   * has not been measured.
+   * Whether the usual times of the host and of all its guests have been measured.
    */
   readonly learned: boolean
 }
@@ -133,7 +142,8 @@ export function estimateHostShutdown(state: State, policy: UpsPolicy, hostPlan: 
   const key = outage === undefined ? host : `${host} ${outage.phase} ${getBootTime(state, host)?.at.wallMs}`
   const estimate = cache.get(key) ?? computeEstimate(state, policy, hostPlan, listPresumedGuests(state, host))
   cache.set(key, estimate)
-  return hasUnlistedGuests(state, host) ? { ...estimate, guestsMs: policy.guestDeadlineMs, learned: false } : estimate
+  if (!hasUnlistedGuests(state, host)) return estimate
+  return { ...estimate, guestsMs: policy.guestDeadlineMs, usualGuestsMs: policy.guestDeadlineMs, learned: false }
 }
 
 /**
@@ -149,6 +159,20 @@ const estimateCache = memoizeByCollection((_sites: State['powerSites']) =>
 const NO_RECORDS = {}
 /** Returns a cache key that changes whenever the measured shutdown durations change. */
 const measuredTimesCacheKey = memoizeByCollection((_learned: State['learnedTimes']) => ({}))
+
+/**
+ * Estimates how long NUT's primary has to wait for the plan at a low battery, or returns undefined if nothing makes it
+ * wait. Unless a host stays up, the low battery may find everything running. All guests then stop at once, and the hosts
+ * follow stage by stage.
+ */
+export function estimateUpsmonWaitMs(state: State, policy: UpsPolicy): number | undefined {
+  if (findRemaining(state) !== undefined) return estimateStayingHostsMs(state)
+  const hostPlans = policy.hosts.filter(({ units }) => units.some((unit) => state.liveUps[unit]?.reading.hasLogin))
+  let waitMs = 0
+  for (const estimates of estimateStages(state, policy, hostPlans))
+    waitMs = Math.max(waitMs, ...estimates.map(({ guestsMs, nodeMs }) => Math.max(waitMs, guestsMs) + nodeMs))
+  return waitMs === 0 ? undefined : HA_RELEASE_MS + waitMs
+}
 
 /** Estimates how long the hosts that stay up take to shut down in the end. Returns undefined if none stays up. */
 export function estimateStayingHostsMs(state: State): number | undefined {
@@ -186,8 +210,8 @@ export function estimateFinalShutdownMs(
       return isUnstoppable(entry.guest) && activePowerOutage(state)?.guests[guestKey(place)]?.step === 'left'
     return !alertKeys.includes(guestKey(place)) && !isOwnContainer(entry)
   })
-  const { guestsMs, nodeMs } = computeEstimate(state, withStandInDuration(state, policy), hostPlan, slowGuests)
-  return (hasOtherGuests ? policy.guestDeadlineMs : guestsMs) + nodeMs
+  const guestsMs = hasOtherGuests ? policy.guestDeadlineMs : estimateKeptGuestsMs(state, policy, hostPlan, slowGuests)
+  return guestsMs + estimateHostShutdown(state, policy, hostPlan).nodeMs
 }
 
 /** Estimates how long it takes to stop the guests that are kept for the alerts, before a host can shut down. */
@@ -202,13 +226,26 @@ export function estimateAlertGuestsMs(state: State, policy: UpsPolicy, hostPlan:
   const alertGuests = [...listed, ...presumed].filter(({ cluster, guest: { guest } }) =>
     keys.includes(guestKey({ cluster, guest })),
   )
-  return computeEstimate(state, withStandInDuration(state, policy), hostPlan, alertGuests).guestsMs
+  return estimateKeptGuestsMs(state, policy, hostPlan, alertGuests)
 }
 
-/** The plan has seldom measured the guests that keep running. The slowest of the others stands in for them. */
-function withStandInDuration(state: State, policy: UpsPolicy): UpsPolicy {
-  const standInMs = Math.max(MIN_UNMEASURED_GUEST_MS, longestGuestDurationMs(state) ?? policy.guestDownMs)
-  return { ...policy, guestDownMs: Math.min(policy.guestDownMs, standInMs) }
+/**
+ * A node that leaves before the battery is low may keep the site off. Its last guests therefore get a whole timeout only
+ * if their owner has set one with `down=`, and they have never been measured.
+ */
+function estimateKeptGuestsMs(
+  state: State,
+  policy: UpsPolicy,
+  hostPlan: UpsHostPolicy,
+  guests: readonly RunningGuest[],
+): number {
+  const timeoutsMs = guests.flatMap((entry) => (isMeasured(state, entry) ? [] : (entry.guest.downMs ?? [])))
+  const { usualGuestsMs } = computeEstimate(state, policy, hostPlan, guests)
+  return Math.min(policy.guestDeadlineMs, Math.max(usualGuestsMs, ...timeoutsMs))
+}
+
+function isMeasured(state: State, { cluster, guest }: RunningGuest): boolean {
+  return longestRecentDurationMs(state, guestDurationKey(cluster, guest.guest)) !== undefined
 }
 
 function computeEstimate(
@@ -217,34 +254,61 @@ function computeEstimate(
   hostPlan: UpsHostPolicy,
   guests: readonly RunningGuest[],
 ): ShutdownEstimate {
-  let learned = true
-  let guestsMs = 0
-  const orderedGuests = guests.map(({ cluster, guest }) => ({ ...guest, cluster }))
-  for (const group of groupByShutdownOrder(getDependencies(state), orderedGuests)) {
-    const times = group.map(({ cluster, guest, downMs }) => {
-      const measuredGuestMs = longestRecentDurationMs(state, guestDurationKey(cluster, guest))
-      if (measuredGuestMs === undefined) learned = false
-      return measuredGuestMs ?? downMs ?? policy.guestDownMs
-    })
-    guestsMs += Math.max(...times)
+  const entries = guests.map(({ cluster, guest }) => ({
+    ...guest,
+    cluster,
+    downMs: guest.downMs ?? policy.guestDownMs,
+  }))
+  let usualMs = 0
+  let overrunMs = 0
+  for (const group of groupByShutdownOrder(getDependencies(state), entries)) {
+    const timesMs = group.map(({ cluster, guest, downMs }) => estimateGuestShutdownMs(state, cluster, guest, downMs))
+    const groupMs = Math.max(...timesMs)
+    usualMs += groupMs
+    overrunMs = Math.max(overrunMs, ...group.map(({ downMs }) => downMs - groupMs))
   }
   // A locked guest does not delay other guests, but the host waits for that guest's full shutdown timeout.
-  const lockedTimeoutsMs = guests
-    .filter(({ guest }) => guest.locked)
-    .map(({ guest }) => guest.downMs ?? policy.guestDownMs)
-  guestsMs = Math.max(guestsMs, ...lockedTimeoutsMs)
+  const lockedTimeoutsMs = entries.filter(({ locked }) => locked).map(({ downMs }) => downMs)
   const measuredNodeMs = longestRecentDurationMs(state, nodeDurationKey(hostPlan.host))
-  if (measuredNodeMs === undefined) learned = false
   return {
     host: hostPlan.host,
     guests: guests.length,
-    guestsMs: Math.min(guestsMs, policy.guestDeadlineMs),
+    guestsMs: Math.min(usualMs + overrunMs, policy.guestDeadlineMs),
+    usualGuestsMs: Math.min(Math.max(usualMs, ...lockedTimeoutsMs), policy.guestDeadlineMs),
     nodeMs: measuredNodeMs ?? policy.nodeDownMs,
-    learned,
+    learned: measuredNodeMs !== undefined && guests.every((guest) => isMeasured(state, guest)),
   }
 }
 
-/** Returns the duration of one stage, whose hosts shut down in parallel. */
-export function stageDurationMs(estimates: readonly ShutdownEstimate[]): number {
-  return Math.max(0, ...estimates.map(({ guestsMs, nodeMs }) => guestsMs + nodeMs))
+/** `requiredMs` allows one guest on each node its whole timeout, and `usualMs` does not. */
+export type StagesEstimate = { readonly requiredMs: number; readonly usualMs: number }
+
+/** Returns the time for disarming HA and running these stages. The hosts of a stage shut down in parallel. */
+export function sumUpStages(
+  state: State,
+  policy: UpsPolicy,
+  stages: readonly (readonly ShutdownEstimate[])[],
+): StagesEstimate {
+  const sumUp = (field: 'guestsMs' | 'usualGuestsMs') => {
+    let totalMs = 0
+    for (const estimates of stages) {
+      const stageMs = Math.max(0, ...estimates.map((estimate) => estimate[field] + estimate.nodeMs))
+      totalMs = mayOverlap(state, policy, estimates) ? Math.max(totalMs, stageMs) : totalMs + stageMs
+    }
+    return HA_RELEASE_MS + totalMs
+  }
+  return { requiredMs: sumUp('guestsMs'), usualMs: sumUp('usualGuestsMs') }
+}
+
+/**
+ * Reports whether a stage with these hosts runs beside the earlier ones when time is short. A host that serves a storage
+ * has to outlast the nodes that have mounted it, and so may a host of which Proxmox knows nothing.
+ */
+export function mayOverlap(state: State, { timing }: UpsPolicy, hosts: readonly { readonly host: string }[]): boolean {
+  if (timing !== 'battery') return false
+  const nodes = Object.values(state.powerSites).flatMap((site) => site.nodes)
+  const servers = listServices(getDependencies(state), 'storage').flatMap(({ providers }) => providers)
+  return hosts.every(
+    ({ host }) => nodes.some((node) => node.host === host) && !servers.some((server) => server.host === host),
+  )
 }

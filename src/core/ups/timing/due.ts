@@ -1,7 +1,7 @@
 import { formatDurationText } from '../../format.ts'
 import type { HostProgress, PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
-import type { UpsPolicy } from '../../state/ups-policy.ts'
+import { hasLastTime, RESERVE_PERCENT, type UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import {
   type BatteryStatus,
@@ -13,7 +13,7 @@ import {
   mayShutDown,
 } from '../battery/runtime.ts'
 import { findRemaining, isLeftToNode } from '../remaining.ts'
-import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
+import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, type StagesEstimate, sumUpStages } from './budget.ts'
 
 /**
  * A stage may have to begin early to give HA time to release the node watchdogs. It does so when the remaining battery
@@ -45,22 +45,38 @@ export function findStageStartReason(input: StageTimingInput, index: number): St
   if (urgency !== undefined) return urgency
   if (stage === undefined || battery === undefined) return undefined
   return (
-    checkStageThresholds(stage, battery) ??
+    checkStageThresholds(outage, stage, battery) ??
+    checkReserve(input, index, battery) ??
     checkRuntimeBudget(input, index, battery) ??
     checkLowMark(input, index, battery) ??
-    checkKeptHosts(input, index)
+    checkKeptHosts(input, index) ??
+    checkHaRelease(input, index, battery)
   )
 }
 
-/** Returns the time on battery after which a stage is due, or undefined if it has no time trigger. */
-export function stageTriggerMs({ plan, postponedToMs }: StageProgress): number | undefined {
-  return postponedToMs ?? plan.afterMs
+/**
+ * Returns the time on battery after which a stage is due, or undefined if it has no time trigger. A plan that goes by the
+ * battery lets its first third pass, and leaves the last stage to the budget.
+ */
+export function stageTriggerMs(
+  { stages }: PowerOutage,
+  { plan, postponedToMs }: StageProgress,
+  { outlook, onBatteryMs }: BatteryStatus,
+): number | undefined {
+  const afterMs = postponedToMs ?? plan.afterMs
+  if (afterMs === undefined || outlook === undefined || outlook.isStuck) return afterMs
+  const plans = stages.map((stage) => stage.plan)
+  return hasLastTime(plan, plans) ? undefined : Math.max(afterMs, onBatteryMs + outlook.firstThirdMs)
 }
 
-function checkStageThresholds(stage: StageProgress, battery: BatteryStatus): StageStartReason | undefined {
+function checkStageThresholds(
+  outage: PowerOutage,
+  stage: StageProgress,
+  battery: BatteryStatus,
+): StageStartReason | undefined {
   const { plan } = stage
   const { onBatteryMs, chargePercent, runtimeMs } = battery
-  if (onBatteryMs >= (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY)) {
+  if (onBatteryMs >= (stageTriggerMs(outage, stage, battery) ?? Number.POSITIVE_INFINITY)) {
     return { triggerCode: 'time', sentence: `on battery for ${formatDurationText(onBatteryMs)}` }
   }
   if (plan.chargeBelowPercent !== undefined && chargePercent !== undefined && chargePercent < plan.chargeBelowPercent) {
@@ -72,6 +88,40 @@ function checkStageThresholds(stage: StageProgress, battery: BatteryStatus): Sta
   return undefined
 }
 
+/** Checks whether the stage must begin now to finish before only the reserve of the battery is left. */
+function checkReserve(input: StageTimingInput, index: number, battery: BatteryStatus): StageStartReason | undefined {
+  if (msUntilReserveTrigger(battery, () => estimateRemainingStages(input, index)) > 0) return undefined
+  return { triggerCode: 'budget', sentence: `the last ${RESERVE_PERCENT} % of the battery are kept in reserve` }
+}
+
+function msUntilReserveTrigger(battery: BatteryStatus, estimate: () => StagesEstimate): number {
+  const { outlook } = battery
+  return outlook === undefined ? Number.POSITIVE_INFINITY : msUntilTrigger(battery, outlook.usableMs, estimate())
+}
+
+/**
+ * Returns how long a shutdown can wait if it has to end within `leftMs`. If the plan goes by the battery, only the usual
+ * time of a shutdown is a reason to begin it in the first third.
+ */
+function msUntilTrigger({ outlook }: BatteryStatus, leftMs: number, { usualMs, requiredMs }: StagesEstimate): number {
+  if (outlook === undefined) return leftMs - requiredMs
+  return Math.min(leftMs - usualMs, Math.max(outlook.firstThirdMs, leftMs - requiredMs))
+}
+
+/**
+ * Checks whether HA must begin to release the node watchdogs now. A node that stays up needs others for quorum until
+ * then, and those have to be off before the reserve. A stage that begins for this reason stops nothing yet.
+ */
+function checkHaRelease(input: StageTimingInput, index: number, battery: BatteryStatus): StageStartReason | undefined {
+  const { state, policy, host } = input
+  const { outlook, runtimeMs = Number.POSITIVE_INFINITY } = battery
+  if (outlook === undefined || findRemaining(state) === undefined) return undefined
+  const waitMs = remainingLrmWaitMs(input, index)
+  const needMs = HA_RELEASE_MS + waitMs + estimateHostShutdown(state, policy, host.hostPlan).nodeMs
+  if (waitMs === 0 || outlook.usableMs > needMs || runtimeMs < needMs) return undefined
+  return { triggerCode: 'budget', sentence: `HA takes ${formatDurationText(waitMs)} to release the node watchdogs` }
+}
+
 /**
  * Checks whether the stage must begin now for the shutdown to finish before the battery runs out. If so, returns the
  * reason to report.
@@ -79,17 +129,18 @@ function checkStageThresholds(stage: StageProgress, battery: BatteryStatus): Sta
 function checkRuntimeBudget(
   input: StageTimingInput,
   index: number,
-  { runtimeMs }: BatteryStatus,
+  battery: BatteryStatus,
 ): StageStartReason | undefined {
+  const { runtimeMs } = battery
   if (runtimeMs === undefined) return undefined
   const { marginMs } = input.policy
-  const needMs = remainingShutdownMs(input, index)
+  const needMs = estimateRemainingStages(input, index).requiredMs
   const waitMs = remainingLrmWaitMs(input, index)
   // Begin the stage early so that HA has time to release the node watchdogs. If the battery is too low for that, the
   // nodes shut down together without waiting for HA.
   const isInEarlyStartWindow =
     runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_EARLY_START_WINDOW_MS)
-  if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isInEarlyStartWindow)) return undefined
+  if (msUntilRuntimeTrigger(input, index, battery) > 0 && (waitMs === 0 || !isInEarlyStartWindow)) return undefined
   const haClause =
     waitMs === 0 || !isInEarlyStartWindow
       ? ''
@@ -98,6 +149,13 @@ function checkRuntimeBudget(
     triggerCode: 'budget',
     sentence: `${formatDurationText(runtimeMs)} of runtime left${haClause}, and shutting everything down takes ${formatDurationText(needMs)} plus a margin of ${formatDurationText(marginMs)}`,
   }
+}
+
+/** Returns how long a stage can wait and still finish, with the margin, before the battery is empty. */
+function msUntilRuntimeTrigger(input: StageTimingInput, index: number, battery: BatteryStatus): number {
+  const { runtimeMs = Number.POSITIVE_INFINITY } = battery
+  const estimate = estimateRemainingStages(input, index)
+  return Math.min(runtimeMs - estimate.requiredMs, msUntilTrigger(battery, runtimeMs - input.policy.marginMs, estimate))
 }
 
 /**
@@ -123,8 +181,14 @@ function msUntilLowMarkTrigger(input: StageTimingInput, index: number, battery: 
   const { state, policy, host } = input
   const remaining = findRemaining(state)
   if (remaining === undefined || battery.runtimeMs === undefined) return Number.POSITIVE_INFINITY
-  const needMs = remainingShutdownMs(input, index, (other) => sharesUps(other, host), remaining.hosts)
-  return battery.runtimeMs - lowMarkRuntimeMs(state, host.hostPlan, battery) - needMs - policy.marginMs
+  const { usualMs, requiredMs } = estimateRemainingStages(
+    input,
+    index,
+    (other) => sharesUps(other, host),
+    remaining.hosts,
+  )
+  const leftMs = battery.runtimeMs - lowMarkRuntimeMs(state, host.hostPlan, battery)
+  return msUntilTrigger(battery, leftMs, { usualMs, requiredMs: requiredMs + policy.marginMs })
 }
 
 /** Checks whether the stage must begin now, so that the battery of a host that is kept for last is large enough. */
@@ -140,15 +204,22 @@ function checkKeptHosts(input: StageTimingInput, index: number): StageStartReaso
 /** Returns the host that is kept for last and has the least runtime to spare once all hosts on battery are off. */
 function findTightestKeptHost(input: StageTimingInput, index: number) {
   const { state, policy, outage, host, now } = input
+  const estimate = () =>
+    estimateRemainingStages(input, index, ({ hostPlan }) => mayShutDown(state, policy, outage, hostPlan, now))
   const [tightest] = listOutlastingHosts(state, policy, outage, host.hostPlan, now)
     .flatMap((hostPlan) => {
-      const runtimeMs = computeHostBattery(state, policy, outage, hostPlan, now)?.runtimeMs
-      return runtimeMs === undefined ? [] : [{ host: hostPlan.host, runtimeMs }]
+      const battery = computeHostBattery(state, policy, outage, hostPlan, now)
+      if (battery?.runtimeMs === undefined) return []
+      const { runtimeMs } = battery
+      const untilEmptyMs = runtimeMs - estimate().requiredMs - policy.marginMs
+      return {
+        host: hostPlan.host,
+        runtimeMs,
+        spareMs: Math.min(untilEmptyMs, msUntilReserveTrigger(battery, estimate)),
+      }
     })
-    .sort((a, b) => a.runtimeMs - b.runtimeMs)
-  if (tightest === undefined) return undefined
-  const needMs = remainingShutdownMs(input, index, ({ hostPlan }) => mayShutDown(state, policy, outage, hostPlan, now))
-  return { ...tightest, spareMs: tightest.runtimeMs - needMs - policy.marginMs }
+    .sort((a, b) => a.spareMs - b.spareMs)
+  return tightest
 }
 
 /**
@@ -161,7 +232,7 @@ function msUntilStageDue(input: StageTimingInput, index: number): number | undef
   const stage = outage.stages[index]
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (stage === undefined || battery === undefined) return undefined
-  const byTimeMs = (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
+  const byTimeMs = (stageTriggerMs(outage, stage, battery) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
   return Math.min(byTimeMs, msUntilBatteryThreshold(input, index, battery))
 }
 
@@ -173,20 +244,23 @@ function msUntilBatteryThreshold(input: StageTimingInput, index: number, battery
   const { chargePercent, runtimeMs } = battery
   const { outage, policy } = input
   const plan = outage.stages[index]?.plan
-  const keptSpareMs = findTightestKeptHost(input, index)?.spareMs ?? Number.POSITIVE_INFINITY
-  if (plan === undefined || runtimeMs === undefined) return keptSpareMs
-  const needMs = remainingShutdownMs(input, index)
+  const spareMs = Math.min(
+    findTightestKeptHost(input, index)?.spareMs ?? Number.POSITIVE_INFINITY,
+    msUntilReserveTrigger(battery, () => estimateRemainingStages(input, index)),
+  )
+  if (plan === undefined || runtimeMs === undefined) return spareMs
+  const needMs = estimateRemainingStages(input, index).requiredMs
   const waitMs = remainingLrmWaitMs(input, index)
   const dueAtRuntimeMs = Math.max(
     plan.runtimeBelowMs ?? 0,
     chargePercent ? (runtimeMs * (plan.chargeBelowPercent ?? 0)) / chargePercent : 0,
-    needMs + policy.marginMs,
+    runtimeMs - msUntilRuntimeTrigger(input, index, battery),
     waitMs > 0 && runtimeMs >= needMs + waitMs
       ? needMs + waitMs + Math.max(policy.marginMs, MIN_EARLY_START_WINDOW_MS)
       : 0,
   )
   const lowMarkMs = msUntilLowMarkTrigger(input, index, battery)
-  return Math.min(keptSpareMs, lowMarkMs, runtimeMs - dueAtRuntimeMs)
+  return Math.min(spareMs, lowMarkMs, runtimeMs - dueAtRuntimeMs)
 }
 
 /**
@@ -199,7 +273,7 @@ export function spareRuntimeMs(input: StageTimingInput, index: number): number {
   if (battery?.runtimeMs === undefined) return 0
   const reservedMs =
     lowMarkRuntimeMs(state, host.hostPlan, battery, { chargePercent: 0, runtimeMs: 0 }) +
-    remainingShutdownMs(input, index) +
+    estimateRemainingStages(input, index).requiredMs +
     remainingLrmWaitMs(input, index) +
     policy.marginMs
   return Math.min(battery.runtimeMs - reservedMs, msUntilBatteryThreshold(input, index, battery))
@@ -256,8 +330,8 @@ export function hasNoSpareRuntime(input: StageTimingInput, index: number): boole
   if (checkKeptHosts(input, index) !== undefined) return true
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (battery === undefined) return false
-  if (checkLowMark(input, index, battery) !== undefined) return true
-  return battery.runtimeMs !== undefined && battery.runtimeMs <= remainingShutdownMs(input, index) + policy.marginMs
+  if ((checkReserve(input, index, battery) ?? checkLowMark(input, index, battery)) !== undefined) return true
+  return msUntilRuntimeTrigger(input, index, battery) <= 0
 }
 
 /** Reports whether a host's stage would be due even if HA needed no time to release the node watchdogs. */
@@ -265,7 +339,8 @@ export function isDueRegardlessOfHa(input: StageTimingInput): boolean {
   const { state, policy, outage, host, now } = input
   const stage = outage.stages[host.stage]
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
-  if (stage !== undefined && battery !== undefined && checkStageThresholds(stage, battery) !== undefined) return true
+  if (stage !== undefined && battery !== undefined && checkStageThresholds(outage, stage, battery) !== undefined)
+    return true
   return hasNoSpareRuntime(input, host.stage)
 }
 
@@ -281,21 +356,21 @@ function remainingLrmWaitMs({ state, outage, host, now }: StageTimingInput, inde
  * Returns the time needed to run the stage at `index` and all later stages. By default, only hosts that share a UPS with
  * `host` are included. Only the guests count for the `emptiedHosts`.
  */
-function remainingShutdownMs(
+function estimateRemainingStages(
   { state, policy, outage, host }: StageTimingInput,
   index: number,
   isIncluded = (other: HostProgress) => sharesUps(other, host),
   emptiedHosts?: ReadonlySet<string>,
-): number {
-  let needMs = HA_RELEASE_MS
+): StagesEstimate {
+  const stages = []
   for (let stageIndex = index; stageIndex < outage.stages.length; stageIndex += 1) {
     const estimates = Object.values(outage.hosts)
       .filter((other) => other.stage === stageIndex && other.step !== 'off' && isIncluded(other))
       .map(({ hostPlan }) => estimateHostShutdown(state, policy, hostPlan))
       .map((estimate) => (emptiedHosts?.has(estimate.host) ? { ...estimate, nodeMs: 0 } : estimate))
-    needMs += stageDurationMs(estimates)
+    stages.push(estimates)
   }
-  return needMs
+  return sumUpStages(state, policy, stages)
 }
 
 export function sharesUps(a: HostProgress, b: HostProgress): boolean {

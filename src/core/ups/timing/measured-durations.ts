@@ -1,13 +1,29 @@
 import type { Draft } from '../../state/draft.ts'
-import { memoizeByCollection } from '../../state/memoize.ts'
+import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import type { State } from '../../state/types.ts'
 
 const MAX_SAMPLES = 5
+/** The plan also needs time to order a shutdown, and to see that its task has ended. */
+const TASK_OVERHEAD_MS = 5_000
+export const UNMEASURED_VM_MS = 45_000
+export const UNMEASURED_CONTAINER_MS = 15_000
 
 /** Records a measured duration, keeping only the latest `MAX_SAMPLES` measurements for each key. */
-export function recordDuration(draft: Draft, key: string, tookMs: number): void {
-  const before = draft.state.learnedTimes[key]?.tookMs ?? []
-  draft.put('learnedTimes', key, { key, tookMs: [...before, Math.max(0, Math.round(tookMs))].slice(-MAX_SAMPLES) })
+export function recordDuration(draft: Draft, key: string, tookMs: number, taskEndS?: number): void {
+  const before = draft.state.learnedTimes[key]
+  const samples = [...(before?.tookMs ?? []), Math.max(0, Math.round(tookMs))].slice(-MAX_SAMPLES)
+  draft.put('learnedTimes', key, { ...before, ...(taskEndS !== undefined && { taskEndS }), key, tookMs: samples })
+}
+
+/** Learns from the shutdowns that anybody has ordered, so that a guest is measured before the first power failure. */
+export function recordShutdownTasks(draft: Draft, { cluster, guests }: PowerPlanCluster): void {
+  for (const { guest, shutdownTask } of guests) {
+    if (shutdownTask === undefined) continue
+    const { startS, endS } = shutdownTask
+    const key = guestDurationKey(cluster, guest)
+    if (endS > (draft.state.learnedTimes[key]?.taskEndS ?? 0))
+      recordDuration(draft, key, (endS - startS) * 1_000 + TASK_OVERHEAD_MS, endS)
+  }
 }
 
 /**
@@ -19,15 +35,11 @@ export function longestRecentDurationMs(state: State, key: string): number | und
   return took === undefined || took.length === 0 ? undefined : Math.max(...took)
 }
 
-/** Returns the longest shutdown that was recently measured for any guest, or undefined if there is none. */
-export function longestGuestDurationMs({ learnedTimes }: State): number | undefined {
-  return findLongestGuestDurationMs(learnedTimes)
+/** Returns how long a guest usually takes to shut down: as measured, or else as is common for its type. */
+export function estimateGuestShutdownMs(state: State, cluster: string, guest: string, timeoutMs: number): number {
+  const commonMs = guest.startsWith('lxc/') ? UNMEASURED_CONTAINER_MS : UNMEASURED_VM_MS
+  return longestRecentDurationMs(state, guestDurationKey(cluster, guest)) ?? Math.min(commonMs, timeoutMs)
 }
-
-const findLongestGuestDurationMs = memoizeByCollection((rows: State['learnedTimes']) => {
-  const took = Object.values(rows).flatMap(({ key, tookMs }) => (key.startsWith('guest:') ? tookMs : []))
-  return took.length === 0 ? undefined : took.reduce((a, b) => Math.max(a, b))
-})
 
 export const guestDurationKey = (cluster: string, guest: string): string => `guest:${cluster}/${guest}`
 export const nodeDurationKey = (host: string): string => `node:${host}`

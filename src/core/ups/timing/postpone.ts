@@ -7,7 +7,7 @@ import type { State } from '../../state/types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import { computeHostBattery, dischargingUpses, findUrgentShutdownReason } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { type StageTimingInput, spareRuntimeMs, stageTriggerMs, type UpcomingStage, upcomingStages } from './due.ts'
+import { spareRuntimeMs, stageTriggerMs, type UpcomingStage, upcomingStages } from './due.ts'
 
 /**
  * How long to wait for the cluster's guest list after a watchdog restart or a change of leader. If the list is still
@@ -40,11 +40,7 @@ export function computePostponement(
   const upcoming = upcomingStages(state, outage, now)
   const refusal = checkNoStageInProgress(outage) ?? checkSafeToPostpone(upcoming, true)
   if (refusal !== undefined) return refusal
-  const timedStages = upcoming.flatMap(({ index, stage, queries }) => {
-    const onBatteryMs = Math.max(...queries.map(timeOnBatteryMs))
-    const afterMs = stageTriggerMs(stage)
-    return afterMs === undefined ? [] : [{ index, stage, onBatteryMs, afterMs, inMs: afterMs - onBatteryMs }]
-  })
+  const timedStages = upcoming.flatMap((stage) => findTimeTrigger(stage) ?? [])
   const [next] = timedStages.toSorted((a, b) => a.inMs - b.inMs)
   if (next === undefined)
     return failure('nothing-to-postpone', 'None of the remaining shutdown stages has a time-based trigger.')
@@ -139,8 +135,15 @@ function maxDelayMs(upcoming: readonly UpcomingStage[]): number {
   return Math.min(...upcoming.flatMap(({ index, queries }) => queries.map((input) => spareRuntimeMs(input, index))))
 }
 
-function timeOnBatteryMs({ state, policy, outage, host, now }: StageTimingInput): number {
-  return computeHostBattery(state, policy, outage, host.hostPlan, now)?.onBatteryMs ?? 0
+/** Returns the time trigger of a stage for the host that reaches it first. */
+function findTimeTrigger({ index, stage, queries }: UpcomingStage) {
+  const triggers = queries.flatMap(({ state, policy, outage, host, now }) => {
+    const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
+    const afterMs = battery && stageTriggerMs(outage, stage, battery)
+    if (battery === undefined || afterMs === undefined) return []
+    return { index, stage, onBatteryMs: battery.onBatteryMs, inMs: afterMs - battery.onBatteryMs }
+  })
+  return triggers.toSorted((a, b) => a.inMs - b.inMs)[0]
 }
 
 /** Describes a postponement to the operator. The same text is used to preview the postponement and to confirm it. */

@@ -3,11 +3,14 @@ import { LOW_BATTERY_PERCENT, LOW_RUNTIME_MS, readUps, type Ups, type World } fr
 /** Returns the NUT variables that upsd reports for a UPS. */
 export function buildNutVariables(world: World, ups: Ups): Readonly<Record<string, string>> {
   const view = readUps(world, ups)
-  return {
+  const readings = {
     'battery.charge': String(Math.round(view.chargePercent)),
     'battery.charge.low': String(LOW_BATTERY_PERCENT),
     'battery.runtime': String(Math.round(view.runtimeMs / 1_000)),
     'battery.runtime.low': String(LOW_RUNTIME_MS / 1_000),
+  }
+  return {
+    ...(ups.gauge !== 'missing' && readings),
     'battery.type': 'PbAc',
     'battery.voltage': (22 + (view.chargePercent / 100) * 5.2).toFixed(1),
     'device.mfr': 'Lab',

@@ -21,6 +21,7 @@ export function createUps(world: World, spec: UpsSpec): Ups {
     baseWatts: spec.baseWatts ?? 30,
     chargingWatts: spec.chargingWatts ?? 60,
     lowBatteryPercent: spec.lowBatteryPercent ?? LOW_BATTERY_PERCENT,
+    gauge: spec.gauge,
     hasInputPower: true,
     chargeWattMs: (capacityWattMs * (spec.chargePercent ?? 100)) / 100,
     meteredAtMs: world.nowMs,

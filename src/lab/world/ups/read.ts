@@ -5,6 +5,7 @@ import { computeCharge, hasMainsPower } from './battery.ts'
 /** A battery with this much runtime or less is reported as low, regardless of its charge. */
 export const LOW_RUNTIME_MS = 120_000
 const BATTERY_TEST_MS = 10_000
+const STUCK_RATIO = 0.9
 
 export type UpsView = {
   readonly name: string
@@ -22,8 +23,8 @@ export type UpsView = {
 
 /** Returns the status that the UPS reports. */
 export function readUps(world: World, ups: Ups): UpsView {
-  const charge = computeCharge(world, ups)
-  const chargePercent = (charge / ups.capacityWattMs) * 100
+  const { charge, capacity } = readGauge(ups, computeCharge(world, ups))
+  const chargePercent = (charge / capacity) * 100
   const runtimeMs = charge / ups.loadWatts
   const onBattery = !hasMainsPower(world, ups)
   const low = onBattery && (chargePercent <= ups.lowBatteryPercent || runtimeMs <= LOW_RUNTIME_MS)
@@ -47,4 +48,10 @@ export function readUps(world: World, ups: Ups): UpsView {
     ],
     isTestingBattery,
   }
+}
+
+/** Returns the charge and the capacity that a UPS believes it has. */
+function readGauge({ gauge, capacityWattMs: capacity }: Ups, charge: number) {
+  if (gauge === 'optimistic') return { charge: charge + capacity / 2, capacity: capacity + capacity / 2 }
+  return { charge: gauge === 'stuck' ? Math.max(charge, capacity * STUCK_RATIO) : charge, capacity }
 }

@@ -13,7 +13,7 @@ import { FIXED, openSite } from './known-failure.ts'
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
 
 /** The recommended installation: three nodes on one UPS, the watchdog in a container on pve1, and NUT's primary. */
-const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one', primary: 'upsmon' }
+const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one', timing: 'clock', primary: 'upsmon' }
 const ALL_NODES = expect.arrayContaining(['pve1', 'pve2', 'pve3'])
 
 describe('the return from a power failure', () => {
@@ -22,6 +22,7 @@ describe('the return from a power failure', () => {
     const spec: SiteSpec = {
       watchdog: 'guest',
       upses: 'one',
+      timing: 'clock',
       router: 'guest',
       firmware: 'stays off',
       wakeOnLan: 'forgotten',
@@ -88,7 +89,7 @@ describe('the return from a power failure', () => {
 
   test('known failure: the nodes that the plan has shut down are started although the database was lost', async () => {
     const { diary, stillDown } = await playStory({
-      site: { upses: 'one' },
+      site: { upses: 'one', timing: 'clock' },
       episodes: [
         [0, 'blackout', '', 10],
         [7, 'database is damaged'],

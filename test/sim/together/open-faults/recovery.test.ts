@@ -31,7 +31,7 @@ describe('recovery', () => {
   })
 
   test('a host without a meter that hangs in a short power failure is cut soon after mains returns', async () => {
-    const { site, wait, cuts, stateOf } = await openSite({ upses: 'one', outlets: 'unmetered' })
+    const { site, wait, cuts, stateOf } = await openSite({ upses: 'one', timing: 'clock', outlets: 'unmetered' })
     site.act({ kind: 'mains-off' })
     await wait(1)
     site.act({ kind: 'hang', host: 'pve3' })
@@ -98,7 +98,7 @@ describe('a power failure', () => {
   })
 
   test('known failure: a plan that began on a full disk survives a restart, as an operator’s command does', async () => {
-    const { site, wait, stateOf } = await openSite({ upses: 'one' })
+    const { site, wait, stateOf } = await openSite({ upses: 'one', timing: 'clock' })
     const findPlan = () => site.watchdog.daemon && activePowerOutage(site.watchdog.daemon.state())
     // Only the database is full. The space that `orders.reserve` has set aside can still be written.
     site.sockets.replace(SqliteStore.prototype, 'commit', () => failure('full', 'The disk is full.'))

@@ -14,6 +14,7 @@ test('known failure: a "Last State" node comes back after the plan, although a c
   const { site, wait, cuts, stateOf } = await openSite({
     nodes: '1',
     upses: 'one',
+    timing: 'clock',
     firmware: 'last state',
     wakeOnLan: 'forgotten',
   })
@@ -89,7 +90,7 @@ test('known failure: a node that is turned off in its POST stays off, although i
 
 test('known failure: upsd’s "Last State" node keeps its standby power for Wake-on-LAN, although it has an outlet', async () => {
   const hardware: SiteSpec = { battery: 'small', firmware: 'last state', wakeOnLan: 'forgotten' }
-  const spec: SiteSpec = { nodes: '1', upses: 'one', upsd: 'node', ...hardware }
+  const spec: SiteSpec = { nodes: '1', upses: 'one', timing: 'clock', upsd: 'node', ...hardware }
   const units = [{ name: 'ups', upsName: 'ups', server: serviceAddress(spec, 'upsd') }]
   const hosts = [{ host: 'pve1', units: ['ups'], mac: macOf('pve1') }]
   const { site, wait, stateOf } = await openSite(spec, (site) => {

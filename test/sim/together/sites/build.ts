@@ -146,7 +146,9 @@ function worldOf(spec: SiteSpec): WorldSpec {
   const [size, minSize] = storage.match(/\d/g)?.map(Number) ?? []
   const upses = circuits.map(({ ups, strip, nodes, minutes }) => {
     const watts = UPS_BASE_WATTS + nodes.length * wattsOf(spec).idle
-    return { name: ups, strips: [strip], baseWatts: UPS_BASE_WATTS, capacityWattHours: (watts * minutes) / 60 }
+    // An optimistic UPS shows the usual minutes, but has only two thirds of them.
+    const capacityWattHours = ((watts * minutes) / 60) * (spec.gauge === 'optimistic' ? 2 / 3 : 1)
+    return { name: ups, strips: [strip], baseWatts: UPS_BASE_WATTS, capacityWattHours, gauge: spec.gauge }
   })
   const hosts = circuits.flatMap(({ strip, nodes }) =>
     nodes.map((name) => ({

@@ -27,6 +27,7 @@ export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home
   const draft = new ConfigurationDraft(JSON.stringify(answersOf(spec, inventory, home)))
   for (const occasion of OCCASIONS) proposeSettings(draft, occasion, machine)
   if (spec.stayUp === 'no') draft.remove(['ups', 'stayUp'])
+  if (spec.timing === 'clock') for (const key of ['timing', 'stableForWhenCharged']) draft.remove(['ups', key])
   if (spec.runsIn === 'missing') draft.remove(['runsIn'])
   return draft.get([]) as object
 }

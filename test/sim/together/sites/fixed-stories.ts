@@ -3,7 +3,7 @@ import type { Story } from './story.ts'
 /** Stories that once broke a rule. Each must end without a finding, except for known failures. */
 export const FIXED_STORIES: Readonly<Record<string, Story>> = {
   'the plan does not start a node that its owner shut down just before the power failure': {
-    site: { upses: 'one', outlets: 'unmetered' },
+    site: { upses: 'one', timing: 'clock', outlets: 'unmetered' },
     episodes: [
       [0, 'shutdown', 'pve1'],
       [0.25, 'blackout', '', 7],
@@ -17,7 +17,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a shutdown belongs to the owner although its journal line is read on battery': {
-    site: { version: '8.4', ha: 'yes', upses: 'one' },
+    site: { version: '8.4', ha: 'yes', upses: 'one', timing: 'clock' },
     episodes: [
       [0, 'shutdown', 'pve1'],
       [0.25, 'blackout', '', 2],
@@ -45,7 +45,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that its owner has just started is not cut as soon as the hub of its outlet is back': {
-    site: { upses: 'one', outlets: 'unmetered', hub: 'guest', bootSeconds: '590' },
+    site: { upses: 'one', timing: 'clock', outlets: 'unmetered', hub: 'guest', bootSeconds: '590' },
     episodes: [
       [0, 'blackout', '', 17],
       [46, 'button'],
@@ -56,11 +56,11 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0, 'update']],
   },
   'the plan keeps the watchdog’s container on a node of the first stage': {
-    site: { upses: 'one', watchdog: 'guest', ha: 'yes', upsSetUp: 'later', on: { watchdog: 'pve3' } },
+    site: { upses: 'one', timing: 'clock', watchdog: 'guest', ha: 'yes', upsSetUp: 'later', on: { watchdog: 'pve3' } },
     episodes: [[0, 'blackout', '', 30]],
   },
   'the plan starts the other nodes while the router’s guest still waits for quorum': {
-    site: { upses: 'one', router: 'guest', outlets: 'unmetered', on: { router: 'pve2' } },
+    site: { upses: 'one', timing: 'clock', router: 'guest', outlets: 'unmetered', on: { router: 'pve2' } },
     episodes: [[0, 'blackout', '', 20]],
   },
   'a hub that an update shuts down is not called critical': {
@@ -123,6 +123,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       storage: 'nas guest',
       watchdog: 'guest',
       upses: 'one',
+      timing: 'clock',
       battery: 'small',
       upsd: 'node',
       bootSeconds: '590',
@@ -149,6 +150,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       watchdog: 'pair',
       router: 'guest',
       upses: 'one',
+      timing: 'clock',
       upsd: 'guest',
     },
     episodes: [
@@ -160,7 +162,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'guests that started during a short return of mains are stopped again before their Ceph': {
-    site: { storage: 'ceph 3/2', upses: 'one', battery: 'small', outlets: 'none' },
+    site: { storage: 'ceph 3/2', upses: 'one', timing: 'clock', battery: 'small', outlets: 'none' },
     episodes: [
       [0, 'blackout', '', 45],
       [50, 'blackout', '', 10],
@@ -171,7 +173,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0, 'database is damaged']],
   },
   'a node that its owner shuts down seconds after the plan has started it stays off': {
-    site: { nodes: '4', version: '8.4', router: 'guest', upses: 'one', on: { router: 'pve3' } },
+    site: { nodes: '4', version: '8.4', router: 'guest', upses: 'one', timing: 'clock', on: { router: 'pve3' } },
     episodes: [
       [2, 'blackout', '', 17],
       [7, 'restart'],
@@ -200,6 +202,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       version: '8.4',
       nameServer: 'guest',
       upses: 'one',
+      timing: 'clock',
       battery: 'small',
       outlets: 'unmetered',
       firmware: 'stays off',
@@ -224,6 +227,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       nameServer: 'guest',
       subnets: 'one node apart',
       upses: 'one',
+      timing: 'clock',
       upsSetUp: 'later',
       firmware: 'stays off',
       wakeOnLan: 'forgotten',
@@ -238,7 +242,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that hangs after its owner has started it, while the plan waits for stable mains, is recovered': {
-    site: { nodes: '4', upses: 'one', battery: 'too small', upsd: 'guest', bootSeconds: '30' },
+    site: { nodes: '4', upses: 'one', timing: 'clock', battery: 'too small', upsd: 'guest', bootSeconds: '30' },
     episodes: [
       [0, 'blackout', '', 17],
       [25, 'button'],
@@ -246,7 +250,14 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'neither a node nor its guests are called down while the watchdog is cut off from all nodes': {
-    site: { nodes: '2', qdevice: 'outside', router: 'guest', subnets: 'all nodes apart', upses: 'one' },
+    site: {
+      nodes: '2',
+      qdevice: 'outside',
+      router: 'guest',
+      subnets: 'all nodes apart',
+      upses: 'one',
+      timing: 'clock',
+    },
     episodes: [
       [0, 'hang', 'pve1'],
       [10, 'maintenance', 'pve1', 45],
@@ -271,6 +282,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       nameServer: 'guest',
       subnets: 'one node apart',
       upses: 'one',
+      timing: 'clock',
       outlets: 'unmetered',
       firmware: 'stays off',
       wakeOnLan: 'forgotten',
@@ -322,6 +334,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       router: 'guest',
       nameServer: 'guest',
       upses: 'one',
+      timing: 'clock',
       battery: 'small',
       upsd: 'guest',
       on: { nameServer: 'pve2', nas: 'pve2' },
@@ -348,7 +361,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0, 'drain and bad boot', 'pve3']],
   },
   'the title of an ending does not say that a guest is down': {
-    site: { upses: 'two', battery: 'small', outlets: 'unmetered', bootSeconds: '30' },
+    site: { upses: 'two', timing: 'clock', battery: 'small', outlets: 'unmetered', bootSeconds: '30' },
     episodes: [
       [0, 'disk fails', 'pve3'],
       [1, 'guest crashes', 'webshop', 8],
@@ -362,6 +375,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       watchdog: 'guest',
       router: 'guest',
       upses: 'two',
+      timing: 'clock',
       battery: 'small',
       timer: 'fragile',
       on: { router: 'pve2' },
@@ -389,7 +403,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node whose boot hangs after the plan has started it is recovered': {
-    site: { upses: 'one' },
+    site: { upses: 'one', timing: 'clock' },
     episodes: [
       [0, 'blackout', '', 9],
       [8, 'boot hangs', 'pve2'],
@@ -414,7 +428,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0, 'hang', 'pve3']],
   },
   'a node that draws 8 W when off is recovered if it hangs in its boot after a power failure': {
-    site: { upses: 'one', watts: '8 and 45' },
+    site: { upses: 'one', timing: 'clock', watts: '8 and 45' },
     episodes: [
       [0, 'boot hangs', 'pve2'],
       [0, 'blackout', '', 10],
@@ -428,7 +442,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'without outlets, the owner is warned that nothing can wake the nodes behind a router that is their own guest': {
-    site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', outlets: 'none' },
+    site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', timing: 'clock', outlets: 'none' },
     episodes: [[0, 'blackout', '', 17]],
   },
   'a node that was shut down is not reported as critical because of a meter that is named after another node': {
@@ -445,6 +459,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       router: 'guest',
       subnets: 'one node apart',
       upses: 'one',
+      timing: 'clock',
       outlets: 'unmetered',
       bootSeconds: '240',
       primary: 'upsmon',
@@ -457,7 +472,15 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a new leader knows that the former one has power-cycled a node': {
-    site: { nodes: '2', watchdog: 'pair', upses: 'one', battery: 'too small', upsd: 'guest', bootSeconds: '360' },
+    site: {
+      nodes: '2',
+      watchdog: 'pair',
+      upses: 'one',
+      timing: 'clock',
+      battery: 'too small',
+      upsd: 'guest',
+      bootSeconds: '360',
+    },
     episodes: [
       [0.374, 'hang', 'pve2'],
       [4.146, 'flapping', '', 8],
@@ -468,7 +491,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0, 'update']],
   },
   'a watchdog that does not know its node warns that the site may stay off after a power failure': {
-    site: { nodes: '1', watchdog: 'pod', upses: 'one', primary: 'upsmon' },
+    site: { nodes: '1', watchdog: 'pod', upses: 'one', timing: 'clock', primary: 'upsmon' },
     episodes: [[0, 'blackout', '', 17]],
   },
   'the owner is warned that the watchdog’s UPS is not turned off by a primary on the other UPS': {
@@ -480,6 +503,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       router: 'guest',
       nameServer: 'guest',
       upses: 'two',
+      timing: 'clock',
       upsd: 'node',
       outlets: 'unmetered',
       primary: 'upsmon',
@@ -488,7 +512,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0.418, 'blackout', '', 17]],
   },
   'nobody is left to post if the watchdog’s own node hangs in its boot after a power failure': {
-    site: { nodes: '1', watchdog: 'guest', upses: 'one', battery: 'too small', bootSeconds: '590' },
+    site: { nodes: '1', watchdog: 'guest', upses: 'one', timing: 'clock', battery: 'too small', bootSeconds: '590' },
     episodes: [
       [0, 'boot hangs', 'pve1'],
       [1, 'blackout', '', 7],
@@ -499,7 +523,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0.05, 'shutdown', 'pve3']],
   },
   'a server that draws 14 W when off is started after a shutdown on battery that only its peers saw': {
-    site: { upses: 'one', watts: '14 and 90', guestStop: 'quickest' },
+    site: { upses: 'one', timing: 'clock', watts: '14 and 90', guestStop: 'quickest' },
     episodes: [
       [0, 'blackout', '', 4],
       [2.05, 'shutdown', 'pve3'],
@@ -525,7 +549,14 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the router keeps running on the node that stays up, so the owner hears of nodes that stay off': {
-    site: { watchdog: 'guest', upses: 'one', router: 'guest', firmware: 'last state', wakeOnLan: 'forgotten' },
+    site: {
+      watchdog: 'guest',
+      upses: 'one',
+      timing: 'clock',
+      router: 'guest',
+      firmware: 'last state',
+      wakeOnLan: 'forgotten',
+    },
     episodes: [[0, 'blackout', '', 8]],
   },
   'the owner is told of a reboot that hangs after only the peers saw the node leave': {
@@ -594,14 +625,21 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0.2, 'sleep', 'pve2']],
   },
   'a hung node that the plan has power-cycled is not said to have come back without a power cycle': {
-    site: { nodes: '2', qdevice: 'outside', watchdog: 'guest', upses: 'one', on: { watchdog: 'pve2' } },
+    site: {
+      nodes: '2',
+      qdevice: 'outside',
+      watchdog: 'guest',
+      upses: 'one',
+      timing: 'clock',
+      on: { watchdog: 'pve2' },
+    },
     episodes: [
       [0.04, 'hang', 'pve1'],
       [1.1, 'blackout', '', 12],
     ],
   },
   'a queued message does not call a node down that came back while the watchdog was stopped': {
-    site: { nodes: '1', router: 'guest', upses: 'one', upsd: 'node', bootSeconds: '360' },
+    site: { nodes: '1', router: 'guest', upses: 'one', timing: 'clock', upsd: 'node', bootSeconds: '360' },
     episodes: [
       [0.056, 'hang', 'pve1'],
       [10.81, 'stop watchdog', '', 15],
@@ -671,7 +709,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0.2, 'blackout', '', 2]],
   },
   'the plan does not start a container on an empty mount': {
-    site: { nodes: '1', upses: 'one', bindMount: 'storage' },
+    site: { nodes: '1', upses: 'one', timing: 'clock', bindMount: 'storage' },
     episodes: [
       [0, 'nas is slow', '', 25],
       [0.2, 'blackout', '', 17],

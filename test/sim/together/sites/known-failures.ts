@@ -22,7 +22,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'a database that is lost in a power failure loses what to restore, and the messages that were waiting',
     story: {
-      site: { version: '7.4', ha: 'yes', storage: 'nas', upses: 'one' },
+      site: { version: '7.4', ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' },
       episodes: [
         [0, 'blackout', '', 10],
         [7, 'database is damaged'],
@@ -90,7 +90,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'the plan starts a node that its owner shut down if it is on the outlet of a node of the plan',
     story: {
-      site: { upses: 'one', mapping: 'swapped', guestStop: 'slow' },
+      site: { upses: 'one', timing: 'clock', mapping: 'swapped', guestStop: 'slow' },
       episodes: [
         [0.1, 'shutdown', 'pve3'],
         [5, 'blackout', '', 10],
@@ -101,7 +101,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'the plan starts a guest that its owner stopped while the plan was under way',
     story: {
-      site: { upses: 'one', guestStop: 'slow' },
+      site: { upses: 'one', timing: 'clock', guestStop: 'slow' },
       episodes: [
         [0, 'blackout', '', 10],
         [4.8, 'guest shutdown', 'minecraft'],
@@ -181,6 +181,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       site: {
         nodes: '1',
         upses: 'one',
+        timing: 'clock',
         battery: 'small',
         watts: '6.5 and 9',
         firmware: 'last state',
@@ -251,7 +252,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'the hub’s node hangs on battery, and only a progress message says so until the plan has failed to start it',
     story: {
-      site: { upses: 'one', hub: 'guest', on: { hub: 'pve2' } },
+      site: { upses: 'one', timing: 'clock', hub: 'guest', on: { hub: 'pve2' } },
       episodes: [
         [0, 'blackout', '', 17],
         [6.4, 'hang', 'pve2'],
@@ -267,7 +268,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'without a meter, the plan cuts a node that its owner has just started and that does not reply yet',
     story: {
-      site: { nodes: '1', upses: 'one', outlets: 'unmetered', bootSeconds: '240' },
+      site: { nodes: '1', upses: 'one', timing: 'clock', outlets: 'unmetered', bootSeconds: '240' },
       episodes: [
         [0, 'blackout', '', 17],
         [20, 'button'],

@@ -225,7 +225,7 @@ function estimateDownMinutes(traits: Traits, kind: EventKind, minutes: number, i
   const bootMinutes = Number(traits.bootSeconds) / 60
   if (kind === 'battery runs out') return FOR_GOOD
   if (kind === 'blackout' || kind === 'flapping') {
-    if (traits.upses !== 'none') return minutes < 7 ? 0 : minutes + RECOVERY_MINUTES
+    if (traits.upses !== 'none') return minutes < (traits.timing === 'clock' ? 7 : 10) ? 0 : minutes + RECOVERY_MINUTES
     return traits.firmware === 'stays off' ? FOR_GOOD : minutes + bootMinutes + 1
   }
   if (!isSubject) return 0

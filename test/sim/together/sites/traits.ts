@@ -1,3 +1,5 @@
+import type { UpsGauge } from '../../../../src/lab/world/spec.ts'
+
 /**
  * The ways in which sites differ, each with its variants and their weights. The weights favour common home sites. The
  * first variant of each trait is the plainest one, which the shrinker tries in place of the others.
@@ -60,6 +62,8 @@ const VARIANTS = {
   primary: { none: 35, upsmon: 65 },
   /** `setup` writes `ups.stayUp`, but older configurations do not have it. */
   stayUp: { yes: 80, no: 20 },
+  /** Older configurations also have their stages at 5 and 15 minutes, and wait five minutes for stable mains. */
+  timing: { battery: 60, clock: 40 },
   /**
    * The guest without "start at boot" may be a container that binds a share of a NAS on the mains: an NFS storage, a
    * folder below it, a directory storage with `is_mountpoint`, or a path that does not reveal its storage.
@@ -87,6 +91,8 @@ export type SiteSpec = Partial<Traits> & {
   readonly on?: Partial<Record<Service, string>>
   /** Older configurations have no `runsIn`, so the watchdog has to find its guest. Random sites do not draw this. */
   readonly runsIn?: 'missing'
+  /** How the UPSes lie. Random sites do not draw this either. */
+  readonly gauge?: UpsGauge
 }
 
 const PLAIN = {
@@ -154,6 +160,7 @@ export function normalize(spec: SiteSpec): SiteSpec {
     upsd: upses === 'none',
     upsSetUp: upses === 'none' || watchdog !== 'guest',
     primary: upses === 'none',
+    timing: upses === 'none',
     stayUp: upses === 'none' || !['guest', 'pair', 'pod'].includes(watchdog),
     hub: outlets === 'none',
   }
@@ -162,7 +169,11 @@ export function normalize(spec: SiteSpec): SiteSpec {
       (trait) => [trait, trait === 'upses' && upses === 'two' && count === 1 ? 'one' : traitsOf(spec)[trait]] as const,
     )
     .filter(([trait, variant]) => variant !== PLAIN[trait] && isVoid[trait] !== true)
-  const site: SiteSpec = { ...Object.fromEntries(kept), ...(spec.runsIn && { runsIn: spec.runsIn }) }
+  const site: SiteSpec = {
+    ...Object.fromEntries(kept),
+    ...(spec.runsIn && { runsIn: spec.runsIn }),
+    ...(spec.gauge && { gauge: spec.gauge }),
+  }
   const on = listServicesOnCluster(site)
     .map((service) => [service, spec.on?.[service] ?? ''] as const)
     .filter(([, node]) => nodesOf(site).slice(1).includes(node))

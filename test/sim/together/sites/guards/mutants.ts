@@ -220,11 +220,18 @@ const forget = (statement: string) =>
 const onBattery = (wanted: Partial<Traits>, also: Filter = hasPeers) =>
   begins(
     ['blackout'],
-    { upses: 'one', upsd: 'outside', battery: 'large', ...wanted },
+    { upses: 'one', timing: 'clock', upsd: 'outside', battery: 'large', ...wanted },
     all(lasts(17), isUndisturbed, also),
   )
 
-const withoutStayUp = { watchdog: 'guest', upses: 'one', battery: 'large', upsSetUp: 'later', stayUp: 'no' } as const
+const withoutStayUp = {
+  watchdog: 'guest',
+  upses: 'one',
+  timing: 'clock',
+  battery: 'large',
+  upsSetUp: 'later',
+  stayUp: 'no',
+} as const
 const isOnSecondaryNode: Filter = ({ site }) => site.on?.watchdog !== undefined
 const lastsExactly =
   (minutes: number): Filter =>

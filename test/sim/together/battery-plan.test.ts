@@ -1,0 +1,188 @@
+import { assert, describe, expect, test } from 'vitest'
+import { forecastOutage } from '../../../src/core/plan/ups/forecast.ts'
+import { openSite } from './open-faults/known-failure.ts'
+import type { Site } from './site.ts'
+import type { SiteSpec } from './sites/traits.ts'
+import { startNut } from './sites/upsmon.ts'
+
+/** Opens a site with the plan that `setup` proposes. Its UPS shows 25 minutes, or 12 if it is small. */
+async function openUpsSite(traits: SiteSpec, prepare?: (site: Site) => void) {
+  const spec = { upses: 'one', primary: 'upsmon', ...traits } as const
+  const { site, wait, stateOf } = await openSite(spec, (site) => {
+    startNut(site, spec)
+    prepare?.(site)
+  })
+  const listGuests = (running: boolean) =>
+    site.cluster.guests.filter((guest) => guest.running === running).map(({ name }) => name)
+  return {
+    site,
+    wait,
+    stateOf,
+    listStopped: () => listGuests(false),
+    countEvents: (code: string) => site.diary.filter((line) => line.includes(` ${code}: `)).length,
+    async blackout(minutes: number) {
+      site.act({ kind: 'mains-off' })
+      await wait(minutes)
+      site.act({ kind: 'mains-on' })
+    },
+    /** Returns the guests and nodes that were still running when the UPS went off, or none once all nodes are off. */
+    async runDownBattery() {
+      let running: string[] = []
+      site.act({ kind: 'mains-off' })
+      const isOver = await wait(90, () => {
+        if (!site.ups.output) return true
+        const nodes = site.cluster.nodes.filter(({ host }) => host.state !== 'standby').map(({ name }) => name)
+        running = [...listGuests(true), ...nodes]
+        return running.length === 0
+      })
+      assert(isOver)
+      return running
+    },
+  }
+}
+
+const LONE = { nodes: '1' } as const
+const TWO = { nodes: '2', qdevice: 'outside' } as const
+
+/** Makes the guests stop one after the other, in 40 seconds each. */
+function orderGuests({ cluster }: Site): void {
+  for (const guest of cluster.guests) Object.assign(guest, { startup: `order=${guest.vmid}`, shutdownMs: 40_000 })
+}
+
+describe('a short power failure', () => {
+  test.each<[string, SiteSpec, number]>([
+    ['a third of a large battery', TWO, 8.2],
+    ['a third of a small battery', { battery: 'small', watchdog: 'guest' }, 3.8],
+    ['nearly a third of a battery that reports only its charge', { ...TWO, runtime: 'missing' }, 7.5],
+    ['ten minutes with only the last node to shut down', LONE, 10],
+  ])('stops nothing if it takes %s', async (_title, spec, minutes) => {
+    const night = await openUpsSite(spec)
+    await night.blackout(minutes)
+    expect(night.countEvents('power-stage-begun')).toBe(0)
+  })
+
+  test.each<[string, SiteSpec, number]>([
+    ['after a third of the battery', {}, 9.5],
+    ['by the clock in an older configuration', { timing: 'clock' }, 6],
+    ['by the clock if the UPS reports neither charge nor runtime', { gauge: 'missing' }, 6],
+    ['by the clock once the charge has stuck for four minutes', { gauge: 'stuck' }, 7.5],
+  ])('shuts the second node down %s', async (_title, spec, minutes) => {
+    const night = await openUpsSite({ ...TWO, ...spec })
+    await night.blackout(minutes)
+    expect([night.stateOf('pve1'), night.stateOf('pve2')]).toEqual(['up', 'standby'])
+  })
+
+  test('is announced with the time at which the battery will make the first stage begin', async () => {
+    const night = await openUpsSite(TWO)
+    await night.blackout(1)
+    expect(night.site.diary.join('\n')).toMatch(/stage secondaries will begin in 7 min \d+ s/)
+  })
+})
+
+describe('a battery that lies', () => {
+  const EMPTIED_NODE = ['dogbox', 'pve1']
+  const OLD_HA = { version: '8.4', ha: 'yes', storage: 'nas' } as const
+
+  test.each<[string, SiteSpec, string[]]>([
+    ['dies at a third', { ...LONE, gauge: 'optimistic' }, []],
+    ['dies at a third, and reports no runtime', { ...LONE, gauge: 'optimistic', runtime: 'missing' }, []],
+    ['is small and dies at a third', { gauge: 'optimistic', battery: 'small' }, []],
+    [
+      'dies at a third under the router',
+      { ...LONE, gauge: 'optimistic', watchdog: 'guest', router: 'guest' },
+      EMPTIED_NODE,
+    ],
+    ['dies at a third while HA needs ten minutes', { ...OLD_HA, gauge: 'optimistic', watchdog: 'guest' }, EMPTIED_NODE],
+    ['is small and sticks', { ...LONE, gauge: 'stuck', battery: 'small' }, []],
+    ['reports nothing', { ...TWO, gauge: 'missing' }, []],
+  ])('finds the guests stopped if it %s', async (_title, spec, survivors) => {
+    const night = await openUpsSite({ guestStop: 'slow', ...spec })
+    expect(await night.runDownBattery()).toEqual(survivors)
+  })
+
+  test('leaves one guest its whole timeout', async () => {
+    const night = await openUpsSite({ ...LONE, gauge: 'optimistic' }, (site) => {
+      orderGuests(site)
+      site.cluster.guests[0].shutdownMs = 3_600_000
+    })
+    expect(await night.runDownBattery()).toEqual([])
+    expect(night.site.diary.join('\n')).toMatch(/^11:\d\d power-stage-begun/m)
+  })
+
+  test('makes the nodes stop their guests side by side if it is small', async () => {
+    const night = await openUpsSite({ ...TWO, gauge: 'optimistic', battery: 'small' }, ({ cluster }) => {
+      for (const guest of cluster.guests) guest.shutdownMs = 150_000
+    })
+    expect(await night.runDownBattery()).toEqual([])
+  })
+})
+
+describe('the return of mains power', () => {
+  test.each<[string, SiteSpec, number | undefined, number]>([
+    ['the battery has the charge for another shutdown', {}, undefined, 1],
+    ['a boot and a shutdown would need more charge', { battery: 'small' }, 30, 5],
+    ['the charge is stuck', { gauge: 'stuck' }, undefined, 5],
+    ['the configuration is older', { timing: 'clock' }, undefined, 5],
+  ])('is waited for as the manual says if %s', async (_title, spec, percent, minutes) => {
+    const night = await openUpsSite({ ...TWO, ...spec }, ({ ups }) => Object.assign(ups, { chargingWatts: 5 }))
+    await night.blackout(10)
+    if (percent !== undefined) night.site.act({ kind: 'set-battery', ups: 'ups', percent })
+    await night.wait(minutes - 0.1)
+    expect(night.countEvents('power-returning')).toBe(0)
+    await night.wait(0.3)
+    expect(night.countEvents('power-returning')).toBe(1)
+  })
+
+  test.each([
+    [0.5, 0],
+    [3, 1],
+    [7, 2],
+  ])('for %s minutes at a time starts the site %s times', async (minutes, startCount) => {
+    const night = await openUpsSite(LONE, ({ ups }) => Object.assign(ups, { chargingWatts: 10 }))
+    await night.blackout(12)
+    for (let round = 0; round < 3; round += 1) {
+      night.site.act({ kind: 'set-battery', ups: 'ups', percent: 40 })
+      await night.wait(minutes)
+      await night.blackout(3)
+    }
+    await night.wait(4)
+    expect(night.countEvents('power-node-starting')).toBe(startCount)
+    expect(await night.wait(15, () => night.listStopped().length === 0)).toBe(true)
+  })
+
+  test('brings back the guests of a node that has booted by itself, while another node waits for the charge', async () => {
+    const night = await openUpsSite({ timing: 'clock', battery: 'small' }, ({ ups, world }) => {
+      Object.assign(ups, { chargingWatts: 5 })
+      Object.assign(world.hosts[1], { powerRestorePolicy: 'stay-off' })
+    })
+    await night.runDownBattery()
+    await night.wait(0.5)
+    night.site.act({ kind: 'set-battery', ups: 'ups', percent: 0 })
+    await night.wait(1)
+    night.site.act({ kind: 'mains-on' })
+    await night.wait(3)
+    expect(night.listStopped()).toEqual(['wiki'])
+    expect(night.stateOf('pve2')).toBe('standby')
+  })
+})
+
+test('the shutdowns of an owner’s reboot are learned once', async () => {
+  const { site, wait } = await openUpsSite({ ...LONE, guestStop: 'slow' })
+  site.act({ kind: 'reboot', host: 'pve1' })
+  await wait(6)
+  site.watchdog.kill(5_000)
+  await wait(1)
+  const { tookMs } = site.watchdog.daemon.state().learnedTimes['guest:main/qemu/101']
+  expect(tookMs).toEqual([expect.closeTo(105_000, -4)])
+})
+
+test.each<[string, SiteSpec, string | undefined]>([
+  ['the node of upsd stays up', { upsd: 'node' }, 'HOSTSYNC 120'],
+  ['the watchdog is logged in', {}, 'HOSTSYNC 450'],
+  ['nothing waits for the watchdog', { primary: undefined }, undefined],
+])('the forecast says how long upsmon has to wait if %s', async (_title, spec, setting) => {
+  const { site } = await openUpsSite({ ...TWO, ...spec })
+  const state = site.watchdog.daemon.state()
+  const { order } = forecastOutage(state, state.liveUps.ups.reading.at, { mainsBackAfterMs: 60_000 })
+  expect(order.join(' ').match(/HOSTSYNC \d+/)?.[0]).toBe(setting)
+})
