@@ -88,6 +88,12 @@ export type Service = (typeof SERVICES)[number]
 
 /** Traits that are left out have their plainest variant. `on` has the node of each service, by default the first. */
 export type SiteSpec = Partial<Traits> & {
+  /** Replaces the usual guests and the boot time of each node. Random sites do not draw this. */
+  readonly homelab?: {
+    readonly guestCount: number
+    readonly bootMinutes: readonly number[]
+    readonly withoutOutlet?: string
+  }
   readonly on?: Partial<Record<Service, string>>
   /** Older configurations have no `runsIn`, so the watchdog has to find its guest. Random sites do not draw this. */
   readonly runsIn?: 'missing'
