@@ -21,6 +21,7 @@ export const SENTENCES = {
   'ceph fails': 'an OSD becomes full',
   // Faults of the power and the network
   blackout: 'the mains fail for # min',
+  'brown-out': 'the voltage sags, and only $ resets',
   'battery runs out': 'the mains fail until # min after the last battery is empty',
   flapping: 'the mains come and go for # min',
   'upsd silent': 'upsd does not respond for # min',

@@ -69,6 +69,8 @@ export class Faults {
         return site.cluster.cephFlags !== undefined && this.#act({ kind: 'ceph-error' })
       case 'blackout':
         return world.mainsOn && this.#blackOut(forMs)
+      case 'brown-out':
+        return node?.host.state === 'up' && this.#reset(host)
       case 'battery runs out':
         return world.mainsOn && this.#blackOut(forMs, () => world.upses.some(({ output }) => output))
       case 'flapping':
@@ -172,6 +174,13 @@ export class Faults {
       await this.#site.sleep(drawMs())
     }
     return true
+  }
+
+  /** The judge treats the boot that follows like the one after a panic, because neither is announced. */
+  #reset(host: string): boolean {
+    this.#act({ kind: 'hold-power-button', host })
+    this.#chronicle.panicked.add(host)
+    return this.#act({ kind: 'press-power-button', host })
   }
 
   #damageDatabase(): boolean {
