@@ -1,4 +1,5 @@
 import type { Episode } from '../sites/episodes.ts'
+import { HOMELABS } from '../sites/homelabs.ts'
 import type { Story } from '../sites/story.ts'
 import { nodesOf, type SiteSpec } from '../sites/traits.ts'
 
@@ -29,7 +30,7 @@ const HA = { ha: 'yes', storage: 'ceph 3/2' } as const
 const CONTAINER = { watchdog: 'guest' } as const
 
 /** The watchdog runs outside the cluster, or in a container on the first node. */
-const SITES = {
+const PLAIN_SITES = {
   'lone/outside': { nodes: '1' },
   'lone/container': { nodes: '1', ...CONTAINER },
   'two/outside': TWO,
@@ -39,6 +40,8 @@ const SITES = {
   'three-ha/outside': HA,
   'three-ha/container': { ...HA, ...CONTAINER },
 } as const satisfies Record<string, SiteSpec>
+
+const SITES = { ...PLAIN_SITES, ...HOMELABS }
 
 const HARDWARE = {
   plain: {},
@@ -56,7 +59,7 @@ const HARDWARE = {
 
 export type SiteName = keyof typeof SITES
 export type Hardware = keyof typeof HARDWARE
-export const SITE_NAMES = Object.keys(SITES) as readonly SiteName[]
+export const PLAIN_SITE_NAMES = Object.keys(PLAIN_SITES) as readonly SiteName[]
 
 type Setting = { readonly site: SiteName; readonly hardware: Hardware; readonly delaySeconds: number }
 

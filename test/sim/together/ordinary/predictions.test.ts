@@ -94,7 +94,7 @@ function varyNight(name: string, { traits }: Variation = {}): OrdinaryNight {
 }
 
 async function playNight(name: string, variation: Variation = {}): Promise<string[]> {
-  return listLeftDown((await measure(varyNight(name, variation), false, variation.prepare)).gaps)
+  return listLeftDown((await measure(varyNight(name, variation), variation.prepare)).gaps)
 }
 
 test('every night of the table that does not end whole has a prediction', () => {

@@ -5,14 +5,12 @@ import { describeFinding } from '../sites/findings.ts'
 import { onEveryCore } from '../sites/player.ts'
 import { KNOWN_BREACHES, listBreaches } from './breaches.ts'
 import type { Comparison } from './measure.ts'
-import { ALL_NIGHTS, buildRow, formatTable, parseTable } from './table.ts'
+import { ALL_NIGHTS, buildRow, formatTable, parseTable, selectNights } from './table.ts'
 
 const FILE = new URL('table.md', import.meta.url)
 const { NIGHTS = '', DIARY, UPDATE_GOLDEN } = process.env
 
-/** `NIGHTS='hang three/, slow-meter'` selects the nights whose names contain every word of one of the parts. */
-const FILTERS = NIGHTS.split(',').map((part) => part.trim().split(' '))
-const CHOSEN = ALL_NIGHTS.filter(({ name }) => FILTERS.some((words) => words.every((word) => name.includes(word))))
+const CHOSEN = selectNights(NIGHTS)
 if (CHOSEN.length === 0) throw new Error(`NIGHTS=${NIGHTS} matches no night of table.md.`)
 
 const rows = parseTable(readFileSync(FILE, 'utf8'))
@@ -22,7 +20,7 @@ beforeAll(async () => {
   await onEveryCore(CHOSEN, async (night, player) => {
     const comparison = await player.measure(night)
     comparisons.set(night.name, comparison)
-    const { diary } = DIARY === 'alone' ? comparison.alone : comparison.watched
+    const { diary } = DIARY === 'alone' || DIARY === 'prepared' ? comparison[DIARY] : comparison.watched
     if (DIARY) process.stdout.write(`\n${[night.name, ...diary].join('\n')}\n`)
     if (UPDATE_GOLDEN !== '1') return
     rows.set(night.name, buildRow(night, comparison))

@@ -1,6 +1,6 @@
 import { MINUTE_MS } from '../site.ts'
 import { listBreaches } from './breaches.ts'
-import { HARDWARE_FAILURES, PLAIN_FAILURES } from './failures.ts'
+import { HARDWARE_FAILURES, HOMELAB_FAILURES, PLAIN_FAILURES } from './failures.ts'
 import type { Intervention } from './interventions.ts'
 import { type Comparison, type Gap, listLeftDown } from './measure.ts'
 import type { OrdinaryNight } from './nights.ts'
@@ -9,23 +9,43 @@ import { QUIET_NIGHTS } from './quiet-nights.ts'
 const SECTIONS = {
   'One failure on plain hardware': PLAIN_FAILURES,
   'One failure on other hardware': HARDWARE_FAILURES,
+  'One failure on a realistic site': HOMELAB_FAILURES,
   'Nothing fails': QUIET_NIGHTS,
 }
 export const ALL_NIGHTS = Object.values(SECTIONS).flat()
 
+/** Each part of a pattern such as `hang three/, slow-meter` is the name of one night, or words that names must contain. */
+export function selectNights(pattern: string): OrdinaryNight[] {
+  const names = new Set(ALL_NIGHTS.map(({ name }) => name))
+  const matches = (name: string, part: string) =>
+    names.has(part) ? name === part : part.split(' ').every((word) => name.includes(word))
+  return ALL_NIGHTS.filter(({ name }) => pattern.split(',').some((part) => matches(name, part.trim())))
+}
+
 const INTRODUCTION = `# Ordinary nights
 
 A test writes and checks this table. [The method](../../../../docs/ordinary-nights.md) explains the nights and the columns.
-Times are in minutes, and "alone" is the same night with Proxmox alone.`
+Times are in minutes. "Alone" is the same night with Proxmox alone, and "prepared" adds "Start at boot" and upsmon everywhere.`
 
-const TOTALS = ['whole', 'whole, alone', 'at boot', 'at boot, alone', 'hard stops', 'hard stops, alone'] as const
+const TOTALS = [
+  'whole',
+  'whole, alone',
+  'whole, prepared',
+  'at boot',
+  'at boot, alone',
+  'hard stops',
+  'hard stops, alone',
+  'hard stops, prepared',
+  'down',
+  'down, prepared',
+] as const
 const COLUMNS = ['night', ...TOTALS, 'shut down', 'cut', 'started', 'left down', 'judge'] as const
-const NEVER = 'NO'
+export const NEVER = 'NO'
 
 export type Row = Readonly<Record<(typeof COLUMNS)[number], string>>
 
 export function buildRow(night: OrdinaryNight, comparison: Comparison): Row {
-  const { watched, alone } = comparison
+  const { watched, alone, prepared } = comparison
   // If nothing fails, whatever stays down with Proxmox alone is down because of the owner.
   const meantToBeDown = night.quiet === undefined ? [] : listLeftDown(alone.gaps)
   const isNeeded = ({ name }: Gap) => !meantToBeDown.includes(name)
@@ -37,10 +57,14 @@ export function buildRow(night: OrdinaryNight, comparison: Comparison): Row {
     night: night.name,
     whole: formatMinutes(watched.gaps.filter(isNeeded)),
     'whole, alone': formatMinutes(alone.gaps.filter(isNeeded)),
+    'whole, prepared': formatMinutes(prepared.gaps.filter(isNeeded)),
     'at boot': formatMinutes(watched.gaps.filter(isNeededAtBoot)),
     'at boot, alone': formatMinutes(alone.gaps.filter(isNeededAtBoot)),
     'hard stops': `${watched.hardStopCount}`,
     'hard stops, alone': `${alone.hardStopCount}`,
+    'hard stops, prepared': `${prepared.hardStopCount}`,
+    down: night.quiet === undefined ? toMinutes(watched.downMs) : '',
+    'down, prepared': night.quiet === undefined ? toMinutes(prepared.downMs) : '',
     'shut down': formatSubjects(watched.interventions, 'stop'),
     cut: formatSubjects(watched.interventions, 'cut'),
     started: formatSubjects(watched.interventions, 'start'),
@@ -49,9 +73,11 @@ export function buildRow(night: OrdinaryNight, comparison: Comparison): Row {
   }
 }
 
+const toMinutes = (ms: number) => (ms / MINUTE_MS).toFixed(1)
+
 function formatMinutes(gaps: readonly Gap[]): string {
   const longestMs = Math.max(0, ...gaps.map(({ backAfterMs }) => backAfterMs ?? Number.POSITIVE_INFINITY))
-  return Number.isFinite(longestMs) ? (longestMs / MINUTE_MS).toFixed(1) : NEVER
+  return Number.isFinite(longestMs) ? toMinutes(longestMs) : NEVER
 }
 
 function formatSubjects(interventions: readonly Intervention[], wanted: Intervention['kind']): string {
@@ -84,10 +110,12 @@ export function formatTable(rowsByNight: ReadonlyMap<string, Row>): string {
   return `${[INTRODUCTION, formatMarkdown(['totals', 'nights', ...TOTALS], totals), ...details].join('\n\n')}\n`
 }
 
-/** Adds up the hard stops, or counts the nights that have a time. */
-function sumUp(rows: readonly Row[], column: (typeof TOTALS)[number]): number {
-  if (column.startsWith('hard stops')) return rows.reduce((sum, row) => sum + Number(row[column]), 0)
-  return rows.filter((row) => row[column] !== NEVER).length
+/** Counts the nights that end whole, or adds up the hard stops or the downtime. */
+function sumUp(rows: readonly Row[], column: (typeof TOTALS)[number]): number | string {
+  const cells = rows.map((row) => row[column])
+  if (cells.includes('')) return ''
+  if (/^(whole|at boot)/.test(column)) return cells.filter((cell) => cell !== NEVER).length
+  return Math.round(cells.reduce((sum, cell) => sum + Number(cell), 0))
 }
 
 /** The cells are not padded, so that a night that changes does not move the others in the diff. */

@@ -2,6 +2,7 @@ import { DEFAULT_WATTS, type GuestSpec, type StorageSpec, type WorldSpec } from 
 import type { HostWatts } from '../../../../src/lab/world/spec.ts'
 import type { Device, Home, Layout } from '../layout.ts'
 import { configurationOf, type Inventory } from './configuration.ts'
+import { furnishHomelab } from './homelabs.ts'
 import { listServicesOnCluster, nodesOf, type Service, type SiteSpec, traitsOf } from './traits.ts'
 
 /** The guest that provides each service if it runs on the cluster. A service has the same address outside it. */
@@ -208,7 +209,7 @@ const distinct = <T extends { name: string }>(all: T[]) => [...new Map(all.map((
 
 /** Returns what the owner would tell `setup` about the site, or what it would find out. */
 function inventoryOf(spec: SiteSpec): Inventory {
-  const wiring = wiringOf(spec)
+  const wiring = wiringOf(spec).filter(({ node }) => node !== spec.homelab?.withoutOutlet)
   return {
     gateway: PROVIDERS.router.address,
     upsServer: serviceAddress(spec, 'upsd'),
@@ -228,7 +229,7 @@ export function buildLayout(spec: SiteSpec): Layout {
   const machine = { address: OWN_MACHINE, hasOwnBattery: watchdog === 'laptop', bootMs: 60_000 }
   const guest = { address: PROVIDERS.watchdog.address, vmid: PROVIDERS.watchdog.vmid, bootMs: 10_000 }
   const surroundings = {
-    world: worldOf(spec),
+    world: furnishHomelab(worldOf(spec), spec, guestsOf(spec).filter(isProvider)),
     gateway: PROVIDERS.router.address,
     homes: { machine: [machine], laptop: [machine], guest: [guest], pod: [guest], pair: [guest, machine] }[watchdog],
     devices: distinct<Device>(wiringOf(spec).map(({ device }) => device)),

@@ -6,16 +6,17 @@ import { describeEpisode } from './episodes.ts'
 import { findException } from './exceptions.ts'
 import { Faults } from './faults.ts'
 import type { Finding } from './findings.ts'
+import { followProviderBoots } from './homelabs.ts'
 import { WorldJudge } from './judge.ts'
 import { findOutcome, type Outcome } from './outcome.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
 import type { Story } from './story.ts'
-import { GATE_TIMEOUT_MINUTES, listStoragesOnMains } from './traits.ts'
-import { startNut } from './upsmon.ts'
+import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec } from './traits.ts'
+import { runUpsmonOnEveryNode, startNut } from './upsmon.ts'
 
 /** By this time the watchdog has read everything once, and its startup grace is over. */
-const DUSK_MS = 3 * MINUTE_MS
+export const DUSK_MS = 3 * MINUTE_MS
 /** The judge looks at the world at least this often, also while no watchdog runs. */
 const TICK_MS = 5_000
 
@@ -37,9 +38,10 @@ export type Night = {
   readonly idleEpisodeCount: number
 }
 
+/** Proxmox without a watchdog. The prepared one has "Start at boot" on every running guest, and upsmon on every node. */
+export type Rival = 'alone' | 'prepared'
+
 type Options = {
-  /** Plays without any watchdog, to show what Proxmox does alone. The findings then mean nothing. */
-  readonly isAlone?: boolean
   /** Runs when the last episode is over, and may let time pass. The owner does not get up before it has resolved. */
   readonly afterEpisodes?: (site: Site) => Promise<void>
 }
@@ -48,7 +50,7 @@ type Options = {
 export async function playStory(
   story: Story,
   mutate?: (site: Site) => void,
-  { isAlone = false, afterEpisodes }: Options = {},
+  { afterEpisodes }: Options = {},
 ): Promise<Night> {
   const spec = story.site
   const site = new Site(buildLayout(spec), 0)
@@ -57,22 +59,18 @@ export async function playStory(
   const judge = new WorldJudge(site, spec, chronicle, audience)
   const owner = new Owner(site, chronicle)
   try {
+    for (const guest of site.cluster.guests) if (!guest.running) chronicle.noteStop(guest, true)
     site.observer = judge
     replaceMachine(site, spec)
     connectChannels(site, audience)
     startNut(site, spec)
     if (spec.runtime === 'missing') hideRuntime(site)
     if (spec.bootGate === 'installed') installBootGates(site, listStoragesOnMains(spec))
-    if (isAlone) for (const watchdog of site.watchdogs) Object.defineProperty(watchdog, 'isStartDue', { value: false })
     mutate?.(site)
-    const tick = () => {
-      site.time.after(TICK_MS, tick)
-      site.atThisMoment(() => judge.inspect())
-    }
-    tick()
+    startTicking(site, spec, () => judge.inspect())
     if (spec.timer !== undefined) void owner.fitTimers(spec.timer === 'fragile')
     await site.pass(DUSK_MS)
-    const warnings = isAlone ? [] : [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
+    const warnings = [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
 
     const idleEpisodeCount = await playEpisodes(site, story, chronicle, owner)
     const episodesEndedAtMs = site.time.nowMs
@@ -106,6 +104,46 @@ export async function playStory(
   } finally {
     for (const watchdog of site.watchdogs) watchdog.close()
   }
+}
+
+/** Plays a story without a watchdog, which needs neither a judge nor a morning. Returns the diary. */
+export async function playRival(
+  story: Story,
+  rival: Rival,
+  mutate: (site: Site) => void,
+  { afterEpisodes }: Options,
+): Promise<readonly string[]> {
+  const spec = story.site
+  const site = new Site(buildLayout(spec), 0)
+  const chronicle = new Chronicle(site)
+  const inspect = () => chronicle.update(() => {})
+  try {
+    site.observer = { inspect, change() {} }
+    for (const watchdog of site.watchdogs) Object.defineProperty(watchdog, 'isStartDue', { value: false })
+    if (rival === 'prepared') prepareProxmox(site)
+    else startNut(site, spec)
+    mutate(site)
+    startTicking(site, spec, inspect)
+    await site.pass(DUSK_MS)
+    await playEpisodes(site, story, chronicle, new Owner(site, chronicle))
+    await afterEpisodes?.(site)
+    return site.diary
+  } finally {
+    for (const watchdog of site.watchdogs) watchdog.close()
+  }
+}
+
+function prepareProxmox(site: Site): void {
+  for (const guest of site.cluster.guests) Object.assign(guest, { onboot: guest.running })
+  if (site.world.upses.length > 0) void runUpsmonOnEveryNode(site)
+}
+
+function startTicking(site: Site, spec: SiteSpec, inspect: () => void): void {
+  site.time.after(TICK_MS, () => startTicking(site, spec, inspect))
+  site.atThisMoment(() => {
+    if (spec.homelab !== undefined) followProviderBoots(site)
+    inspect()
+  })
 }
 
 function installBootGates(site: Site, storages: readonly string[]): void {

@@ -31,6 +31,30 @@ export function startNut(site: Site, spec: SiteSpec): void {
   else startPrimary(site, spec)
 }
 
+/** Runs upsmon on every node of a site with one UPS. At a low battery they all shut down, and the UPS then turns off. */
+export async function runUpsmonOnEveryNode(site: Site): Promise<void> {
+  const { world, cluster, ups } = site
+  const isShuttingDown = () => cluster.nodes.some(({ host }) => host.state === 'shutting-down')
+  for (;;) {
+    await site.sleep(POLLFREQALERT_MS)
+    if (!site.atThisMoment(() => readUps(world, ups).status.includes('LB'))) continue
+    await site.sleep(FINALDELAY_MS)
+    for (const { name } of cluster.nodes) site.act({ kind: 'shutdown', host: name })
+    while (site.atThisMoment(isShuttingDown)) await site.sleep(1_000)
+    await cycleUpses(site)
+  }
+}
+
+/** Turns the output of each UPS off, and on again once there is mains power. */
+async function cycleUpses(site: Site): Promise<void> {
+  const { upses } = site.world
+  await site.sleep(OFF_DELAY_MS)
+  for (const { name } of upses) site.act({ kind: 'ups-command', ups: name, command: 'load.off' })
+  await site.sleep(ON_DELAY_MS)
+  while (!site.world.mainsOn) await site.sleep(POLLFREQALERT_MS)
+  for (const { name } of upses) site.act({ kind: 'ups-command', ups: name, command: 'load.on' })
+}
+
 function startUpsdAlone(site: Site): void {
   const sendCommand = async (command: string, ...words: string[]) => {
     if (words[0] !== 'NUMLOGINS') site.fault(`the watchdog sent ${command} to upsd`)
@@ -117,11 +141,7 @@ class Primary {
       else site.act({ kind: 'guest-stop', guest: guest.name })
       await site.sleep(SHUTDOWN_MS)
     }
-    await site.sleep(OFF_DELAY_MS)
-    for (const { name } of upses) site.act({ kind: 'ups-command', ups: name, command: 'load.off' })
-    await site.sleep(ON_DELAY_MS)
-    while (!site.world.mainsOn) await site.sleep(POLLFREQALERT_MS)
-    for (const { name } of upses) site.act({ kind: 'ups-command', ups: name, command: 'load.on' })
+    await cycleUpses(site)
     await site.sleep(BOOT_MS)
     for (const ups of upses) Object.assign(ups, { fault: 'none', fsd: false })
   }
