@@ -83,7 +83,7 @@ const UPS: UpsStatusResponse = {
   ],
 }
 
-const need = { guests: 2, guestsMs: 5 * MINUTE, nodeMs: 2 * MINUTE, measured: false }
+const need = { guests: 2, usualGuestsMs: 5 * MINUTE, nodeMs: 2 * MINUTE, measured: false }
 const FORECAST = {
   order: ['pve1 goes last, in stage last, because it runs this watchdog in watchdog (110).'],
   ...{

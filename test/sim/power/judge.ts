@@ -20,8 +20,11 @@ export function judgeAction(
     case 'stop-guest':
       if (world.guests[action.guest]?.ha === true && world.haArmed) return `${action.guest} was stopped against HA`
       return isReturning ? `${action.guest} was stopped during the return` : undefined
+    case 'start-guest': {
+      const hasNodeBooted = (world.hosts[action.node]?.bootedAtS ?? 0) > 0 && outage.mainsBackAt !== undefined
+      return isReturning || hasNodeBooted ? undefined : `${action.do} before mains was stable`
+    }
     case 'wake':
-    case 'start-guest':
     case 'arm-ha':
       return isReturning ? undefined : `${action.do} before mains was stable`
     default:
