@@ -623,7 +623,7 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
       oomKills: { ...keep('at'), ...keys('guest', 'node') },
       guests: {
         ...keep('ha', 'isPaused', 'order', 'upMs', 'running', 'patching', 'isConfirmed', 'haReadAt'),
-        ...keys('guest', 'node', 'host', 'guestHost'),
+        ...keys('guest', 'node', 'host', 'guestHost', 'rivals'),
         name: 'guest',
         lock: GUEST_LOCK,
         missingStorage: 'storage',

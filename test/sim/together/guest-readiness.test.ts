@@ -15,6 +15,15 @@ function listRisks({ site }): string[] {
   return listUnstartedGuestRisks(daemon.state(), context, false).map(({ sentence }) => sentence)
 }
 
+test('nodes bring their guests back side by side, and notice the end of a start within a second', async () => {
+  const night = await open({}, { prepare: (_, guest) => (guest('wiki').onboot = false) })
+  await night.blackout()
+  expect(await night.wait(5, () => night.lines('guest-started').length === 2)).toBe(true)
+  expect(night.lines('guest-start').map((line) => line.includes('will start'))).toEqual([true, true, false, false])
+  const startedAtMs = Math.max(night.guest('wiki').sinceMs, night.guest('minecraft').sinceMs)
+  expect(night.site.time.nowMs - startedAtMs).toBeLessThan(2_000)
+})
+
 describe('the startall of this boot', () => {
   test('in a boot with pve-guests masked nothing is started, and the owner gets the reason and the button', async () => {
     const night = await open(LONE)
@@ -366,6 +375,19 @@ describe('rivals', () => {
       await night.wait(4)
       night.crash('pve3')
       expect(await night.comesBack('minecraft')).toBe(true)
+    },
+  )
+
+  test.each(SHARED.slice(0, 2))(
+    'of two lost rivals on different nodes, only one is started: %s',
+    async (reason, fields) => {
+      const night = await open({}, { prepare: share(fields, 'wiki', { running: false, onboot: false }) })
+      night.act('guest-start', { guest: 'wiki' })
+      await night.wait(1)
+      await night.blackout()
+      await night.wait(5)
+      expect(['minecraft', 'wiki'].filter(night.runs)).toHaveLength(1)
+      expect(night.lines('guest-not-started')).toEqual([expect.stringContaining(reason)])
     },
   )
 

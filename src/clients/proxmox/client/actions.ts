@@ -192,6 +192,8 @@ function put(path: string, params: ApiRequest['params']): ApiRequest {
 const TASK_PATH = '/nodes/{node}/tasks/{upid}/status'
 const TASK_POLL_MS = 1_000
 const MAX_TASK_POLL_MS = 5_000
+/** The next guest of a node waits for a start, so its task is polled every second for this long. */
+const USUAL_START_MS = 15_000
 
 /**
  * Polls a task until it finishes, first every second and then less often. Failed polls are retried, because the task
@@ -210,7 +212,8 @@ export async function waitForTask(
   }
   const startedAt = cluster.clock.now()
   let lastErrorSuffix = ''
-  for (let pauseMs = TASK_POLL_MS; ; pauseMs = Math.min(MAX_TASK_POLL_MS, pauseMs * 1.5)) {
+  const isUrgent = () => /:(?:qm|vz)start:/.test(upid) && elapsedMs(startedAt, cluster.clock.now()) < USUAL_START_MS
+  for (let pauseMs = TASK_POLL_MS; ; pauseMs = isUrgent() ? pauseMs : Math.min(MAX_TASK_POLL_MS, pauseMs * 1.5)) {
     const outcome = await cluster.request('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
     )

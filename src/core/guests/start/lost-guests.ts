@@ -14,7 +14,7 @@ import type { GuestLoss, ObservedGuest } from '../../state/features/guest-repair
 import { DAY_S } from '../../time.ts'
 import { findGuestStorageProblem, isExcludedFromRecovery } from '../recover.ts'
 import { checkCrashLoop } from './crash-loops.ts'
-import { findUnreadiness } from './readiness.ts'
+import { findUnreadiness, listRivals } from './readiness.ts'
 
 // This file reduces the state of a cluster to the few facts that the repair of a guest rests on.
 
@@ -55,6 +55,7 @@ export function observeGuest(
     loss,
     obstacle: loss && (findObstacle(guest, loss, evidence) ?? findDoubt(guest, loss, evidence, reading)),
     unreadiness: loss && findUnreadiness(guest, evidence.model, evidence),
+    rivals: loss && listRivals(guest, evidence.model.guests, evidence.runs).map(({ other }) => other.id),
     objection: loss && findObjection(guest, evidence, reading),
   }
 }

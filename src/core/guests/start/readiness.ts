@@ -86,13 +86,24 @@ function mayBeRunning({ id, node, running }: GuestModel, model: ClusterModel, ru
   return (running ?? stoppedMs === undefined) || isJustStarted
 }
 
-function checkRivals(guest: GuestModel, others: readonly GuestModel[], runs: GuestRuns): Hold | undefined {
+/** Returns those of `others` that must not run beside the guest, each with the kind of thing that both claim. */
+export function listRivals(guest: GuestModel, others: readonly GuestModel[], runs: GuestRuns) {
   const ownKeys = new Set(listClaims(guest).map(({ key }) => key))
+  const rivals: { readonly other: GuestModel; readonly kind: Claim['kind'] }[] = []
   for (const other of others) {
     const { kind } = listClaims(other).find(({ key }) => ownKeys.has(key)) ?? {}
-    if (kind === undefined || runs[guest.id]?.lookalikes?.includes(other.id)) continue
+    if (kind === undefined || other.id === guest.id || runs[guest.id]?.lookalikes?.includes(other.id)) continue
     // The configurations on a node without an endpoint are not polled, so no lookalikes are recorded there.
     if (runs[guest.id]?.onboot === undefined && wasCompanion(other, runs[guest.id])) continue
+    rivals.push({ other, kind })
+  }
+  return rivals
+}
+
+function checkRivals(guest: GuestModel, others: readonly GuestModel[], runs: GuestRuns): Hold | undefined {
+  const [rival] = listRivals(guest, others, runs)
+  if (rival !== undefined) {
+    const { other, kind } = rival
     const verb = isPredicted(guest) ? 'has "Start at boot", and would be' : 'was found'
     const sentence = `${formatGuestName(other)} ${verb} ${RIVALRY[kind]}.`
     return { code: kind === 'device' ? 'device' : 'copy', sentence, lasting: true }

@@ -118,11 +118,11 @@ function repairGuests(draft: Draft, lost: LostGuests): readonly string[] {
   const requests: (StartRequest & { readonly repairCase?: RepairCase })[] = []
   forgetUnlistedGuests(draft, lost)
   for (const observed of lost.guests) {
-    const { guest, node, order, upMs, loss } = observed
+    const { guest, node, order, upMs, loss, rivals } = observed
     const repair = trackLoss(draft, cluster, observed)
     if (repair === undefined || repair.mustEnable) continue
     const { attempt, startedAt } = repair
-    const request = { cluster, guest, node, order, upMs, attempt, startedAt }
+    const request = { cluster, guest, node, order, upMs, rivals, attempt, startedAt }
     if (startedAt !== undefined || isInFlight(draft, attempt)) {
       requests.push(request)
       continue

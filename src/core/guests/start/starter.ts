@@ -1,8 +1,9 @@
 import { isInFlight, mayRetry } from '../../actions/attempt.ts'
 import type { Hold } from '../../codes.ts'
-import { groupByShutdownOrder } from '../../dependencies/order.ts'
+import { groupByShutdownOrder, rankGuests } from '../../dependencies/order.ts'
 import { getDependencies } from '../../dependencies/queries.ts'
 import type { Draft } from '../../state/draft.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { ActionAttempt } from '../../state/features/cluster-actions.ts'
 import type { StartAction, StartStatus } from '../../state/features/guest-repairs.ts'
 import { addMs, type Instant, MINUTE_MS } from '../../time.ts'
@@ -18,7 +19,10 @@ type StartRules = {
   readonly needsStorage: boolean
   /** Whether a stale backup lock, HA's `error` state and a pause may be ended. */
   readonly mayUnblock: boolean
-  /** Whether a guest's `up=` delay applies to the next guest on its node, or to the next group on all nodes. */
+  /**
+   * With `node`, a guest's `up=` delay applies to the next guest on its node. With `group`, it applies to the next start
+   * order on its node, and on all nodes to the guests that may depend on it.
+   */
   readonly delays: 'node' | 'group'
 }
 
@@ -32,6 +36,8 @@ const RULES: Readonly<Record<StartReason, StartRules>> = {
 
 /** How long a retry waits for an inactive storage, if it may be tried without it. */
 const STORAGE_PATIENCE_MS = 2 * MINUTE_MS
+/** After this time, the status shows a guest that has been started. */
+const STATUS_DELAY_MS = MINUTE_MS
 
 export type StartRequest = {
   readonly cluster: string
@@ -48,6 +54,8 @@ export type StartRequest = {
   readonly isHeld?: boolean
   /** Whether the guest has been blocked or has failed to start. Later guests do not wait for it. */
   readonly hasLostTurn?: boolean
+  /** The guests of its cluster that must not run beside it. The caller checks that none of them is running. */
+  readonly rivals?: readonly string[]
 }
 
 export type StartStep =
@@ -57,8 +65,8 @@ export type StartStep =
   | { readonly kind: 'give-up' }
 
 /**
- * Returns the next step for each guest whose turn has come. Guests start one at a time: first those that others depend
- * on, and otherwise in Proxmox's start order.
+ * Returns the next step for each guest whose turn has come. The guests that others depend on come first in the whole
+ * site. Otherwise the nodes work side by side, and each starts one guest at a time in Proxmox's start order.
  */
 export function planGuestStarts<Request extends StartRequest>(
   draft: Draft,
@@ -67,22 +75,50 @@ export function planGuestStarts<Request extends StartRequest>(
 ): ReadonlyMap<Request, StartStep> {
   const steps = new Map<Request, StartStep>()
   const delayedNodes = new Set<string>()
+  const startingGuests = new Set(requests.filter((request) => isStarting(draft, request)).map(({ guest }) => guest))
   const { delays } = RULES[reason]
-  for (const group of groupByShutdownOrder(getDependencies(draft.state), requests).toReversed()) {
-    for (const request of group) {
-      const { startedAt, upMs = 0, node } = request
-      if (startedAt !== undefined) {
-        if (upMs > 0 && !draft.hasReached(addMs(startedAt, upMs))) delayedNodes.add(node)
-        continue
+  for (const groups of groupByRankAndOrder(draft, requests)) {
+    // The check for free memory counts a guest only once its start has ended.
+    const inFlight = groups.flat().filter(({ attempt, hasLostTurn }) => !hasLostTurn && isInFlight(draft, attempt))
+    const busyNodes = new Set(inFlight.filter(({ startedAt }) => startedAt === undefined).map(nodeKey))
+    for (const group of groups) {
+      for (const request of group) {
+        const { guest, startedAt, upMs = 0, rivals = [] } = request
+        const node = nodeKey(request)
+        if (startedAt !== undefined) {
+          if (upMs > 0 && !draft.hasReached(addMs(startedAt, upMs))) delayedNodes.add(node)
+          continue
+        }
+        if (busyNodes.has(node) || (delays === 'node' && delayedNodes.has(node))) continue
+        const isHeld = request.isHeld || rivals.some((rival) => startingGuests.has(rival))
+        const step = planGuestStart(draft, reason, { ...request, isHeld })
+        steps.set(request, step)
+        if (step.kind === 'send') startingGuests.add(guest)
+        if ((step.kind === 'send' || step.kind === 'wait') && !request.hasLostTurn) busyNodes.add(node)
       }
-      if (delays === 'node' && delayedNodes.has(node)) continue
-      const step = planGuestStart(draft, reason, request)
-      steps.set(request, step)
-      if ((step.kind === 'send' || step.kind === 'wait') && !request.hasLostTurn) return steps
+      if (delays === 'group') for (const node of delayedNodes) busyNodes.add(node)
     }
-    if (delays === 'group' && delayedNodes.size > 0) break
+    if (busyNodes.size > 0) break
   }
   return steps
+}
+
+const nodeKey = ({ cluster, node }: StartRequest) => `${cluster}/${node}`
+
+/** Returns the groups of each rank in the dependency map. Both the ranks and their groups are in start order. */
+function groupByRankAndOrder<Request extends StartRequest>({ state }: Draft, requests: readonly Request[]) {
+  const dependencies = getDependencies(state)
+  const ranks = rankGuests(dependencies)
+  return [...Map.groupBy(requests, ({ cluster, guest }) => ranks.get(`${cluster}/${guest}`) ?? 0)]
+    .sort(([a], [b]) => b - a)
+    .map(([, ofRank]) => groupByShutdownOrder(dependencies, ofRank).toReversed())
+}
+
+/** Reports whether a guest may be running although its status does not show that yet. */
+function isStarting(draft: Draft, { attempt, startedAt }: StartRequest): boolean {
+  return startedAt === undefined
+    ? isInFlight(draft, attempt)
+    : elapsedSinceMs(draft.state, startedAt, draft.now) < STATUS_DELAY_MS
 }
 
 /** Returns the next step for a guest that has no other guest to wait for. */

@@ -52,6 +52,8 @@ export type ObservedGuest = StartStatus & {
   readonly obstacle?: Hold
   /** The reason why a start could do harm. A person's order overrules it. */
   readonly unreadiness?: Hold
+  /** The guests that must not run beside it, whether or not they are running. */
+  readonly rivals?: readonly string[]
   /** A further reason, which applies only to `guests.restart`. */
   readonly objection?: Hold
   /** Whether the guest's configuration and its node's task log were read just now. */

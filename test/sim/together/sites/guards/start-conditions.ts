@@ -15,6 +15,7 @@ const restarts = testIn('test/sim/together/guest-restarts.test.ts')
 const missed = testIn('src/core/cluster/missed-starts.test.ts')
 const records = testIn('src/core/cluster/guest-runs.test.ts')
 const readiness = testIn('src/core/guests/start/readiness.test.ts')
+const starter = testIn('src/core/guests/start/starter.test.ts')
 const folders = testIn('src/core/cluster/storage-folders.test.ts')
 
 type Row = readonly [name: string, from: string, to: string, test: Pick<StartCondition, 'file' | 'title'>]
@@ -118,6 +119,12 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
     ],
   ],
   'guests/start/starter.ts': [
+    ['its node is free', 'busyNodes.has(node) || ', '', starter('side by side')],
+    ['no later guest is starting', '!hasLostTurn && isInFlight(draft, attempt)', 'false', starter('a later guest')],
+    ['what it needs has started', 'busyNodes.size > 0', 'false', starter('name server')],
+    ['no rival is in flight', 'startingGuests.has(rival)', 'false', ready('two lost rivals')],
+    ['no rival has the same turn', 'startingGuests.add(guest)', 'void guest', starter('its rival')],
+    ['a started rival is listed', 'STATUS_DELAY_MS = MINUTE_MS', 'STATUS_DELAY_MS = 0', starter('its rival')],
     ['it has attempts left', 'maxAttempts: 6', 'maxAttempts: 7', restarts('after six attempts')],
     ['the plan waits for mounts', 'mountText !== undefined', 'false', ready('the plan starts its container')],
   ],
