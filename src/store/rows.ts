@@ -40,6 +40,7 @@ const hostRowSchema = z.looseObject({
   draw: z.looseObject({ mappingHash: z.string(), running: drawSchema, off: drawSchema.optional() }).optional(),
   startingSince: timestampSchema.optional(),
   bootGraceUntil: timestampSchema.optional(),
+  restartSeenAt: timestampSchema.optional(),
   backAt: timestampSchema.optional(),
   waking: z
     .looseObject({

@@ -3,6 +3,7 @@ import { ROUTED } from '../dependencies/subnets.ts'
 import { hasUserlandProbe, isLostBesideCarrier } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { findPowerRestoration } from '../power/presence/presence.ts'
+import { findSlowBootMs } from '../queries/boot-time.ts'
 import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -19,6 +20,7 @@ export const livenessGuards: readonly Guard[] = [
   { code: 'startup-grace', purposes: ['recovery', 'update'], check: checkStartupGrace },
   { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootGrace },
   { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootingAfterBlackout },
+  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkMeteredRestart },
   { code: 'network-rescue', purposes: RECOVERY_ONLY, check: checkNetworkRescueDelay },
   { code: 'self-reset', purposes: RECOVERY_ONLY, check: checkSelfResetDelay },
 ]
@@ -110,6 +112,15 @@ function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardCon
   if (restoration === undefined) return undefined
   const agoMs = elapsedSinceMs(state, restoration.at, now)
   return `${host.name} may be booting after a blackout, because ${restoration.description} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`
+}
+
+/** Gives a host one measured boot if its meter has shown that it is restarting by itself. */
+function checkMeteredRestart({ state, now, host, record: { restartSeenAt } }: GuardContext): string | undefined {
+  if (restartSeenAt === undefined) return undefined
+  const waitMs = Math.min(findSlowBootMs(state, host) ?? 0, host.bootGraceMs)
+  const remainingMs = waitMs - elapsedSinceMs(state, restartSeenAt, now)
+  if (remainingMs <= 0) return undefined
+  return `${host.name} may be restarting by itself, because its power draw has changed to that of its last boot. It has another ${formatDurationText(remainingMs)} to boot.`
 }
 
 /**

@@ -10,6 +10,7 @@ import { findTargetOperation, OUTLET_PREFIX } from '../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
 import { findCondition, getPresence } from '../power/presence/presence.ts'
 import { findDrain } from '../queries/active-update.ts'
+import { findMeasuredBootMs } from '../queries/boot-time.ts'
 import { lastMeasuredMs } from '../queries/proofs.ts'
 import type { PowerOperation, PowerRequest } from '../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
@@ -203,7 +204,10 @@ function estimateReturnTime(
 
 /** The boot grace period is a limit, and most hosts need only a fraction of it. */
 function estimateBootMs(state: State, { name, bootGraceMs }: HostPolicy): number {
-  return Math.min(bootGraceMs, lastMeasuredMs(state, name, 'bootMs') ?? ASSUMED_BOOT_MS)
+  return Math.min(
+    bootGraceMs,
+    lastMeasuredMs(state, name, 'bootMs') ?? findMeasuredBootMs(state, name) ?? ASSUMED_BOOT_MS,
+  )
 }
 
 function expectBoot(state: State, host: HostPolicy, poweredAtMs: number): ExpectedEvent {

@@ -1,5 +1,7 @@
 import { runsWatchdog } from '../dependencies/queries.ts'
 import { formatDurationText, formatShortList } from '../format.ts'
+import { countRoundsToCover, findSlowBootMs } from '../queries/boot-time.ts'
+import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { lastMeasuredMs } from '../queries/proofs.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -14,9 +16,12 @@ const DEFAULT_BOOT_GRACE_MS = 10 * MINUTE_MS
 
 /** Lists the settings that would keep a failed host down. `wedgedHosts` are those that were wedged recently. */
 export function listHostRisks(state: State, wedgedHosts: readonly string[]): Risk[] {
-  return [findBootGraceRisk(state), findWedgedRisk(state, new Set(wedgedHosts)), findIdlePackageRisk(state)].filter(
-    (risk) => risk !== undefined,
-  )
+  return [
+    findBootGraceRisk(state),
+    findSlowBootRisk(state),
+    findWedgedRisk(state, new Set(wedgedHosts)),
+    findIdlePackageRisk(state),
+  ].filter((risk) => risk !== undefined)
 }
 
 const canBeCycled = (state: State, { name, levels }: HostPolicy) =>
@@ -40,6 +45,22 @@ function findBootGraceRisk(state: State): Risk | undefined {
     cause: 'off-hold',
     remedy: 'Set `recovery.bootGrace: 10m`.',
   })
+}
+
+/** A meter does not end this risk, because it is read too rarely to show every restart. */
+function findSlowBootRisk(state: State): Risk | undefined {
+  const boots = state.policy.hosts.flatMap((host) => {
+    const bootMs = findSlowBootMs(state, host)
+    const isAtRisk = bootMs !== undefined && canBeCycled(state, host) && getSelfResetWaitMs(state, host) === 0
+    return isAtRisk ? { name: host.name, bootMs } : []
+  })
+  if (boots.length === 0) return undefined
+  const subjects = boots.map(({ name }) => name)
+  const longestMs = Math.max(...boots.map(({ bootMs }) => bootMs))
+  const rounds = countRoundsToCover(state, longestMs)
+  const sentence = `After a crash or a reset, ${formatShortList(subjects)} may be power-cycled in the middle of a boot, which has taken up to ${formatDurationText(longestMs)}.`
+  const remedy = `Set \`rounds.failureThreshold: ${rounds}\`. A hang of any host is then noticed after ${formatDurationText(rounds * state.policy.intervalMs)}.`
+  return createRisk('quick-to-cut', sentence, { subjects, cause: 'slow-boot', remedy })
 }
 
 function findWedgedRisk(state: State, wedgedHosts: ReadonlySet<string>): Risk | undefined {

@@ -21,6 +21,7 @@ import type {
   PowerRequest,
   TimedOutletReading,
 } from './features/power.ts'
+import type { TimedBoot } from './features/presence.ts'
 import type { RecoveryProof } from './features/proofs.ts'
 import type { MacAddresses, OffCause, SeenRunning, StartAttempt, StartResult, WakeOnLan } from './features/starts.ts'
 import type { UpdateObservation } from './features/update-observation.ts'
@@ -54,6 +55,8 @@ export type HostRecord = {
   /** The first of a series of signs that the host is starting. It limits how long these signs can delay recovery. */
   readonly startingSince?: Instant
   readonly bootGraceUntil?: Instant
+  /** When the meter first showed that the silent host was restarting by itself. It is kept until the host is up. */
+  readonly restartSeenAt?: Instant
   /** The time of the host's first reply after its outlet was last turned on. */
   readonly backAt?: Instant
   /** Set while the watchdog is starting the host, which has not replied since it was turned on. */
@@ -274,6 +277,9 @@ export type LiveHostState = {
   readonly kernelBackAt?: Instant
   /** The time since which only the kernel has been replying, if the host appears to be booting. */
   readonly bootingSince?: Instant
+  /** What the meter showed when the host last replied, or just before the watchdog cut its power. */
+  readonly earlierWatts?: number
+  readonly timedBoot?: TimedBoot
   readonly refusals: readonly Hold<GuardCode>[]
   readonly refusedSince?: Instant
   readonly holdReported?: boolean

@@ -236,6 +236,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'isSilenceWatched',
       'unwatchedSince',
       'startingSince',
+      'restartSeenAt',
       'bootGraceUntil',
       'backAt',
       'mappingVerifiedAt',
@@ -269,7 +270,12 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     seenRunning: { bootId: 'id', lost: keep('with', 'at') },
     proofs: { ...RECOVERY_TIMES, ...keep('at', 'by'), ...keys('outlets') },
     timer: TIMER,
-    draw: { ...keys('mappingHash'), running: keep('watts', 'at'), off: keep('watts', 'at', 'earlierWatts') },
+    draw: {
+      ...keys('mappingHash'),
+      ...keep('bootWatts'),
+      running: keep('watts', 'at'),
+      off: keep('watts', 'at', 'earlierWatts'),
+    },
     verifying: {
       ...keep('stoppedResponding', 'offAt', 'onAt', 'since', 'until'),
       ...codes('operation'),
@@ -473,6 +479,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     inheritedPowerOns: [{ ...keep('until'), ...codes('operation') }],
   },
   liveHosts: {
+    timedBoot: keep('since', 'after', 'watts'),
     ...keep('verdict', 'verdictSince', 'failures', 'unknownRounds', 'wedgedRounds', 'contradictedSince'),
     ...keep(
       'lastLifeAt',
@@ -482,6 +489,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'returnedAt',
       'silentAfter',
       'kernelBackAt',
+      'earlierWatts',
     ),
     ...keep('bootingSince', 'refusedSince', 'holdReported'),
     ...keys('host'),

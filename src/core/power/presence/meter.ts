@@ -81,6 +81,11 @@ export function isClearlyAbove(watts: number, lowerWatts: number): boolean {
   return watts > lowerWatts * TOLERANCE + NO_LOAD_WATTS
 }
 
+/** Reports whether two readings may be of the same load. */
+export function isSameDraw(watts: number, otherWatts: number): boolean {
+  return Math.abs(watts - otherWatts) <= otherWatts * NOISE
+}
+
 /** Reports whether a host could be asleep at this draw. A small machine draws almost as much asleep as idle. */
 export function fitsSleep(state: State, host: HostPolicy, watts: number): boolean {
   const usualWatts = getLearnedDraw(state, host)?.running.watts

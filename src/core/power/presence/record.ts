@@ -14,6 +14,7 @@ import { addMs, elapsedMs, HOUR_MS, type Instant, isReached } from '../../time.t
 import { findTargetOperation } from '../arbiter.ts'
 import { findSupplySign } from '../blackout.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
+import { followBoot } from './boots.ts'
 import { learnPowerDraws } from './learn-draw.ts'
 import { isClearlyAbove, readMeter } from './meter.ts'
 import { findPowerRestoration, hasSignOfStart } from './power-restorations.ts'
@@ -46,6 +47,7 @@ export function recordPresence(draft: Draft, before: State, input: Input): void 
   for (const host of draft.state.policy.hosts) {
     recordSilenceOfLastNode(draft, host)
     recordSilenceOfLoneNode(draft, host)
+    followBoot(draft, host, before)
   }
   if (input.kind === 'round') learnPowerDraws(draft)
 }

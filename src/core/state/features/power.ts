@@ -109,6 +109,8 @@ export type LearnedDraw = {
   readonly running: { readonly watts: number; readonly at: Instant }
   /** The lowest draw after the host's last shutdown. `earlierWatts` is that of the shutdown before. */
   readonly off?: { readonly watts: number; readonly at: Instant; readonly earlierWatts?: number }
+  /** The highest draw before the first reply in the last measured boot, if that stood out from the usual draw. */
+  readonly bootWatts?: number
 }
 
 export type OutletStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'

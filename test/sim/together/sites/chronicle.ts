@@ -10,6 +10,9 @@ import {
 import { MINUTE_MS, type Site } from '../site.ts'
 import { NAS } from './build.ts'
 
+/** The default boot grace, less a round at each end. */
+const LONGEST_MEASURED_BOOT_MS = 540_000
+
 export type Cause = 'owner' | 'watchdog' | 'fault' | 'power'
 
 /** Why a node or guest is not running. It lasts until that runs again. */
@@ -59,6 +62,8 @@ export class Chronicle {
   readonly rebootedByUpdate = new Set<string>()
   /** The nodes that reboot by themselves after a panic, until they are up again or lose power. */
   readonly panicked = new Set<string>()
+  /** The nodes whose last boot was a reboot that a watchdog could measure, because nothing else happened meanwhile. */
+  readonly watchedReboots = new Set<string>()
   /** The nodes whose button the owner has pressed before the plan started them, until that boot ends. */
   readonly startedAheadOfPlan = new Set<string>()
   /** The wedged nodes that have reset themselves, until that boot ends. */
@@ -199,6 +204,7 @@ export class Chronicle {
       if (node.host.state !== 'booting') this.startedAheadOfPlan.delete(node.name)
       else if (before?.state === 'standby' && this.#actor === 'owner' && this.absenceOf(node)?.by === 'watchdog')
         this.startedAheadOfPlan.add(node.name)
+      if (node.host.state === 'up' && before?.state === 'booting') this.#noteBoot(node)
       if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }
@@ -210,6 +216,16 @@ export class Chronicle {
       const isCutOff = this.isCutOff(node)
       this.#before.set(node, { state, sinceMs, guests: guests.map(({ name }) => name), carriesWatchdog, isCutOff })
     }
+  }
+
+  #noteBoot(node: ClusterNode): void {
+    const { world, watchdogs } = this.#site
+    const { by, isShutdown, atMs = 0 } = this.absenceOf(node) ?? {}
+    const isReboot = by === 'owner' && !isShutdown && world.nowMs - atMs < LONGEST_MEASURED_BOOT_MS
+    const isWatched = watchdogs.every(({ isRunning, startedAtMs }) => isRunning && startedAtMs < atMs)
+    const isCalm = world.mainsOn && this.disturbanceCount === 0 && this.episodeTimesMs.every((ms) => ms <= atMs)
+    if (isReboot && isWatched && isCalm && !this.isInMaintenance(node.name)) this.watchedReboots.add(node.name)
+    else this.watchedReboots.delete(node.name)
   }
 
   #followGuest(guest: Guest): void {

@@ -83,6 +83,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !watchdog.isRunning,
     'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
     'rebooting after a panic': chronicle.panicked.has(subject),
+    'nothing shows its restart':
+      !chronicle.watchedReboots.has(subject) || (spec.outlets ?? spec.meter ?? spec.mapping) !== undefined,
     'reset by HA while wedged': spec.ha === 'yes' && chronicle.resetWhileWedged.has(subject),
     'other node failed long before it': others.some((node) => {
       const other = chronicle.absenceOf(node)

@@ -64,6 +64,7 @@ export type Circumstance =
   | 'started ahead of the plan, without a meter'
   | 'card dead'
   | 'rebooting after a panic'
+  | 'nothing shows its restart'
   | 'reset by HA while wedged'
   | 'other node failed long before it'
   | 'quorum lost since it failed'

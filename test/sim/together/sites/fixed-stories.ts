@@ -772,4 +772,18 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [10, 'panic', 'pve1'],
     ],
   },
+  'a node that reboots after a panic is left to boot if its meter has seen a slow boot before': {
+    site: { nodes: '1', bootSeconds: '240' },
+    episodes: [
+      [0, 'reboot', 'pve1'],
+      [8, 'panic', 'pve1'],
+    ],
+  },
+  'a wedged node that HA has reset is left to boot if its meter has seen a slow boot before': {
+    site: { ha: 'yes', bootSeconds: '120' },
+    episodes: [
+      [0, 'reboot', 'pve3'],
+      [8.2, 'wedge', 'pve3'],
+    ],
+  },
 }

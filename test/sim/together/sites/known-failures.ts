@@ -233,9 +233,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'cut too early', 'Ceph failed just before it') && finding.sentence.includes('Ceph'),
   },
   {
-    title: 'a node that reboots by itself after a panic is cut if it boots slowly',
+    title: 'a node that reboots by itself after a panic is cut in a slow boot that no meter has seen before',
     story: { site: { nodes: '1', bootSeconds: '240' }, episodes: [[0, 'panic', 'pve1']] },
-    matches: (finding) => is(finding, 'cut while booting', 'rebooting after a panic'),
+    matches: (finding) => is(finding, 'cut while booting', 'rebooting after a panic', 'nothing shows its restart'),
   },
   {
     title: 'a node is cut although it could have quorum with a node that fell silent long before it',
@@ -261,9 +261,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not reported', 'hung on battery with the hub'),
   },
   {
-    title: 'a wedged node that HA has reset is cut if it boots slowly',
+    title: 'a wedged node that HA has reset is cut in a slow boot that no meter has seen before',
     story: { site: { ha: 'yes', bootSeconds: '120' }, episodes: [[0.2, 'wedge', 'pve3']] },
-    matches: (finding) => is(finding, 'cut while booting', 'reset by HA while wedged'),
+    matches: (finding) => is(finding, 'cut while booting', 'reset by HA while wedged', 'nothing shows its restart'),
   },
   {
     title: 'without a meter, the plan cuts a node that its owner has just started and that does not reply yet',
