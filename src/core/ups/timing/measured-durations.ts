@@ -43,4 +43,4 @@ export function estimateGuestShutdownMs(state: State, cluster: string, guest: st
 
 export const guestDurationKey = (cluster: string, guest: string): string => `guest:${cluster}/${guest}`
 export const nodeDurationKey = (host: string): string => `node:${host}`
-export const bootDurationKey = (host: string): string => `boot:${host}`
+export { bootDurationKey } from '../../queries/boot-time.ts'
