@@ -30,10 +30,9 @@ export function describeShutdownStage(
 
 function describeTime(stage: StagePolicy, { timing, stages }: UpsPolicy, byClock: string): string {
   if (timing !== 'battery') return byClock
-  const byBattery = hasLastTime(stage, stages)
-    ? `in time to keep ${RESERVE_PERCENT} % of the battery`
-    : 'when a third of the battery is used'
-  return `${byBattery} (${byClock} without reliable readings)`
+  return hasLastTime(stage, stages)
+    ? `in time to keep ${RESERVE_PERCENT} % of the battery (${byClock} without reliable readings)`
+    : `when a third of the battery is used (${byClock} at the earliest)`
 }
 
 /** Says what a stage shuts down. Of the `stayingHosts`, that is only their other guests. */

@@ -18,7 +18,7 @@ import { formatDurationText, formatList } from '../../core/format.ts'
 import type { State } from '../../core/state/types.ts'
 import { explainOrder, withOrderedStages } from '../../core/ups/order.ts'
 import { findRemaining, findStagedUpsdHost } from '../../core/ups/remaining.ts'
-import { estimateStayingHostsMs } from '../../core/ups/timing/budget.ts'
+import { estimateUpsmonWaitMs } from '../../core/ups/timing/budget.ts'
 import { removeFromPlan } from './cluster-nodes.ts'
 import { SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { OPTIONS_BY_OPTIONAL_STEP } from './options.ts'
@@ -113,7 +113,7 @@ const TIMING_CHOICES = [
     label: 'By the battery',
     hint: 'a failure that uses less than a third of it usually stops nothing',
   },
-  { value: 'clock', label: 'By the clock', hint: 'by default after 5 and 15 minutes; safer for a worn battery' },
+  { value: 'clock', label: 'By the clock', hint: 'by default the last host after 15 minutes, and the others after 5' },
 ] as const
 
 /** Without an answer, a plan keeps its timing. Times that are given with `--ups-after` mean the clock. */
@@ -137,7 +137,7 @@ function withDraftPlan(session: SetupSession, state: State): State {
 /** The watchdog never turns a UPS off, so the owner has to make sure that NUT does. */
 function showPrimarySettings(session: SetupSession, name: string, state: State | undefined): void {
   const unit = session.configuration().ups?.units.find((candidate) => candidate.name === name)
-  const finalMs = (state && estimateStayingHostsMs(withDraftPlan(session, state))) ?? 0
+  const finalMs = (state && estimateUpsmonWaitMs(withDraftPlan(session, state))) ?? 0
   const lines = [
     'If the watchdog has to shut down too, the hosts come back only if the UPS cuts its output. That is the job of NUT’s primary, the machine that the UPS is connected to. Its upsmon.conf needs:',
     `  MONITOR ${unit?.upsName}@localhost 1 USER PASSWORD primary`,

@@ -244,7 +244,7 @@ function isKnownNotToBeNode({ policy, powerSites }: State, host: string): boolea
 export function findInsufficientRuntimeRisk(state: State, policy: UpsPolicy, unit: string): Risk | undefined {
   const { requiredMs = 0, runtimeMs = 0, marginMs } = computeBatteryBudget(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
-  const sentence = `UPS ${unit} has ${formatDurationText(runtimeMs)} of runtime, but shutting down its hosts takes ${formatDurationText(requiredMs)} plus a margin of ${formatDurationText(policy.marginMs)}. The shutdown will start as soon as mains fails, and may not finish.`
+  const sentence = `UPS ${unit} has ${formatDurationText(runtimeMs)} of runtime, but shutting down its hosts takes ${formatDurationText(requiredMs)} plus a margin of ${formatDurationText(policy.marginMs)}. The shutdown will start soon after mains fails, and may not finish.`
   return createRisk('too-short', sentence, {
     subjects: [unit],
     alerts: [{ alertname: 'UpsBudgetTooSmall', ups: unit }],

@@ -106,10 +106,10 @@ function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined 
   }
   if (!shouldBegin) return undefined
   const edit = new OutageEditor(draft, policy, newPowerOutage(draft, policy, [...rows.values()]))
-  recordBatteryUsage(edit)
-  edit.report('power-outage-begun', outageStartMessage(edit, [...rows.keys()]))
   // upsmon may shut a node down before its stage begins.
   for (const cluster of Object.keys(draft.state.powerSites)) recordClusterGuests(edit, cluster)
+  recordBatteryUsage(edit)
+  edit.report('power-outage-begun', outageStartMessage(edit, [...rows.keys()]))
   return edit
 }
 

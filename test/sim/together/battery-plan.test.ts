@@ -1,7 +1,9 @@
 import { assert, describe, expect, test } from 'vitest'
 import { forecastOutage } from '../../../src/core/plan/ups/forecast.ts'
-import { openSite } from './open-faults/known-failure.ts'
+import { computeBatteryBudget } from '../../../src/core/ups/timing/budget.ts'
+import { FIXED, openSite } from './open-faults/known-failure.ts'
 import type { Site } from './site.ts'
+import { hideRuntime } from './sites/night.ts'
 import type { SiteSpec } from './sites/traits.ts'
 import { startNut } from './sites/upsmon.ts'
 
@@ -10,6 +12,7 @@ async function openUpsSite(traits: SiteSpec, prepare?: (site: Site) => void) {
   const spec = { upses: 'one', primary: 'upsmon', ...traits } as const
   const { site, wait, stateOf } = await openSite(spec, (site) => {
     startNut(site, spec)
+    if (spec.runtime === 'missing') hideRuntime(site)
     prepare?.(site)
   })
   const listGuests = (running: boolean) =>
@@ -54,6 +57,7 @@ describe('a short power failure', () => {
     ['a third of a large battery', TWO, 8.2],
     ['a third of a small battery', { battery: 'small', watchdog: 'guest' }, 3.8],
     ['nearly a third of a battery that reports only its charge', { ...TWO, runtime: 'missing' }, 7.5],
+    ['a minute of a small battery, by the clock', { ...TWO, battery: 'small', timing: 'clock' }, 1],
     ['ten minutes with only the last node to shut down', LONE, 10],
   ])('stops nothing if it takes %s', async (_title, spec, minutes) => {
     const night = await openUpsSite(spec)
@@ -70,6 +74,16 @@ describe('a short power failure', () => {
     const night = await openUpsSite({ ...TWO, ...spec })
     await night.blackout(minutes)
     expect([night.stateOf('pve1'), night.stateOf('pve2')]).toEqual(['up', 'standby'])
+  })
+
+  test('stops nothing because the charge sags at first', async () => {
+    const { site, wait, countEvents } = await openUpsSite({ ...LONE, runtime: 'missing' })
+    site.act({ kind: 'mains-off' })
+    for (const percent of [95, 80, 68, 66, 64, 62, 60]) {
+      site.act({ kind: 'ups-says', ups: 'ups', variables: { 'battery.charge': `${percent}` } })
+      await wait(1)
+    }
+    expect(countEvents('power-stage-begun')).toBe(0)
   })
 
   test('is announced with the time at which the battery will make the first stage begin', async () => {
@@ -98,6 +112,21 @@ describe('a battery that lies', () => {
   ])('finds the guests stopped if it %s', async (_title, spec, survivors) => {
     const night = await openUpsSite({ guestStop: 'slow', ...spec })
     expect(await night.runDownBattery()).toEqual(survivors)
+  })
+
+  test('is still a known failure for a locked guest on a node that stays up', async () => {
+    const night = await openUpsSite({ ...LONE, gauge: 'optimistic', watchdog: 'guest' })
+    night.site.cluster.guests[0].lock = 'backup'
+    expect(await night.runDownBattery(), FIXED).toContain('webshop')
+  })
+
+  test('is still a known failure if mains fails again just after the restart', async () => {
+    const night = await openUpsSite({ ...LONE, gauge: 'optimistic', guestStop: 'slow' }, ({ ups }) =>
+      Object.assign(ups, { chargingWatts: 5 }),
+    )
+    await night.blackout(19)
+    await night.wait(4)
+    expect(await night.runDownBattery(), FIXED).toContain('postgres')
   })
 
   test('leaves one guest its whole timeout', async () => {
@@ -151,20 +180,54 @@ describe('the return of mains power', () => {
   })
 
   test('brings back the guests of a node that has booted by itself, while another node waits for the charge', async () => {
-    const night = await openUpsSite({ timing: 'clock', battery: 'small' }, ({ ups, world }) => {
-      Object.assign(ups, { chargingWatts: 5 })
-      Object.assign(world.hosts[1], { powerRestorePolicy: 'stay-off' })
-    })
+    const night = await openUpsSite(
+      { timing: 'clock', battery: 'small', ha: 'yes', storage: 'nas' },
+      ({ ups, world }) => {
+        Object.assign(ups, { chargingWatts: 5 })
+        Object.assign(world.hosts[1], { powerRestorePolicy: 'stay-off' })
+      },
+    )
     await night.runDownBattery()
     await night.wait(0.5)
     night.site.act({ kind: 'set-battery', ups: 'ups', percent: 0 })
     await night.wait(1)
     night.site.act({ kind: 'mains-on' })
     await night.wait(3)
-    expect(night.listStopped()).toEqual(['wiki'])
+    expect(night.listStopped()).not.toContain('minecraft')
+    await night.wait(4)
+    expect(night.site.diary.filter((line) => line.endsWith('/status/start'))).toEqual([
+      expect.stringContaining('/103/'),
+    ])
     expect(night.stateOf('pve2')).toBe('standby')
   })
 })
+
+test.each<[string, SiteSpec, number]>([
+  ['overlap', {}, 330],
+  ['follow each other if the last node serves a storage', { storage: 'nas guest' }, 675],
+])('in the budget, the stages %s', async (_title, spec, seconds) => {
+  const state = (await openUpsSite({ ...TWO, ...spec })).site.watchdog.daemon.state()
+  expect(computeBatteryBudget(state, state.policy.ups, 'ups')?.requiredMs).toBe(seconds * 1_000)
+})
+
+test.each([
+  ['any', 'standby'],
+  ['all', 'up'],
+])(
+  'a node that needs %s of a large and a small UPS to be on battery is %s after a third of the small one',
+  async (onBatteryWhen, state) => {
+    const night = await openUpsSite({ ...TWO, upses: 'two', primary: undefined }, ({ surroundings }) => {
+      const { configure } = surroundings
+      surroundings.configure = (home) => {
+        const configuration = configure(home)
+        Object.assign(configuration.ups.hosts[1], { units: ['ups', 'second'], onBatteryWhen })
+        return configuration
+      }
+    })
+    await night.blackout(5.5)
+    expect(night.stateOf('pve2')).toBe(state)
+  },
+)
 
 test('the shutdowns of an owner’s reboot are learned once', async () => {
   const { site, wait } = await openUpsSite({ ...LONE, guestStop: 'slow' })

@@ -128,9 +128,9 @@ describe('the forecast of a power failure', () => {
   })
 
   it('the forecast reports that a stage begins early because of the battery', () => {
-    const found = forecast({ world: { ...three, batteryS: 15 * MINUTE } })
+    const found = forecast({ world: { ...three, batteryS: 14 * MINUTE } })
     expect(minute(found, 'power-stage-moved')).toBeLessThan(5)
-    expect(found.units).toMatchObject([{ unit: 'rack', chargePercent: 100, runtimeMs: 15 * MINUTE * MS }])
+    expect(found.units).toMatchObject([{ unit: 'rack', chargePercent: 100, runtimeMs: 14 * MINUTE * MS }])
     expect(found.units[0]?.leftPercent).toBeLessThan(100)
     expect(found.units[0]?.emptyAfterMs).toBeUndefined()
   })

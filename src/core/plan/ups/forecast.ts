@@ -53,7 +53,7 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
     units: run.batteries.map((battery) => buildUpsForecast(state, battery, simulation)),
     hosts: ups.hosts.map(({ host }) => buildHostForecast(state, ups, run, host)),
     clusters: buildClusterForecasts(state, ups),
-    order: [...explainOrder(state, ups), ...explainUpsmonWait(state, ups)],
+    order: [...explainOrder(state, ups), ...explainUpsmonWait(state)],
     comesBack: summarizeReturn(state),
     timeline: buildForecastTimeline(run, simulation),
     mainsBackAfterMs: simulation.mainsRestoredAtMs,
@@ -62,8 +62,8 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
   }
 }
 
-function explainUpsmonWait(state: State, policy: UpsPolicy): readonly string[] {
-  const waitMs = estimateUpsmonWaitMs(state, policy)
+function explainUpsmonWait(state: State): readonly string[] {
+  const waitMs = estimateUpsmonWaitMs(state)
   if (waitMs === undefined) return []
   return [
     `At a low battery, NUT’s primary may have to wait ${formatDurationText(waitMs)} for the shutdown, so its upsmon.conf needs HOSTSYNC ${Math.ceil(waitMs / 1_000)} or more.`,

@@ -7,6 +7,8 @@ import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 
 /** A reading that has not fallen in this time on battery is stuck. */
 const STUCK_MS = 4 * MINUTE_MS
+/** A driver that reports no runtime derives the charge from the voltage, which sags at first. */
+const SAG_MS = 2.25 * MINUTE_MS
 /** The charge is reported in whole percent, so a shorter time says little about how fast it falls. */
 const MIN_SLOPE_MS = 2 * MINUTE_MS
 
@@ -33,7 +35,8 @@ export function advanceGauge(
 ): BatteryGauge | undefined {
   const level = getLevel(reading)
   if (level === undefined) return gauge
-  if (gauge === undefined) return { first: reading, latest: reading }
+  const isSagging = reading.runtimeMs === undefined && reading.afterMs < SAG_MS
+  if (gauge === undefined || isSagging) return { first: reading, latest: reading }
   const lastLevel = getLevel(gauge.latest) ?? level
   const hasMoved = hasBeenOnMains ? level !== lastLevel : level < lastLevel
   return hasMoved ? { ...gauge, latest: reading } : gauge

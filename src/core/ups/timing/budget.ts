@@ -123,6 +123,7 @@ export type ShutdownEstimate = {
   readonly guestsMs: number
   readonly usualGuestsMs: number
   readonly nodeMs: number
+  readonly usualNodeMs: number
   /**
    * Whether the usual times of the host and of all its guests have been measured.
    */
@@ -165,8 +166,10 @@ const measuredTimesCacheKey = memoizeByCollection((_learned: State['learnedTimes
  * wait. Unless a host stays up, the low battery may find everything running. All guests then stop at once, and the hosts
  * follow stage by stage.
  */
-export function estimateUpsmonWaitMs(state: State, policy: UpsPolicy): number | undefined {
+export function estimateUpsmonWaitMs(state: State): number | undefined {
+  if (state.policy.ups === undefined) return undefined
   if (findRemaining(state) !== undefined) return estimateStayingHostsMs(state)
+  const policy = withOrderedStages(state, state.policy.ups)
   const hostPlans = policy.hosts.filter(({ units }) => units.some((unit) => state.liveUps[unit]?.reading.hasLogin))
   let waitMs = 0
   for (const estimates of estimateStages(state, policy, hostPlans))
@@ -276,6 +279,8 @@ function computeEstimate(
     guestsMs: Math.min(usualMs + overrunMs, policy.guestDeadlineMs),
     usualGuestsMs: Math.min(Math.max(usualMs, ...lockedTimeoutsMs), policy.guestDeadlineMs),
     nodeMs: measuredNodeMs ?? policy.nodeDownMs,
+    // The setting allows for a service or a mount that does not stop at once.
+    usualNodeMs: measuredNodeMs ?? policy.nodeDownMs / 2,
     learned: measuredNodeMs !== undefined && guests.every((guest) => isMeasured(state, guest)),
   }
 }
@@ -289,15 +294,18 @@ export function sumUpStages(
   policy: UpsPolicy,
   stages: readonly (readonly ShutdownEstimate[])[],
 ): StagesEstimate {
-  const sumUp = (field: 'guestsMs' | 'usualGuestsMs') => {
+  const sumUp = (getHostMs: (estimate: ShutdownEstimate) => number) => {
     let totalMs = 0
     for (const estimates of stages) {
-      const stageMs = Math.max(0, ...estimates.map((estimate) => estimate[field] + estimate.nodeMs))
+      const stageMs = Math.max(0, ...estimates.map(getHostMs))
       totalMs = mayOverlap(state, policy, estimates) ? Math.max(totalMs, stageMs) : totalMs + stageMs
     }
     return HA_RELEASE_MS + totalMs
   }
-  return { requiredMs: sumUp('guestsMs'), usualMs: sumUp('usualGuestsMs') }
+  return {
+    requiredMs: sumUp(({ guestsMs, nodeMs }) => guestsMs + nodeMs),
+    usualMs: sumUp(({ usualGuestsMs, usualNodeMs }) => usualGuestsMs + usualNodeMs),
+  }
 }
 
 /**

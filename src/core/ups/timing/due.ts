@@ -100,12 +100,13 @@ function msUntilReserveTrigger(battery: BatteryStatus, estimate: () => StagesEst
 }
 
 /**
- * Returns how long a shutdown can wait if it has to end within `leftMs`. If the plan goes by the battery, only the usual
- * time of a shutdown is a reason to begin it in the first third.
+ * Returns how long a shutdown can wait if it has to end within `leftMs`. In the first third of the runtime, only its usual
+ * time is a reason to begin, because most power failures end by then.
  */
-function msUntilTrigger({ outlook }: BatteryStatus, leftMs: number, { usualMs, requiredMs }: StagesEstimate): number {
-  if (outlook === undefined) return leftMs - requiredMs
-  return Math.min(leftMs - usualMs, Math.max(outlook.firstThirdMs, leftMs - requiredMs))
+function msUntilTrigger(battery: BatteryStatus, leftMs: number, { usualMs, requiredMs }: StagesEstimate): number {
+  const { outlook, onBatteryMs, runtimeMs = 0 } = battery
+  const firstThirdMs = outlook?.firstThirdMs ?? (onBatteryMs + runtimeMs) / 3 - onBatteryMs
+  return Math.min(leftMs - usualMs, Math.max(firstThirdMs, leftMs - requiredMs))
 }
 
 /**
@@ -181,14 +182,9 @@ function msUntilLowMarkTrigger(input: StageTimingInput, index: number, battery: 
   const { state, policy, host } = input
   const remaining = findRemaining(state)
   if (remaining === undefined || battery.runtimeMs === undefined) return Number.POSITIVE_INFINITY
-  const { usualMs, requiredMs } = estimateRemainingStages(
-    input,
-    index,
-    (other) => sharesUps(other, host),
-    remaining.hosts,
-  )
+  const estimate = estimateRemainingStages(input, index, (other) => sharesUps(other, host), remaining.hosts)
   const leftMs = battery.runtimeMs - lowMarkRuntimeMs(state, host.hostPlan, battery)
-  return msUntilTrigger(battery, leftMs, { usualMs, requiredMs: requiredMs + policy.marginMs })
+  return msUntilTrigger(battery, leftMs - policy.marginMs, estimate)
 }
 
 /** Checks whether the stage must begin now, so that the battery of a host that is kept for last is large enough. */
@@ -367,7 +363,7 @@ function estimateRemainingStages(
     const estimates = Object.values(outage.hosts)
       .filter((other) => other.stage === stageIndex && other.step !== 'off' && isIncluded(other))
       .map(({ hostPlan }) => estimateHostShutdown(state, policy, hostPlan))
-      .map((estimate) => (emptiedHosts?.has(estimate.host) ? { ...estimate, nodeMs: 0 } : estimate))
+      .map((estimate) => (emptiedHosts?.has(estimate.host) ? { ...estimate, nodeMs: 0, usualNodeMs: 0 } : estimate))
     stages.push(estimates)
   }
   return sumUpStages(state, policy, stages)

@@ -38,7 +38,7 @@ export function longestRecentDurationMs(state: State, key: string): number | und
 /** Returns how long a guest usually takes to shut down: as measured, or else as is common for its type. */
 export function estimateGuestShutdownMs(state: State, cluster: string, guest: string, timeoutMs: number): number {
   const commonMs = guest.startsWith('lxc/') ? UNMEASURED_CONTAINER_MS : UNMEASURED_VM_MS
-  return longestRecentDurationMs(state, guestDurationKey(cluster, guest)) ?? Math.min(commonMs, timeoutMs)
+  return Math.min(longestRecentDurationMs(state, guestDurationKey(cluster, guest)) ?? commonMs, timeoutMs)
 }
 
 export const guestDurationKey = (cluster: string, guest: string): string => `guest:${cluster}/${guest}`

@@ -42,6 +42,9 @@ export function computePostponement(
   if (refusal !== undefined) return refusal
   const timedStages = upcoming.flatMap((stage) => findTimeTrigger(stage) ?? [])
   const [next] = timedStages.toSorted((a, b) => a.inMs - b.inMs)
+  const untimed = upcoming.find(({ stage }) => stage.plan.afterMs !== undefined)
+  if (next === undefined && untimed !== undefined)
+    return failure('no-time-left', `Stage ${untimed.stage.name} already waits for as long as the battery allows.`)
   if (next === undefined)
     return failure('nothing-to-postpone', 'None of the remaining shutdown stages has a time-based trigger.')
   const dueInMs = Math.max(0, next.inMs)

@@ -32,10 +32,18 @@ function hasBegunStage({ stages }: PowerOutage): boolean {
   return stages.some(({ begunAt }) => begunAt !== undefined)
 }
 
+function hasStoppedAnything({ hosts, guests }: PowerOutage): boolean {
+  const stopTimes = [
+    ...Object.values(hosts).map((host) => host.shutdownAt),
+    ...Object.values(guests).map((guest) => guest.stoppedAt),
+  ]
+  return stopTimes.some((at) => at !== undefined)
+}
+
 function countRecentStarts({ powerOutages }: State, { startedAt, relapses }: PowerOutage): number {
   return Object.values(powerOutages)
-    .filter(({ endedAt, dryRun }) => !dryRun && endedAt !== undefined && elapsedMs(endedAt, startedAt) < RECENT_MS)
-    .reduce((count, earlier) => count + earlier.relapses + (hasBegunStage(earlier) ? 1 : 0), relapses)
+    .filter(({ endedAt }) => endedAt !== undefined && elapsedMs(endedAt, startedAt) < RECENT_MS)
+    .reduce((count, earlier) => count + earlier.relapses + (hasStoppedAnything(earlier) ? 1 : 0), relapses)
 }
 
 /** Reports whether a battery is known to last until the hosts have booted and shut down again. */

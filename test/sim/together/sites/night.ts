@@ -151,7 +151,7 @@ function installBootGates(site: Site, storages: readonly string[]): void {
     site.act({ kind: 'boot-gate', host: name, storages, timeoutMs: GATE_TIMEOUT_MINUTES * MINUTE_MS })
 }
 
-function hideRuntime(site: Site): void {
+export function hideRuntime(site: Site): void {
   for (const { name } of site.world.upses)
     site.act({ kind: 'ups-says', ups: name, variables: { 'battery.runtime': '' } })
 }
