@@ -38,7 +38,6 @@ async function site(over: Partial<ClusterSpec> = {}) {
     clock,
     watches: () => [watch],
     shells: () => [],
-    sendWakeOnLan: async () => ({ ok: false }),
   })
   const run = (work: PowerPlanClusterAction) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }

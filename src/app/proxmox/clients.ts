@@ -3,7 +3,6 @@ import { watchCluster } from '../../clients/proxmox/watch.ts'
 import { createHostShell } from '../../clients/ssh/host-shell.ts'
 import { createNodeShell, withNodeNameLookup } from '../../clients/ssh/node-shell.ts'
 import type { createHostUpdater } from '../../clients/ssh/updates/host-updater.ts'
-import { sendWakeOnLan } from '../../clients/wake-on-lan/magic-packet.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { ActionRunner, type ActionRunnerDeps } from '../../engine/actions/runner.ts'
@@ -46,7 +45,6 @@ export class ClusterClients {
       shells: () => this.#shells(),
       hostShell: (host) => this.#hostShells(deps.configuration()).get(host),
       updaters: () => this.#updaters(),
-      sendWakeOnLan,
     })
   }
 

@@ -57,7 +57,9 @@ export function recordMacAddresses(draft: Draft, host: string, macs: MacAddresse
   const { macs: before, starts } = draft.state.hosts[host] ?? {}
   const isReplaced = before?.learned !== undefined && before.learned !== macs.learned
   draft.updateHostRecord(host, {
-    macs: { ...macs, hasWoken: isReplaced ? undefined : before?.hasWoken },
+    macs: isReplaced
+      ? { ...macs, hasWoken: undefined, hasFailed: undefined }
+      : { ...macs, hasWoken: before?.hasWoken, hasFailed: before?.hasFailed },
     starts: isReplaced ? undefined : starts,
   })
 }

@@ -1,13 +1,13 @@
 import { type HoldReason, listActiveHolds } from '../actions/holds.ts'
 import { formatDurationText, formatList } from '../format.ts'
-import { createOperation, findTargetOperation } from '../power/arbiter.ts'
+import { createOperation, findHostPolicy, findTargetOperation } from '../power/arbiter.ts'
 import { findPoweredSince } from '../power/blackout.ts'
 import { isBmc } from '../power/outlets.ts'
 import { getPresence, METER_SETTLE_MS, type Presence } from '../power/presence/presence.ts'
 import { createRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
-import { DEFAULT_STANDBY_WATTS, type DeviceRef, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { type DeviceRef, outletKey, type PowerOperation } from '../state/features/power.ts'
 import type { OffCause, StartAttempt } from '../state/features/starts.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
@@ -16,17 +16,9 @@ import { listDestinations } from './addresses.ts'
 import { canTryWaking, canWakeDirectly, doesFirmwareStayOff, findBmc, isRuledOut } from './means.ts'
 import { sendWakePackets } from './packets.ts'
 import { recordStart, recordWaking } from './results.ts'
+import { getStandbyWaitMs, MAX_FIRMWARE_SHARE, POWER_UP_MS, RETRY_INTERVAL_MS, START_WAIT_MS } from './timers.ts'
 
 // An attempt gives a host that has power every means that cannot harm it: its firmware, its BMC and Wake-on-LAN.
-
-/** Packets are not acknowledged, and a network card needs time to bring its link up after power returns. */
-const RESEND_INTERVAL_MS = 30_000
-/** A reading shows what the firmware did only if it was taken this long after the host got power. */
-const POWER_UP_MS = 20_000
-/** How long one means is given to start a host. */
-const START_WAIT_MS = 90_000
-/** The wait for the firmware takes at most this share of the time that a host has to boot. */
-const MAX_FIRMWARE_SHARE = 0.15
 
 /** Begins an attempt for a host whose outlets an operation has just turned on. */
 export function startAfterPowerOn(draft: Draft, host: HostPolicy, operation: PowerOperation): void {
@@ -61,6 +53,23 @@ export function wakeOnRequest(draft: Draft, host: HostPolicy): boolean {
   const after = current === 'off' && doubt === 'shut-down' ? 'shutdown' : undefined
   draft.updateHostRecord(host.name, { waking: { since: now, purpose: 'operator', after } })
   return true
+}
+
+/** Begins the plan's method `wake`. `after` is set if nothing else can start the host. */
+export function beginWaking(draft: Draft, { name }: HostPolicy, after: 'shutdown' | undefined): void {
+  draft.updateHostRecord(name, { waking: { since: draft.now, purpose: 'recovery', occasion: 'ups', after } })
+}
+
+export function endWaking(draft: Draft, name: string, result: 'failed' | 'cancelled'): void {
+  const host = findHostPolicy(draft.state, name)
+  const attempt = draft.state.hosts[name]?.waking
+  if (host === undefined || attempt === undefined || !isPlannedWaking(attempt)) return
+  finishAttempt(draft, host, result === 'failed' ? attempt : { ...attempt, after: undefined }, false)
+}
+
+/** Such an attempt stands for no power cycle, and only undoes the plan's own shutdown. */
+function isPlannedWaking({ occasion, begunBy }: StartAttempt): boolean {
+  return occasion === 'ups' && begunBy === undefined
 }
 
 /** Applies the next means, until the host replies, its boot grace period expires, or its power is switched again. */
@@ -108,20 +117,20 @@ function leaveOff(draft: Draft, { name }: HostPolicy): void {
 }
 
 function applyNextMeans(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): void {
-  if (!isHeld(draft, host, attempt)) {
-    const bmc = findBmcToTurnOn(draft, host, attempt)
-    if (bmc !== undefined) return turnOnThroughBmc(draft, host, attempt, bmc)
-    if (isPacketDue(draft, host, attempt, power)) return wake(draft, host, attempt, power)
-  }
-  recordIfStayedOff(draft, host, attempt, power)
+  const bmc = findBmcToTurnOn(draft, host, attempt)
+  if (bmc !== undefined && !isHeld(draft, host, attempt)) return turnOnThroughBmc(draft, host, attempt, bmc)
+  // After a power failure, a packet waits until the plan gives the host its turn.
+  if (attempt.occasion !== 'ups' && isPacketDue(draft, host, attempt, power)) wake(draft, host, attempt, power)
+  else recordIfStayedOff(draft, host, attempt, power)
 }
 
 /** A BMC that says "off" shows a person's doing only if it is what turned the host on. */
-function isOffOrBeingSwitched(state: State, { name, levels }: HostPolicy, { begunBy }: StartAttempt): boolean {
+function isOffOrBeingSwitched(state: State, { name, levels }: HostPolicy, attempt: StartAttempt): boolean {
   if (findTargetOperation(state, name) !== undefined) return true
+  if (isPlannedWaking(attempt)) return false
   return (levels[0] ?? []).some((ref) => {
     const { lastState, offOnPurpose } = state.outlets[outletKey(ref)] ?? {}
-    return lastState === 'off' && (offOnPurpose !== undefined || begunBy !== 'firmware' || !isBmc(state, ref))
+    return lastState === 'off' && (offOnPurpose !== undefined || attempt.begunBy !== 'firmware' || !isBmc(state, ref))
   })
 }
 
@@ -179,16 +188,16 @@ function turnOnThroughBmc(draft: Draft, host: HostPolicy, attempt: StartAttempt,
 }
 
 /** The firmware goes first unless Wake-on-LAN is relied on, so that the result shows which of them starts the host. */
-function isPacketDue(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): boolean {
+export function isPacketDue(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): boolean {
   const { state, now } = draft
-  const { since, sentAt, firstSentAt = now, occasion } = attempt
-  if (!canTryWaking(state, host) || !mayUse(state, host, attempt, 'wake')) return false
+  const { since, sentAt, firstSentAt = now } = attempt
+  const isAllowed = canTryWaking(state, host) && mayUse(state, host, attempt, 'wake') && !isHeld(draft, host, attempt)
+  if (!isAllowed && !isPlannedWaking(attempt)) return false
   // A packet could undo a press of the power button before the next reading shows it.
   if (attempt.ranAt !== undefined && attempt.after === 'cut' && !canWakeDirectly(state, host)) return false
   if (elapsedSinceMs(state, firstSentAt, now) > getWakingTimeMs(state, host, attempt)) return false
-  if (sentAt === undefined && occasion === 'ups' && isOtherHostPoweringUp(draft)) return false
   if (sentAt === undefined && (canWakeDirectly(state, host) || isStillOff(attempt, power))) return true
-  const waitMs = sentAt === undefined ? getFirmwareWaitMs(state, host, attempt) : RESEND_INTERVAL_MS
+  const waitMs = sentAt === undefined ? getFirmwareWaitMs(state, host, attempt) : RETRY_INTERVAL_MS
   const remainingMs = waitMs - elapsedSinceMs(state, sentAt ?? since, now)
   if (remainingMs > 0) draft.scheduleWakeIn(remainingMs)
   return remainingMs <= 0
@@ -198,17 +207,9 @@ function isPacketDue(draft: Draft, host: HostPolicy, attempt: StartAttempt, powe
  * An owner who never asked for Wake-on-LAN must be able to turn off a host that hangs in its boot, so its packets end
  * early. After a blackout they go on, because the network switch may still be booting.
  */
-function getWakingTimeMs(state: State, host: HostPolicy, { occasion }: StartAttempt): number {
-  const isExtra = occasion !== 'blackout' && !canWakeDirectly(state, host)
+function getWakingTimeMs(state: State, host: HostPolicy, attempt: StartAttempt): number {
+  const isExtra = attempt.occasion !== 'blackout' && !isPlannedWaking(attempt) && !canWakeDirectly(state, host)
   return isExtra ? Math.min(START_WAIT_MS, host.bootGraceMs) : host.bootGraceMs
-}
-
-/** Hosts that start together could overload their UPS with their inrush current. */
-function isOtherHostPoweringUp(draft: Draft): boolean {
-  return Object.values(draft.state.hosts).some(({ waking }) => {
-    const at = waking?.firstSentAt
-    return at?.bootId === draft.now.bootId && !draft.hasReached(addMs(at, POWER_UP_MS))
-  })
 }
 
 /** A slow meter may still show the 0 W of the cut. */
@@ -216,13 +217,23 @@ function isStillOff({ since }: StartAttempt, { shows, watts = 0, at }: Presence[
   return shows === 'off' && watts > 0 && at !== undefined && elapsedMs(since, at) >= POWER_UP_MS
 }
 
-function wake(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): void {
+/** Sends the packets, and returns the ID of the action if another node is asked for one. */
+export function wake(
+  draft: Draft,
+  host: HostPolicy,
+  attempt: StartAttempt,
+  power: Presence['power'],
+): string | undefined {
+  if (attempt.sentAt === undefined) recordFirstPacket(draft, host, attempt, power)
+  else draft.updateHostRecord(host.name, { waking: { ...attempt, sentAt: draft.now } })
+  draft.scheduleWakeIn(RETRY_INTERVAL_MS)
+  return sendWakePackets(draft, host, isPlannedWaking(attempt) ? undefined : `switch-${getRequestPurpose(attempt)}`)
+}
+
+function recordFirstPacket(draft: Draft, host: HostPolicy, attempt: StartAttempt, power: Presence['power']): void {
   const { state, now } = draft
   const { name } = host
   const { begunBy, after } = attempt
-  sendWakePackets(draft, host, `switch-${getRequestPurpose(attempt)}`)
-  draft.scheduleWakeIn(RESEND_INTERVAL_MS)
-  if (attempt.sentAt !== undefined) return draft.updateHostRecord(name, { waking: { ...attempt, sentAt: now } })
   const wasSkipped = begunBy === 'firmware' && after !== undefined && doesFirmwareStayOff(state, host, after)
   const hasFailed = isStillOff(attempt, power) && state.hosts[name]?.outage?.shortCutAt === undefined
   const failed = begunBy !== undefined && (wasSkipped || hasFailed) ? [begunBy] : []
@@ -247,9 +258,8 @@ function recordIfStayedOff(draft: Draft, host: HostPolicy, attempt: StartAttempt
   if (after === undefined || begunBy === undefined) return
   if (shows === 'running' || watts === undefined || at === undefined) return
   // A slow meter may still show the standby of a shutdown, and a server waits in standby while its BMC boots.
-  const isClear = after === 'cut' && isStillOff(attempt, power) && watts <= DEFAULT_STANDBY_WATTS
-  const waitMs = isClear && findBmc(draft.state, host) === undefined ? START_WAIT_MS : METER_SETTLE_MS
-  if (elapsedMs(firstSentAt ?? since, at) < waitMs) return
+  const isClear = after === 'cut' && isStillOff(attempt, power) && findBmc(draft.state, host) === undefined
+  if (elapsedMs(firstSentAt ?? since, at) < getStandbyWaitMs(watts, !isClear)) return
   const outage = draft.state.hosts[host.name]?.outage
   // A short cut may not have drained the power supply, so its failure says nothing about the firmware.
   if (outage?.shortCutAt !== undefined) draft.updateHostRecord(host.name, { outage: { ...outage, hasStayedOff: true } })

@@ -59,6 +59,13 @@ export function mayBeWokenByPeer(state: State, host: HostPolicy): boolean {
   )
 }
 
+/** Reports whether a host's packet may have to come from another node, and none is up yet. */
+export function needsPeerToWake(state: State, { host: name, startBy }: UpsHostPolicy): boolean {
+  const host = findHostPolicy(state, name)
+  if (host === undefined || !startBy.includes('wake') || canWakeDirectly(state, host)) return false
+  return isWakeableByProxmox(state, host) !== false && !mayBeWokenByPeer(state, host)
+}
+
 /** Reports whether the plan can do without a host's outlet. The restart also tries Wake-on-LAN if that is unknown. */
 export function isKnownToBeWakeable(state: State, name: string): boolean {
   const host = findHostPolicy(state, name)

@@ -1,9 +1,18 @@
+import { findHostPolicy } from '../power/arbiter.ts'
 import { findFailedStart, hasFailedToBootInTest } from '../queries/proofs.ts'
 import type { OffCause } from '../state/features/starts.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
-import { canWakeDirectly, doesFirmwareStayOff, findBmc, findRestorePolicy } from './means.ts'
+import { getMacAddresses, listConfiguredDestinations } from './addresses.ts'
+import {
+  canWakeDirectly,
+  dependsOnWaking,
+  doesFirmwareStayOff,
+  findBmc,
+  findRestorePolicy,
+  isKnownToBeWakeable,
+} from './means.ts'
 
 // This file predicts how a host would be started.
 
@@ -25,6 +34,26 @@ export function predictFirmware(state: State, host: HostPolicy, after: OffCause)
   if (state.hosts[host.name]?.starts?.[after]?.startedBy === 'firmware') return 'boots'
   // No setting of a firmware boots a host after a shutdown but not after a cut.
   return doesFirmwareStayOff(state, host, 'cut') ? 'stays-off' : 'untested'
+}
+
+/**
+ * Reports whether a cut could leave a host that was shut down off for good. Firmware on "Last State" would not boot it,
+ * and many network cards forget Wake-on-LAN without power.
+ */
+export function mayNeedStandbyPower(state: State, host: HostPolicy): boolean {
+  const firmware = predictFirmware(state, host, 'shutdown')
+  if (firmware === 'boots' || findBmc(state, host) !== undefined) return false
+  return firmware === 'stays-off' || getMacAddresses(state, host)?.hasFailed !== true
+}
+
+/** Reports whether a host depends on Wake-on-LAN, or may do so because its owner has configured it. */
+export function mayDependOnWaking(state: State, name: string): boolean {
+  const host = findHostPolicy(state, name)
+  if (host === undefined || !isKnownToBeWakeable(state, name)) return false
+  return (
+    dependsOnWaking(state, name) ||
+    (listConfiguredDestinations(state, host).length > 0 && mayNeedStandbyPower(state, host))
+  )
 }
 
 /** A host, with the facts that only a running watchdog has. */

@@ -30,5 +30,7 @@ export function recordWaking(draft: Draft, host: HostPolicy, bootMs: number | un
   if (macs?.learned === undefined) return
   const isOnlyAddress = macs.proxmox === undefined && listConfiguredDestinations(state, host).length === 0
   const hasWoken = isOnlyAddress && bootMs !== undefined && bootMs <= MAX_PROVING_BOOT_MS
-  draft.updateHostRecord(host.name, { macs: { ...macs, hasWoken: hasWoken || undefined } })
+  draft.updateHostRecord(host.name, {
+    macs: { ...macs, hasWoken: hasWoken || undefined, hasFailed: bootMs === undefined || undefined },
+  })
 }

@@ -14,18 +14,20 @@ export {
   dependsOnWaking,
   isKnownToBeWakeable,
   isWakeableByProxmox,
-  mayBeWokenByPeer,
+  needsPeerToWake,
   withLearnedMethods,
 } from './means.ts'
+export { advanceStart, cancelStart } from './methods.ts'
+export { findCycleHold, wasCycled } from './outlet.ts'
 export {
   computeRestartMethods,
+  mayDependOnWaking,
   predictFirmware,
   predictStartAfterCut,
   type RestartMethod,
   withExperience,
 } from './outlook.ts'
-export { buildWakeAction, WAKE_ACTION_TIMEOUT_MS } from './packets.ts'
-export { recordWaking } from './results.ts'
+export { getBootTimeoutMs } from './timers.ts'
 
 /** Advances the start of every host that has power and should be running. */
 export function startHosts(draft: Draft): void {

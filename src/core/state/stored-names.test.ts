@@ -86,8 +86,14 @@ const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { stored: object; code: obje
     },
   },
   updateRuns: {
-    stored: { lastAction: { errand: 1 }, hosts: [{ guests: [{ way: 2 }], haRelease: { way: 3 } }] },
-    code: { lastAction: { actionId: 1 }, hosts: [{ guests: [{ handling: 2 }], haRelease: { method: 3 } }] },
+    stored: {
+      lastAction: { errand: 1 },
+      hosts: [{ guests: [{ way: 2 }], haRelease: { way: 3 }, proof: { wokenAt: 4 } }],
+    },
+    code: {
+      lastAction: { actionId: 1 },
+      hosts: [{ guests: [{ handling: 2 }], haRelease: { method: 3 }, proof: { overdueAt: 4 } }],
+    },
   },
   disarms: {
     stored: { forGood: 1, haAsked: 2, muxTouched: 3 },

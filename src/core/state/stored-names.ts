@@ -62,6 +62,7 @@ export const STORED_FIELD_NAMES = {
     'lastAction.actionId': 'errand',
     'hosts.*.guests.*.handling': 'way',
     'hosts.*.haRelease.method': 'way',
+    'hosts.*.proof.overdueAt': 'wokenAt',
   },
   disarms: { permanent: 'forGood', mustRearmHa: 'haAsked', muxModified: 'muxTouched' },
   meta: { recordsProvenOutlets: 'notesProofs', inheritedPowerOns: 'inheritedDebts' },

@@ -52,7 +52,7 @@ const UPS_HOST = {
   ...keep('onBatteryWhen', 'shutdownBy', 'hasOwnSsh', 'startBy', 'hasOwnStartBy'),
   ...keys('host', 'units', 'mac'),
 }
-const MAC_ADDRESSES = { ...keep('hasWoken'), ...keys('learned', 'proxmox'), address: 'name' } as const
+const MAC_ADDRESSES = { ...keep('hasWoken', 'hasFailed'), ...keys('learned', 'proxmox'), address: 'name' } as const
 const START_RESULT = keep('at', 'startedBy', 'failed')
 const ATTEMPT = {
   ...keep('attempts', 'askedAt', 'lostAt', 'taken', 'nextAt'),
@@ -424,7 +424,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       uptimes: ['keep'],
       trouble: HOLD,
       proof: {
-        ...keep('kind', 'expectedEndAt', 'acceptsRisk', 'evidence', 'wokenAt'),
+        ...keep('kind', 'expectedEndAt', 'acceptsRisk', 'evidence', 'overdueAt'),
         ...keys('outlets', 'mappingHash'),
         load: { ...keep('pulses'), samples: ['keep'] },
         cut: { ...keep('attempt', 'askedAt', 'epoch', 'hasBegun', 'offAt', 'onAt'), ...keys('node'), failure: CODED },

@@ -4,6 +4,7 @@ import { formatDurationText, formatGuestName, formatList, stripFinalPeriod } fro
 import { hasRepliedSince } from '../power/presence/presence.ts'
 import { isHeldByPlan, isLeftToRecovery, isShutdownOver } from '../queries/plan-progress.ts'
 import { estimateMaxBatteryRuntimeMs, getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
+import { cancelStart } from '../start/start.ts'
 import type { GuestProgress, HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
 import { DAY_MS, elapsedMs, type Instant } from '../time.ts'
 import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
@@ -11,14 +12,7 @@ import { startGuests, startGuestsOnBootedNodes } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/release.ts'
 import { findUnaidedBoot, isShuttingDownUnasked, reportIfInMaintenance } from './hosts/presence.ts'
-import {
-  endUpsCycleRequests,
-  hasStartTimedOut,
-  isCycleAhead,
-  mayStart,
-  releaseHosts,
-  restartHosts,
-} from './hosts/start.ts'
+import { hasStartTimedOut, isCycleAhead, mayStart, releaseHosts, restartHosts } from './hosts/start.ts'
 import type { OutageEditor } from './outage-editor.ts'
 import { endOutage } from './report.ts'
 import { findStableWaitMs } from './timing/stable-mains.ts'
@@ -200,7 +194,7 @@ function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string
  * a host that was starting is treated as off until it replies.
  */
 function resetHostProgress(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
-  endUpsCycleRequests(edit, host.host)
+  cancelStart(edit.draft, host.host)
   const resetFields = {
     since: edit.now,
     attempt: INITIAL_ATTEMPT,

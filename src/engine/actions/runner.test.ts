@@ -64,15 +64,10 @@ function bench() {
   const clock = new ManualClock()
   const cluster = new Bench()
   const shell = new Shell()
-  const sent: string[] = []
-  const sendWakeOnLan = async (mac: string) => {
-    sent.push(mac)
-    return { ok: true }
-  }
   const watches = () => [cluster as unknown as WritableCluster]
-  const runner = createTestRunner({ clock, watches, shells: () => [shell], sendWakeOnLan })
+  const runner = createTestRunner({ clock, watches, shells: () => [shell] })
   const run = (work: PowerPlanClusterAction, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
-  return { clock, cluster, shell, sent, run }
+  return { clock, cluster, shell, run }
 }
 
 /** Returns the views of a healthy cluster, with the given guest or HA state changed. */
@@ -247,22 +242,13 @@ describe('a node', () => {
     expect((await run(down('ssh'))).outcome).toBe('failed')
   })
 
-  test('waking a node succeeds if either the watchdog or its cluster sends the packet', async () => {
-    const { cluster, sent, run } = bench()
-    const wake: PowerPlanClusterAction = {
-      do: 'wake',
-      cluster: 'home',
-      node: 'pve2',
-      host: 'pve2',
-      mac: 'bc:24:11:00:00:02',
-    }
+  test('waking a node succeeds if its cluster sends the packet', async () => {
+    const { cluster, run } = bench()
+    const wake: PowerPlanClusterAction = { do: 'wake', cluster: 'home', node: 'pve2', host: 'pve2' }
     cluster.answer = () => refused('unreachable')
-    expect((await run(wake)).outcome).toBe('done')
-    expect(sent).toEqual(['bc:24:11:00:00:02'])
-    const { mac: _, ...without } = wake
-    expect((await run(without)).outcome).toBe('unclear')
+    expect((await run(wake)).outcome).toBe('unclear')
     cluster.answer = () => DONE
-    expect((await run(without)).outcome).toBe('done')
+    expect((await run(wake)).outcome).toBe('done')
   })
 })
 

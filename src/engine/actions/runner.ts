@@ -42,12 +42,6 @@ export type ActionRunnerDeps = {
   readonly shells?: () => readonly WritableShell[]
   readonly hostShell?: (host: string) => WritableHostShell | undefined
   readonly updaters?: () => readonly WritableUpdater[]
-  /** Sends a Wake-on-LAN packet from this machine. */
-  readonly sendWakeOnLan?: (
-    mac: string,
-    broadcast?: string,
-    port?: number,
-  ) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
   /** Sends the waiting notifications. It takes a few seconds at most, and never rejects. */
   readonly flushAlerts?: () => Promise<void>
   /** Signals shutdown, which cancels any wait for the result of an action. */
@@ -136,8 +130,6 @@ export class ActionRunner implements Actions {
     switch (request.do) {
       case 'on-node':
         return this.#runOnNode(cluster, request.node, request.act, signal)
-      case 'wake':
-        return this.#wake(watch, request, signal)
       case 'maintenance':
       case 'upgrade':
       case 'try-kernel':
@@ -191,26 +183,6 @@ export class ActionRunner implements Actions {
     return shell === undefined
       ? sshNotConfiguredResult(node)
       : shellOutcomeToActionResult(await shell.runCommand(node, act, signal))
-  }
-
-  async #wake(
-    watch: WritableCluster | undefined,
-    action: ClusterActionByKind<'wake'>,
-    signal: AbortSignal,
-  ): Promise<ActionResult> {
-    const send = this.#deps.sendWakeOnLan
-    const localResults = await Promise.all(
-      action.destinations?.map(({ mac, broadcast, port }) => send?.(mac, broadcast, port)) ??
-        (action.mac === undefined ? [] : [send?.(action.mac)]),
-    )
-    const localResult = localResults.find((result) => result?.ok) ?? localResults[0]
-    const clusterResult = await watch?.runAction(action, signal)
-    if (localResult?.ok === true || clusterResult?.ok === true) return DONE
-    if (clusterResult !== undefined) return failureToActionResult(clusterResult)
-    return failedResult(
-      'not-configured',
-      localResult?.sentence ?? 'Wake-on-LAN requires a MAC address or another running node.',
-    )
   }
 
   async #verifyHa(

@@ -203,7 +203,7 @@ about('the plan', () => {
     const site = night({ world: { hosts: [{ name: 'pve1' }, { name: 'pve2', wakeable: false }] } })
     failMains(site)
     comesBack(site)
-    expect(site.when('cycle-planned', 'pve2') - site.when('power-node-starting', 'pve2')).toBeLessThan(MINUTE)
+    expect(site.when('cycle-planned', 'pve2') - site.when('cycle-done', 'pve1')).toBeLessThan(MINUTE)
     expect(site.actions.filter((action) => action.do === 'wake')).toEqual([])
   })
 

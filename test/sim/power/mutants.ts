@@ -287,11 +287,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a host that waits for its outlet counts as late',
-    edits: edit(
-      'ups/hosts/start.ts',
-      '  if (!wasRecentlyWritten) editor.setHost(host, { startMethodSince: editor.now })\n',
-      '',
-    ),
+    edits: edit('start/methods.ts', '  if (!wasRecentlyWritten) update({ startMethodSince: draft.now })\n', ''),
     first: 'in a power failure, hosts that start by their outlet',
   },
   {
@@ -301,11 +297,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a repeated wake-on-LAN packet ignores the other hosts’ turns',
-    edits: edit(
-      'ups/hosts/start.ts',
-      'const waitMs = msUntilHostMayStart(editor, host)',
-      'const waitMs = host.attempt.attempts > 0 ? 0 : msUntilHostMayStart(editor, host)',
-    ),
+    edits: edit('start/methods.ts', "const waitMs = msUntilTurn('wake')", 'const waitMs = 0'),
     first: 'the restart after a power failure staggers',
   },
   {
@@ -344,8 +336,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: [
       ...edit(
         'ups/hosts/start.ts',
-        'return mayStart(editor, host.hostPlan) ? msUntilUpsesHaveCapacity',
-        'return true ? msUntilUpsesHaveCapacity',
+        'return mayStart(editor, host.hostPlan) ? msUntilTurn',
+        'return true ? msUntilTurn',
       ),
       ...edit('actions/holds.ts', 'battery: [hostOnBatteryRule]', 'battery: []'),
     ],
@@ -354,7 +346,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the firmware has no time to boot before a blind cut',
     edits: edit(
-      'ups/hosts/start.ts',
+      'start/methods.ts',
       'if (nextMethod !== undefined && isNextMethodSafe) return',
       'if (nextMethod !== undefined) return',
     ),

@@ -337,6 +337,10 @@ export class PowerNight {
 
   #act(effect: Effect): void {
     if (effect.kind === 'action') return this.#action(effect.action)
+    if (effect.kind === 'wake-on-lan') {
+      if (this.outage()?.phase === 'on-battery') this.broken.push(`${effect.host} was woken before mains was stable`)
+      return this.world.wake(effect.host)
+    }
     if (effect.kind === 'probe') {
       return this.#soon(1, () => ({ kind: 'probed', evidence: this.#evidence(0, effect.hosts) }))
     }

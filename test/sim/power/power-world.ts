@@ -55,6 +55,7 @@ const PAUSE_KILLS_S = 30
 /** Simulates hosts, guests, HA and batteries in virtual seconds, and records every violated invariant. */
 export class PowerWorld {
   nowS = 0
+  dropsPacketsUntilS = 0
   /** When mains last failed. */
   mainsFailedS = 0
   readonly hosts: Record<string, Host> = {}
@@ -227,18 +228,21 @@ export class PowerWorld {
         return { afterS: 1, end: () => this.#shutDown(host, done) }
       }
       case 'wake': {
-        const host = this.hosts[action.host]
-        if (action.mac === undefined && !Object.values(this.hosts).some(({ state }) => state === 'up'))
+        if (!Object.values(this.hosts).some(({ state }) => state === 'up'))
           return { afterS: 3, end: () => failed('no node is up to send the packet') }
-        if (host?.state === 'off' && host.wakes === true && host.outlet) {
-          this.rush(action.host)
-          this.#set(host, 'booting')
-        }
+        this.wake(action.host)
         return { afterS: 1, end: () => done }
       }
       case 'replicate':
         return { afterS: 1, end: () => done }
     }
+  }
+
+  wake(name: string): void {
+    const host = this.hosts[name]
+    if (host?.state !== 'off' || host.wakes !== true || !host.outlet || this.nowS < this.dropsPacketsUntilS) return
+    this.rush(name)
+    this.#set(host, 'booting')
   }
 
   #setHa(ha: PowerWorld['ha'], done: ActionResult): ActionResult {

@@ -4,6 +4,8 @@ import { about, comesBack, HOUR, MINUTE, night, story, three } from './story.ts'
 
 const NAMES = ['pve1', 'pve2', 'pve3', 'pve4', 'pve5']
 const five = NAMES.map((name) => ({ name }))
+/** With these guests, the other hosts wait until pve1 has booted. */
+const storageOnPve1 = [{ id: 'qemu/100', host: 'pve1', provides: 'storage' as const }]
 const startBy = (...ways: ('firmware' | 'wake' | 'outlet')[]) =>
   Object.fromEntries(NAMES.map((name) => [name, { startBy: ways }]))
 
@@ -12,19 +14,43 @@ const backAfter = (site: PowerNight, host: string) =>
   (site.when('power-node-back', host) - site.when('power-returning')) / MINUTE
 
 about('the restart after a power failure', () => {
-  story(
-    'by outlets takes two boot times for any number of hosts: the last host first, then the others in parallel',
-    () => {
-      const site = night({ world: { hosts: five, batteryS: 7_200 }, fed: startBy('firmware', 'outlet') })
+  story('by outlets switches the last node on first, and the others while it boots', () => {
+    const site = night({ world: { hosts: five, batteryS: 7_200 }, fed: startBy('firmware', 'outlet') })
+    site.world.mains(false)
+    site.run(30 * MINUTE)
+    comesBack(site)
+    expect(site.when('cycle-planned', 'pve2')).toBeLessThan(site.when('power-node-back', 'pve1'))
+    for (const name of NAMES.slice(1)) {
+      expect(site.when('cycle-planned', name)).toBeGreaterThan(site.when('cycle-planned', 'pve1'))
+      expect(backAfter(site, name)).toBeLessThan(10)
+    }
+  })
+
+  for (const provides of ['storage', 'gateway', 'power-device'] as const) {
+    story(`lets the node with the ${provides} boot before the others`, () => {
+      const guests = [{ id: 'qemu/100', host: 'pve1', provides }]
+      const hosts = three.hosts.map((host) => ({ ...host, wakes: true }))
+      const site = night({ world: { hosts, guests, batteryS: 7_200 } })
       site.world.mains(false)
       site.run(30 * MINUTE)
       comesBack(site)
-      for (const name of NAMES.slice(1)) {
-        expect(site.when('power-node-starting', name)).toBeGreaterThanOrEqual(site.when('power-node-back', 'pve1'))
-        expect(backAfter(site, name)).toBeLessThan(10)
-      }
-    },
-  )
+      expect(site.when('power-node-starting', 'pve2')).toBeGreaterThanOrEqual(site.when('power-node-back', 'pve1'))
+    })
+  }
+
+  story('goes on waking a host whose first packet an earlier version has sent', () => {
+    const site = night({ world: { hosts: [{ name: 'pve1', wakes: true }], batteryS: 7_200 }, fed: startBy('wake') })
+    site.world.mains(false)
+    site.run(30 * MINUTE)
+    site.world.mains(true)
+    site.world.dropsPacketsUntilS = Number.POSITIVE_INFINITY
+    expect(site.until(() => site.has('wake-on-lan-sent'), HOUR)).toBe(true)
+    const hosts = Object.entries(site.durable.hosts).map(([name, host]) => [name, { ...host, waking: undefined }])
+    site.durable = { ...site.durable, hosts: Object.fromEntries(hosts) }
+    site.restart()
+    site.world.dropsPacketsUntilS = 0
+    expect(site.until(() => site.world.hosts.pve1?.state === 'booting', 90)).toBe(true)
+  })
 
   story('by wake-on-LAN is just as quick, and trips no UPS', () => {
     const hosts = five.map((host) => ({ ...host, wakes: true }))
@@ -38,18 +64,16 @@ about('the restart after a power failure', () => {
   for (const [verb, nominalWatts, lateMin] of [['reports', 2_000, 1.5] as const, ['hides', undefined, 2.5] as const]) {
     story(`staggers hosts whose first packets were lost, on a UPS that ${verb} its load`, () => {
       const hosts = five.map((host) => ({ ...host, wakes: true }))
-      let carriesFromS = 0
       const site = night({
         world: { hosts, batteryS: 7_200, ...(nominalWatts === undefined ? {} : { nominalWatts }) },
         fed: startBy('wake'),
-        fault: (action) => (action.do === 'wake' && site.world.nowS < carriesFromS ? 'lost' : 'none'),
       })
       site.world.mains(false)
       site.run(30 * MINUTE)
       site.world.mains(true)
-      expect(site.until(() => site.has('power-node-back', 'pve1'), HOUR)).toBe(true)
+      expect(site.until(() => site.has('power-node-starting', 'pve1'), HOUR)).toBe(true)
       // A network switch that is still booting drops the first packets.
-      carriesFromS = site.world.nowS + lateMin * MINUTE
+      site.world.dropsPacketsUntilS = site.world.nowS + lateMin * MINUTE
       comesBack(site)
     })
   }
@@ -83,7 +107,7 @@ about('the restart after a power failure', () => {
 
   story('wakes a host that has not been tried before it resends a packet to one that boots slowly', () => {
     const hosts = five.slice(0, 4).map((host) => ({ ...host, wakes: true, bootS: 2.5 * MINUTE }))
-    const site = night({ world: { hosts, batteryS: 7_200, nominalWatts: 800 } })
+    const site = night({ world: { hosts, guests: storageOnPve1, batteryS: 7_200, nominalWatts: 800 } })
     site.world.mains(false)
     site.run(30 * MINUTE)
     comesBack(site)
@@ -118,7 +142,10 @@ about('the restart after a power failure', () => {
   })
 
   story('starts no host that would be shut down again if mains fails once more', () => {
-    const site = night({ world: { hosts: five, batteryS: 7_200, nominalWatts: 2_000 }, fed: startBy('outlet') })
+    const site = night({
+      world: { hosts: five, guests: storageOnPve1, batteryS: 7_200, nominalWatts: 2_000 },
+      fed: startBy('outlet'),
+    })
     site.world.mains(false)
     site.run(30 * MINUTE)
     site.world.mains(true)

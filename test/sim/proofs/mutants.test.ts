@@ -195,11 +195,11 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
     'a host that was not seen',
   ],
   [
-    'a host that had to be woken is proved',
+    'a host that missed its boot grace is proved',
     'updates/proof/boot.ts',
-    'if (wokenAt !== undefined) {',
+    'if (overdueAt !== undefined) {',
     'if (false) {',
-    'a host that only Proxmox',
+    'a host that misses',
   ],
   [
     'a host is proved before its storage is back',

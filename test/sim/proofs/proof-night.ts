@@ -73,6 +73,13 @@ export class ProofNight extends UpdateNight {
     return this
   }
 
+  /** Presses the power button once the host has missed its boot grace period. */
+  startsLate(host: string): this {
+    this.until('the end of the boot grace', () => this.run.hosts.some(({ proof }) => proof?.overdueAt !== undefined))
+    this.sim.applyAction({ kind: 'press-power-button', host })
+    return this
+  }
+
   configure(host: string, part: Partial<HostPolicy>): this {
     const { policy } = this.sim
     this.sim.reload({

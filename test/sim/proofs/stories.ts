@@ -294,7 +294,7 @@ const firmwareStories: ProofStories = {
   'a host that stays off raises an alert about its firmware, and its guests keep running elsewhere'(open) {
     const night = open().proved(400, 'pve1').keepsOffAfterPowerLoss('pve1').prove()
     const before = night.lastProof()
-    night.stops('no-boot', /Wake-on-LAN failed.*Restore on AC Power Loss/).sim.runFor(20 * MINUTE)
+    night.stops('no-boot', /did not boot when its power returned.*Restore on AC Power Loss/).sim.runFor(20 * MINUTE)
     expect(Object.keys(night.runningGuests())).toEqual(Object.keys(night.ranOn))
     expect(night.sim.world.relayChanges).toHaveLength(2)
     night.sim.applyAction({ kind: 'press-power-button', host: 'pve1' })
@@ -311,11 +311,19 @@ const firmwareStories: ProofStories = {
     expect(night.ends('interrupted').lastProof()).toBeUndefined()
   },
 
-  'a host that only Proxmox can wake gets its guests back, but is not proved'(open) {
+  'a host that only Proxmox can wake is woken as in a recovery, and is proved'(open) {
     const night = open({ meters: false }).keepsOffAfterPowerLoss('pve1')
-    night.proxmox.node('pve1').wakeAddress = '02:00:00:00:00:01'
-    expect(night.prove({ acceptRisk: true }).ends('no-boot').lastProof()).toBeUndefined()
-    expect(night.run.ended?.sentence).toMatch(/only after the watchdog tried Wake-on-LAN.*firmware/)
+    const proxmox = '02:00:00:00:00:01'
+    night.proxmox.node('pve1').wakeAddress = proxmox
+    const address = night.sim.state.policy.hosts[0]?.address ?? ''
+    night.sim.deliver({ kind: 'macs-read', hosts: [{ host: 'pve1', macs: { address, proxmox } }] })
+    night.prove({ acceptRisk: true }).ends('proved')
+  },
+
+  'a host that misses its boot grace gets its guests back, but is not proved'(open) {
+    const night = open({ meters: false }).keepsOffAfterPowerLoss('pve1').prove({ acceptRisk: true })
+    expect(night.startsLate('pve1').ends('no-boot').lastProof()).toBeUndefined()
+    expect(night.run.ended?.sentence).toMatch(/did not boot within its bootGrace.*firmware/)
   },
 
   'a host that recovery would wake is woken in the same way, and is proved'(open) {
@@ -468,8 +476,7 @@ const monthlyStories: ProofStories = {
     const night = open(MONTHLY)
       .proved(100, ...ALL)
       .keepsOffAfterPowerLoss('pve1')
-    night.proxmox.node('pve1').wakeAddress = '02:00:00:00:00:01'
-    expect(night.order('run').finishes().cuts).toEqual(['pve1'])
+    expect(night.order('run').startsLate('pve1').finishes().cuts).toEqual(['pve1'])
     expect(night.results).toBe('pve1 updated, pve2 updated, pve3 updated')
     expect(night.sim.events.find(({ code }) => code === 'update-ended')).toMatchObject({
       severity: 'warning',
@@ -481,8 +488,7 @@ const monthlyStories: ProofStories = {
     const night = open({ ...MONTHLY, guests: [] })
       .proved(100, 'pve1')
       .keepsOffAfterPowerLoss('pve1')
-    night.proxmox.node('pve1').wakeAddress = '02:00:00:00:00:01'
-    night.prove().ends('no-boot')
+    night.prove().startsLate('pve1').ends('no-boot')
     expect(night.order('run', { only: ['pve1'] }).finishes().cuts).toEqual(['pve1'])
     expect(night.run.ended?.sentence).toMatch(/not tested. It did not come back by itself/)
   },

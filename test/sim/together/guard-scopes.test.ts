@@ -162,6 +162,7 @@ describe('the last running node', () => {
       firmware: 'stays off',
       wakeOnLan: 'forgotten',
     })
+    for (const host of site.world.hosts) host.isWakeOnLanArmed = false
     await act({ kind: 'mains-off' }, 9)
     expect(site.cluster.nodes[1]?.host.state).toBe('standby')
     await act({ kind: 'mains-on' })

@@ -1,6 +1,23 @@
 import { expect, test } from 'vitest'
 import { macOf } from './layout.ts'
 import { openSite } from './open-faults/known-failure.ts'
+import { serviceAddress } from './sites/build.ts'
+import type { SiteSpec } from './sites/traits.ts'
+import { startPrimary } from './sites/upsmon.ts'
+
+/** Lets the plan shut pve1 down, and returns the minutes from the beginning of its start until it is up. */
+async function playPowerFailure({ site, wait, stateOf }: Awaited<ReturnType<typeof openSite>>, whileOff?: () => void) {
+  site.act({ kind: 'mains-off' })
+  await wait(45, () => stateOf('pve1') === 'standby')
+  whileOff?.()
+  await wait(2)
+  site.act({ kind: 'mains-on' })
+  const listOutages = () => Object.values(site.watchdog.daemon?.state().powerOutages ?? {})
+  await wait(60, () => listOutages().some(({ hosts }) => hosts.pve1?.step === 'starting'))
+  const beganAtMs = site.world.nowMs
+  await wait(15, () => stateOf('pve1') === 'up')
+  return (site.world.nowMs - beganAtMs) / 60_000
+}
 
 test('another node wakes a power-cycled node that the watchdog’s own packets cannot reach', async () => {
   const { site, wait, cuts, stateOf } = await openSite({ firmware: 'stays off' }, ({ cluster, network }) => {
@@ -23,7 +40,7 @@ test('learned addresses wake the nodes after a blackout, except the one that its
   expect([['pve1', 'pve2', 'pve3'].map(stateOf), cuts()]).toEqual([['up', 'up', 'standby'], []])
 })
 
-test('nodes that restore their last state are woken in turn after the plan has cycled their outlets', async () => {
+test('nodes that restore their last state are woken in turn after a power failure', async () => {
   const { site, wait, stateOf } = await openSite({ firmware: 'last state', upses: 'one', timing: 'clock' })
   const countOff = () => ['pve2', 'pve3'].filter((node) => stateOf(node) === 'standby').length
   site.act({ kind: 'mains-off' })
@@ -72,4 +89,45 @@ test('the plan wakes a node by its learned address while the hub of its outlet i
   site.act({ kind: 'mains-on' })
   await wait(10, () => stateOf('pve3') === 'up')
   expect([stateOf('pve3'), cuts()]).toEqual(['up', []])
+})
+
+const LONE_NODE = { nodes: '1', upses: 'one', timing: 'clock' } as const
+
+test.each<SiteSpec>([{}, { outlets: 'unmetered' }, { meter: 'slow', bootSeconds: '360' }])(
+  'a "Last State" node comes back after the plan, although a cut would make it forget Wake-on-LAN (%o)',
+  async (hardware) => {
+    const night = await openSite({ ...LONE_NODE, firmware: 'last state', wakeOnLan: 'forgotten', ...hardware })
+    await playPowerFailure(night)
+    expect([night.stateOf('pve1'), night.cuts()]).toEqual(['up', []])
+  },
+)
+
+test('a learned address that does not wake its node delays the outlet only in the first power failure', async () => {
+  const night = await openSite(LONE_NODE)
+  const disarm = () => {
+    for (const host of night.site.world.hosts) host.isWakeOnLanArmed = false
+  }
+  const firstMinutes = await playPowerFailure(night, disarm)
+  await night.wait(30)
+  const secondMinutes = await playPowerFailure(night, disarm)
+  expect(night.cuts()).toEqual(['pve1', 'pve1'])
+  expect(firstMinutes - secondMinutes).toBeCloseTo(2, 0)
+})
+
+test('upsd’s "Last State" node keeps its standby power for Wake-on-LAN, although it has an outlet', async () => {
+  const hardware: SiteSpec = { battery: 'small', firmware: 'last state', wakeOnLan: 'forgotten' }
+  const spec: SiteSpec = { ...LONE_NODE, upsd: 'node', ...hardware }
+  const units = [{ name: 'ups', upsName: 'ups', server: serviceAddress(spec, 'upsd') }]
+  const hosts = [{ host: 'pve1', units: ['ups'], mac: macOf('pve1') }]
+  const { site, wait, stateOf } = await openSite(spec, (site) => {
+    site.watchdog.sections = { ups: { units, hosts, stayUp: true } }
+    startPrimary(site, spec)
+  })
+  site.act({ kind: 'mains-off' })
+  await wait(14)
+  expect(site.diary.join('\n')).toContain('pve1 will stay up')
+  expect(stateOf('pve1')).toBe('standby')
+  site.act({ kind: 'mains-on' })
+  await wait(60, () => stateOf('pve1') === 'up')
+  expect(stateOf('pve1')).toBe('up')
 })

@@ -37,6 +37,9 @@ const upsSays = (variables: Record<string, string>) => (site: Site) =>
   void site.act({ kind: 'ups-says', ups: 'ups', variables })
 const atMinute = (minutes: number, work: (site: Site) => unknown) => (site: Site) =>
   void site.sleep((3 + minutes) * MINUTE_MS).then(() => work(site))
+const withoutWakeOnLan = ({ world }: Site) => {
+  for (const host of world.hosts) host.isWakeOnLanArmed = false
+}
 
 describe('if mains power returns before the battery is low', () => {
   test.each<[string, SiteSpec]>([
@@ -96,7 +99,7 @@ describe('if mains power returns before the battery is low', () => {
   })
 
   test('the guests of the watchdog’s node are started even if quorum returns hours later', async () => {
-    const night = await blackout({ nodes: '2', firmware: 'stays off', wakeOnLan: 'forgotten' }, 17, undefined, [
+    const night = await blackout({ nodes: '2', firmware: 'stays off', wakeOnLan: 'forgotten' }, 17, withoutWakeOnLan, [
       90,
       'button',
     ])
@@ -187,7 +190,11 @@ describe('the guests that the alerts need', () => {
       forecast = JSON.stringify(daemon && forecastOutage(daemon.state(), daemon.now()))
     }
     const spec: SiteSpec = { router: 'guest', nameServer: 'guest', firmware: 'stays off', wakeOnLan: 'forgotten' }
-    const night = await blackout(spec, 8, atMinute(-0.5, ask), [45, 'button'])
+    const prepare = (site: Site) => {
+      withoutWakeOnLan(site)
+      atMinute(-0.5, ask)(site)
+    }
+    const night = await blackout(spec, 8, prepare, [45, 'button'])
     for (const text of [night.text, forecast]) {
       expect(text).toContain('webshop (100) on pve1 has shut down')
       expect(text).not.toMatch(/(opnsense|pihole) \S+ on pve1 has shut down/)

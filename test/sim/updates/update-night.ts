@@ -259,8 +259,7 @@ export class UpdateNight {
       if (!killAt.sent) return
     }
     this.actions.push(this.run.lastAction?.what ?? '')
-    if ('guest' in work || 'method' in work || work.do === 'ceph-flags' || work.do === 'wake')
-      return this.proxmox.act(work, end)
+    if ('guest' in work || 'method' in work || work.do === 'ceph-flags') return this.proxmox.act(work, end)
     const outcome = this.inside(host).runAction(work)
     sim.at(sim.nowMs + SECOND, () => end(outcome.ok ? DONE : failed(outcome.sentence)))
   }

@@ -184,6 +184,8 @@ export class ForecastRun {
       const { action } = effect
       const { afterMs, complete } = this.site.executeAction(action, this.nowMs)
       this.#scheduleInput(afterMs, () => ({ kind: 'action-result', action: action.id, result: complete() }))
+    } else if (effect.kind === 'wake-on-lan') {
+      this.site.wake(effect.host, this.nowMs)
     } else if (effect.kind === 'command') {
       const { command } = effect
       this.#scheduleInput(OUTLET_SWITCH_MS, () => ({

@@ -163,8 +163,7 @@ export class SiteModel {
         return succeedAfter(COMMAND_DURATION_MS, () => this.#shutDown(action.host, nowMs))
       case 'wake':
         return succeedAfter(COMMAND_DURATION_MS, () => {
-          const canWake = action.mac !== undefined || this.#canBeWokenByPeer(action.host)
-          if (canWake && this.#hosts.get(action.host)?.state === 'off') this.boot(action.host, nowMs)
+          if (this.#canBeWokenByPeer(action.host)) this.wake(action.host, nowMs)
         })
       case 'replicate':
         return succeedAfter(COMMAND_DURATION_MS, () => this.#replicate(action))
@@ -281,6 +280,10 @@ export class SiteModel {
     this.#bootedAtMs.set(host, nowMs)
     simulatedHost.nextTransitionAtMs =
       nowMs + (longestRecentDurationMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
+  }
+
+  wake(host: string, nowMs: number): void {
+    if (this.#hosts.get(host)?.state === 'off') this.boot(host, nowMs)
   }
 
   #finishBoot(name: string, host: SimulatedHost, nowMs: number): void {

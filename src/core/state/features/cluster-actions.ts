@@ -1,6 +1,5 @@
 import { formatDurationText, formatList } from '../../format.ts'
 import type { Instant } from '../../time.ts'
-import type { WakeOnLan } from './starts.ts'
 
 /**
  * An action on a Proxmox cluster. Every action is idempotent, so it can be resent if its result is lost. `guest` is an
@@ -58,18 +57,8 @@ export type ClusterAction =
    * meters to detect when the node is off.
    */
   | { readonly do: 'shutdown-node'; readonly node: string; readonly host: string; readonly by: 'api' | 'ssh' }
-  /**
-   * Sends a Wake-on-LAN packet from another node, and also from the watchdog if `mac` is known. The action completes
-   * once the packet is sent.
-   */
-  | {
-      readonly do: 'wake'
-      readonly node: string
-      readonly host: string
-      readonly mac?: string
-      /** If set, the watchdog sends its own packets to these instead. `mac` is the first of them. */
-      readonly destinations?: readonly WakeOnLan[]
-    }
+  /** Sends a Wake-on-LAN packet from another node. The action completes once the packet is sent. */
+  | { readonly do: 'wake'; readonly node: string; readonly host: string }
   /** Requests an immediate run of a replication job. The action completes once Proxmox has queued the run. */
   | { readonly do: 'replicate'; readonly node: string; readonly job: string }
 

@@ -85,8 +85,8 @@ export type OutletTestProgress = {
    */
   readonly load?: { readonly pulses: number; readonly samples: readonly MeterSample[] }
   readonly cut?: RecoveryTestPowerCut
-  /** The time of the first Wake-on-LAN attempt. It is set only if the host did not boot by itself. */
-  readonly wokenAt?: Instant
+  /** The time at which the host missed its boot grace period, which fails the test. */
+  readonly overdueAt?: Instant
   readonly times: RecoveryTimes
   readonly outcome?: { readonly ok: boolean; readonly code: string; readonly sentence: string; readonly at: Instant }
 }

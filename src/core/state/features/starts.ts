@@ -27,6 +27,8 @@ export type MacAddresses = {
   readonly proxmox?: string
   /** Set if `learned` has woken the host when nothing else can have started it. */
   readonly hasWoken?: true
+  /** Set if the host stayed off when it was last woken from standby. */
+  readonly hasFailed?: true
 }
 
 /** An attempt to start a host that has power. It lasts until the host replies or its boot grace period ends. */

@@ -259,7 +259,7 @@ export type GuestMove = Placement & {
 
 export type UpdateActionPayload =
   | HostAction
-  | ClusterActionByKind<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha' | 'wake'>
+  | ClusterActionByKind<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha'>
 
 /**
  * An action that a rolling update sends to a host or cluster. If no result arrives within `limitMs`, the outcome is

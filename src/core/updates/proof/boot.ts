@@ -6,7 +6,7 @@ import { getPresence } from '../../power/presence/presence.ts'
 import { requestsForTarget } from '../../power/requests.ts'
 import { findFailedStart } from '../../queries/proofs.ts'
 import { measureElapsedMs, storeRecoveryProof } from '../../recovery/verification.ts'
-import { buildWakeAction } from '../../start/start.ts'
+import { canTryWaking } from '../../start/start.ts'
 import { isRecoveryTestPowerCut, type PowerOperation } from '../../state/features/power.ts'
 import type { RecoveryTestPowerCut } from '../../state/features/proofs.ts'
 import type { HostFacts } from '../../state/features/update-host.ts'
@@ -125,31 +125,25 @@ function areOtherNodesReady(editor: UpdateRunEditor, { clusterStates }: UpdateOb
 }
 
 /**
- * Waits up to `bootGrace` for the host to boot, as a real recovery would. If the host has not responded by then, tries
- * Wake-on-LAN and waits once more. If the host is still not back, stops the run and notifies the operator.
+ * Waits while the host is started as in a real recovery. A host that misses its `bootGrace` fails the test, but gets
+ * that time once more before the run stops, so that a slow boot still gets its guests back.
  */
 function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''): void {
   const { state, now } = editor.draft
   const { name, bootGraceMs } = host
-  const { cut, wokenAt } = editor.proof
+  const { cut, overdueAt } = editor.proof
   if (isKeptOffOnRequest(state, host))
     return editor.waitWithoutDeadline('switched-off', `${name} is being kept off by a power-off request.`)
-  const isOverdue = editor.isDeadlineExceeded(editor.host.since, bootGraceMs)
+  // The first Wake-on-LAN packet begins the boot grace period again.
+  const isGraceOver = isReached(state.hosts[name]?.bootGraceUntil ?? now, now)
+  const isOverdue = isGraceOver && editor.isDeadlineExceeded(editor.host.since, bootGraceMs)
   const lastReplyAt = state.liveHosts[name]?.lastLifeAt
   const hasReplied = lastReplyAt !== undefined && isReached(cut?.onAt ?? editor.host.since, lastReplyAt)
-  const mayWake = !hasReplied && editor.run.paused === undefined
-  if (isOverdue && mayWake && wokenAt === undefined) {
-    editor.setTestProgress({ wokenAt: now })
-    return editor.goToStep('booting')
-  }
-  const wakeAction = buildWakeAction(state, host, { node: cut?.node ?? name, host: name })
-  if (isOverdue) return editor.stop('no-boot', describeMissingHost(editor, host, hasReplied ? sshError : undefined))
-  if (wokenAt === undefined) return editor.waitWithoutDeadline('booting', `${name} is booting.`)
-  if (!mayWake || editor.trySendAction(wakeAction) !== undefined)
-    editor.waitWithoutDeadline(
-      'booting',
-      `${name} did not boot within ${formatDurationText(bootGraceMs)}, so the watchdog tried Wake-on-LAN.`,
-    )
+  if (!isOverdue) return editor.waitWithoutDeadline('booting', `${name} is booting.`)
+  if (hasReplied || editor.run.paused !== undefined || overdueAt !== undefined)
+    return editor.stop('no-boot', describeMissingHost(editor, host, hasReplied ? sshError : undefined))
+  editor.setTestProgress({ overdueAt: now })
+  editor.goToStep('booting')
 }
 
 /** Describes the likely reason why a host has not come back. `sshError` is set if the host has replied to a probe. */
@@ -162,10 +156,7 @@ function describeMissingHost(editor: UpdateRunEditor, host: HostPolicy, sshError
   const { shows, watts = 0 } = getPresence(state, host).power
   if (shows === 'running')
     return `${name} is drawing ${Math.round(watts)} W, so it is powered on, but it has not finished booting. Check its console. ${guestsNote}`
-  const error = editor.run.lastAction?.lastError
-  const wakeResult =
-    error === undefined ? 'Wake-on-LAN did not start it' : `Wake-on-LAN failed (${stripFinalPeriod(error)})`
-  const wakeSuffix = editor.proof.wokenAt === undefined ? '' : `, and ${wakeResult}`
+  const wakeSuffix = canTryWaking(state, host) ? ', and Wake-on-LAN did not start it' : ''
   return `${name} did not boot when its power returned${wakeSuffix}. ${FIRMWARE_ADVICE} Press its power button. ${guestsNote}`
 }
 
@@ -178,9 +169,9 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
   }
   const { trouble } = editor.host
   if (trouble !== undefined) return editor.finishTest(false, trouble.code, trouble.sentence)
-  const { outlets, wokenAt, times } = editor.proof
-  if (wokenAt !== undefined) {
-    const sentence = `${host} did not boot within its bootGrace, and came back only after the watchdog tried Wake-on-LAN. ${FIRMWARE_ADVICE} If the host just boots slowly, increase its bootGrace.`
+  const { outlets, overdueAt, times } = editor.proof
+  if (overdueAt !== undefined) {
+    const sentence = `${host} did not boot within its bootGrace. ${FIRMWARE_ADVICE} If the host just boots slowly, increase its bootGrace.`
     return editor.finishTest(false, 'no-boot', sentence)
   }
   const stayedOffAt = findFailedStart(draft.state, host, 'cut')?.at

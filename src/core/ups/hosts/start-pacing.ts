@@ -1,12 +1,10 @@
-import { getDependencies, listServices } from '../../dependencies/queries.ts'
 import { allowsConcurrentStart } from '../../guards/power.ts'
-import { getPresence } from '../../power/presence/presence.ts'
+import { findHostPolicy } from '../../power/arbiter.ts'
 import { isIdle } from '../../queries/plan-progress.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
 import type { HostProgress, PowerOutage } from '../../state/features/ups.ts'
 import { getMeta } from '../../state/initial.ts'
 import { memoizeByCollection, memoizeByIdentity } from '../../state/memoize.ts'
-import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import { getUpsLoadPercent } from '../battery/load.ts'
@@ -44,17 +42,19 @@ const EMPTY_BATTERY_PERCENT = 5
  * reported load already includes other booting hosts. Retries must wait too, because any Wake-on-LAN packet could start
  * the host.
  */
-export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress): number {
-  return Math.max(0, ...host.hostPlan.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit)))
+export function msUntilTurn(edit: OutageEditor, host: HostProgress, method: 'wake' | 'outlet'): number {
+  // A power cycle starts the host only after the outlet's off time has passed.
+  const pauseMs = method === 'outlet' ? edit.policy.outletHoldMs : 0
+  const waitsMs = host.hostPlan.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit, pauseMs))
+  return Math.max(method === 'outlet' ? msUntilPowerCycleAllowed(edit, host) : 0, ...waitsMs)
 }
 
-function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: string): number {
+function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: string, pauseMs: number): number {
   const { hostCount = 1, startedHosts = [] } = startupProgressByUps(edit.outage.hosts).get(unit) ?? {}
   const others = startedHosts.filter((other) => other.host !== host.host)
   const load = getUpsLoadPercent(edit.state, edit.policy, unit, edit.now)
-  // A power cycle starts the host only after the outlet's off time has passed.
-  const pauseMs = host.hostPlan.startBy[host.startMethodIndex ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
-  const gapMs = Math.max(...others.map((other) => remainingStartDelayMs(edit, other, load))) - pauseMs
+  // A host's own last start counts too. Otherwise, its repeated packets would keep the others waiting.
+  const gapMs = Math.max(...startedHosts.map((other) => remainingStartDelayMs(edit, other, load))) - pauseMs
   const waitMs = gapMs + host.attempt.attempts * DELAY_PER_ATTEMPT_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
@@ -168,13 +168,9 @@ export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Insta
  * A power cycle cannot harm a host that is already off. Such a host does not wait for the previous power cycle to
  * finish, only for that cycle to begin restoring power.
  */
-export function msUntilPowerCycleAllowed(
-  { state, now }: OutageEditor,
-  host: HostProgress,
-  policy: HostPolicy | undefined,
-): number {
+function msUntilPowerCycleAllowed({ state, now }: OutageEditor, host: HostProgress): number {
   const isOff = host.offAt !== undefined
-  const refs = policy?.levels.flat() ?? []
+  const refs = findHostPolicy(state, host.host)?.levels.flat() ?? []
   const cycles = Object.values(state.operations).filter(({ kind }) => kind === 'cycle')
   const isBusy = cycles.some((operation) => !isOff || !allowsConcurrentStart(operation, refs))
   const isPlanned = Object.values(state.requests).some(
@@ -185,20 +181,6 @@ export function msUntilPowerCycleAllowed(
   const spacingMs =
     isOff || lastCycleEndedAt === undefined ? 0 : state.policy.cycleSpacingMs - elapsedMs(lastCycleEndedAt, now)
   return isBusy || isPlanned ? Math.max(POWER_CYCLE_RECHECK_MS, spacingMs) : Math.max(0, spacingMs)
-}
-
-/**
- * Returns the time until a host may be cycled through a hub that runs on one of the hosts, or undefined while that hub
- * is down. Whoever has just started the hub's host has probably started this one too, which only a meter would show.
- */
-export function msUntilHubIsUsable({ state, now }: OutageEditor, host: HostPolicy): number | undefined {
-  const hub = listServices(getDependencies(state), 'power-device').find(
-    ({ name, providers }) => providers.length > 0 && host.levels[0]?.some(({ device }) => device === name),
-  )
-  const device = hub && state.liveDevices[hub.name]
-  if (device === undefined || getPresence(state, host, now).power.shows === 'off') return 0
-  if (device.reachable !== true) return host.levels.length > 1 ? 0 : undefined
-  return Math.max(0, host.bootGraceMs - elapsedMs(device.since, now))
 }
 
 /** Reports whether the host has had power ever since its shutdown, in which case its firmware will not start it. */

@@ -1,6 +1,6 @@
 import { INITIAL_ATTEMPT } from '../../actions/attempt.ts'
 import { formatDurationText } from '../../format.ts'
-import { computeRestartMethods, dependsOnWaking, withExperience } from '../../start/start.ts'
+import { computeRestartMethods, mayDependOnWaking, withExperience } from '../../start/start.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
@@ -101,7 +101,7 @@ function findReasonToAvoidLowMark(editor: OutageEditor, host: HostProgress): str
   // A watchdog that outlasts the hosts does not need the UPS to be cut, and many cards forget Wake-on-LAN in a cut.
   if (!runsUpsd(state, host.host) || findStagedOwnHost(state) !== undefined || !canStartEveryHost(editor))
     return undefined
-  const name = listStagedHosts(state).find((name) => dependsOnWaking(state, name))
+  const name = listStagedHosts(state).find((name) => mayDependOnWaking(state, name))
   return name && `upsmon would then turn the UPS off, and Wake-on-LAN might no longer start ${name}`
 }
 

@@ -1,31 +1,10 @@
 import { expect, test } from 'vitest'
-import { macOf } from '../layout.ts'
 import type { Site } from '../site.ts'
-import { serviceAddress } from '../sites/build.ts'
-import type { SiteSpec } from '../sites/traits.ts'
-import { startPrimary } from '../sites/upsmon.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
 
 const getRecord = ({ watchdog }: Site) => watchdog.daemon?.state().hosts.pve1
-
-test('known failure: a "Last State" node comes back after the plan, although a cut makes it forget Wake-on-LAN', async () => {
-  const { site, wait, cuts, stateOf } = await openSite({
-    nodes: '1',
-    upses: 'one',
-    timing: 'clock',
-    firmware: 'last state',
-    wakeOnLan: 'forgotten',
-  })
-  site.act({ kind: 'mains-off' })
-  await wait(45, () => stateOf('pve1') === 'standby')
-  await wait(2)
-  site.act({ kind: 'mains-on' })
-  await wait(30, () => cuts().length > 0)
-  await wait(5)
-  expect([stateOf('pve1'), cuts()], FIXED).toEqual(['standby', ['pve1']])
-})
 
 test.each([
   ['unmetered', 6],
@@ -86,19 +65,4 @@ test('known failure: a node that is turned off in its POST stays off, although i
   site.act({ kind: 'hold-power-button', host: 'pve1' })
   await wait(10)
   expect(cuts(), FIXED).toEqual(['pve1', 'pve1'])
-})
-
-test('known failure: upsd’s "Last State" node keeps its standby power for Wake-on-LAN, although it has an outlet', async () => {
-  const hardware: SiteSpec = { battery: 'small', firmware: 'last state', wakeOnLan: 'forgotten' }
-  const spec: SiteSpec = { nodes: '1', upses: 'one', timing: 'clock', upsd: 'node', ...hardware }
-  const units = [{ name: 'ups', upsName: 'ups', server: serviceAddress(spec, 'upsd') }]
-  const hosts = [{ host: 'pve1', units: ['ups'], mac: macOf('pve1') }]
-  const { site, wait, stateOf } = await openSite(spec, (site) => {
-    site.watchdog.sections = { ups: { units, hosts, stayUp: true } }
-    startPrimary(site, spec)
-  })
-  site.act({ kind: 'mains-off' })
-  await wait(14)
-  expect(site.diary.join('\n')).toContain('pve1 will stay up')
-  expect(stateOf('pve1'), FIXED).toBe('off')
 })
