@@ -1,11 +1,12 @@
 import { activeUpdateRun } from './queries/active-update.ts'
+import { bootDurationKey } from './queries/boot-time.ts'
 import { activePowerOutage } from './queries/supply.ts'
 import type { Draft } from './state/draft.ts'
 import { elapsedSinceMs } from './state/elapsed.ts'
 import { getPolicyIndex } from './state/policy-index.ts'
 import type { HostRecord } from './state/types.ts'
 import { DAY_MS } from './time.ts'
-import { bootDurationKey, nodeDurationKey } from './ups/timing/measured-durations.ts'
+import { nodeDurationKey } from './ups/timing/measured-durations.ts'
 
 /**
  * Removes the rows of hosts, devices and UPSes that are no longer configured, so that a later one with the same name

@@ -6,6 +6,7 @@ import {
   runsWatchdog,
 } from '../dependencies/queries.ts'
 import { formatCount, formatGuestName, formatList } from '../format.ts'
+import { findMeasuredBootMs } from '../queries/boot-time.ts'
 import { isMerelyLeased } from '../queries/plan-impact.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
 import { activePowerOutage, getMainsConfirmation, getPowerSource } from '../queries/supply.ts'
@@ -18,7 +19,6 @@ import { findUrgentShutdownReason } from '../ups/battery/runtime.ts'
 import { guestKey } from '../ups/guests/progress.ts'
 import { findRemaining } from '../ups/remaining.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
-import { bootDurationKey, longestRecentDurationMs } from '../ups/timing/measured-durations.ts'
 import { findStableWaitMs } from '../ups/timing/stable-mains.ts'
 import { describeHeldShutdown, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState, formatRoundedDuration } from './format.ts'
@@ -212,7 +212,7 @@ function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOu
     }
   }
   const remainingTimesMs = starting.map((host) => {
-    const bootMs = longestRecentDurationMs(state, bootDurationKey(host)) ?? bootPatienceMs
+    const bootMs = findMeasuredBootMs(state, host) ?? bootPatienceMs
     return bootMs - elapsedMs(outage.hosts[host]?.startBegunAt ?? now, now)
   })
   const atMs = now.wallMs + remainingTimesMs.reduce((a, b) => Math.max(a, b))

@@ -6,7 +6,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import { addMs, elapsedMs } from '../time.ts'
 import { listConfiguredDestinations } from './addresses.ts'
 import { beginWaking, endWaking, isPacketDue, wake } from './attempt.ts'
-import { canTryWaking, canWakeDirectly, mayBeWokenByPeer } from './means.ts'
+import { canTryWaking, canWakeDirectly, doesFirmwareStayOff, mayBeWokenByPeer } from './means.ts'
 import {
   endCycleRequests,
   findCycleHold,
@@ -20,8 +20,9 @@ import {
   getBackoffMs,
   getBlindWaitMs,
   getBootTimeoutMs,
+  getSilenceWaitMs,
   getStandbyWaitMs,
-  getUnprovedWaitMs,
+  MAX_UNPROVED_WAIT_MS,
   RETRY_INTERVAL_MS,
   START_WAIT_MS,
 } from './timers.ts'
@@ -100,13 +101,19 @@ function getFirmwareLimitMs(draft: Draft, start: PlannedStart): number {
 }
 
 function getWakeLimitMs(draft: Draft, start: PlannedStart): number {
-  const { state, now } = draft
-  const { host, progress } = start
+  const { progress } = start
   if (listLaterMethods(progress).length > 0 && progress.attempt.attempts === 0 && !isWorthWaking(draft, start)) return 0
+  return getWakeWaitMs(draft, start)
+}
+
+/** Returns how long it takes to know that Wake-on-LAN has failed. */
+function getWakeWaitMs({ state, now }: Draft, { host, progress, measuredBootMs }: PlannedStart): number {
   const { shows, watts = 0 } = getPresence(state, host, now).power
-  const bootMs = getBootTimeoutMs(state, start.measuredBootMs)
   const isUnproved = !canWakeDirectly(state, host) && !mayBeWokenByPeer(state, host)
-  if (shows === 'unknown' && isUnproved) return getUnprovedWaitMs(state, host.name, bootMs)
+  const bootMs =
+    isUnproved && shows !== 'running'
+      ? getSilenceWaitMs(state, measuredBootMs)
+      : getBootTimeoutMs(state, measuredBootMs)
   if (shows !== 'off') return bootMs
   // The plan has waited for the meter after the shutdown, which shows how far it can lag.
   const lastLifeAt = state.liveHosts[host.name]?.lastLifeAt
@@ -116,7 +123,8 @@ function getWakeLimitMs(draft: Draft, start: PlannedStart): number {
 }
 
 /** An unproved address is worth the wait if the outlet cannot be used, or if a cut may leave the host off for good. */
-function isWorthWaking(draft: Draft, { host, progress, hasKeptPower }: PlannedStart): boolean {
+function isWorthWaking(draft: Draft, start: PlannedStart): boolean {
+  const { host, progress, hasKeptPower } = start
   const { state, now } = draft
   if (listConfiguredDestinations(state, host).length > 0 || mayBeWokenByPeer(state, host)) return true
   // A learned address must not delay the outlet of a host that has hung in its shutdown.
@@ -124,7 +132,8 @@ function isWorthWaking(draft: Draft, { host, progress, hasKeptPower }: PlannedSt
   if (!canTryWaking(state, host)) return false
   if (findCycleHold(draft, progress) !== undefined || msUntilHubIsUsable(draft, host) === undefined) return true
   const isInStandby = hasKeptPower || getPresence(state, host, now).power.shows === 'off'
-  return isInStandby && !progress.cycles && mayNeedStandbyPower(state, host)
+  if (!isInStandby || progress.cycles || !mayNeedStandbyPower(state, host)) return false
+  return doesFirmwareStayOff(state, host, 'shutdown') || getWakeWaitMs(draft, start) <= MAX_UNPROVED_WAIT_MS
 }
 
 /** Once the owner has been asked to start a host, they may be at its console. */

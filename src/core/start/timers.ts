@@ -11,6 +11,8 @@ export const POWER_UP_MS = 20_000
 export const START_WAIT_MS = 90_000
 /** The wait for the firmware after a cycle takes at most this share of the time that a host has to boot. */
 export const MAX_FIRMWARE_SHARE = 0.15
+/** Many hosts cannot be woken, so an address that has never worked may delay the outlet only this long. */
+export const MAX_UNPROVED_WAIT_MS = 4 * MINUTE_MS
 const MAX_BACKOFF_MS = 30 * MINUTE_MS
 
 /**
@@ -31,10 +33,10 @@ export function getBootTimeoutMs(state: State, measuredMs: number | undefined): 
   return Math.max(state.policy.ups?.bootPatienceMs ?? 0, getBlindWaitMs(state, measuredMs))
 }
 
-/** Returns how long an unproved address may delay an outlet without a meter. A power cycle may have measured the boot. */
-export function getUnprovedWaitMs(state: State, name: string, timeoutMs: number): number {
-  const bootsMs = state.hosts[name]?.proofs?.flatMap(({ bootMs }) => bootMs ?? []) ?? []
-  return bootsMs.length === 0 ? timeoutMs : Math.min(timeoutMs, START_WAIT_MS + 2 * Math.max(...bootsMs))
+/** Returns how long it takes to see from a host's silence that a packet has not started it. */
+export function getSilenceWaitMs(state: State, measuredMs: number | undefined): number {
+  const timeoutMs = getBootTimeoutMs(state, measuredMs)
+  return measuredMs === undefined ? timeoutMs : Math.min(timeoutMs, 2 * measuredMs + RETRY_INTERVAL_MS)
 }
 
 /** Returns the pause after all methods have failed. */

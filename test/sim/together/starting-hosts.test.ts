@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { macOf } from './layout.ts'
-import { openSite } from './open-faults/known-failure.ts'
+import { FIXED, openSite } from './open-faults/known-failure.ts'
 import { serviceAddress } from './sites/build.ts'
 import type { SiteSpec } from './sites/traits.ts'
 import { startPrimary } from './sites/upsmon.ts'
@@ -93,14 +93,33 @@ test('the plan wakes a node by its learned address while the hub of its outlet i
 
 const LONE_NODE = { nodes: '1', upses: 'one', timing: 'clock' } as const
 
-test.each<SiteSpec>([{}, { outlets: 'unmetered' }, { meter: 'slow', bootSeconds: '360' }])(
+test.each<SiteSpec>([{}, { outlets: 'unmetered' }, { meter: 'slow' }, { watts: '14 and 90' }])(
   'a "Last State" node comes back after the plan, although a cut would make it forget Wake-on-LAN (%o)',
   async (hardware) => {
     const night = await openSite({ ...LONE_NODE, firmware: 'last state', wakeOnLan: 'forgotten', ...hardware })
+    if (Object.keys(hardware).length > 0) {
+      // Without a prompt meter, only a measured boot keeps the attempt short.
+      night.site.act({ kind: 'reboot', host: 'pve1' })
+      await night.wait(8)
+    }
     await playPowerFailure(night)
     expect([night.stateOf('pve1'), night.cuts()]).toEqual(['up', []])
   },
 )
+
+test('without a meter or a measured boot, a learned address does not delay the outlet', async () => {
+  const night = await openSite({ ...LONE_NODE, outlets: 'unmetered' })
+  const minutes = await playPowerFailure(night, () =>
+    Object.assign(night.site.world.hosts[0], { isWakeOnLanArmed: false }),
+  )
+  expect(minutes).toBeLessThan(2)
+})
+
+test('known failure: such a node comes back although it has "Last State" and forgets Wake-on-LAN', async () => {
+  const night = await openSite({ ...LONE_NODE, outlets: 'unmetered', firmware: 'last state', wakeOnLan: 'forgotten' })
+  await playPowerFailure(night)
+  expect(night.stateOf('pve1'), FIXED).toBe('standby')
+})
 
 test('a learned address that does not wake its node delays the outlet only in the first power failure', async () => {
   const night = await openSite(LONE_NODE)

@@ -88,7 +88,7 @@ describe('if mains power returns before the battery is low', () => {
   })
 
   test('the watchdog’s node is emptied and stays up although a hung node has cost the quorum', async () => {
-    const night = await blackout({ ha: 'yes', on: { watchdog: 'pve2' }, upsSetUp: 'later' }, 22, undefined, [
+    const night = await blackout({ ha: 'yes', on: { watchdog: 'pve2' }, upsSetUp: 'later' }, 20, undefined, [
       7,
       'hang',
       'pve1',

@@ -1,4 +1,5 @@
 import { formatDurationText, formatList } from '../../format.ts'
+import { findMeasuredBootMs } from '../../queries/boot-time.ts'
 import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { HostProgress, PowerOutage } from '../../state/features/ups.ts'
@@ -14,7 +15,6 @@ import { findRemaining } from '../../ups/remaining.ts'
 import { summarizeReturn } from '../../ups/return-risks.ts'
 import { estimateHostShutdown, estimateUpsmonWaitMs } from '../../ups/timing/budget.ts'
 import {
-  bootDurationKey,
   guestDurationKey,
   longestRecentDurationMs,
   UNMEASURED_CONTAINER_MS,
@@ -218,9 +218,7 @@ function describeAssumptions(
   const unmeasuredShutdowns = policy.hosts
     .filter((hostPolicy) => !estimateHostShutdown(state, policy, hostPolicy).learned)
     .map(({ host }) => host)
-  const unmeasuredBoots = policy.hosts.filter(
-    ({ host }) => longestRecentDurationMs(state, bootDurationKey(host)) === undefined,
-  )
+  const unmeasuredBoots = policy.hosts.filter(({ host }) => findMeasuredBootMs(state, host) === undefined)
   const guests = policy.hosts
     .flatMap(({ host }) => runningGuestsOfHost(state, host))
     .filter(

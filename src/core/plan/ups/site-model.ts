@@ -1,4 +1,5 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
+import { findMeasuredBootMs } from '../../queries/boot-time.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { ActionResult, PlanAction } from '../../state/features/cluster-actions.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
@@ -9,7 +10,6 @@ import { addMs, type Instant } from '../../time.ts'
 import { guestKey } from '../../ups/guests/progress.ts'
 import { listReleaseBlockers } from '../../ups/ha/quorum.ts'
 import {
-  bootDurationKey,
   estimateGuestShutdownMs,
   longestRecentDurationMs,
   nodeDurationKey,
@@ -278,8 +278,7 @@ export class SiteModel {
     if (simulatedHost === undefined) return
     simulatedHost.state = 'booting'
     this.#bootedAtMs.set(host, nowMs)
-    simulatedHost.nextTransitionAtMs =
-      nowMs + (longestRecentDurationMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
+    simulatedHost.nextTransitionAtMs = nowMs + (findMeasuredBootMs(this.#state, host) ?? ASSUMED_BOOT_MS)
   }
 
   wake(host: string, nowMs: number): void {

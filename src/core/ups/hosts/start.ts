@@ -3,6 +3,7 @@ import { getDependencies, listServicesAt } from '../../dependencies/queries.ts'
 import { formatDurationText } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { findPresence, hasRepliedSince } from '../../power/presence/presence.ts'
+import { bootDurationKey, findMeasuredBootMs } from '../../queries/boot-time.ts'
 import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
 import {
@@ -19,7 +20,7 @@ import type { HostProgress } from '../../state/features/ups.ts'
 import type { UpsHostPolicy } from '../../state/ups-policy.ts'
 import { addMs, elapsedMs, isReached } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { bootDurationKey, longestRecentDurationMs, recordDuration } from '../timing/measured-durations.ts'
+import { recordDuration } from '../timing/measured-durations.ts'
 import { leaveAlone, mustLeaveAlone, probeHostNow } from './presence.ts'
 import { findHostPowerCycle, hadUninterruptedPower, lastPowerOnSentAt, msUntilTurn } from './start-pacing.ts'
 
@@ -92,7 +93,7 @@ export function hasStartTimedOut(
 ): boolean {
   if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || hostPlan.startBy[startMethodIndex ?? 0] === undefined))
     return true
-  const bootMs = getBootTimeoutMs(editor.state, longestRecentDurationMs(editor.state, bootDurationKey(host)))
+  const bootMs = getBootTimeoutMs(editor.state, findMeasuredBootMs(editor.state, host))
   const from = startBegunAt ?? editor.outage.returningAt ?? editor.now
   const remainingMs = editor.policy.firmwareWaitMs + 2 * bootMs - elapsedMs(from, editor.now)
   if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
@@ -162,7 +163,7 @@ function continueHostStart(editor: OutageEditor, progress: HostProgress): void {
     host,
     progress,
     hasKeptPower: hadUninterruptedPower(editor, progress),
-    measuredBootMs: longestRecentDurationMs(editor.state, bootDurationKey(host.name)),
+    measuredBootMs: findMeasuredBootMs(editor.state, host.name),
     msUntilTurn: (method) => msUntilHostMayStart(editor, progress, method),
     update: (patch) => editor.setHost(host.name, patch),
   })

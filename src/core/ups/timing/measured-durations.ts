@@ -43,4 +43,3 @@ export function estimateGuestShutdownMs(state: State, cluster: string, guest: st
 
 export const guestDurationKey = (cluster: string, guest: string): string => `guest:${cluster}/${guest}`
 export const nodeDurationKey = (host: string): string => `node:${host}`
-export { bootDurationKey } from '../../queries/boot-time.ts'

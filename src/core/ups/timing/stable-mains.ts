@@ -1,3 +1,4 @@
+import { findMeasuredBootMs } from '../../queries/boot-time.ts'
 import { isHeldByPlan } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, hasFreshStatus } from '../../queries/supply.ts'
 import type { OutageBatteryUsage, PowerOutage } from '../../state/features/ups.ts'
@@ -5,7 +6,6 @@ import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { assessBattery, estimateFullLoadRuntimeMs } from '../battery/gauge.ts'
-import { bootDurationKey, longestRecentDurationMs } from './measured-durations.ts'
 
 /** A shutdown this recent shows that mains power comes and goes. */
 const RECENT_MS = 2 * HOUR_MS
@@ -55,6 +55,6 @@ function coversShutdown(state: State, outage: PowerOutage, usage: OutageBatteryU
   if (gauge === undefined || chargePercent === undefined || assessBattery(usage, now)?.isStuck !== false) return false
   const bootsMs = Object.values(outage.hosts)
     .filter((host) => isHeldByPlan(host) && host.hostPlan.units.includes(usage.unit))
-    .map(({ host }) => longestRecentDurationMs(state, bootDurationKey(host)) ?? UNMEASURED_BOOT_MS)
+    .map(({ host }) => findMeasuredBootMs(state, host) ?? UNMEASURED_BOOT_MS)
   return (estimateFullLoadRuntimeMs(gauge, chargePercent) ?? 0) >= Math.max(0, ...bootsMs) + shutdownMs
 }
