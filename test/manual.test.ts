@@ -43,6 +43,7 @@ describe('the figures in the README', () => {
     expect(readme.replaceAll('\n', ' ')).toContain(
       `${count('whole')} of ${nights.length} nights end with everything running, against ${count('whole, alone')} with`,
     )
+    expect(readme).toContain(`and ${count('whole, prepared')} if it has`)
   })
 })
 

@@ -8,7 +8,7 @@ import { getNodeTimes, isStatusFromLastBoot } from '../cluster/node-times.ts'
 import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
-import { findMissingMount } from '../guests/start/readiness.ts'
+import { checkStartall, findMissingMount } from '../guests/start/readiness.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
 import type {
   PowerPlanCluster,
@@ -107,6 +107,7 @@ function toPowerPlanGuest(
     storages: guest.needs,
     missingStorage: running === false ? findMissingStorage(guest, model) : undefined,
     missingMount: running === false && readiness ? findMissingMount(guest, model, readiness)?.storage : undefined,
+    awaitsStartall: running === false && readiness && checkStartall(guest, model, readiness) ? true : undefined,
     isKeptOff: running === false ? readiness?.runs[id]?.stop?.isKeptOff : undefined,
     stoppedByTaskAt: running === false ? findStopTaskTime(guest, model) : undefined,
     shutdownTask: findShutdownTask(model.tasks, guest.vmid),

@@ -179,6 +179,19 @@ describe('the return of mains power', () => {
     expect(await night.wait(15, () => night.listStopped().length === 0)).toBe(true)
   })
 
+  test('does not start the guests of a node early while its boot gate is waiting', async () => {
+    const night = await openUpsSite({ ...LONE, battery: 'small', bindMount: 'storage' })
+    night.site.act({ kind: 'boot-gate', host: 'pve1', storages: ['media'], timeoutMs: 900_000 })
+    Object.assign(night.site.world.hosts[1], { bootMs: 600_000 })
+    await night.runDownBattery()
+    await night.wait(1)
+    night.site.act({ kind: 'set-battery', ups: 'ups', percent: 0 })
+    await night.wait(1)
+    night.site.act({ kind: 'mains-on' })
+    await night.wait(7)
+    expect([night.stateOf('pve1'), night.listStopped().length]).toEqual(['up', 4])
+  })
+
   test('brings back the guests of a node that has booted by itself, while another node waits for the charge', async () => {
     const night = await openUpsSite(
       { timing: 'clock', battery: 'small', ha: 'yes', storage: 'nas' },

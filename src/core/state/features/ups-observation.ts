@@ -144,6 +144,8 @@ export type PowerPlanGuest = {
   readonly missingMount?: string
   /** Set for a stopped guest that a person had paused, or whose start a person has cancelled. */
   readonly isKeptOff?: true
+  /** Set for a stopped guest if the `startall` of its node's boot has not been seen to finish. */
+  readonly awaitsStartall?: true
   /** When a task stopped the guest, if that was since its node booted and was not part of a `stopall`. */
   readonly stoppedByTaskAt?: Instant
   /** The latest successful task that shut the guest down, on its node's clock. */

@@ -67,8 +67,6 @@ function toStartRequest(
   const upSince = nodeUpSince(editor, progress)
   if (upSince === undefined) return undefined
   const status = findFreshStatus(editor, progress, upSince)
-  const isLeftToProxmox =
-    startsAutomatically(editor, progress) && !editor.draft.hasReached(addMs(upSince, AUTOSTART_WAIT_MS))
   return {
     ...progress,
     progress,
@@ -76,9 +74,21 @@ function toStartRequest(
     status: status && { ...status, ha: progress.ha },
     // Until the first start, the attempts are those of the shutdown.
     attempt: step === 'starting' ? attempt : INITIAL_ATTEMPT,
-    isHeld: isLeftToProxmox || isInFlight(editor.draft, attempt),
+    isHeld: isLeftToProxmox(editor, progress, upSince) || isInFlight(editor.draft, attempt),
     hasLostTurn: progress.heldUp === 'start',
   }
+}
+
+/**
+ * Reports whether Proxmox may still start a guest, or those that come before it. The wait for stable mains is skipped only
+ * on a node that has finished starting its guests.
+ */
+function isLeftToProxmox(editor: OutageEditor, guest: GuestProgress, upSince: Instant): boolean {
+  const { draft, outage, policy } = editor
+  const waitMs = startsAutomatically(editor, guest) ? AUTOSTART_WAIT_MS : 0
+  if (!draft.hasReached(addMs(upSince, waitMs))) return true
+  if (!findTrustedStatus(editor, guest)?.awaitsStartall) return false
+  return !draft.hasReached(addMs(outage.mainsBackAt ?? upSince, policy.stableMs + waitMs))
 }
 
 /** Records that a guest has moved, is running or has timed out. */

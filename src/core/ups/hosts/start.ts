@@ -1,5 +1,6 @@
 import { INITIAL_ATTEMPT } from '../../actions/attempt.ts'
-import { getDependencies, listServicesAt } from '../../dependencies/queries.ts'
+import { findHostSubnet, getDependencies, listServicesAt } from '../../dependencies/queries.ts'
+import { ROUTED } from '../../dependencies/subnets.ts'
 import { formatDurationText } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { findPresence, hasRepliedSince } from '../../power/presence/presence.ts'
@@ -27,7 +28,7 @@ import { findHostPowerCycle, hadUninterruptedPower, lastPowerOnSentAt, msUntilTu
 const UPS_RECHECK_MS = 5_000
 const STEADY_REPLIES_MS = 2 * 60_000
 /** Other hosts need these services to boot, or the watchdog needs them to start those hosts. */
-const NEEDED_SERVICES: readonly ServiceKind[] = ['storage', 'gateway', 'name-server', 'power-device', 'upsd']
+const NEEDED_SERVICES: readonly ServiceKind[] = ['storage', 'power-device', 'upsd']
 /** Replies are ignored for this long after a host went off, because they could be delayed packets from its shutdown. */
 const LATE_REPLY_MARGIN_MS = 5_000
 
@@ -53,6 +54,11 @@ function mustBootFirst(editor: OutageEditor, host: HostProgress, followers: read
   if (host.step !== 'starting' || !isNode(editor, host)) return true
   const services = listServicesAt(getDependencies(state), { host: host.host })
   if (services.some(({ kind }) => NEEDED_SERVICES.includes(kind))) return true
+  const isRouted = (other: HostProgress) => {
+    const policy = findHostPolicy(state, other.host)
+    return policy !== undefined && findHostSubnet(getDependencies(state), policy) === ROUTED
+  }
+  if (services.some(({ kind }) => kind === 'gateway') && followers.some(isRouted)) return true
   return followers.some(
     (other) => other.cluster !== host.cluster || !isNode(editor, other) || needsPeerToWake(state, other.hostPlan),
   )

@@ -6,7 +6,6 @@ import type { OrdinaryNight } from './nights.ts'
 /** The faults that are still open, by night. A night fails its test if it has other breaches, or no longer has these. */
 export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {
   'brown-out server': ['cut while booting: pve1'],
-  'brown-out-after-reboot duo': ['cut while booting: pve2'],
   'crash rack': ['cut while booting: pve3'],
 }
 

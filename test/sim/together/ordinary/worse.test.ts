@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { text } from '../../../tidy/files.ts'
+import { PLAIN_FAILURES } from './failures.ts'
 import { parseTable, type Row, selectNights } from './table.ts'
 import { isWorseThanPrepared } from './worse.ts'
 
@@ -34,4 +35,14 @@ test.each([
 ])('"%s" of %s against %s with the prepared Proxmox is worse: %s', (column, watched, prepared, isWorse) => {
   const row = { [column]: watched, [`${column}, prepared`]: prepared } as Row
   expect(isWorseThanPrepared(row)).toBe(isWorse)
+})
+
+test('on the plain sites, seven minutes on battery cost nothing, and no UPS night needs more than four minutes', () => {
+  const nights = rows.filter(
+    ({ night }) => PLAIN_FAILURES.some(({ name }) => name === night) && night.startsWith('ups-'),
+  )
+  expect(nights.filter(({ night, down }) => night.startsWith('ups-7min') && down !== '0.0')).toEqual([])
+  expect(nights.filter((row) => row['hard stops'] !== '0')).toEqual([])
+  // In this night the battery runs low, and the site has no NUT primary.
+  expect(nights.filter(({ whole }) => !(Number(whole) <= 4))).toMatchObject([{ night: 'ups-25min lone/container' }])
 })
