@@ -1,5 +1,5 @@
 import { activeUpdateRun } from './queries/active-update.ts'
-import { bootDurationKey } from './queries/boot-time.ts'
+import { bootDurationKey, rebootDurationKey } from './queries/boot-time.ts'
 import { activePowerOutage } from './queries/supply.ts'
 import type { Draft } from './state/draft.ts'
 import { elapsedSinceMs } from './state/elapsed.ts'
@@ -25,9 +25,11 @@ export function forgetUnconfigured(draft: Draft): void {
     else if (isGone && (macs ?? starts ?? seenRunning) !== undefined)
       draft.updateHostRecord(record.host, { macs: undefined, starts: undefined, seenRunning: undefined })
   }
-  const hostKeys = new Set(state.policy.hosts.flatMap(({ name }) => [bootDurationKey(name), nodeDurationKey(name)]))
+  const hostKeys = new Set(
+    state.policy.hosts.flatMap(({ name }) => [bootDurationKey(name), rebootDurationKey(name), nodeDurationKey(name)]),
+  )
   for (const key of Object.keys(state.learnedTimes)) {
-    if (/^(?:boot|node):/.test(key) && !hostKeys.has(key)) draft.put('learnedTimes', key, undefined)
+    if (/^(?:boot|reboot|node):/.test(key) && !hostKeys.has(key)) draft.put('learnedTimes', key, undefined)
   }
   for (const { key, offOnPurpose } of Object.values(state.outlets)) {
     if (index.device(key.split('/')[0] ?? '') === undefined && offOnPurpose === undefined)

@@ -7,11 +7,19 @@ import { lastMeasuredMs } from './proofs.ts'
 const PANIC_DELAY_MS = 30_000
 
 export const bootDurationKey = (host: string): string => `boot:${host}`
+export const rebootDurationKey = (host: string): string => `reboot:${host}`
 
-/** Returns the longest time that a host has recently needed from a reset until its services responded. */
-export function findMeasuredBootMs(state: State, host: string): number | undefined {
+/** Returns the longest recent boot from power-on. Only this may shorten a wait, because a reboot skips much of the self-test. */
+export function findColdBootMs(state: State, host: string): number | undefined {
   const samples = state.learnedTimes[bootDurationKey(host)]?.tookMs ?? []
   return samples.length === 0 ? lastMeasuredMs(state, host, 'bootMs') : Math.max(...samples)
+}
+
+/** Returns the longest time that a host has recently needed from a power-on or a reset until its services responded. */
+export function findMeasuredBootMs(state: State, host: string): number | undefined {
+  const coldMs = findColdBootMs(state, host)
+  const samples = state.learnedTimes[rebootDurationKey(host)]?.tookMs ?? []
+  return samples.length === 0 ? coldMs : Math.max(coldMs ?? 0, ...samples)
 }
 
 /** Returns the measured boot if it outlasts the silence after which the host is power-cycled. */

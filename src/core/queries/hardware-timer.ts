@@ -2,7 +2,6 @@ import type { HardwareTimer } from '../state/features/hardware-timer.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { DAY_MS, toCivilDate } from '../time.ts'
-import { findMeasuredBootMs } from './boot-time.ts'
 
 /** The timer fires after 10 s and a panic reboots after 30 s. A test allows the timer 30 s. */
 const SELF_RESET_MS = 60_000
@@ -14,14 +13,9 @@ export function findTimerProof(state: State, host: string): HardwareTimer['proof
   return timer?.state === 'active' ? timer.proof : undefined
 }
 
-/**
- * Returns how long a hung host may need to reset itself and boot. It is 0 unless a hardware timer is in use. The boot
- * grace stands in for the boot until the timer has been proved and a boot has been measured.
- */
-export function getSelfResetWaitMs(state: State, host: HostPolicy): number {
-  if (!['active', 'ending'].includes(state.hosts[host.name]?.timer?.state ?? '')) return 0
-  const bootMs = findTimerProof(state, host.name) && findMeasuredBootMs(state, host.name)
-  return SELF_RESET_MS + Math.min(bootMs ?? Infinity, host.bootGraceMs)
+/** Returns how long a hung host may need to reset itself and boot. It is 0 unless a hardware timer is in use. */
+export function getSelfResetWaitMs(state: State, { name, bootGraceMs }: HostPolicy): number {
+  return ['active', 'ending'].includes(state.hosts[name]?.timer?.state ?? '') ? SELF_RESET_MS + bootGraceMs : 0
 }
 
 /** Returns `resets itself within 1 min (proved on 12 March)` if that is so. The date is in UTC. */

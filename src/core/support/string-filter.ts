@@ -7,7 +7,7 @@ import type { NameKind, Pseudonyms } from './pseudonyms.ts'
 import { ACTION_KEY } from './state-fields.ts'
 
 /** The words that the program puts before a name to make a key, as in `outlet:strip/2` and `web:anna`. */
-const KEY_PREFIX = /^(?:outlet|orphan|reference|guest|node|boot|cli|web|token|proxy|openid):/
+const KEY_PREFIX = /^(?:outlet|orphan|reference|guest|node|boot|reboot|cli|web|token|proxy|openid):/
 /** Matches one part of a key. The group is set for a guest's ID, which has to match the number in other fields. */
 const KEY_PART = /((?:qemu\/|lxc\/|vm:|ct:)\d{3,9}(?![^/]))|[^/]+/g
 

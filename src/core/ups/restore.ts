@@ -161,6 +161,7 @@ function handleRepeatedMainsFailure(edit: OutageEditor): void {
     notBackReported: undefined,
     blindReported: undefined,
     relapses: edit.outage.relapses + 1,
+    relapsedAt: edit.now,
     stages: edit.outage.stages.map(({ name, plan }) => ({ name, plan })),
     units: resetTimeOnBattery(edit),
   })

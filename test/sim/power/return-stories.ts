@@ -26,7 +26,7 @@ about('the restart after a power failure', () => {
     }
   })
 
-  for (const provides of ['storage', 'gateway', 'power-device'] as const) {
+  for (const provides of ['storage', 'power-device'] as const) {
     story(`lets the node with the ${provides} boot before the others`, () => {
       const guests = [{ id: 'qemu/100', host: 'pve1', provides }]
       const hosts = three.hosts.map((host) => ({ ...host, wakes: true }))

@@ -179,6 +179,30 @@ describe('the return of mains power', () => {
     expect(await night.wait(15, () => night.listStopped().length === 0)).toBe(true)
   })
 
+  test('is waited for again if it fails while the guests are starting', async () => {
+    const night = await openUpsSite({ ...LONE, timing: 'clock' })
+    await night.blackout(17)
+    assert(await night.wait(10, () => night.countEvents('power-node-back') > 0))
+    night.site.cluster.guests[3].lock = 'snapshot'
+    await night.blackout(1)
+    await night.wait(4)
+    expect([night.countEvents('power-relapsed'), night.countEvents('power-returning')]).toEqual([1, 1])
+  })
+
+  test('starts no guest early while the node of the name server is still off', async () => {
+    const spec = { battery: 'small', nameServer: 'guest', on: { nameServer: 'pve2' } } as const
+    const night = await openUpsSite(spec, ({ world }) =>
+      Object.assign(world.hosts[1], { powerRestorePolicy: 'stay-off' }),
+    )
+    await night.runDownBattery()
+    await night.wait(1)
+    night.site.act({ kind: 'set-battery', ups: 'ups', percent: 0 })
+    await night.wait(1)
+    night.site.act({ kind: 'mains-on' })
+    await night.wait(4)
+    expect(night.listStopped()).toEqual(['wiki', 'minecraft', 'pihole'])
+  })
+
   test('does not start the guests of a node early while its boot gate is waiting', async () => {
     const night = await openUpsSite({ ...LONE, battery: 'small', bindMount: 'storage' })
     night.site.act({ kind: 'boot-gate', host: 'pve1', storages: ['media'], timeoutMs: 900_000 })
@@ -261,4 +285,20 @@ test.each<[string, SiteSpec, string | undefined]>([
   const state = site.watchdog.daemon.state()
   const { order } = forecastOutage(state, state.liveUps.ups.reading.at, { mainsBackAfterMs: 60_000 })
   expect(order.join(' ').match(/HOSTSYNC \d+/)?.[0]).toBe(setting)
+})
+
+test('no guest is started early on a node that is still starting its own', async () => {
+  const night = await openUpsSite({ timing: 'clock', homelab: { guestCount: 12, bootMinutes: [1, 1, 1] } })
+  const { site, wait } = night
+  await night.runDownBattery()
+  await wait(2)
+  site.act({ kind: 'mains-on' })
+  for (const host of ['pve1', 'pve3']) site.act({ kind: 'press-power-button', host })
+  await wait(2, () => !night.listStopped().includes('postgres'))
+  // Proxmox is slow to reach the next guest.
+  const proxy = site.cluster.guests.find(({ name }) => name === 'proxy')
+  Object.assign(proxy, { startsAtMs: site.world.nowMs + 120_000 })
+  await wait(1.5)
+  expect(site.diary.filter((line) => /pve1.*\/status\/start$/.test(line))).toEqual([])
+  expect(await wait(2, () => !night.listStopped().includes('minecraft'))).toBe(true)
 })

@@ -103,7 +103,7 @@ test('a node whose restart never ends is cut after one boot', async () => {
   expect(Math.abs((await night.minutesUntilCut()) - 5)).toBeLessThan(1)
 })
 
-test('a proved timer ends the risk, and delays a cut by a minute and one measured boot', async () => {
+test('a proved timer ends the risk, and a measured boot does not shorten the wait for it', async () => {
   const night = await openSlow({ ...LONE, outlets: 'unmetered', timer: 'proved' })
   void new Owner(night.site, new Chronicle(night.site)).fitTimers(false)
   await night.wait(2)
@@ -113,7 +113,7 @@ test('a proved timer ends the risk, and delays a cut by a minute and one measure
   expect([night.cuts(), night.risk()]).toEqual([[], undefined])
   night.host.resetsAfterMs = undefined
   night.act('hang')
-  expect(Math.abs((await night.minutesUntilCut()) - 6.5)).toBeLessThan(1)
+  expect(Math.abs((await night.minutesUntilCut()) - 12.5)).toBeLessThan(1)
 })
 
 test.each([false, true])(
@@ -150,4 +150,14 @@ test.each<SiteSpec>([
   night.act('press-power-button')
   await night.comeBack()
   expect(night.bootMinutes()).toBeUndefined()
+})
+
+test('a slow node is left to boot at its second restart too', async () => {
+  const night = await openSlow()
+  await night.reboot()
+  for (let restart = 0; restart < 2; restart += 1) {
+    night.crash()
+    await night.comeBack()
+  }
+  expect(night.cuts()).toEqual([])
 })

@@ -98,17 +98,20 @@ test.each<SiteSpec>([{}, { outlets: 'unmetered' }, { meter: 'slow' }, { watts: '
   async (hardware) => {
     const night = await openSite({ ...LONE_NODE, firmware: 'last state', wakeOnLan: 'forgotten', ...hardware })
     if (Object.keys(hardware).length > 0) {
-      // Without a prompt meter, only a measured boot keeps the attempt short.
-      night.site.act({ kind: 'reboot', host: 'pve1' })
-      await night.wait(8)
+      // Without a prompt meter, only the measured boot of a power cycle keeps the attempt short.
+      night.site.act({ kind: 'hang', host: 'pve1' })
+      await night.wait(16)
     }
+    const cuts = night.cuts()
     await playPowerFailure(night)
-    expect([night.stateOf('pve1'), night.cuts()]).toEqual(['up', []])
+    expect([night.stateOf('pve1'), night.cuts()]).toEqual(['up', cuts])
   },
 )
 
-test('without a meter or a measured boot, a learned address does not delay the outlet', async () => {
+test('without a meter or a measured cold boot, a learned address does not delay the outlet', async () => {
   const night = await openSite({ ...LONE_NODE, outlets: 'unmetered' })
+  night.site.act({ kind: 'reboot', host: 'pve1' })
+  await night.wait(5)
   const minutes = await playPowerFailure(night, () =>
     Object.assign(night.site.world.hosts[0], { isWakeOnLanArmed: false }),
   )
@@ -149,4 +152,42 @@ test('upsd’s "Last State" node keeps its standby power for Wake-on-LAN, althou
   site.act({ kind: 'mains-on' })
   await wait(60, () => stateOf('pve1') === 'up')
   expect(stateOf('pve1')).toBe('up')
+})
+
+test('no late packet begins a boot that the outlet would then cut', async () => {
+  const units = [{ name: 'ups', upsName: 'ups', server: serviceAddress(LONE_NODE, 'upsd') }]
+  const hosts = [{ host: 'pve1', units: ['ups'], mac: macOf('pve1') }]
+  const { site, wait, stateOf } = await openSite({ ...LONE_NODE, outlets: 'unmetered', bootSeconds: '240' }, (site) => {
+    site.watchdog.sections = { ups: { units, hosts } }
+  })
+  site.act({ kind: 'mains-off' })
+  await wait(18)
+  Object.assign(site.world.hosts[0], { isWakeOnLanArmed: false })
+  site.act({ kind: 'mains-on' })
+  expect(await wait(10, () => site.diary.some((line) => line.includes('wake-on-lan-sent')))).toBe(true)
+  await wait(8)
+  Object.assign(site.world.hosts[0], { isWakeOnLanArmed: true })
+  await wait(10, () => stateOf('pve1') === 'up')
+  expect(site.world.cuts.map(({ previousHostState }) => previousHostState)).toEqual(['standby'])
+})
+
+test('the other nodes stay off until the node that serves their storage replies', async () => {
+  const { site, wait, stateOf } = await openSite({ upses: 'one', timing: 'clock', storage: 'nas guest' })
+  Object.assign(site.world.hosts[0], { bootMs: 240_000, kernelBootMs: 200_000 })
+  site.act({ kind: 'mains-off' })
+  await wait(20)
+  site.act({ kind: 'mains-on' })
+  await wait(10, () => stateOf('pve1') === 'booting')
+  await wait(2)
+  expect(['pve1', 'pve2', 'pve3'].map(stateOf)).toEqual(['booting', 'standby', 'standby'])
+})
+
+test('known failure: a woken node is left to boot although its slow meter happened to look prompt', async () => {
+  const night = await openSite({ ...LONE_NODE, meter: 'slow', bootSeconds: '240' })
+  await night.wait(0.9)
+  night.site.act({ kind: 'mains-off' })
+  await night.wait(21.3)
+  night.site.act({ kind: 'mains-on' })
+  await night.wait(9)
+  expect(night.site.world.cuts, FIXED).toMatchObject([{ previousHostState: 'booting' }])
 })

@@ -1,4 +1,4 @@
-import { bootDurationKey, findMeasuredBootMs } from '../../queries/boot-time.ts'
+import { bootDurationKey, findMeasuredBootMs, rebootDurationKey } from '../../queries/boot-time.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { TimedBoot } from '../../state/features/presence.ts'
@@ -92,7 +92,7 @@ function isFarLongerBoot({ policy }: State, bootMs: number, otherMs: number): bo
 /** Stores a boot, and forgets the earlier ones that it shows to have been held up. */
 function recordBoot(draft: Draft, host: HostPolicy, { after, watts }: TimedBoot, tookMs: number): void {
   const { state } = draft
-  const key = bootDurationKey(host.name)
+  const key = after === 'power-on' ? bootDurationKey(host.name) : rebootDurationKey(host.name)
   const knownMs = findMeasuredBootMs(state, host.name)
   const mayBeAtConsole = after === 'reboot' || after === 'unclear-stop'
   if (mayBeAtConsole && knownMs !== undefined && isFarLongerBoot(state, tookMs, knownMs)) return

@@ -102,6 +102,7 @@ export type PowerOutage = {
   readonly endedAt?: Instant
   /** The number of times that mains power failed again while hosts and guests were being restarted. */
   readonly relapses: number
+  readonly relapsedAt?: Instant
   /** Set if mains power has returned and failed again before it was stable. */
   readonly hasFlapped?: true
   readonly units: Readonly<Record<string, OutageBatteryUsage>>

@@ -1,4 +1,6 @@
 import { INITIAL_ATTEMPT, isInFlight, sendPowerPlanAction } from '../../actions/attempt.ts'
+import { rankGuests } from '../../dependencies/order.ts'
+import { getDependencies } from '../../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
 import {
   describeBlockingLock,
@@ -44,7 +46,8 @@ export function startGuests(editor: OutageEditor, isChosen = (_guest: GuestProgr
 
 /**
  * Starts the remaining guests of each node that has booted by itself and has started those with "Start at boot". They
- * need not wait for stable mains or for the other nodes. HA's guests do, because HA is still disarmed.
+ * need not wait for stable mains or for the other nodes, unless one of those has a guest that others depend on. HA's
+ * guests wait, because HA is still disarmed.
  */
 export function startGuestsOnBootedNodes(editor: OutageEditor): void {
   const hasStartedItsGuests = (host: string) =>
@@ -54,7 +57,13 @@ export function startGuestsOnBootedNodes(editor: OutageEditor): void {
     .filter(({ host, step }) => ['off', 'on', 'running'].includes(step) && findUnaidedBoot(editor, host) !== undefined)
     .map(({ host }) => host)
     .filter(hasStartedItsGuests)
-  if (hosts.length > 0) startGuests(editor, ({ host = '', ha }) => !ha && hosts.includes(host))
+  if (hosts.length === 0) return
+  const isEarly = (guest: GuestProgress) =>
+    !guest.ha && hosts.includes(guest.host ?? '') && findTrustedStatus(editor, guest)?.missingStorage === undefined
+  const ranks = rankGuests(getDependencies(editor.state))
+  const isAwaited = (guest: GuestProgress) =>
+    (ranks.get(guestKey(guest)) ?? 0) > 0 && isGuestPending(guest) && !isEarly(guest)
+  if (!Object.values(editor.outage.guests).some(isAwaited)) startGuests(editor, isEarly)
 }
 
 /** A guest whose node has not come back gets no request, so that it does not keep the later guests down. */

@@ -88,7 +88,9 @@ export function findUnaidedBoot({ state, outage }: OutageEditor, name = ''): Ins
   if (host === undefined || host.unseen || host.startBegunAt !== undefined) return undefined
   const downAt = host.shutdownAt ?? host.offAt ?? outage.stages[host.stage]?.begunAt ?? outage.startedAt
   const bootedAt = getBootTime(state, name)?.at
-  return bootedAt !== undefined && elapsedMs(downAt, bootedAt) > 0 ? bootedAt : undefined
+  if (bootedAt === undefined) return undefined
+  // A boot from before mains failed again may have been the plan's.
+  return [downAt, outage.relapsedAt ?? downAt].every((at) => elapsedMs(at, bootedAt) > 0) ? bootedAt : undefined
 }
 
 /** Reports whether the plan must not start a host that is down. */

@@ -4,7 +4,7 @@ import { ROUTED } from '../../dependencies/subnets.ts'
 import { formatDurationText } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { findPresence, hasRepliedSince } from '../../power/presence/presence.ts'
-import { bootDurationKey, findMeasuredBootMs } from '../../queries/boot-time.ts'
+import { bootDurationKey, findColdBootMs } from '../../queries/boot-time.ts'
 import { isHeldByPlan, isIdle, isLeftToRecovery, isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
 import {
@@ -99,7 +99,7 @@ export function hasStartTimedOut(
 ): boolean {
   if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || hostPlan.startBy[startMethodIndex ?? 0] === undefined))
     return true
-  const bootMs = getBootTimeoutMs(editor.state, findMeasuredBootMs(editor.state, host))
+  const bootMs = getBootTimeoutMs(editor.state, findColdBootMs(editor.state, host))
   const from = startBegunAt ?? editor.outage.returningAt ?? editor.now
   const remainingMs = editor.policy.firmwareWaitMs + 2 * bootMs - elapsedMs(from, editor.now)
   if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
@@ -169,7 +169,7 @@ function continueHostStart(editor: OutageEditor, progress: HostProgress): void {
     host,
     progress,
     hasKeptPower: hadUninterruptedPower(editor, progress),
-    measuredBootMs: findMeasuredBootMs(editor.state, host.name),
+    measuredBootMs: findColdBootMs(editor.state, host.name),
     msUntilTurn: (method) => msUntilHostMayStart(editor, progress, method),
     update: (patch) => editor.setHost(host.name, patch),
   })
@@ -230,7 +230,8 @@ function recordHostBackOnline(editor: OutageEditor, host: HostProgress, news = '
   cancelStart(editor.draft, host.host)
   const method = host.hostPlan.startBy[host.startMethodIndex ?? 0]
   // After a loss of power, the firmware may have begun the boot long before the first packet.
-  const isMeasured = method === 'outlet' || (method === 'wake' && hadUninterruptedPower(editor, host))
+  const wasWoken = method === 'wake' && host.attempt.attempts > 0 && hadUninterruptedPower(editor, host)
+  const isMeasured = wasWoken || (method === 'outlet' && host.attempt.attempts > 0)
   if (host.startMethodSince !== undefined && isMeasured) {
     recordDuration(editor.draft, bootDurationKey(host.host), elapsedMs(host.startMethodSince, editor.now))
   }
