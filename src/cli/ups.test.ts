@@ -113,7 +113,7 @@ test('ups plan shows its times, votes and assumptions', async () => {
   expect(code).toBe(0)
   expect(out).toMatch(/^If mains power failed now\n/)
   expect(out).toMatch(/^rack .*pve1 120 W, pve2 120 W/m)
-  expect(out).toMatch(/^pve2 {2}secondaries {2}1 in 3 min {2}2 min {2}11 min/m)
+  expect(out).toMatch(/^pve2 {2}secondaries {2}1 in 45 s {2}2 min {2}9 min/m)
   expect(out).toContain('Quorum is lost after stage secondaries (pve2): 1 vote left, 2 needed.')
   expect(out).toMatch(/^ {3}5:00 {2}Stage secondaries begins/m)
   expect(out).toContain('Assumptions\n  - mains power returns 5 min after the last shutdown')

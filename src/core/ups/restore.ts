@@ -95,7 +95,8 @@ function beginRestoreIfMainsStable(edit: OutageEditor): void {
 
 /** If the hosts have booted without the plan, waiting for stable mains would spare the battery nothing. */
 function hasComeBackUnaided(edit: OutageEditor, mainsBackAt: Instant): boolean {
-  const isBack = ({ host, step }: HostProgress) => step === 'off' && hasRepliedSince(edit.state, host, mainsBackAt)
+  const isBack = ({ host, step }: HostProgress) =>
+    step === 'off' && edit.state.liveHosts[host]?.verdict === 'up' && hasRepliedSince(edit.state, host, mainsBackAt)
   const hosts = edit.hosts()
   return hosts.some(({ host }) => findUnaidedBoot(edit, host) !== undefined) && hosts.filter(isHeldByPlan).every(isBack)
 }

@@ -115,7 +115,9 @@ function trackGuest(editor: OutageEditor, guest: GuestProgress): void {
   const upSince = nodeUpSince(editor, guest)
   if (upSince === undefined) return
   const status = findFreshStatus(editor, guest, upSince)
-  if (status?.running === true) return recordRunning(editor, guest)
+  // Proxmox lists a stopped VM as running while it is backed up.
+  const isOnlyBackedUp = status?.lock === 'backup' && guest.step === 'stopped' && !startsAutomatically(editor, guest)
+  if (status?.running === true && !isOnlyBackedUp) return recordRunning(editor, guest)
   // Proxmox would refuse the start. The error has its own alert, and its repair waits until the plan lets go.
   if (status?.haError) return editor.setGuest(key, { ...guest, step: 'given-up' })
   if (editor.draft.hasReached(addMs(upSince, GUEST_START_DEADLINE_MS))) giveUpStartingGuest(editor, key, guest)
