@@ -228,7 +228,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'mains counts as stable immediately',
     edits: edit(
       'ups/restore.ts',
-      'const remainingMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)',
+      'const remainingMs = waitMs - elapsedMs(outage.mainsBackAt, now)',
       'const remainingMs = 0 * elapsedMs(outage.mainsBackAt, now)',
     ),
     first: 'a short power failure that keeps recurring',
@@ -383,11 +383,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a guest starts before its storage',
-    edits: edit(
-      'dependencies/order.ts',
-      '({ cluster, guest }) => ranks.get(',
-      '({ cluster, guest }) => new Map().get(',
-    ),
+    edits: edit('guests/start/starter.ts', '([a], [b]) => b - a', '([a], [b]) => a - b'),
     first: 'the order of the plan stops a NAS guest',
   },
   {

@@ -212,7 +212,7 @@ describe('the return of mains power', () => {
     night.site.act({ kind: 'set-battery', ups: 'ups', percent: 0 })
     await night.wait(1)
     night.site.act({ kind: 'mains-on' })
-    await night.wait(7)
+    await night.wait(9.5)
     expect([night.stateOf('pve1'), night.listStopped().length]).toEqual(['up', 4])
   })
 

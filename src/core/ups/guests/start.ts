@@ -21,6 +21,8 @@ import { guestKey, recordGuestBlocked } from './progress.ts'
 const START_ACTION_TIMEOUT_MS = 2 * 60_000
 /** How long to wait for Proxmox (at boot) or HA (once re-armed) to start a guest before the watchdog starts it. */
 const AUTOSTART_WAIT_MS = 3 * 60_000
+/** A boot gate looks the same as a `startall` that was missed, so the wait for it has to end. */
+const BOOT_GATE_WAIT_MS = 20 * 60_000
 const GUEST_START_DEADLINE_MS = 30 * 60_000
 /** After this time, the status of a guest is no longer the one from before a stop or a boot. */
 const STATUS_DELAY_MS = 30_000
@@ -97,7 +99,14 @@ function isLeftToProxmox(editor: OutageEditor, guest: GuestProgress, upSince: In
   const waitMs = startsAutomatically(editor, guest) ? AUTOSTART_WAIT_MS : 0
   if (!draft.hasReached(addMs(upSince, waitMs))) return true
   if (!findTrustedStatus(editor, guest)?.awaitsStartall) return false
+  if (!guest.ha && mayBeGated(editor, guest) && !draft.hasReached(addMs(upSince, BOOT_GATE_WAIT_MS))) return true
   return !draft.hasReached(addMs(outage.mainsBackAt ?? upSince, policy.stableMs + waitMs))
+}
+
+/** Reports whether a guest's node has booted, and has started none of its guests since. */
+function mayBeGated(editor: OutageEditor, { host = '' }: GuestProgress): boolean {
+  if ((editor.outage.hosts[host]?.onAt ?? findUnaidedBoot(editor, host)) === undefined) return false
+  return !editor.listHostGuests(host).some((guest) => !guest.ha && findTrustedStatus(editor, guest)?.running)
 }
 
 /** Records that a guest has moved, is running or has timed out. */
