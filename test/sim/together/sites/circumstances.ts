@@ -108,6 +108,9 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'watchdog in a guest under HA fencing': ownNode !== undefined && spec.ha === 'yes',
     'started ahead of the plan, without a meter':
       spec.outlets === 'unmetered' && chronicle.startedAheadOfPlan.has(subject),
+    'pveproxy dead': subjectNode?.host.isWebServiceBroken === true,
+    'upsd down before the power failure':
+      !world.mainsOn && chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === false,
     'reset by hand': chronicle.resetInMorning.has(subject),
     'upsd lost on battery': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === true,
     'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,

@@ -39,6 +39,8 @@ export type Circumstance =
   | 'other node asleep'
   | 'other node hung just after its cut'
   | 'spare lost power'
+  | 'pveproxy dead'
+  | 'upsd down before the power failure'
   | 'spare hung without a meter'
   | 'reset by HA without quorum'
   | 'hung when started by hand after the plan'

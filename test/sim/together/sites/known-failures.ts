@@ -334,4 +334,42 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) =>
       is(finding, 'untrue', 'no quorum', 'other node failed') && finding.sentence.includes('was not immovable'),
   },
+  {
+    title: 'a node whose pveproxy did not return from a reboot is power-cycled when its owner then shuts it down',
+    story: {
+      site: { watts: '32 and 140', bootSeconds: '360' },
+      episodes: [
+        [0.499, 'reboot', 'pve3'],
+        [2, 'pveproxy fails', 'pve3', 25],
+        [10.047, 'shutdown', 'pve3'],
+      ],
+    },
+    matches: (finding) => is(finding, 'started against its owner', 'pveproxy dead', 'only its peers saw it leave'),
+  },
+  {
+    title: 'the node of upsd is cut on battery if it was stuck in its boot when the power failed',
+    story: {
+      site: { upses: 'two', upsd: 'node' },
+      episodes: [
+        [0.236, 'fsck', 'pve1', 25],
+        [3.698, 'blackout', '', 25],
+      ],
+    },
+    matches: (finding) => is(finding, 'cut blindly', 'upsd down before the power failure'),
+  },
+  {
+    title: 'Ceph stops under the guests if the plan cycles a swapped outlet to start a node',
+    story: {
+      site: {
+        storage: 'ceph 3/2',
+        router: 'guest',
+        upses: 'one',
+        mapping: 'swapped',
+        timing: 'clock',
+        on: { router: 'pve2' },
+      },
+      episodes: [[0.005, 'blackout', '', 7]],
+    },
+    matches: (finding) => is(finding, 'storage stopped', 'cables swapped', 'no quorum'),
+  },
 ]
