@@ -57,6 +57,8 @@ export type Message = {
   /** The highest severity among the firing alerts, or among all alerts if none is firing. */
   readonly severity: AlertSeverity
   readonly planned?: boolean
+  /** True if nobody has to act. The message then arrives without a sound or a mention, if its service can do that. */
+  readonly isSilent?: boolean
   /** A short title, such as `pve3 is down`. It omits status and severity, which each channel shows in its own way. */
   readonly title: string
   readonly alerts: readonly MessageAlert[]

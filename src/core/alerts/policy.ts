@@ -24,6 +24,8 @@ export type AlertPolicy = {
   /** How long to keep trying to deliver a message before marking it as a dead letter (undeliverable). */
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
+  /** Whether a problem rings only if it needs the owner. Otherwise, it rings if one of its alerts is critical. */
+  readonly ringsWhenNeeded?: boolean
   /**
    * How long the secondary watchdog delays a relayed alert, so that the primary can deliver it first. The value is 0 on
    * the primary, and undefined if there is only one watchdog.
