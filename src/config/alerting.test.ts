@@ -49,6 +49,14 @@ describe('the alerting configuration', () => {
     expect(toAlertPolicy(accepted(text).alerting, [])).toMatchObject({ remindEveryMs: 4 * 3_600_000, remindsOfNotices })
   })
 
+  it.each([
+    ['', false],
+    ['alerts: { ring: critical }', false],
+    ['alerts: { ring: when-needed }', true],
+  ])('problems ring only when needed if the owner has chosen that: "%s"', (text, ringsWhenNeeded) => {
+    expect(toAlertPolicy(accepted(text).alerting, [])).toMatchObject({ ringsWhenNeeded })
+  })
+
   it('the common keys of a channel are separated from the settings of its type', () => {
     expect(accepted(CHANNELS).alerting.channels).toMatchObject([
       { name: 'chat', type: 'chat' },

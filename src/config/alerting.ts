@@ -47,7 +47,7 @@ function toHeartbeatConfiguration(parsed: unknown) {
 
 /** Builds the alert policy from the configuration. `channels` describes the integration behind each channel. */
 export function toAlertPolicy(configuration: AlertingConfiguration, channels: readonly ChannelPolicy[]): AlertPolicy {
-  const { sender, drill, inhibit, disable, ...alerts } = configuration.alerts
+  const { sender, drill, inhibit, disable, ring, ...alerts } = configuration.alerts
   const [first = defaultReceiver(channels), ...others] = alerts.receivers
   return exactTypeChecker<AlertPolicy>()({
     ...alerts,
@@ -59,6 +59,7 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
     disabled: disable,
     remindEveryMs: alerts.remindEveryMs ?? 4 * HOUR_MS,
     remindsOfNotices: alerts.remindEveryMs !== undefined,
+    ringsWhenNeeded: ring === 'when-needed',
   })
 }
 

@@ -19,7 +19,7 @@ const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
   'restarts-offered': [proposeGuestRestarts],
   'first-hosts': [proposeGateway, proposeWakingAfterBlackout, proposeShortFirstCut],
-  'first-channel': [proposeWeeklyReport],
+  'first-channel': [proposeWeeklyReport, proposeRingingWhenNeeded],
   'first-ups': [proposeStayingUp, proposeBatteryTiming],
   'ups-hosts-added': [proposePrimaryHost],
 } as const
@@ -65,6 +65,11 @@ function proposeShortFirstCut(draft: ConfigurationDraft): void {
 function proposeWeeklyReport(draft: ConfigurationDraft): void {
   if (draft.get(['channels']) !== undefined && draft.get(['report']) === undefined)
     draft.set(['report'], { weekly: true })
+}
+
+function proposeRingingWhenNeeded(draft: ConfigurationDraft): void {
+  const path = ['alerts', 'ring']
+  if (draft.get(['channels']) !== undefined && draft.get(path) === undefined) draft.set(path, 'when-needed')
 }
 
 /** A new plan keeps the watchdog running until the battery is low. */

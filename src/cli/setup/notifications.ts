@@ -15,6 +15,7 @@ import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 import { findLoneNode } from './updates.ts'
 
 const SEND_TIMEOUT_MS = 60_000
+const RING_PATH = ['alerts', 'ring']
 const TRAILING_UUID_PATTERN = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
 
 /** Adds a notification channel and a heartbeat monitor, and tests each of them immediately. */
@@ -34,10 +35,7 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
   await session.attempt(() => addChannel(session, isOptional))
   const hasFirstChannel = channels.length === 0 && session.configuration().alerting.channels.length > 0
-  const hadReport = session.draft.get(['report']) !== undefined
-  if (hasFirstChannel) proposeSettings(session.draft, 'first-channel', { host: session.localHostName })
-  if (!hadReport && session.draft.get(['report', 'weekly']) === true)
-    dialogue.print('plain', 'A report will be sent there every Sunday. To stop it, set report.weekly to false.')
+  if (hasFirstChannel) proposeForFirstChannel(session)
   if (dialogue.canPrompt && !dialogue.has('heartbeatFile')) {
     const loneNode = findLoneNode(session)
     const danger =
@@ -47,6 +45,31 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
     dialogue.print('plain', `${danger} Healthchecks.io has a free plan, and Uptime Kuma works too.`)
   }
   await session.attempt(() => addHeartbeat(session))
+  if (channels.length > 0) await offerRingingWhenNeeded(session)
+}
+
+function proposeForFirstChannel({ dialogue, draft, localHostName }: SetupSession): void {
+  const hadReport = draft.get(['report']) !== undefined
+  const hadRing = draft.get(RING_PATH) !== undefined
+  proposeSettings(draft, 'first-channel', { host: localHostName })
+  if (!hadReport)
+    dialogue.print('plain', 'A report will be sent there every Sunday. To stop it, set report.weekly to false.')
+  if (!hadRing)
+    dialogue.print(
+      'plain',
+      'A failure rings only if it needs you, and is reported quietly while it is being repaired. To hear every critical alert, set alerts.ring to critical.',
+    )
+}
+
+/** Only an answer changes how an existing site rings. A refusal is written too, so that the offer is not repeated. */
+async function offerRingingWhenNeeded({ dialogue, draft, options }: SetupSession): Promise<void> {
+  if (options.yes === true || !dialogue.canPrompt || draft.get(RING_PATH) !== undefined) return
+  dialogue.print(
+    'plain',
+    'Every critical alert rings now, even if the failure is repaired without you. The watchdog can report such a failure quietly, and ring if nothing will repair it, if it lasts 15 minutes, or if it keeps coming back.',
+  )
+  const isAccepted = await dialogue.confirm('Ring only when you are needed?', true)
+  draft.set(RING_PATH, isAccepted ? 'when-needed' : 'critical')
 }
 
 /** Adds and tests a channel or heartbeat, and only then removes the one that it replaces. */

@@ -134,6 +134,12 @@ export const alertsSchema = section({
     .describe(
       'How long to keep retrying an undelivered message. After that, the message is listed by the `alerts dead` command.',
     ),
+  ring: z
+    .enum(['critical', 'when-needed'])
+    .optional()
+    .describe(
+      'Which problems ring, that is, are sent as critical messages. With `critical`, every problem with a critical alert does. With `when-needed`, a problem rings only if it needs you, and is reported silently while it is being repaired. Default: `critical`; `setup` proposes `when-needed`.',
+    ),
   quietHours: quietHoursSchema,
   runbookUrl: z
     .url({ protocol: /^https?$/, error: 'expected an http:// or https:// URL' })

@@ -29,6 +29,7 @@ export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home
   if (spec.stayUp === 'no') draft.remove(['ups', 'stayUp'])
   if (spec.timing === 'clock') for (const key of ['timing', 'stableForWhenCharged']) draft.remove(['ups', key])
   if (spec.runsIn === 'missing') draft.remove(['runsIn'])
+  if (spec.ring === 'critical') draft.remove(['alerts', 'ring'])
   return draft.get([]) as object
 }
 

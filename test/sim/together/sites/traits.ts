@@ -99,6 +99,8 @@ export type SiteSpec = Partial<Traits> & {
   readonly runsIn?: 'missing'
   /** How the UPSes lie. Random sites do not draw this either. */
   readonly gauge?: UpsGauge
+  /** Older configurations ring for every critical alert. Random sites do not draw this. */
+  readonly ring?: 'critical'
 }
 
 const PLAIN = {
@@ -179,6 +181,7 @@ export function normalize(spec: SiteSpec): SiteSpec {
     ...Object.fromEntries(kept),
     ...(spec.runsIn && { runsIn: spec.runsIn }),
     ...(spec.gauge && { gauge: spec.gauge }),
+    ...(spec.ring && { ring: spec.ring }),
   }
   const on = listServicesOnCluster(site)
     .map((service) => [service, spec.on?.[service] ?? ''] as const)
