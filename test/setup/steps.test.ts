@@ -54,7 +54,9 @@ describe('setup notifications', () => {
     expect(exit).toBe('ok')
     expect([discord.messages.length, ntfy.messages.length, check.status]).toEqual([1, 1, 'up'])
     expect(output).toMatch(/test message was not accepted.*heartbeat was not accepted/s)
-    const { channels, heartbeats, report } = site.written()
+    const { channels, heartbeats, report, alerts } = site.written()
+    expect(alerts).toEqual({ ring: 'when-needed' })
+    expect(output).toContain('A failure rings only if it needs you')
     expect(report).toEqual({ weekly: true })
     expect([channels, heartbeats]).toMatchObject([[{ type: 'discord' }], [{ type: 'healthchecks' }]])
     expect(readFileSync(channels[0].webhook.file, 'utf8')).toBe(`${webhook}\n`)
@@ -64,6 +66,28 @@ describe('setup notifications', () => {
     const files = site.files()
     expect((await site.setup('notifications', { channelFile: site.secret(webhook), yes: true })).exit).toBe('ok')
     expect(site.files()).toEqual(files)
+  })
+
+  test.each([
+    ['when-needed', ENTER],
+    ['critical', false],
+  ] as const)('an existing site gets `ring: %s` only by an answer, and is asked once', async (ring, answer) => {
+    const site = await connected()
+    const draft = new ConfigurationDraft(site.text())
+    draft.set(['channels'], [{ name: 'phone', type: 'ntfy', server: await serve(new NtfyEmulator()), topic: 'lab' }])
+    writeFileSync(site.file, draft.text())
+    const addNothing: Exchange[] = [
+      ['Discord webhook', ENTER],
+      ['Another channel', 'none'],
+      ['Heartbeat ping URL', ENTER],
+    ]
+    expect((await site.setup('notifications', { yes: true })).exit).toBe('ok')
+    expect((await site.setup('notifications', { yes: true }, addNothing)).exit).toBe('ok')
+    expect(site.written().alerts).toBeUndefined()
+
+    await site.setup('notifications', {}, [...addNothing, ['Ring only when you are needed', answer], WRITE])
+    expect(site.written().alerts).toEqual({ ring })
+    expect((await site.setup('notifications', {}, addNothing)).exit).toBe('ok')
   })
 })
 
