@@ -30,7 +30,7 @@ export const schema = z.strictObject({
     .max(10)
     .default([])
     .describe(
-      'Who to mention when an alert fires: `role:ID`, `user:ID`, `everyone`, `here`. By default no one is mentioned, even if an alert contains a mention.',
+      'Who to mention when an alert fires, unless its message is silent: `role:ID`, `user:ID`, `everyone`, `here`. By default no one is mentioned, even if an alert contains a mention.',
     ),
   username: z
     .string()

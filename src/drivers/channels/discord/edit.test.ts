@@ -36,6 +36,20 @@ describe('an edit', () => {
     ])
   })
 
+  it.each([false, true])(
+    'a silent Discord message notifies nobody, even if an edit adds a post (plain text: %s)',
+    async (isPlainText) => {
+      const edit = await sent({ message: { ...messageOf(1), isSilent: true }, isPlainText })
+      await sent({ message: { ...messageOf(2), isSilent: true }, edit })
+      await sent({ isPlainText })
+      expect(bench.manners.messages).toMatchObject([
+        { flags: 4096, pinged: [], edits: 1 },
+        { flags: 4096, pinged: [], edits: 0 },
+        { flags: undefined, pinged: ['everyone'] },
+      ])
+    },
+  )
+
   it('a Discord edit can switch a message to the plain form', async () => {
     const ref = await sent()
     await bench.send({ message: resolved, edit: ref, isPlainText: true })

@@ -35,16 +35,16 @@ export type LayoutOptions = {
  * being omitted. A retry that resumes at `from` groups the remaining alerts the same way as the first attempt.
  */
 export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
-  if (layout.message.kind === 'report') return buildReportPosts(from, layout)
-  return layout.isPlainText ? buildPlainTextPosts(from, layout) : buildEmbedPosts(from, layout)
+  const isReport = layout.message.kind === 'report'
+  const posts = isReport || layout.isPlainText ? buildPlainTextPosts(from, layout) : buildEmbedPosts(from, layout)
+  return isReport || layout.message.isSilent === true ? suppressNotifications(posts) : posts
 }
 
 /** The message flag for a post that triggers no push or desktop notification. */
 const SUPPRESS_NOTIFICATIONS = 1 << 12
 
-function buildReportPosts(from: number, layout: LayoutOptions): MessagePart<Post>[] {
-  const posts = [...buildPlainTextPosts(from, layout)]
-  return posts.map((post) => ({ ...post, body: { ...post.body, flags: SUPPRESS_NOTIFICATIONS } }))
+function* suppressNotifications(posts: Iterable<MessagePart<Post>>): Generator<MessagePart<Post>> {
+  for (const post of posts) yield { ...post, body: { ...post.body, flags: SUPPRESS_NOTIFICATIONS } }
 }
 
 function* buildEmbedPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
@@ -127,8 +127,8 @@ function renderHeading(
   }
 }
 
-function shouldMention({ kind, status, planned }: Message): boolean {
-  return kind === 'test' || (kind === 'alerts' && status === 'firing' && planned !== true)
+function shouldMention({ kind, status, planned, isSilent }: Message): boolean {
+  return kind === 'test' || (kind === 'alerts' && status === 'firing' && planned !== true && isSilent !== true)
 }
 
 function formatMention(mention: string): string {

@@ -164,7 +164,9 @@ class DiscordClient {
    * Edits a post. After a permanent failure, the caller should send a new post instead, because that may still succeed.
    */
   async edit(webhook: Webhook, id: string, post: Post, signal: AbortSignal): Promise<PostResult> {
-    const call = { method: 'PATCH', url: webhook.address(`/messages/${id}`), body: JSON.stringify(post) } as const
+    // Only a new post may set SUPPRESS_NOTIFICATIONS. An edit notifies nobody anyway.
+    const body = JSON.stringify({ ...post, flags: undefined })
+    const call = { method: 'PATCH', url: webhook.address(`/messages/${id}`), body } as const
     return toPostResult(await this.#call(call, signal), webhook.token)
   }
 

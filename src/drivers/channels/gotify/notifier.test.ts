@@ -77,6 +77,12 @@ describe('a message', () => {
     },
   )
 
+  it.each(['firing', 'resolved'] as const)('a silent Gotify message that is %s has a low priority', async (status) => {
+    const { manners, send } = await lab()
+    await send(rich(sampleMessage({ severity: 'warning', status, isSilent: true })))
+    expect(manners.messages[0]?.priority).toBe(2)
+  })
+
   it('a Gotify message shows markup literally and links only to web pages', async () => {
     const { manners, send } = await lab()
     const evil = '<img src=x> ![x](http://evil/) \r\nX-Gotify-Key: y'

@@ -133,6 +133,12 @@ describe('a message', () => {
     },
   )
 
+  it.each(['firing', 'resolved'] as const)('a silent ntfy message that is %s has a low priority', async (status) => {
+    const { manners, send } = await lab()
+    await send(plainOrNot(sampleMessage({ severity: 'warning', status, isSilent: true })))
+    expect(manners.messages[0]?.priority).toBe(2)
+  })
+
   it('an ntfy message has one action per runbook, up to three', async () => {
     const { manners, send } = await lab()
     const alerts = [1, 2, 2, 3, 4].map((n) =>

@@ -145,6 +145,15 @@ describe('a message', () => {
     },
   )
 
+  it.each(['firing', 'resolved'] as const)(
+    'a silent Pushover message that is %s has a low priority',
+    async (status) => {
+      const { manners, send } = await lab()
+      await send(rich(sampleMessage({ severity: 'warning', status, isSilent: true })))
+      expect(manners.messages[0]?.priority).toBe('-1')
+    },
+  )
+
   it('a message that requires acknowledgement repeats as configured', async () => {
     const { manners, send } = await lab({}, { repeatEvery: 30_000, repeatFor: 10_800_000 })
     await send(rich(sampleMessage({ severity: 'emergency' })))

@@ -177,11 +177,11 @@ function cancellationTag({ key }: Pick<Message, 'key'>): string {
  * sound or has to be acknowledged.
  */
 function computePriority(
-  { kind, status, severity }: Message,
+  { kind, status, severity, isSilent }: Message,
   { startIndex }: TextPart,
   settings: PushoverSettings,
 ): number {
-  if (startIndex > 0 || kind === 'drill') return -1
+  if (startIndex > 0 || kind === 'drill' || isSilent === true) return -1
   if (status === 'resolved') return severity === 'info' ? -1 : 0
   if (status === 'firing' && kind !== 'test') {
     if (severity === 'emergency' && settings.untilAcknowledged !== 'never') return 2

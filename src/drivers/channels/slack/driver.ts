@@ -22,7 +22,7 @@ export const schema = z.strictObject({
     .max(10)
     .default([])
     .describe(
-      'Who to mention when an alert fires: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
+      'Who to mention when an alert fires, unless its message is silent: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
     ),
   thread: z
     .string({ error: INVALID_THREAD_MESSAGE })

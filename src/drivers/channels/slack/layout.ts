@@ -105,8 +105,8 @@ function* buildPlainTextPosts(startIndex: number, { message, mention }: LayoutOp
   }
 }
 
-function formatMentions({ kind, status }: Message, mention: readonly string[]): string {
-  const shouldMention = kind === 'test' || (kind === 'alerts' && status === 'firing')
+function formatMentions({ kind, status, isSilent }: Message, mention: readonly string[]): string {
+  const shouldMention = kind === 'test' || (kind === 'alerts' && status === 'firing' && isSilent !== true)
   return shouldMention ? [...new Set(mention)].map(formatMention).join(' ') : ''
 }
 

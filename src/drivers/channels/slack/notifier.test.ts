@@ -88,6 +88,12 @@ describe('a message', () => {
     expect(manners.messages.map(({ pinged }) => pinged)).toEqual([all, [], [], all])
   })
 
+  it.each([false, true])('a silent Slack message mentions nobody (plain text: %s)', async (isPlainText) => {
+    const { manners, send } = await bench({}, { mention: ['here'] })
+    await send({ message: sampleMessage({ isSilent: true }), isPlainText })
+    expect(manners.messages).toMatchObject([{ pinged: [] }])
+  })
+
   it('Slack accepts any message, with every alert once and in order', async () => {
     const { manners, send } = await bench()
     await fc.assert(

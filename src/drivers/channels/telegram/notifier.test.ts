@@ -111,6 +111,13 @@ describe('a message', () => {
     expect(manners.messages.map(({ silent }) => silent)).toEqual([true])
   })
 
+  it('a silent Telegram message makes no sound, and can be edited', async () => {
+    const { manners, send } = await bench()
+    const sent = await send({ message: sampleMessage({ isSilent: true }) })
+    await send({ message: { ...resolved, isSilent: true }, edit: sent.ok ? sent.ref : undefined })
+    expect(manners.messages).toMatchObject([{ silent: true, edits: 1 }])
+  })
+
   it('an @name in a URL does not mention anyone', async () => {
     const { manners, send } = await bench()
     const alerts = [sampleAlert({ link: 'https://example.org/@someone?by=@another' })]

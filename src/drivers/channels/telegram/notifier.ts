@@ -83,14 +83,11 @@ export class TelegramNotifier implements Notifier {
     if (isAllSent(initialProgress, message.alerts.length)) return { progress: initialProgress }
     const rateLimitFailure = await waitForRateLimit((this.#rateLimitedUntil.get(chat) ?? 0) - this.#now(), signal)
     if (rateLimitFailure !== undefined) return { progress: initialProgress, failure: rateLimitFailure }
+    const isSilent = message.kind === 'report' || message.isSilent === true
     const post = async (body: Post, index: number) => {
       const id = original[index]
       if (id === undefined)
-        return this.#client.post(
-          chat,
-          message.kind === 'report' ? { ...body, disable_notification: true } : body,
-          signal,
-        )
+        return this.#client.post(chat, isSilent ? { ...body, disable_notification: true } : body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
       // Do not fall back to a new message if the chat has blocked the bot. The new message would be blocked too, and
       // the other chats would get a duplicate.

@@ -24,7 +24,11 @@ export type DiscordBody = {
   readonly avatar_url?: string
   readonly embeds?: readonly DiscordEmbed[]
   readonly allowed_mentions?: AllowedMentions
+  readonly flags?: number
 }
+
+const SUPPRESS_EMBEDS = 1 << 2
+const SUPPRESS_NOTIFICATIONS = 1 << 12
 
 type JsonObject = Readonly<Record<string, unknown>>
 
@@ -32,7 +36,7 @@ type JsonObject = Readonly<Record<string, unknown>>
  * Validates a request body against Discord's documented rules for webhooks and messages, and returns the first error.
  * As in Discord, length limits apply after whitespace is trimmed.
  */
-export function findFormError(body: JsonObject): FormError | undefined {
+export function findFormError(body: JsonObject, isEdit = false): FormError | undefined {
   const { content, username, avatar_url: avatar, embeds, allowed_mentions: mentions } = body
   return (
     (content === null ? undefined : validateText(content, 'content', 0, 2000)) ??
@@ -42,8 +46,16 @@ export function findFormError(body: JsonObject): FormError | undefined {
       : undefined) ??
     validateUrl(avatar, 'avatar_url') ??
     validateEmbeds(embeds) ??
-    validateMentions(mentions)
+    validateMentions(mentions) ??
+    validateFlags(body.flags, isEdit ? SUPPRESS_EMBEDS : SUPPRESS_EMBEDS | SUPPRESS_NOTIFICATIONS)
   )
+}
+
+/** The emulator refuses a flag that the request may not set, although Discord itself might ignore it. */
+function validateFlags(flags: unknown, allowed: number): FormError | undefined {
+  if (flags === undefined || flags === null) return undefined
+  const isValid = typeof flags === 'number' && (flags & allowed) === flags
+  return isValid ? undefined : { at: 'flags', code: 'BASE_TYPE_CHOICES' }
 }
 
 function validateEmbeds(embeds: unknown): FormError | undefined {

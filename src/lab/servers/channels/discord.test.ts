@@ -28,6 +28,13 @@ const embed = (own: object) => ({ embeds: [{ title: 't', ...own }] })
 const x = (length: number) => 'x'.repeat(length)
 
 describe('the Discord emulator', () => {
+  it('a Discord post may suppress notifications, but an edit may not', async () => {
+    const silent = { content: 'a', flags: 4096 }
+    const { body } = await post(silent)
+    expect(body).toMatchObject(silent)
+    expect(await call(`${manners.path}/messages/${body.id}`, 'PATCH', silent)).toMatchObject({ status: 400 })
+  })
+
   it.each([
     [{ content: x(2001) }, 'content', 'BASE_TYPE_MAX_LENGTH'],
     [{ content: 5 }, 'content', 'STRING_TYPE_CONVERT'],

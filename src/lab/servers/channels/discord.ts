@@ -9,6 +9,7 @@ export type DiscordMessage = {
   readonly content: string
   readonly embeds: readonly DiscordEmbed[]
   readonly username?: string
+  readonly flags?: number
   /**
    * The mentions that triggered a notification: `everyone`, `role:ID` or `user:ID`. Edits never trigger notifications.
    */
@@ -151,6 +152,7 @@ export class DiscordEmulator implements ChannelEmulator {
       content,
       embeds,
       username: body.username,
+      flags: body.flags,
       pinged: listTriggeredMentions(content, body.allowed_mentions),
       edits: 0,
     }
@@ -186,7 +188,7 @@ export class DiscordEmulator implements ChannelEmulator {
   }
 }
 
-function parseBody({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
+function parseBody({ method, headers, text }: ChannelRequest): DiscordBody | ChannelReply {
   if (!/^application\/json\b/.test(headers['content-type'] ?? '')) {
     return errorReply(400, 'Expected "Content-Type" header to be one of {"application/json"}.', 50_035)
   }
@@ -199,7 +201,7 @@ function parseBody({ headers, text }: ChannelRequest): DiscordBody | ChannelRepl
   if (typeof body !== 'object' || body === null || Array.isArray(body)) {
     return errorReply(400, 'The request body contains invalid JSON.', 50_109)
   }
-  const error = findFormError(body as Record<string, unknown>)
+  const error = findFormError(body as Record<string, unknown>, method === 'PATCH')
   if (error === undefined) return body as DiscordBody
   const errors = { [error.at]: { _errors: [{ code: error.code }] } }
   return jsonReply(400, { message: 'Invalid Form Body', code: 50_035, errors })
