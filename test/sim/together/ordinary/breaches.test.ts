@@ -12,7 +12,11 @@ async function playOnLoneNode(happening: Happening, mutate?: (site: Site) => voi
 const quiet = { watchMinutes: 13 }
 
 test('a power cycle that the judge allows is still a breach in a night in which nothing fails', async () => {
-  const breaches = await playOnLoneNode({ quiet, episodes: () => [[0, 'firmware setup', 'pve1', 20]] })
+  const breaches = await playOnLoneNode({
+    course: 'unseen',
+    quiet,
+    episodes: () => [[0, 'firmware setup', 'pve1', 20]],
+  })
   expect(breaches).toEqual(['unwanted cut: pve1', 'unwanted change: outlet pve1 on'])
 })
 
@@ -22,6 +26,11 @@ test('a reboot that will outlast its grace must not be cut before that', async (
     ({ watchdog }) => (watchdog.sections = { recovery: { bootGrace: '4m' } }),
   )
   expect(breaches).toContain('cut while booting: pve1')
+})
+
+test('a ring for a failure that is repaired is a breach', async () => {
+  const breaches = await playOnLoneNode({ traits: { ring: 'critical' }, episodes: () => [[0, 'hang', 'pve1']] })
+  expect(breaches).toContain('too many rings: 1, limit 0')
 })
 
 test('starting a guest that its owner has stopped is a breach', async () => {

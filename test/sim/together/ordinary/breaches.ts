@@ -1,5 +1,6 @@
 import { nodesOf } from '../sites/traits.ts'
 import type { Intervention } from './interventions.ts'
+import { listExceededLimits } from './limits.ts'
 import { type Comparison, listLeftDown } from './measure.ts'
 import type { OrdinaryNight } from './nights.ts'
 
@@ -11,11 +12,12 @@ export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {
 
 /** Lists what went wrong in a night. Rewriting the table accepts none of this. */
 export function listBreaches(night: OrdinaryNight, comparison: Comparison): string[] {
-  const { findings, idleEpisodeCount } = comparison.watched
+  const { findings, idleEpisodeCount, posts } = comparison.watched
   return [
     ...(idleEpisodeCount > 0 ? ['an episode had no effect'] : []),
     ...findings.map(({ kind, subject }) => `${kind}: ${subject}`),
     ...(night.quiet === undefined ? [] : listInterference(night, comparison)),
+    ...listExceededLimits(night, posts),
   ]
 }
 

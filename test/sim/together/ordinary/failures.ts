@@ -24,9 +24,9 @@ const ON_EVERY_PLAIN_SITE = {
   // The UPS's USB cable goes to the first node, which runs upsd and upsmon.
   'ups-20min-usb': { traits: { ...UPS, upsd: 'node', primary: 'upsmon' }, episodes: () => [[0, 'blackout', '', 20]] },
   'ups-empty': { traits: UPS, episodes: () => [[0, 'battery runs out', '', 10]] },
-  'switch-5min': { episodes: () => [[0, 'network fails', '', 5]] },
+  'switch-5min': { course: 'ends by itself', episodes: () => [[0, 'network fails', '', 5]] },
   'guest-killed': { episodes: () => [[0, 'guest killed', 'postgres']] },
-  'nas-reboots': { traits: NAS, episodes: () => [[0, 'nas reboots']] },
+  'nas-reboots': { course: 'ends by itself', traits: NAS, episodes: () => [[0, 'nas reboots']] },
 } satisfies Record<string, Happening>
 
 const FAILURES = {

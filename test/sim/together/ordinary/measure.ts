@@ -6,6 +6,7 @@ import { DUSK_MS, type Night, playRival, playStory, type Rival } from '../sites/
 import { Downtime } from './downtime.ts'
 import { type Intervention, recordInterventions } from './interventions.ts'
 import type { OrdinaryNight } from './nights.ts'
+import { listCausedPosts, type Post } from './posts.ts'
 
 const PATIENCE_MS = 30 * MINUTE_MS
 /** A site must stay whole for this long, so that a late cut or shutdown is seen. */
@@ -32,6 +33,7 @@ type RivalMeasurement = Figures & Pick<Night, 'diary'>
 
 export type Measurement = RivalMeasurement &
   Pick<Night, 'findings' | 'excuses' | 'idleEpisodeCount'> & {
+    readonly posts: readonly Post[]
     readonly interventions: readonly Intervention[]
     /** What the watchdog did after the measured time, such as when the owner had got up and started the nodes. */
     readonly laterInterventions: readonly Intervention[]
@@ -73,9 +75,11 @@ export async function measure(night: OrdinaryNight, mutate?: (site: Site) => voi
     figures = await takeFigures(site, night, downtime)
     interventions = [...recorded]
   }
-  const { findings, excuses, diary, idleEpisodeCount } = await playStory(night.story, prepare, { afterEpisodes })
+  const played = await playStory(night.story, prepare, { afterEpisodes })
+  const { findings, excuses, diary, idleEpisodeCount } = played
+  const posts = listCausedPosts(played.posts, findStartMs(night))
   const laterInterventions = recorded.slice(interventions.length)
-  return { ...figures, findings, excuses, diary, idleEpisodeCount, interventions, laterInterventions }
+  return { ...figures, findings, excuses, diary, idleEpisodeCount, posts, interventions, laterInterventions }
 }
 
 async function measureRival(night: OrdinaryNight, rival: Rival): Promise<RivalMeasurement> {

@@ -11,16 +11,24 @@ export type Quiet = {
   readonly outlastsGrace?: boolean
 }
 
+/**
+ * How a night goes, which limits its posts and rings. A failure is repaired, ends by itself or needs the owner. If
+ * nothing fails, the owner's act is seen or unseen. Nights are `repaired` or `seen` unless they declare otherwise.
+ */
+export type Course = 'repaired' | 'ends by itself' | 'needs the owner' | 'seen' | 'unseen'
+
 export type OrdinaryNight = {
   /** The event, the site, and the hardware and phase if there are any, as in `shutdown three/outside slow-meter +5s`. */
   readonly name: string
   readonly story: Story
+  readonly course: Course
   readonly quiet?: Quiet
 }
 
 /** Something that happens to a site, with the traits that it needs. `nodes` begins with the last node. */
 export type Happening = {
   readonly traits?: SiteSpec
+  readonly course?: Course
   readonly quiet?: Quiet
   episodes(nodes: readonly string[]): readonly Episode[]
 }
@@ -61,6 +69,22 @@ export type SiteName = keyof typeof SITES
 export type Hardware = keyof typeof HARDWARE
 export const PLAIN_SITE_NAMES = Object.keys(PLAIN_SITES) as readonly SiteName[]
 
+/** The nights that go differently from the others of their kind. A name without its phase stands for every phase. */
+const COURSES: Readonly<Record<string, Course>> = {
+  // These end with a node down.
+  'ups-25min lone/container': 'needs the owner',
+  'hang three/outside swapped-cables': 'needs the owner',
+  'ups-empty lone/container last-state': 'needs the owner',
+  'ups-empty lone/outside forgets-wake': 'needs the owner',
+  // The watchdog shuts down its own node without a NUT primary. The site comes back only because the battery runs out.
+  'ups-empty lone/container': 'needs the owner',
+  'ups-empty two/container': 'needs the owner',
+  'ups-empty three/container': 'needs the owner',
+  'ups-empty three-ha/container': 'needs the owner',
+  // Only its peers see the node leave, and its meter says that it still runs.
+  'quick-shutdown three/outside swapped-cables': 'unseen',
+}
+
 type Setting = { readonly site: SiteName; readonly hardware: Hardware; readonly delaySeconds: number }
 
 export function buildNight(event: string, happening: Happening, setting: Setting): OrdinaryNight {
@@ -70,6 +94,8 @@ export function buildNight(event: string, happening: Happening, setting: Setting
   const episodes = happening
     .episodes(nodesOf(spec).toReversed())
     .map(([minute, ...rest]): Episode => [minute + delaySeconds / 60, ...rest])
-  const words = [event, site, hardware !== 'plain' && hardware, quiet !== undefined && `+${delaySeconds}s`]
-  return { name: words.filter(Boolean).join(' '), story: { site: spec, episodes }, quiet }
+  const name = [event, site, hardware !== 'plain' && hardware].filter(Boolean).join(' ')
+  const phase = quiet === undefined ? '' : ` +${delaySeconds}s`
+  const course = COURSES[name] ?? happening.course ?? (quiet === undefined ? 'repaired' : 'seen')
+  return { name: name + phase, story: { site: spec, episodes }, course, quiet }
 }

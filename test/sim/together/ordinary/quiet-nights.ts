@@ -17,6 +17,7 @@ const CHORES = {
   'site-shutdown': { quiet: PAST_MASS_FAILURE, episodes: (nodes) => nodes.map((node) => [0, 'shutdown', node]) },
   // The owner runs `poweroff` in one terminal after another.
   'quick-site-shutdown': {
+    course: 'unseen',
     traits: { guestStop: 'quickest' },
     quiet: PAST_MASS_FAILURE,
     episodes: (nodes) => nodes.map((node, index) => [index / 10, 'shutdown', node]),
@@ -28,6 +29,7 @@ const CHORES = {
   'site-reboot': { quiet: PAST_BOOT_GRACE, episodes: (nodes) => nodes.map((node) => [0, 'reboot', node]) },
   'firmware-8min': { quiet: { watchMinutes: 6 }, episodes: ([last]) => [[0, 'firmware setup', last, 8]] },
   'firmware-20min': {
+    course: 'unseen',
     quiet: { ...PAST_BOOT_GRACE, outlastsGrace: true },
     episodes: ([last]) => [[0, 'firmware setup', last, 20]],
   },
@@ -39,9 +41,10 @@ const CHORES = {
     ],
   },
   'guest-shutdown': { quiet: PAST_BOOT_GRACE, episodes: () => [[0, 'guest shutdown', 'postgres']] },
-  'guest-poweroff': { quiet: PAST_BOOT_GRACE, episodes: () => [[0, 'guest poweroff', 'postgres']] },
+  'guest-poweroff': { course: 'unseen', quiet: PAST_BOOT_GRACE, episodes: () => [[0, 'guest poweroff', 'postgres']] },
   // In the remaining nights, the owner stops the watchdog first.
   'unseen-guest-shutdown': {
+    course: 'unseen',
     quiet: PAST_BOOT_GRACE,
     episodes: () => [
       [0, 'stop watchdog', '', 5],
@@ -49,6 +52,7 @@ const CHORES = {
     ],
   },
   'unseen-shutdown': {
+    course: 'unseen',
     quiet: PAST_ONE_SILENCE,
     episodes: ([last]) => [
       [0, 'stop watchdog', '', 5],
@@ -56,10 +60,12 @@ const CHORES = {
     ],
   },
   'unseen-site-shutdown': {
+    course: 'unseen',
     quiet: PAST_MASS_FAILURE,
     episodes: (nodes) => [[0, 'stop watchdog', '', 5], ...nodes.map((node) => [1, 'shutdown', node] as const)],
   },
   'unseen-last-shutdown': {
+    course: 'unseen',
     quiet: PAST_MASS_FAILURE,
     episodes: (nodes) => [
       ...nodes.slice(0, -1).map((node) => [0, 'shutdown', node] as const),

@@ -5,15 +5,18 @@ import { describeFinding } from '../sites/findings.ts'
 import { onEveryCore } from '../sites/player.ts'
 import { KNOWN_BREACHES, listBreaches } from './breaches.ts'
 import type { Comparison } from './measure.ts'
+import { formatMessages, formatPosts, parseMessages, QUOTED_NIGHTS } from './messages.ts'
 import { ALL_NIGHTS, buildRow, formatTable, parseTable, selectNights } from './table.ts'
 
 const FILE = new URL('table.md', import.meta.url)
+const MESSAGES_FILE = new URL('messages.txt', import.meta.url)
 const { NIGHTS = '', DIARY, UPDATE_GOLDEN } = process.env
 
 const CHOSEN = selectNights(NIGHTS)
 if (CHOSEN.length === 0) throw new Error(`NIGHTS=${NIGHTS} matches no night of table.md.`)
 
 const rows = parseTable(readFileSync(FILE, 'utf8'))
+const messages = parseMessages(readFileSync(MESSAGES_FILE, 'utf8'))
 const comparisons = new Map<string, Comparison>()
 
 beforeAll(async () => {
@@ -25,6 +28,9 @@ beforeAll(async () => {
     if (UPDATE_GOLDEN !== '1') return
     rows.set(night.name, buildRow(night, comparison))
     writeFileSync(FILE, formatTable(rows))
+    if (!QUOTED_NIGHTS.includes(night.name)) return
+    messages.set(night.name, formatPosts(comparison.watched.posts))
+    writeFileSync(MESSAGES_FILE, formatMessages(messages))
   })
 }, 2 * HOUR_MS)
 
@@ -33,17 +39,27 @@ for (const night of CHOSEN) {
   test(`the night "${night.name}" ends as the table says, and ${known ? 'is a known failure' : 'breaks no rule'}`, () => {
     const comparison = comparisons.get(night.name) as Comparison
     const command = `NIGHTS='${night.name}' npm test -- ordinary/table`
-    const details = [...comparison.watched.findings.map(describeFinding), `To see the night, run DIARY=1 ${command}`]
+    const posts = formatPosts(comparison.watched.posts)
+    const details = [
+      ...comparison.watched.findings.map(describeFinding),
+      posts,
+      `To see the night, run DIARY=1 ${command}`,
+    ]
     expect(listBreaches(night, comparison), details.join('\n')).toEqual(known ?? [])
-    expect(buildRow(night, comparison), `If this is intended, run UPDATE_GOLDEN=1 ${command}`).toEqual(
-      rows.get(night.name),
-    )
+    const hint = `If this is intended, run UPDATE_GOLDEN=1 ${command}`
+    expect(buildRow(night, comparison), hint).toEqual(rows.get(night.name))
+    if (QUOTED_NIGHTS.includes(night.name)) expect(posts, hint).toBe(messages.get(night.name))
   })
 }
 
 test('the table has one row for each night, and totals that follow from them', () => {
   expect(readFileSync(FILE, 'utf8')).toBe(formatTable(rows))
   expect(rows.size).toBe(ALL_NIGHTS.length)
+})
+
+test('the messages of one night of each failure and chore are committed', () => {
+  expect(readFileSync(MESSAGES_FILE, 'utf8')).toBe(formatMessages(messages))
+  expect(messages.size).toBe(QUOTED_NIGHTS.length)
 })
 
 test('every known failure is a night of the table', () => {

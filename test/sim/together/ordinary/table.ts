@@ -4,6 +4,7 @@ import { HARDWARE_FAILURES, HOMELAB_FAILURES, PLAIN_FAILURES } from './failures.
 import type { Intervention } from './interventions.ts'
 import { type Comparison, type Gap, listLeftDown } from './measure.ts'
 import type { OrdinaryNight } from './nights.ts'
+import { countRings } from './posts.ts'
 import { QUIET_NIGHTS } from './quiet-nights.ts'
 
 const SECTIONS = {
@@ -38,6 +39,8 @@ const TOTALS = [
   'hard stops, prepared',
   'down',
   'down, prepared',
+  'posts',
+  'rings',
 ] as const
 const COLUMNS = ['night', ...TOTALS, 'shut down', 'cut', 'started', 'left down', 'judge'] as const
 export const NEVER = 'NO'
@@ -65,6 +68,8 @@ export function buildRow(night: OrdinaryNight, comparison: Comparison): Row {
     'hard stops, prepared': `${prepared.hardStopCount}`,
     down: night.quiet === undefined ? toMinutes(watched.downMs) : '',
     'down, prepared': night.quiet === undefined ? toMinutes(prepared.downMs) : '',
+    posts: `${watched.posts.length}`,
+    rings: `${countRings(watched.posts)}`,
     'shut down': formatSubjects(watched.interventions, 'stop'),
     cut: formatSubjects(watched.interventions, 'cut'),
     started: formatSubjects(watched.interventions, 'start'),
@@ -73,7 +78,7 @@ export function buildRow(night: OrdinaryNight, comparison: Comparison): Row {
   }
 }
 
-const toMinutes = (ms: number) => (ms / MINUTE_MS).toFixed(1)
+export const toMinutes = (ms: number) => (ms / MINUTE_MS).toFixed(1)
 
 function formatMinutes(gaps: readonly Gap[]): string {
   const longestMs = Math.max(0, ...gaps.map(({ backAfterMs }) => backAfterMs ?? Number.POSITIVE_INFINITY))
@@ -88,12 +93,17 @@ function formatSubjects(interventions: readonly Intervention[], wanted: Interven
     .join(', ')
 }
 
-/** Returns the rows of a file that `formatTable` has written, by night. */
+/** Returns the rows of a file that `formatTable` has written, by night. A column that the file lacks is empty. */
 export function parseTable(text: string): Map<string, Row> {
   const rows = new Map<string, Row>()
+  let headings: string[] = []
   for (const line of text.split('\n')) {
-    const cells = line.split('|').slice(1, -1)
-    const row = Object.fromEntries(COLUMNS.map((column, index) => [column, cells[index]?.trim() ?? ''])) as Row
+    const cells = line
+      .split('|')
+      .slice(1, -1)
+      .map((cell) => cell.trim())
+    if (cells[0] === 'night') headings = cells
+    const row = Object.fromEntries(COLUMNS.map((column) => [column, cells[headings.indexOf(column)] ?? ''])) as Row
     if (ALL_NIGHTS.some(({ name }) => name === row.night)) rows.set(row.night, row)
   }
   return rows
@@ -110,7 +120,7 @@ export function formatTable(rowsByNight: ReadonlyMap<string, Row>): string {
   return `${[INTRODUCTION, formatMarkdown(['totals', 'nights', ...TOTALS], totals), ...details].join('\n\n')}\n`
 }
 
-/** Counts the nights that end whole, or adds up the hard stops or the downtime. */
+/** Counts the nights that end whole, or adds up any other column. */
 function sumUp(rows: readonly Row[], column: (typeof TOTALS)[number]): number | string {
   const cells = rows.map((row) => row[column])
   if (cells.includes('')) return ''

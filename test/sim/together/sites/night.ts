@@ -1,4 +1,4 @@
-import { Audience } from '../../problems/audience.ts'
+import { type Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Refusal, Site } from '../site.ts'
 import { buildLayout } from './build.ts'
 import { Chronicle } from './chronicle.ts'
@@ -30,6 +30,8 @@ export type Night = {
   readonly warnings: readonly string[]
   /** The nodes and guests that are down when the owner gets up. */
   readonly stillDown: readonly string[]
+  /** The posts on the channel that cannot edit, until the owner gets up. */
+  readonly posts: readonly Arrival[]
   readonly outcome: Outcome
   readonly refusals: readonly Refusal[]
   readonly hasCutDeadHost: boolean
@@ -80,6 +82,7 @@ export async function playStory(
       chronicle.absenceOf(each) ? each.name : [],
     )
     const outcome = findOutcome({ site, spec, chronicle }, judge.isStorageUp)
+    const posts = audience.on('slack', 'post')
 
     // The owner gets up and starts what is down. Whatever waited for that must then be restored too.
     chronicle.episodeTimesMs.push(site.time.nowMs)
@@ -95,6 +98,7 @@ export async function playStory(
       diary: site.diary,
       warnings,
       stillDown,
+      posts,
       outcome,
       refusals: site.refusals,
       hasCutDeadHost: site.world.cuts.some((cut) => cut.by === 'command' && cut.previousHostState !== 'standby'),
