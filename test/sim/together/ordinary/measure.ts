@@ -6,7 +6,7 @@ import { DUSK_MS, type Night, playRival, playStory, type Rival } from '../sites/
 import { Downtime } from './downtime.ts'
 import { type Intervention, recordInterventions } from './interventions.ts'
 import type { OrdinaryNight } from './nights.ts'
-import { listCausedPosts, type Post } from './posts.ts'
+import { isClosingPostDue, listCausedPosts, type Post } from './posts.ts'
 
 const PATIENCE_MS = 30 * MINUTE_MS
 /** A site must stay whole for this long, so that a late cut or shutdown is seen. */
@@ -75,7 +75,9 @@ export async function measure(night: OrdinaryNight, mutate?: (site: Site) => voi
     figures = await takeFigures(site, night, downtime)
     interventions = [...recorded]
   }
-  const played = await playStory(night.story, prepare, { afterEpisodes })
+  const isBack = ({ backAfterMs, lacksStartAtBoot }: Gap) => backAfterMs !== undefined || lacksStartAtBoot
+  const isPostDue = (posts: Night['posts']) => figures.gaps.every(isBack) && isClosingPostDue(posts, findStartMs(night))
+  const played = await playStory(night.story, prepare, { afterEpisodes, isPostDue })
   const { findings, excuses, diary, idleEpisodeCount } = played
   const posts = listCausedPosts(played.posts, findStartMs(night))
   const laterInterventions = recorded.slice(interventions.length)

@@ -46,13 +46,15 @@ export type Rival = 'alone' | 'prepared'
 type Options = {
   /** Runs when the last episode is over, and may let time pass. The owner does not get up before it has resolved. */
   readonly afterEpisodes?: (site: Site) => Promise<void>
+  /** The owner sleeps up to 30 minutes longer while this holds for the posts so far. */
+  readonly isPostDue?: (posts: Night['posts']) => boolean
 }
 
 /** Plays a story and the morning after it. */
 export async function playStory(
   story: Story,
   mutate?: (site: Site) => void,
-  { afterEpisodes }: Options = {},
+  { afterEpisodes, isPostDue }: Options = {},
 ): Promise<Night> {
   const spec = story.site
   const site = new Site(buildLayout(spec), 0)
@@ -77,6 +79,7 @@ export async function playStory(
     const idleEpisodeCount = await playEpisodes(site, story, chronicle, owner)
     const episodesEndedAtMs = site.time.nowMs
     await afterEpisodes?.(site)
+    if (isPostDue) await site.pass(30 * MINUTE_MS, () => !isPostDue(audience.on('slack', 'post')))
     await morning(site, judge, episodesEndedAtMs)
     const stillDown = [...site.cluster.nodes, ...site.cluster.guests].flatMap((each) =>
       chronicle.absenceOf(each) ? each.name : [],
