@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { lookUpDriver, REGISTRIES } from '../../../src/app/registry.ts'
 import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
 import { requestGuestStart } from '../../../src/lab/world/cluster/guests.ts'
 import { findGuest, sendRelayCommand } from '../../../src/lab/world/index.ts'
+import type { Notifier } from '../../../src/ports/notifier.ts'
 import { applyEdits } from '../mutant.ts'
 import { MINUTE_MS, type Site } from './site.ts'
 import { EXCEPTIONS } from './sites/exceptions.ts'
@@ -132,6 +134,20 @@ test('the judge finds a fault that reaches no channel', async () => {
   const story = { site: lone, episodes: [[0, 'disk fails', 'pve1']] } as const
   const { findings } = await playStory(story, ({ watchdog }) => (watchdog.sections = { channels: [] }))
   expect(findings).toMatchObject([{ kind: 'not reported', subject: 'nvme0n1 of pve1' }])
+})
+
+test('the judge finds a hung node whose rings are swallowed on one channel', async () => {
+  const swallowRings = ({ sockets }: Site) => {
+    const create = sockets.replace(lookUpDriver(REGISTRIES.channels, 'slack'), 'create', async (...args) => {
+      const notifier: Notifier = await create(...args)
+      const send: Notifier['send'] = (request, signal) =>
+        notifier.send({ ...request, message: { ...request.message, severity: 'warning' } }, signal)
+      return { ...notifier, send }
+    })
+  }
+  const story = { site: { ...lone, outlets: 'none' }, episodes: [[0, 'hang', 'pve1']] } as const
+  const { findings } = await playStory(story, swallowRings)
+  expect(findings[0]).toMatchObject({ kind: 'not rung', subject: 'pve1' })
 })
 
 test.each([

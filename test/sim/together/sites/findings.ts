@@ -28,6 +28,8 @@ export const RULES = {
   unclear: 7,
   'cycle promised': 8,
   'blocked in silence': 8,
+  'not rung': 9,
+  'wrongly silent': 9,
   'internal error': 0,
 } as const
 

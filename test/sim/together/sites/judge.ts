@@ -9,6 +9,7 @@ import { checkGuestStarts, checkHarmfulStarts } from './guest-rules.ts'
 import { MessageRules, saysTrouble } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
+import { RingRules } from './ring-rules.ts'
 import type { SiteSpec } from './traits.ts'
 
 /** Something that the watchdog has stopped or set, with the words that would tell the owner that it is still so. */
@@ -29,6 +30,7 @@ export class WorldJudge implements Observer {
   readonly #power: PowerRules
   readonly #messages: MessageRules
   readonly #predictions: PredictionRules
+  readonly #rings: RingRules
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, audience: Audience) {
     const upsd = serviceAddress(spec, 'upsd')
@@ -39,12 +41,17 @@ export class WorldJudge implements Observer {
     this.#power = new PowerRules(site, spec, chronicle, this.report, upsd)
     this.#messages = new MessageRules(site, chronicle, this.report, upsd, audience)
     this.#predictions = new PredictionRules(site, chronicle, this.report, audience)
+    this.#rings = new RingRules(site, spec, chronicle, this.report, audience)
   }
 
-  /** Whether the watchdog still has time to recover a host or to post a fault. */
+  /** Whether the watchdog still has time to recover a host, to post a fault or to ring. */
   get isWaiting(): boolean {
     return (
-      this.#power.isRecoveryDue || this.#power.isStartDue || this.#messages.isMessageDue || this.#predictions.isWaiting
+      this.#power.isRecoveryDue ||
+      this.#power.isStartDue ||
+      this.#messages.isMessageDue ||
+      this.#predictions.isWaiting ||
+      this.#rings.isRingDue
     )
   }
 
@@ -77,6 +84,7 @@ export class WorldJudge implements Observer {
     this.#power.inspect()
     this.#messages.inspect()
     this.#predictions.inspect()
+    this.#rings.inspect()
     this.activeAtMs = Math.max(this.activeAtMs, ...this.#site.world.hosts.map(({ sinceMs }) => sinceMs))
   }
 

@@ -1,4 +1,5 @@
 import type { MessageAlert } from '../../../../src/core/alerts/message.ts'
+import { findAlertDefinition } from '../../../../src/core/alerts/own/catalog.ts'
 import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
 import type { Cluster, ClusterNode, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
@@ -13,7 +14,7 @@ const DEADLINE_MS = 20 * MINUTE_MS
 /** A critical problem may begin this long after its cause has ended, since some causes are found only afterwards. */
 const AFTERMATH_MS = 15 * MINUTE_MS
 const BOOT_OVERDUE_MS = 9 * MINUTE_MS
-const CHANNELS = ['discord', 'slack'] as const
+export const CHANNELS = ['discord', 'slack'] as const
 /** These alerts name nodes and guests, but say nothing about their faults. */
 const STANDING = /Back(?:ed)?up|UpdatesPending|RebootRequired|HostUnprotected/i
 const IMPERATIVE = /[:.,] (?:or )?(?:check|continue|fix|log in|press|repair|restart|run|shut|turn) /i
@@ -33,7 +34,7 @@ type Fault = {
 }
 type OpenFault = Fault & { readonly sinceMs: number; waitedMs: number; isPosted: boolean }
 
-const word = (name: string) => new RegExp(`\\b${name}\\b`)
+export const word = (name: string) => new RegExp(`\\b${name}\\b`)
 const TROUBLE =
   'down|off|dead|hung|wedged|frozen|stopped|was killed|rebooted|restarted|fenced|lost|left|not (?:\\w+ )?(?:respond|com|start|run|back)|power-cycl|cannot|given up'
 
@@ -49,6 +50,11 @@ const textOf = ({ summary, description }: MessageAlert) => `${summary}\n${descri
 const isManaged = ({ guests, ha }: Cluster, name: string) =>
   guests.some((guest) => guest.name === name && ha.services.some((service) => service.guest === guest.id))
 const isStanding = ({ labels }: MessageAlert) => STANDING.test(labels.alertname ?? '')
+
+/** Reports whether a watchdog runs and has a route out. */
+export function canSend({ network, watchdogs }: Site): boolean {
+  return network.isRouting && watchdogs.some(({ isRunning, guest }) => isRunning && !network.hasDeadCard(guest?.node))
+}
 
 /** Rules 5 to 7. */
 export class MessageRules {
@@ -77,7 +83,7 @@ export class MessageRules {
   }
 
   get isMessageDue(): boolean {
-    return this.#canSend && [...this.#faults.values()].some((fault) => this.#isAwaited(fault))
+    return canSend(this.#site) && [...this.#faults.values()].some((fault) => this.#isAwaited(fault))
   }
 
   /** Reports whether the readers of both channels were notified, since a time, by a message with these words. */
@@ -99,7 +105,7 @@ export class MessageRules {
       const open = { sinceMs: nowMs, waitedMs: 0, isPosted: false, ...earlier.get(fault.subject), ...fault }
       this.#faults.set(fault.subject, open)
       open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs) || this.#isKnownToBeDown(open.subject)
-      if (!this.#canSend || !this.#isAwaited(open)) continue
+      if (!canSend(this.#site) || !this.#isAwaited(open)) continue
       open.waitedMs += nowMs - this.#inspectedAtMs
       if (open.waitedMs > DEADLINE_MS)
         this.#report('not reported', open.subject, `${open.subject} ${open.state}, and no post says so`)
@@ -111,7 +117,7 @@ export class MessageRules {
         this.#statements.check(alert)
         this.#checkAdvice(alert)
         if (alert.status === 'resolved') this.#checkResolved(alert)
-        else if (alert.severity === 'critical' && !alert.planned && arrival.how === 'post') this.#checkCritical(alert)
+        else if (this.#isAlarm(alert, arrival)) this.#checkCritical(alert)
       }
     }
     this.#readCount = this.#audience.arrivals.length
@@ -124,9 +130,13 @@ export class MessageRules {
     return ranAtMs !== undefined && this.wasPosted(words, ranAtMs)
   }
 
-  get #canSend(): boolean {
-    const { network, watchdogs } = this.#site
-    return network.isRouting && watchdogs.some(({ isRunning, guest }) => isRunning && !network.hasDeadCard(guest?.node))
+  /** Reports whether a post is critical, or is the silent warning that stands for a critical alert during a repair. */
+  #isAlarm({ severity, planned, labels, summary }: MessageAlert, { how, message }: Arrival): boolean {
+    if (how !== 'post' || planned) return false
+    if (severity !== 'warning' || !message.isSilent) return severity === 'critical'
+    // The owner gets one quiet message about a guest that they have stopped.
+    if (this.#chronicle.stoppedGuests.keys().some(({ name }) => word(name).test(summary))) return false
+    return findAlertDefinition(labels.alertname ?? '')?.severity === 'critical'
   }
 
   #isAwaited({ isPosted, isVisible, waitedMs }: OpenFault): boolean {

@@ -1,0 +1,105 @@
+import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
+import type { Arrival, Audience } from '../../problems/audience.ts'
+import { MINUTE_MS, type Site } from '../site.ts'
+import { isRing, isUnresolved } from './arrivals.ts'
+import type { Chronicle } from './chronicle.ts'
+import type { Report } from './findings.ts'
+import { CHANNELS, canSend, word } from './message-rules.ts'
+import { LAG_MS } from './statement-rules.ts'
+import { type SiteSpec, traitsOf } from './traits.ts'
+
+/** Only the time counts in which the mains are on and a message can leave. */
+const DEADLINE_MS = 20 * MINUTE_MS
+const SILENCING_TAGS = ['no-alert', 'maintenance']
+
+type Subject = ClusterNode | Guest
+type Outage = { readonly sinceMs: number; remainingMs: number }
+
+/** Rule 9: the owner does not sleep through real harm. */
+export class RingRules {
+  /** Whether the watchdog still has time to ring for something that is down. */
+  isRingDue = false
+  readonly #site: Site
+  readonly #spec: SiteSpec
+  readonly #chronicle: Chronicle
+  readonly #report: Report
+  readonly #audience: Audience
+  readonly #outages = new Map<Subject, Outage>()
+  #inspectedAtMs = 0
+  #readCount = 0
+
+  constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report, audience: Audience) {
+    this.#site = site
+    this.#spec = spec
+    this.#chronicle = chronicle
+    this.#report = report
+    this.#audience = audience
+  }
+
+  inspect(): void {
+    const { cluster, time } = this.#site
+    this.isRingDue = false
+    for (const subject of [...cluster.nodes, ...cluster.guests]) {
+      const hasDeadCard = 'host' in subject && subject.host.isNetworkDown
+      if (hasDeadCard || this.#chronicle.absenceOf(subject)) this.#followOutage(subject)
+      else this.#outages.delete(subject)
+    }
+    this.#inspectedAtMs = time.nowMs
+    for (const arrival of this.#audience.arrivals.slice(this.#readCount))
+      if (arrival.how === 'post' && arrival.message.isSilent) this.#checkSilentPost(arrival)
+    this.#readCount = this.#audience.arrivals.length
+  }
+
+  #followOutage(subject: Subject): void {
+    const { world, time } = this.#site
+    const outage = this.#outages.get(subject) ?? { sinceMs: time.nowMs, remainingMs: DEADLINE_MS }
+    this.#outages.set(subject, outage)
+    const isOwnersChoice = 'host' in subject ? this.#mayNodeBeDown(subject) : this.#mayGuestBeDown(subject)
+    if (isOwnersChoice || this.#spec.ring === 'critical' || !world.mainsOn || !canSend(this.#site)) return
+
+    outage.remainingMs -= time.nowMs - this.#inspectedAtMs
+    // If the problem that rang earlier is resolved, the watchdog needs a moment to ring for what is still down.
+    if (this.#hasRung(outage)) outage.remainingMs = Math.max(outage.remainingMs, LAG_MS)
+    else if (outage.remainingMs >= 0) this.isRingDue = true
+    else this.#report('not rung', subject.name, `${subject.name} has been down for 20 minutes, and no post has rung`)
+  }
+
+  #hasRung({ sinceMs }: Outage): boolean {
+    return CHANNELS.every((channel) => {
+      const arrivals = this.#audience.on(channel)
+      return arrivals.filter(isRing).some((ring) => ring.atMs >= sinceMs || isUnresolved(ring, arrivals))
+    })
+  }
+
+  #mayNodeBeDown(node: ClusterNode): boolean {
+    const absence = this.#chronicle.absenceOf(node)
+    if (absence?.by === 'owner' || this.#chronicle.isInMaintenance(node.name)) return true
+    if (this.#spec.spare !== 'yes' || node !== this.#site.cluster.nodes.at(-1) || !this.#outages.has(node)) return false
+    // Only a meter tells a spare that has failed from one that is off.
+    return ['off', 'standby'].includes(node.host.state) || traitsOf(this.#spec).outlets !== 'metered'
+  }
+
+  #mayGuestBeDown(guest: Guest): boolean {
+    const chronicle = this.#chronicle
+    const node = this.#site.cluster.nodes.find(({ name }) => name === guest.node)
+    if (chronicle.stoppedGuests.has(guest) || guest.tags.some((tag) => SILENCING_TAGS.includes(tag))) return true
+    if (node === undefined || this.#mayNodeBeDown(node) || chronicle.findRunningCopy(guest)) return true
+    if (chronicle.absenceOf(guest)?.by !== 'owner') return false
+    // An owner who reboots a node expects its guests with "Start at boot" to come back.
+    const hold = chronicle.findAutostartHold(guest)
+    return !guest.onboot || hold === 'masked' || hold === 'stopped'
+  }
+
+  #checkSilentPost(post: Arrival): void {
+    const { title } = post.message
+    if (isRing(post)) this.#report('wrongly silent', 'site', `"${title}" is critical, but was posted silently`)
+    if (!post.text.includes('Action required')) return
+    for (const { name } of this.#outages.keys())
+      if (word(name).test(post.text))
+        this.#report(
+          'wrongly silent',
+          name,
+          `"${title}" asks for action while ${name} is down, but was posted silently`,
+        )
+  }
+}
