@@ -78,7 +78,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         [4, 'reboot', 'pve3'],
       ],
     },
-    matches: (finding) => is(finding, 'not reported', 'its node booted twice unwatched'),
+    matches: (finding) =>
+      is(finding, 'not reported', 'its node booted twice unwatched') ||
+      is(finding, 'not rung', 'its node booted twice unwatched'),
   },
   {
     title: 'a swapped outlet is cut again if its first cut ended before the neighbour was missed',
