@@ -1,6 +1,7 @@
 import { elapsedMs, type Instant } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
 import { isNewSinceBoot, wasStartedStoppedOrMovedSince } from './boot-start.ts'
+import type { GuestRuns } from './guest-runs.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { isStatusFromLastBoot } from './node-times.ts'
 import { isRunning } from './tasks.ts'
@@ -23,12 +24,13 @@ const UPTIME_TOLERANCE_S = 60
  * Updates the boot records from the cluster model. Call it on every evaluation, passing the previous result as
  * `before`.
  */
-export function updateBootRecords(before: BootsByNode, model: ClusterModel): BootsByNode {
+export function updateBootRecords(before: BootsByNode, model: ClusterModel, runs: GuestRuns = {}): BootsByNode {
   const after: Record<string, NodeBoot> = {}
   const guestsByNode = Map.groupBy(model.guests, ({ node }) => node)
   const listedIds = new Set(model.guests.map(({ id }) => id))
   for (const node of model.nodes) {
-    const boot = updateBootRecord(before, node, { ...model, guests: guestsByNode.get(node.name) ?? [] }, listedIds)
+    const nodeModel = { ...model, guests: guestsByNode.get(node.name) ?? [] }
+    const boot = updateBootRecord(before, node, nodeModel, listedIds, runs)
     if (boot !== undefined) after[node.name] = boot
   }
   return after
@@ -40,6 +42,7 @@ function updateBootRecord(
   node: NodeModel,
   model: ClusterModel,
   listedIds: ReadonlySet<string>,
+  runs: GuestRuns,
 ): NodeBoot | undefined {
   const { own, online } = node
   const previous = before[node.name]
@@ -63,7 +66,7 @@ function updateBootRecord(
     isWatchedSinceBoot,
     areGuestsDue: areGuestsDue(node.name, uptimeS, bootedAtS, model),
     bootStartExemptGuestIds: isWatchedSinceBoot
-      ? listGuestsExemptFromBootStart(isSame ? previous.bootStartExemptGuestIds : [], node.name, bootedAtS, model)
+      ? listGuestsExemptFromBootStart(isSame ? previous.bootStartExemptGuestIds : [], node.name, bootedAtS, model, runs)
       : [],
     bootedAtS,
     onbootGuestIds: listOnbootGuestsSinceBoot(isSame ? previous.onbootGuestIds : undefined, model),
@@ -128,6 +131,7 @@ function listGuestsExemptFromBootStart(
   node: string,
   bootedS: number,
   model: ClusterModel,
+  runs: GuestRuns,
 ): readonly string[] {
   const { guests, tasks } = model
   const hasRun = (guest: GuestModel) => guest.running === true && !isStatusFromLastBoot(guest, model)
@@ -136,8 +140,12 @@ function listGuestsExemptFromBootStart(
   const stoppedOrMovedVmids = new Set(
     tasksSinceBoot.filter(({ type }) => STOP_OR_MOVE_TASKS.has(type)).map(({ id }) => id),
   )
+  const hasRecordedStop = ({ id }: GuestModel) => {
+    const task = runs[id]?.task
+    return task?.kind === 'stop' && task.startS >= bootedS
+  }
   const currentIds = guests
-    .filter((guest) => hasRun(guest) || stoppedOrMovedVmids.has(String(guest.vmid)))
+    .filter((guest) => hasRun(guest) || hasRecordedStop(guest) || stoppedOrMovedVmids.has(String(guest.vmid)))
     .map(({ id }) => id)
   const ids = new Set([...before.filter((id) => guests.some((guest) => guest.id === id)), ...currentIds])
   return [...ids].sort()

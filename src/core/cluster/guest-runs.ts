@@ -72,7 +72,9 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     return { ...history, stoppedMs: run.stoppedMs ?? nowMs, stop: explainStop(guest, history, evidence) }
   }
   const hasIoError = guest.frozen === 'io-error'
-  const seenS = hasIoError || guest.frozen === 'paused' ? run.seenS : findSeenTimeS(guest, run, evidence)
+  // A paused VM passes through other states during a snapshot.
+  const isPaused = guest.frozen === 'paused' || (guest.frozen !== undefined && run.task?.kind === 'pause')
+  const seenS = hasIoError || isPaused ? run.seenS : findSeenTimeS(guest, run, evidence)
   const task = findLatestTask(guest, { node, seenS, task: run.task }, tasks)
   const isPausedByPerson =
     guest.frozen === 'paused' && !isManagedByHa(guest) && (task?.kind === 'pause' || run.stop?.isKeptOff)
@@ -158,7 +160,8 @@ function findSeenTimeS(guest: GuestModel, run: GuestRun, { model, listAbsenceTim
   const hasOutlivedStop = task?.endS !== undefined && readS - task.endS > STATUS_EXPIRY_S
   const hasOutlivedStorage =
     run.hostPaths && listAbsenceTimes?.(guest.node).some((atS) => seenS < atS && atS <= latestS)
-  if (seenS < bootedS || hasOutlivedStop || hasOutlivedStorage) return latestS
+  const wasResumed = task?.kind === 'pause' && run.stop?.isKeptOff
+  if (seenS < bootedS || wasResumed || hasOutlivedStop || hasOutlivedStorage) return latestS
   const stepS = Math.floor((model.at.wallMs / 1000 - STATUS_EXPIRY_S) / SEEN_STEP_S) * SEEN_STEP_S
   const nodeStepS = stepS + nowS - model.at.wallMs / 1000
   return nodeStepS > seenS + MINUTE_S ? nodeStepS : seenS
@@ -183,6 +186,13 @@ function supersedes(listed: PowerTask, known: PowerTask): boolean {
 export function findLoss(runs: GuestRuns | undefined, { id, template }: GuestModel) {
   const stop = runs?.[id]?.stop
   return !template && isLoss(stop) ? stop : undefined
+}
+
+/** Reports whether a guest is paused or has just stopped, and no task is known that explains it. */
+export function isUnexplained(guest: GuestModel, { stop, task, seenS }: GuestRun, model: ClusterModel): boolean {
+  if (guest.frozen === 'paused') return task === undefined && guest.task === undefined
+  if (guest.running !== false || stop?.cause !== 'unknown' || seenS === undefined) return false
+  return getNodeTimes(model, guest.node).nowS - stop.atS < HOUR_S
 }
 
 /** Removes a guest's record, and its mentions in those of the others. */

@@ -1,4 +1,4 @@
-import { findLoss, forgetGuest, type GuestRuns, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
+import { findLoss, forgetGuest, type GuestRuns, isUnexplained, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
 import type { GuestStop, StopEvidence } from '../../core/cluster/guest-stops.ts'
 import { findFailedStart } from '../../core/cluster/guest-tasks.ts'
 import { recordLookalikes } from '../../core/cluster/lookalikes.ts'
@@ -28,9 +28,10 @@ import type { ClusterMonitorDeps } from './deps.ts'
 
 type GuestRecorderDeps = Pick<ClusterMonitorDeps, 'clock' | 'dispatch' | 'state' | 'toHoldTarget'>
 
-/** A reading of a lost guest's configuration and of its node's task log. `stop` is the loss that it was made for. */
+/** A reading of a guest's configuration and of its node's task log. `stop` and `seenS` are from the guest's record then. */
 type Inspection = Partial<PreStartReading> & {
-  readonly stop: GuestStop
+  readonly stop?: GuestStop
+  readonly seenS?: number
   readonly at: Instant
   readonly taskErrors: ReadonlyMap<string, string>
 }
@@ -75,6 +76,10 @@ export class GuestRecorder {
     this.#nodeRuns = (asRow(store?.load(NODES_STORE_KEY)) ?? {}) as NodeRuns
   }
 
+  get runs(): GuestRuns {
+    return this.#runs
+  }
+
   /** Brings the records up to date, and returns them. Only the leader repairs guests. */
   update(
     facts: Pick<RepairEvidence, 'model' | 'oomKills' | 'reboots' | 'boots' | 'folders'>,
@@ -114,7 +119,8 @@ export class GuestRecorder {
     if (runs !== this.#runs) this.#store?.save(STORE_KEY, runs)
     this.#runs = runs
     this.#previousModel = model
-    for (const [id, { stop }] of this.#inspections) if (runs[id]?.stop?.atS !== stop.atS) this.#inspections.delete(id)
+    for (const [id, { stop, seenS }] of this.#inspections)
+      if (runs[id]?.stop?.atS !== stop?.atS || runs[id]?.seenS !== seenS) this.#inspections.delete(id)
     return runs
   }
 
@@ -192,14 +198,17 @@ export class GuestRecorder {
 
   /** Reports whether the evidence about a stop is incomplete. Alerts need it too, so it is read without any consent. */
   #isUnread(guest: GuestModel, model: ClusterModel): boolean {
-    const stop = this.#runs[guest.id]?.stop
-    if (stop === undefined || !needsTaskLog(guest, stop, model)) return false
+    const run = this.#runs[guest.id]
+    if (run === undefined) return false
+    const { stop } = run
+    // The owner's task may have left the cluster's list before the watchdog saw it.
+    if (!isUnexplained(guest, run, model) && !(stop && needsTaskLog(guest, stop, model))) return false
     if (this.#awaitsStartall(guest, model)) {
       const readAt = this.#taskLogTimes.get(guest.node)
       return readAt === undefined || elapsedMs(readAt, model.at) >= TASK_LOG_INTERVAL_MS
     }
     const inspection = this.#inspections.get(guest.id)
-    if (inspection === undefined || inspection.stop.failure?.upid !== stop.failure?.upid) return true
+    if (inspection === undefined || inspection.stop?.failure?.upid !== stop?.failure?.upid) return true
     return inspection.tasks === undefined && elapsedMs(inspection.at, model.at) >= REINSPECT_MS
   }
 
@@ -220,15 +229,15 @@ export class GuestRecorder {
   async #inspect({ id, vmid, node }: GuestModel, model: ClusterModel): Promise<void> {
     const { signal } = this.#closing
     const { stop, seenS } = this.#runs[id] ?? {}
-    if (stop === undefined) return
     const failed = findFailedStart(model.tasks, vmid)
     const taskErrors = new Map<string, string>()
     const error = failed && (await this.#watch.explainTask?.(failed.upid, failed.status ?? '', signal))
     if (failed !== undefined && error !== undefined) taskErrors.set(failed.upid, error)
     // Proxmox selects tasks by their start, and a guest is still seen running during a slow shutdown.
-    const sinceS = (stop.cause === 'boot-start' ? stop.atS : (seenS ?? stop.atS)) - HOUR_S
+    const stoppedS = stop?.atS ?? getNodeTimes(model, node).nowS
+    const sinceS = (stop?.cause === 'boot-start' ? stoppedS : (seenS ?? stoppedS)) - HOUR_S
     const reading = await this.#watch.inspectGuest(id, node, Math.floor(sinceS), signal)
-    this.#newInspection = { ...(reading.ok && reading.value), stop, taskErrors, at: this.#deps.clock.now() }
+    this.#newInspection = { ...(reading.ok && reading.value), stop, seenS, taskErrors, at: this.#deps.clock.now() }
     this.#inspections.set(id, this.#newInspection)
   }
 }

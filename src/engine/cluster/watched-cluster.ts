@@ -166,7 +166,7 @@ export class WatchedCluster {
     const model = this.#rebuildModel()
     const { name } = this
     const deps = this.#deps
-    this.#boots = updateBootRecords(this.#boots, model)
+    this.#boots = updateBootRecords(this.#boots, model, this.#guests.runs)
     this.#shutdownIndicators = updateCleanStopIndicators(this.#shutdownIndicators, model)
     const hosts = deps.listClusterHosts(name)
     if (isReached(this.#identitiesDueAt, model.at)) this.#updateIdentities(model)

@@ -1,7 +1,7 @@
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
+import { findPowerTask } from '../../cluster/guest-tasks.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
-import { CONSOLE_TASKS, findGuestTask, isRunning, isTaskForGuest, isTaskSuccessful } from '../../cluster/tasks.ts'
-import type { Task } from '../../cluster/types.ts'
+import { CONSOLE_TASKS, findGuestTask, isRunning } from '../../cluster/tasks.ts'
 import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
@@ -24,16 +24,13 @@ const GUEST_PAUSED_THRESHOLD: Threshold = {
   description: 'How long a manually paused VM may stay paused before PveGuestFrozen fires.',
 }
 
-const PAUSE_TASKS = new Set(['qmpause', 'qmsuspend'])
-const RESUME_TASKS = new Set(['qmresume', 'qmstart', 'qmreboot'])
-
-/** Returns the finished task that paused a VM, if nothing has resumed the VM since. */
-function findPauseTask({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): Task | undefined {
+/** Returns who has paused a VM, and when. The guest's record knows that for longer than the cluster's task list. */
+function findPauseTask({ id, frozen, vmid }: GuestModel, { model, evidence }: ClusterContext) {
   if (frozen !== 'paused') return undefined
-  const last = tasks.find(
-    (task) => isTaskForGuest(task, vmid) && (PAUSE_TASKS.has(task.type) || RESUME_TASKS.has(task.type)),
-  )
-  return last !== undefined && PAUSE_TASKS.has(last.type) && isTaskSuccessful(last) ? last : undefined
+  const run = evidence.guestRuns?.[id]
+  if (run?.stop?.isKeptOff && run.stop.user !== undefined) return { user: run.stop.user, startS: run.stop.atS }
+  const task = run === undefined ? findPowerTask(model.tasks, vmid) : run.task
+  return task?.kind === 'pause' ? task : undefined
 }
 
 /**
@@ -43,7 +40,7 @@ function findPauseTask({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): T
  */
 function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean {
   if (guest.frozen === 'suspended') return shouldRun(guest) === false
-  const pausedS = findPauseTask(guest, context.model)?.startS
+  const pausedS = findPauseTask(guest, context)?.startS
   const limitMs = context.threshold(GUEST_PAUSED_THRESHOLD, { node: guest.node, guest: guest.vmid })
   return pausedS !== undefined && context.now.wallMs - pausedS * 1000 <= limitMs
 }
@@ -51,7 +48,7 @@ function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean 
 function describeFrozenGuest(guest: GuestModel, context: ClusterContext): string {
   const { node, frozen = '', needs = [], vmid } = guest
   const resumeHint = `To resume it, run qm resume ${vmid}.`
-  const pauseTask = findPauseTask(guest, context.model)
+  const pauseTask = findPauseTask(guest, context)
   if (pauseTask !== undefined)
     return `${formatGuestName(guest)} on ${node} was paused by ${pauseTask.user} and has not been resumed. ${resumeHint}`
   const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
