@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { guest, NOW_S, type TestClusterSpec, task, timedReading } from '../../../../test/support/core/cluster/lab.ts'
+import {
+  ago,
+  guest,
+  NOW_S,
+  type TestClusterSpec,
+  task,
+  timedReading,
+} from '../../../../test/support/core/cluster/lab.ts'
 import {
   activeAlertKeys,
   buildOpenAlert,
@@ -134,4 +141,12 @@ describe('a job that did not reach its guests', () => {
     const last = run(40, { 101: 'interrupted by signal' }, { ...signal, unreached: [] })
     expect(activeAlertKeys(alertsOf([last]))).toEqual(['PveBackupFailed home/qemu/101'])
   })
+})
+
+it('a failure from before the watchdog started waits for the nodes’ histories, but not for ever', () => {
+  const cluster = { guests: GUESTS, tasks: [run(1_000, { 100: 'x' }), run(10, { 101: 'x' })] }
+  const listAlerts = (watchedS: number) =>
+    activeAlertKeys(evaluateClusterFindings(cluster, [], { watchedSince: ago(watchedS) }))
+  expect(listAlerts(60)).toEqual(['PveBackupFailed home/qemu/101'])
+  expect(listAlerts(960)).toContain('PveBackupFailed home/qemu/100')
 })

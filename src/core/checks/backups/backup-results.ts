@@ -11,7 +11,8 @@ import { isTaskSuccessful } from '../../cluster/tasks.ts'
 import type { BackupRun } from '../../cluster/types.ts'
 import { formatGuestName } from '../../format.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
-import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR } from '../frame/check.ts'
+import { elapsedMs } from '../../time.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '../frame/subjects.ts'
 import { computeLongestGapSeconds } from './calendar.ts'
 import { BACKUP_OVERDUE_THRESHOLD, listJobsDueAt, mayBelongToJob } from './expected-backups.ts'
@@ -20,6 +21,7 @@ import {
   type BackupIndex,
   backupHistory,
   formatNodeTime,
+  getBackupHistory,
   getBackupIndex,
   MAX_UNSCHEDULED_GAP_S,
   mayBeSameStorage,
@@ -152,7 +154,26 @@ function mayHaveUnreadFailure(
   return isUnread && backups.every(({ ok }) => ok) && backups.some(({ storage }) => storage !== undefined)
 }
 
-const UNREAD_LOG_REASON = 'The watchdog has not yet fetched the log for a more recent backup.'
+/** How long an old failure waits after a start for data that may never be readable. */
+const MAX_CATCH_UP_MS = 15 * MINUTE
+
+/**
+ * Returns the reason to suppress a failure whose end may not have been read yet. After a start, that takes the jobs, the
+ * creation times of the guests, and the history of every node, because a guest may have moved.
+ */
+function describeUnreadEnd(context: ClusterContext, endS: number, node?: string): string | undefined {
+  const { model, evidence, now } = context
+  if (hasUnreadBackupLog(model.tasks, endS, node))
+    return 'The watchdog has not yet fetched the log for a more recent backup.'
+  const watchedMs = evidence.watchedSince === undefined ? Infinity : elapsedMs(evidence.watchedSince, now)
+  if (watchedMs > MAX_CATCH_UP_MS || endS * 1000 > now.wallMs - watchedMs) return undefined
+  const isRead =
+    model.backups !== undefined &&
+    model.sections.guests?.fresh === true &&
+    model.nodes.every(({ name }) => getBackupHistory(context, name) !== undefined) &&
+    !hasUnreadBackupLog(getBackupIndex(context).tasks, endS, node)
+  return isRead ? undefined : 'The watchdog is still reading the backup jobs and their history.'
+}
 
 /** Fires for a guest whose backup failed. If a job aborted before processing all its guests, it fires for the node. */
 const backupFailedAlert: CheckAlert = {
@@ -178,13 +199,13 @@ const backupFailedAlert: CheckAlert = {
             : {
                 sharedSentence: `The last backup of ${formatGuestName(guest)}${storage ? ` to ${storage}` : ''} failed: ${status || 'no reason was logged'}`,
               },
-        suppressedBy: hasUnreadBackupLog(model.tasks, endS) ? UNREAD_LOG_REASON : undefined,
+        suppressedBy: describeUnreadEnd(context, endS),
       }))
     })
     const nodes = listAbortedJobs(context).map(({ node, endS, status = 'no reason was logged' }) => ({
       subject: node,
       sentence: `The last backup job on ${node} failed: ${status}`,
-      suppressedBy: hasUnreadBackupLog(model.tasks, endS, node) ? UNREAD_LOG_REASON : undefined,
+      suppressedBy: describeUnreadEnd(context, endS, node),
     }))
     return [...guests, ...nodes]
   },
