@@ -46,7 +46,10 @@ export type ClusterEvaluation = {
 }
 
 const READINGS = collectDeclarations(CHECKS.cluster, (check) => check.readings)
-const JOURNAL_READINGS = collectDeclarations(CHECKS.cluster, (check) => check.journals)
+const JOURNAL_READINGS = collectDeclarations(CHECKS.cluster, ({ journals = [], quotedJournals = [] }) => [
+  ...journals,
+  ...quotedJournals,
+])
 
 /** How long `model()` returns the cached cluster model before rebuilding it. */
 const MODEL_CACHE_MS = 1_000

@@ -11,6 +11,7 @@ import {
   nodeResolutionMessage,
 } from '../frame/subjects.ts'
 import { describePendingRepair, explainStillDown, isAwaitingHaRepair } from '../guests/losses.ts'
+import { haStartsReading, quoteHaStartError } from './ha-start-errors.ts'
 
 /**
  * The known service states of the HA manager (PVE::HA::Manager). The service state metric has one series for each of
@@ -54,7 +55,11 @@ const haErrorAlert: CheckAlert = {
         const subject = haServiceIdToGuestId(sid)
         const guest = findGuestById(context.model, subject)
         const hint =
-          guest === undefined ? '' : explainStillDown(guest, context) + describeLocalDisk(context.model, guest)
+          guest === undefined
+            ? ''
+            : quoteHaStartError(guest, context) +
+              explainStillDown(guest, context) +
+              describeLocalDisk(context.model, guest)
         return {
           subject,
           series: [{ service: sid, node }],
@@ -176,6 +181,7 @@ export const highAvailability: Check = {
   title: 'High availability',
   area: 'cluster',
   sections: ['ha'],
+  quotedJournals: [haStartsReading],
   alerts: {
     PveHaError: haErrorAlert,
     PveHaFence: haFencingAlert,

@@ -205,10 +205,13 @@ export type Check = BaseCheck<ClusterContext> & {
   /** The parts of the cluster model that the check depends on. */
   readonly sections?: readonly Section[]
   readonly journals?: readonly JournalReading[]
+  /** The journal lines that only add detail to a finding. The check's result is known without them. */
+  readonly quotedJournals?: readonly JournalReading[]
 }
 
 export type BackupServerCheck = BaseCheck<BackupServerContext> & { readonly source: 'backup-server' }
 
 /** A cluster check or a Backup Server check. Use this type in code that passes the context on without inspecting it. */
-export type AnyCheck = BaseCheck<CheckContext> & Pick<Check, 'sections' | 'journals'> & { readonly source?: SourceKind }
+export type AnyCheck = BaseCheck<CheckContext> &
+  Pick<Check, 'sections' | 'journals' | 'quotedJournals'> & { readonly source?: SourceKind }
 export type SourceKind = 'cluster' | 'backup-server'

@@ -99,7 +99,9 @@ export function runCheckScenario(checks: readonly AnyCheck[], scenario: CheckSce
     readings.set(readingKey(reading, node), record)
   }
   const journals = new Map<string, unknown>()
-  const journalReadings = [...new Set(checks.flatMap((check) => check.journals ?? []))]
+  const journalReadings = [
+    ...new Set(checks.flatMap(({ journals = [], quotedJournals = [] }) => [...journals, ...quotedJournals])),
+  ]
   for (const [node, lines] of Object.entries(scenario.journal ?? {}))
     applyJournalLines(journals, journalReadings, lines, { node, now })
   const inputs = { ...scenario, readings, journals, settings: { thresholds: {}, overrides: [], ...scenario.settings } }
