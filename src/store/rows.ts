@@ -34,6 +34,7 @@ const hostRowSchema = z.looseObject({
     .optional(),
   lockout: timestampedMessageSchema.optional(),
   cycleTimes: z.array(timestampSchema).readonly(),
+  successfulCycleTimes: z.array(timestampSchema).readonly().optional(),
   stop: z.looseObject({ kind: z.string(), by: z.string(), at: timestampSchema }).optional(),
   unwatchedSince: timestampSchema.optional(),
   standbySince: timestampSchema.optional(),

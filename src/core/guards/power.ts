@@ -211,9 +211,25 @@ function checkCycleLimit({ state, now, record, ownOperation }: GuardContext): st
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
   if (cycles >= maxCyclesPerOutage)
-    return `${formatCount(cycles, 'power cycle')} did not help, and the per-outage limit has been reached.`
+    return `${describeCycles(record, cycles)}. That is the limit for one outage (recovery.maxCyclesPerOutage).`
   const recentCycles = countCyclesInLastDay(state, record, now)
   if (recentCycles >= maxCyclesPerDay)
-    return `The host has been power-cycled ${formatCount(recentCycles, 'time')} in the last 24 hours and has reached the daily limit.`
+    return `${describeCycles(record, recentCycles)}. That is the limit for 24 hours (recovery.maxCyclesPerDay).`
   return undefined
+}
+
+export function wasCycleSuccessful({ successfulCycleTimes = [] }: HostRecord, at: Instant | undefined): boolean {
+  return successfulCycleTimes.some(({ wallMs }) => wallMs === at?.wallMs)
+}
+
+/** Says what came of a host's last `count` power cycles. */
+function describeCycles(record: HostRecord, count: number): string {
+  const { host, outage, cycleTimes } = record
+  const cycles = formatCount(count, 'power cycle')
+  const returns = cycleTimes.slice(-count).filter((at) => wasCycleSuccessful(record, at)).length
+  if (returns === count) return `${host} came back after ${count === 1 ? cycles : `each of its ${cycles}`}`
+  if (returns > 0) return `${host} came back after ${returns} of its ${cycles}`
+  if (outage?.cycles !== count) return `${host} has had ${cycles}`
+  const hasReplied = (outage.recoveredAt ?? outage.relapsedAt) !== undefined
+  return `${host} did not ${hasReplied ? 'stay up' : 'come back'} after ${cycles}`
 }

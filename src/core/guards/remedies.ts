@@ -86,6 +86,8 @@ export function formatReasons(state: State, host: string, codes: readonly GuardC
 export function describeBlockedHost(state: State, host: string, codes: readonly GuardCode[]): string {
   if (codes.includes('host-alive') && !codes.includes('wedged'))
     return 'It has begun to respond again. Check its console if it is not up soon.'
+  const lockout = codes.includes('cycle-limit') ? state.hosts[host]?.lockout : undefined
+  if (lockout !== undefined) return `${lockout.sentence} ${describeRemedy(state, host, codes)}`
   const reason =
     codes.includes('shut-down') && findPresence(state, host)?.doubt === 'stayed-off'
       ? describeFailedStart(state, host)

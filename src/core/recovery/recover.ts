@@ -3,7 +3,7 @@ import { getLiveHostState } from '../evidence/observe.ts'
 import { formatCount, formatDurationText } from '../format.ts'
 import { listPowerCutHolds } from '../guards/evaluate.ts'
 import type { UnresponsiveHostLookup } from '../guards/guard.ts'
-import { countCyclesInLastDay } from '../guards/power.ts'
+import { wasCycleSuccessful } from '../guards/power.ts'
 import { createUnresponsiveHostLookup } from '../guards/storm.ts'
 import { getRecoveryOffTimeMs } from '../operations/first-cut.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
@@ -15,7 +15,7 @@ import { elapsedSinceMs } from '../state/elapsed.ts'
 import { formatOutletList } from '../state/features/power.ts'
 import { getHostRecord, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import type { LiveHostState, State } from '../state/types.ts'
+import type { HostRecord, LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { trackStorms } from './storms.ts'
 import { advanceMappingVerification, checkRestartAfterShortCut, recordRecoveryProof } from './verification.ts'
@@ -100,7 +100,20 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHos
     )
   }
   checkRestartAfterShortCut(draft, host)
+  recordSuccessfulCycle(draft, record, liveState)
   closeOutage(draft, host, liveState)
+}
+
+/** A host has come back once it has been healthy for this long. A boot that fails can still answer a few pings. */
+const MIN_RETURN_MS = 120_000
+
+function recordSuccessfulCycle(draft: Draft, record: HostRecord, { healthySince }: LiveHostState): void {
+  const { host, cycleTimes, outage, lockout } = record
+  const latest = outage?.cycles && lockout === undefined ? cycleTimes.at(-1) : undefined
+  if (latest === undefined || wasCycleSuccessful(record, latest)) return
+  if (healthySince === undefined || elapsedMs(healthySince, draft.now) < MIN_RETURN_MS) return
+  const earlier = cycleTimes.filter((at) => wasCycleSuccessful(record, at))
+  draft.updateHostRecord(host, { successfulCycleTimes: [...earlier, latest] })
 }
 
 /**
@@ -235,14 +248,9 @@ function lockOutIfCycleLimitReached(
 ): readonly Hold<GuardCode>[] {
   const codes = refusals.map(({ code }) => code)
   const record = getHostRecord(draft.state, host.name)
-  if (!codes.includes('cycle-limit') || codes.includes('boot-grace') || record.lockout !== undefined) return refusals
-  const { maxCyclesPerOutage } = draft.state.policy
-  const outageCycles = record.outage?.cycles ?? 0
-  const failureText =
-    outageCycles >= maxCyclesPerOutage
-      ? `did not come back after ${formatCount(outageCycles, 'power cycle')}`
-      : `is down again after ${formatCount(countCyclesInLastDay(draft.state, record, draft.now), 'power cycle')} within a day`
-  const sentence = `${host.name} ${failureText}. It will not be power-cycled again until the lockout is cleared.`
+  const limit = refusals.find(({ code }) => code === 'cycle-limit')
+  if (limit === undefined || codes.includes('boot-grace') || record.lockout !== undefined) return refusals
+  const sentence = `${limit.sentence} It will not be power-cycled again until the lockout is cleared.`
   draft.updateHostRecord(host.name, { lockout: { at: draft.now, sentence } })
   draft.report('cycle-limit', sentence, { host: host.name })
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))

@@ -43,6 +43,8 @@ export type HostRecord = {
    * The start times of up to 32 power cycles, newest last. They are used to enforce the limit on cycles per 24 hours.
    */
   readonly cycleTimes: readonly Instant[]
+  /** Those of the `cycleTimes` after which the host came back. Only messages use them. */
+  readonly successfulCycleTimes?: readonly Instant[]
   /** The clean shutdown or reboot that took the host down. It is kept until the host is seen running. */
   readonly stop?: HostStop
   /** The time since which the host has been drawing only standby power. It is cleared when the power draw rises. */

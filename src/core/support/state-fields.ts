@@ -232,6 +232,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   hosts: {
     ...keep(
       'cycleTimes',
+      'successfulCycleTimes',
       'standbySince',
       'isSilenceWatched',
       'unwatchedSince',

@@ -2,11 +2,12 @@ import type { AlertRecord, ConditionResult } from '../../alert-catalog/built-in-
 import { MINUTE } from '../../checks/frame/check.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
 import { formatCount, formatDurationText, formatList } from '../../format.ts'
+import { wasCycleSuccessful } from '../../guards/power.ts'
 import { describeRemedy } from '../../guards/remedies.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
 import { findCondition } from '../../power/presence/presence.ts'
 import { describeRecoveryBlockers, formatCycleCountSuffix } from '../../recovery/recover.ts'
-import { getEffectiveMode, getRoundState } from '../../state/initial.ts'
+import { getEffectiveMode, getHostRecord, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { LiveHostState } from '../../state/types.ts'
@@ -135,7 +136,12 @@ export const RECOVERY_ALERTS = {
     evaluate: createHostEvaluator((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
-    summary: (_context, host) => `Power cycles did not recover ${host}, so the watchdog has stopped trying`,
+    summary({ state }, host) {
+      const record = getHostRecord(state, host)
+      return wasCycleSuccessful(record, record.cycleTimes.at(-1))
+        ? `${host} keeps failing, so the watchdog has stopped power-cycling it`
+        : `Power cycles did not recover ${host}, so the watchdog has stopped trying`
+    },
     describe: (context, host) =>
       `${getHostState(context, host).record?.lockout?.sentence ?? ''} ${describeRemedy(context.state, host, ['cycle-limit'])}`.trim(),
     describeResolution: (_context, host) => `The lockout has been cleared, so ${host} can be power-cycled again.`,
