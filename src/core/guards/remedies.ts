@@ -1,4 +1,4 @@
-import type { GuardCode } from '../codes.ts'
+import type { GuardCode, Hold } from '../codes.ts'
 import { formatList } from '../format.ts'
 import { findPresence } from '../power/presence/presence.ts'
 import { requestsForTarget } from '../power/requests.ts'
@@ -61,11 +61,32 @@ const REMEDIES: Remedies = {
 
 export const isLastingGuard = (code: GuardCode) => code in LASTING_REMEDIES
 
+/** With one of these guards, a power cycle on request would be refused too, or might cut another machine. */
+const OUTLET_GUARDS: readonly GuardCode[] = [
+  'unmapped',
+  'runs-here',
+  'may-run-here',
+  'protected-outlet',
+  'identity-mismatch',
+  'outlet-missing',
+  'outlet-name-mismatch',
+  'mapping-suspect',
+  'power-device-unreachable',
+]
+
+/** The probes cannot tell a dead web service from a lost system disk, but a login can. */
+function adviseOnWedgedMember(host: string, refusals: readonly Hold<GuardCode>[]): string {
+  const reset = refusals.some(({ code }) => OUTLET_GUARDS.includes(code))
+    ? 'use its reset or power button'
+    : `run proxmox-watchdog outlets cycle ${host}`
+  return `It is still in its cluster, and its guests may be running. Log in over SSH or at its console, and run systemctl status pveproxy. If you cannot log in or get I/O errors, reset it, which stops its guests: ${reset}.`
+}
+
 /** Tells a person what to do about a dead host whose recovery these guards block. */
 export function describeRemedy(state: State, host: string, codes: readonly GuardCode[]): string {
   const { wedgedRounds = 0, refusals = [] } = state.liveHosts[host] ?? {}
   if (wedgedRounds > 0 && refusals.some(({ code }) => code === 'peers-see-it') && !codes.includes('cycle-limit'))
-    return 'It is still in its cluster, and its guests may be running. Log in over SSH or at its console, and run systemctl status pveproxy.'
+    return adviseOnWedgedMember(host, refusals)
   const remedy = Object.entries(REMEDIES).find(([code]) => codes.includes(code as GuardCode))?.[1]
   return remedy?.(host, state) ?? 'Check its console, and restart it by hand if it hangs.'
 }
