@@ -1,3 +1,4 @@
+import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
@@ -5,7 +6,7 @@ import { isCephDegradedCheck } from '../../placement/ceph.ts'
 import { explainFailedFailover, type Failover, isUnrecoverable, predictAllFailovers } from '../../placement/failover.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { type Check, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import { buildFailoverFacts, FAILOVER_READINGS } from './failover-readings.ts'
 
 const getPredictedFailovers = memoizeByIdentity((context: ClusterContext): readonly Failover[] =>
@@ -54,6 +55,24 @@ function storageOutageReason({ model }: ClusterContext, { needs = [] }: GuestMod
   return isOnCeph && model.ceph?.value.checks.some(isCephDegradedCheck) === true ? 'Ceph is degraded.' : undefined
 }
 
+function findOutcome(context: ClusterContext, id: string): Failover['outcome'] | undefined {
+  return getPredictedFailovers(context).find(({ guest }) => guest.id === id)?.outcome
+}
+
+/** Says why the alert no longer applies. Returns undefined without a prediction, as in the states `error` and `freeze`. */
+function describeEnd(context: ClusterContext, guest: GuestModel): string | undefined {
+  const name = formatGuestName(guest)
+  if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
+  // The watchdog's own repair disables the guest for a moment.
+  if (findLoss(context.evidence.guestRuns, guest)?.cause === 'ha-error') return undefined
+  if (!isManagedByHa(guest) || (guest.ha?.requestState ?? 'started') !== 'started')
+    return `HA is no longer configured to keep ${name} running.`
+  if (context.model.nodes.length < 2)
+    return `The failover of ${name} is no longer checked, because only one node is left.`
+  const outcome = findOutcome(context, guest.id)
+  return outcome && `HA ${outcome === 'restarts' ? 'should' : 'may'} now be able to restart ${name} on another node.`
+}
+
 export const haRecovery: Check = {
   name: 'ha-recovery',
   title: 'HA guest recovery',
@@ -79,15 +98,19 @@ export const haRecovery: Check = {
           suppressedBy:
             describeUnavailableNode(context, failover.guest) ?? storageOutageReason(context, failover.guest),
         })),
-      isKnown: (context, id) =>
-        hasHaStatus(context) &&
-        !context.model.guests.some((guest) => guest.id === id && guest.running === undefined) &&
-        !getPredictedFailovers(context).some(({ guest, outcome }) => guest.id === id && outcome === 'unread'),
-      describeResolution: guestResolutionMessage((_, guest) =>
-        isManagedByHa(guest) && guest.ha?.requestState === 'started'
-          ? `HA should now be able to restart ${formatGuestName(guest)} on another node.`
-          : `HA is no longer configured to keep ${formatGuestName(guest)} running.`,
-      ),
+      isKnown(context, id) {
+        if (!hasHaStatus(context)) return false
+        const guest = findGuestById(context.model, id)
+        if (guest === undefined) return true
+        if (guest.running === undefined || findOutcome(context, id) === 'unread') return false
+        const isFiring = context.open('PveHaUnrecoverable').some(({ subject, firing }) => subject === id && firing)
+        return !isFiring || describeEnd(context, guest) !== undefined
+      },
+      describeResolution: (id, context) =>
+        guestResolutionMessage((name, guest) => describeEnd(context, guest) ?? `The HA state of ${name} has changed.`)(
+          id,
+          context,
+        ),
     },
   },
 }
