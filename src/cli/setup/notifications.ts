@@ -42,7 +42,7 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
       loneNode === undefined
         ? 'If the watchdog loses power or its network connection, only an external heartbeat monitor can alert you.'
         : `A watchdog on ${loneNode} goes down with it, so an external heartbeat monitor is the only way to hear of an outage in progress.`
-    dialogue.print('plain', `${danger} Healthchecks.io has a free plan, and Uptime Kuma works too.`)
+    dialogue.print('plain', `${danger} Healthchecks.io has a free plan. Uptime Kuma works if it runs at another site.`)
   }
   await session.attempt(() => addHeartbeat(session))
   if (channels.length > 0) await offerRingingWhenNeeded(session)

@@ -24,7 +24,7 @@ export function audit(input: AuditInput): readonly Risk[] {
       ...failoverFindings(cluster),
     ]),
     ...alertingPathFindings(input),
-    ...notificationFindings(path),
+    ...notificationFindings(path, input.dependencies),
     ...clusters.flatMap(accessFindings),
   ]
   return found.toSorted(compareSeverity)

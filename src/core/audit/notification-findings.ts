@@ -1,11 +1,18 @@
-import { formatDurationText } from '../format.ts'
+import { describeProvider, listMonitors } from '../dependencies/queries.ts'
+import { formatDurationText, formatList } from '../format.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
+import type { DependencyMap, Provider, Service } from '../state/features/dependencies.ts'
 import { DAY_MS } from '../time.ts'
 import type { AlertingPath, AlertingTargets } from './types.ts'
 
 /** Checks that alerts would reach a user, and that a failure of the watchdog itself would be noticed. */
-export function notificationFindings(path: AlertingPath): readonly Risk[] {
-  return [...listChannelRisks(path), ...drillFindings(path), ...localMachineFindings(path)]
+export function notificationFindings(path: AlertingPath, map: DependencyMap): readonly Risk[] {
+  return [
+    ...listChannelRisks(path),
+    ...listHostedMonitorRisks(path, map),
+    ...drillFindings(path),
+    ...localMachineFindings(path),
+  ]
 }
 
 /** Returns the risks that follow from the number of channels and heartbeats. */
@@ -22,6 +29,24 @@ export function listChannelRisks({ channels, heartbeats, hasRelay }: AlertingTar
       !hasRelay &&
       createRisk('nobody-outside', 'No heartbeat is configured, so you will not be alerted if the watchdog stops.'),
   ].filter((risk) => risk !== false)
+}
+
+function findClusterProvider({ providers }: Service): Provider | undefined {
+  return providers.find(({ node }) => node !== undefined)
+}
+
+/** Reports whether a heartbeat or a relay goes to something other than a monitored node or one of its guests. */
+export function hasOutsideMonitor({ heartbeats, hasRelay }: AlertingTargets, map: DependencyMap): boolean {
+  return heartbeats.length + (hasRelay ? 1 : 0) > listMonitors(map).filter(findClusterProvider).length
+}
+
+/** Returns a risk if every heartbeat and relay would fail together with the site. */
+export function listHostedMonitorRisks(targets: AlertingTargets, map: DependencyMap): Risk[] {
+  const providers = listMonitors(map).flatMap((monitor) => findClusterProvider(monitor) ?? [])
+  if (providers.length === 0 || hasOutsideMonitor(targets, map)) return []
+  const places = formatList([...new Set(providers.map(describeProvider))])
+  const sentence = `The watchdog is monitored only from ${places}, so no heartbeat will alert you if they go down together.`
+  return [createRisk('nobody-outside', sentence, { remedy: 'Add a heartbeat to a service outside this site.' })]
 }
 
 function drillFindings({ drill, nowMs, channels: names }: AlertingPath): Risk[] {

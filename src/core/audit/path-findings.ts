@@ -2,6 +2,7 @@ import { listServices } from '../dependencies/queries.ts'
 import { formatGuestOnNode, formatList } from '../format.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { DependencyMap, Service } from '../state/features/dependencies.ts'
+import { hasOutsideMonitor } from './notification-findings.ts'
 import type { AlertingPath, AuditInput } from './types.ts'
 
 /** Finds single points of failure that could prevent users from being notified when a host goes down. */
@@ -19,7 +20,7 @@ function findOwner(service: Service | undefined) {
 function colocationFindings({ path, dependencies, clusters }: AuditInput): Risk[] {
   const owner = findOwner(listServices(dependencies, 'watchdog')[0])
   if (owner === undefined) return []
-  const hasExternalMonitor = path.heartbeats.length > 0 || path.hasRelay
+  const hasExternalMonitor = hasOutsideMonitor(path, dependencies)
   const sentence = `The watchdog runs on ${owner.label}, inside the cluster that it monitors.`
   const loneRemedy = `That is the usual place on a single node. ${hasExternalMonitor ? 'Accept' : 'Add a heartbeat with `setup notifications`, and then accept'} this risk.`
   const clusterRemedy = hasExternalMonitor

@@ -24,6 +24,11 @@ export function listServices(map: DependencyMap, kind: ServiceKind): readonly Se
   return groupByKind(map).get(kind) ?? []
 }
 
+/** Returns the services that would notice that the watchdog has stopped. */
+export function listMonitors(map: DependencyMap): readonly Service[] {
+  return [...listServices(map, 'heartbeat'), ...listServices(map, 'relay')]
+}
+
 export function isAt({ host, cluster, guest }: Provider, place: Place): boolean {
   return 'host' in place ? host === place.host : cluster === place.cluster && guest?.id === place.guest
 }

@@ -11,7 +11,7 @@ import {
   findLostAlertPath,
   getDependencies,
   listLostServices,
-  listServices,
+  listMonitors,
 } from './queries.ts'
 
 /** Lists the hosts without which no alert could leave. It assumes that HA restarts its guests if quorum holds. */
@@ -26,8 +26,7 @@ export function listAlertPathRisks(state: State): readonly Risk[] {
       map,
       (provider) => isHere(provider) && !(keepsQuorum && provider.guest?.isManagedByHa),
     )
-    const outsideMonitors = [...listServices(map, 'heartbeat'), ...listServices(map, 'relay')]
-    const cause = outsideMonitors.every(({ providers }) => providers.some(isHere)) && findLostAlertPath(map, lost)
+    const cause = listMonitors(map).every(({ providers }) => providers.some(isHere)) && findLostAlertPath(map, lost)
     if (!cause) return []
     const sentence = `If ${host.name} fails, no alert can leave, because every channel needs ${describeProvider(cause)}.`
     return [createRisk('no-alert-path', sentence, { subjects: [host.name] })]

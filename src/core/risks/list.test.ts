@@ -102,3 +102,14 @@ test('restarts and resets are offered until the owner decides, and only if a gue
   expect(listOffers({ running: false })).toEqual([])
   expect(listOffers({ tags: ['no-recover'] })).toEqual([])
 })
+
+test('a heartbeat to a guest of the site leaves the risk that nobody is told, until another one goes outside', () => {
+  const guest = { id: 'lxc/130', vmid: 130, name: 'kuma', storages: [] }
+  const providers = [{ host: 'pve1', cluster: 'main', node: 'pve1', guest }]
+  const services = [{ kind: 'heartbeat', name: 'kuma', addresses: [], providers, unknownHosts: [] }]
+  const state = { ...site(), dependencies: { site: { services, subnets: [], hostAddresses: {} } } }
+  expect(listRisks(state, { ...COMPLETE, heartbeats: ['kuma'] })).toMatchObject([
+    { code: 'nobody-outside', sentence: expect.stringContaining('guest kuma (130) on pve1') },
+  ])
+  expect(listRisks(state, { ...COMPLETE, heartbeats: ['kuma', 'outside'] })).toEqual([])
+})

@@ -1,5 +1,5 @@
 import { compareSeverity } from '../alert-catalog/severity.ts'
-import { listChannelRisks } from '../audit/notification-findings.ts'
+import { listChannelRisks, listHostedMonitorRisks } from '../audit/notification-findings.ts'
 import { listQuorumLossRisks } from '../audit/quorum-findings.ts'
 import type { AlertingTargets } from '../audit/types.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
@@ -63,6 +63,7 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     }),
     ...listAlertPathRisks(state),
     ...listChannelRisks(facts),
+    ...listHostedMonitorRisks(facts, dependencies),
     ...contexts.flatMap(listRootInVmsRisks),
     state.policy.mode === 'dry-run' &&
       createRisk('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.'),

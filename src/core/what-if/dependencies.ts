@@ -107,7 +107,9 @@ export function describeDependencies(
   const cause = findLostAlertPath(map, lost)
   if (cause !== undefined) {
     const outcome =
-      input.path.heartbeats.length > 0 ? 'Only the missing heartbeat could alert you.' : RISKS['no-alert-path'].remedy
+      input.path.heartbeats.length > countStopped(loss, 'heartbeat')
+        ? 'Only the missing heartbeat could alert you.'
+        : RISKS['no-alert-path'].remedy
     const sentence = `No notification channel would be available without ${describeProvider(cause)}, so no alerts would be sent. ${outcome}`
     statements.push({
       topic: 'watchdog',
@@ -142,6 +144,11 @@ export function describeDependencies(
   return statements
 }
 
+/** Counts the site's own services of a kind that are lost. One on the internet is only cut off, and keeps running. */
+function countStopped({ lost }: ServiceLoss, kind: ServiceKind): number {
+  return [...lost.keys()].filter((service) => service.kind === kind && service.providers.length > 0).length
+}
+
 /** HA restarts nothing while nodes fence themselves for lack of quorum. */
 function describeReturn({ fencedNodes }: ServiceLoss): string {
   return fencedNodes.length === 0 ? 'HA restarts it' : 'its node has reset itself and booted'
@@ -165,7 +172,7 @@ function describeWatchdogFailure(
     return buildLine('info', '. Another instance would take over as long as etcd keeps quorum')
   if (loss.watchdog === 'restarts') return buildLine('info', `, and would be unavailable until ${describeReturn(loss)}`)
   const brief = 'the watchdog stops'
-  if (path.heartbeats.length > 0 || path.hasRelay)
+  if (path.heartbeats.length > countStopped(loss, 'heartbeat') || (path.hasRelay && countStopped(loss, 'relay') === 0))
     return buildLine('warning', `${stop}. Its heartbeat or relay would report the outage`, brief)
   return buildLine('critical', `${stop}, so you would get no alerts`, brief)
 }
