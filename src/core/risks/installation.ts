@@ -31,7 +31,7 @@ export function listResetRisks(state: State): Risk[] {
   const usesTimers =
     hosts.some(({ name }) => state.hosts[name]?.timer) || (hosts.length === 1 && bareNodes.length === 1)
   // A host that is not a node is listed only if no host has an outlet. Otherwise it was probably left out on purpose.
-  if (otherHosts.length > 0 && otherHosts.every(({ levels }) => levels.length === 0) && !usesTimers)
+  if (otherHosts.length > 0 && hosts.every(({ levels }) => levels.length === 0) && !usesTimers)
     return [createNoPowerDeviceRisk([...new Set([...otherHosts.map(({ name }) => name), ...bareNodes])])]
   if (bareNodes[0] === undefined) return []
   const sentence = `Nothing restarts ${formatShortList(bareNodes)} after a hang, without an outlet or a proved hardware timer.`

@@ -5,6 +5,7 @@ import { formatShortList } from '../format.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { Provider, ServiceKind } from '../state/features/dependencies.ts'
+import { getClusterFeeds } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { GUARDS_BY_PRECEDENCE, getGuardPersistence } from './guard-persistence.ts'
 import type { SimulatedFailure } from './types.ts'
@@ -61,8 +62,13 @@ export function listObstacles(state: State, failure: SimulatedFailure, holds: re
   ]
 }
 
+/** Returns a clause that offers HA as a further remedy, unless there is no other node on which HA could start a guest. */
+function offerHa(state: State, { host }: SimulatedFailure, guest: string): string {
+  return getClusterFeeds(state).peers[host.cluster]?.size === 1 ? '' : `, or let HA manage ${guest}`
+}
+
 function explainWatchdogStop(state: State, failure: SimulatedFailure): Explanation | undefined {
-  const remedy = 'Run a second instance (`pair`), let HA manage that guest, or move the watchdog to a separate machine.'
+  const remedy = `Run the watchdog or a second instance (\`pair\`) on a separate machine${offerHa(state, failure, 'that guest')}.`
   return explainLoss(state, failure, 'this watchdog needs', findLostProvider(failure, 'watchdog'), remedy)
 }
 
@@ -78,7 +84,7 @@ function explainHold(state: State, failure: SimulatedFailure, code: GuardCode): 
     return explain(what, findLostQdevice(state, failure), QDEVICE_REMEDY)
   }
   if (code === 'self-isolated' && gateway !== undefined && isRouted(host)) {
-    const remedy = `Give the watchdog an address in the subnet of ${host.name}, or let HA manage the router.`
+    const remedy = `Give the watchdog an address in the subnet of ${host.name}${offerHa(state, failure, 'the router')}.`
     return explain('the watchdog reaches it only through', gateway, remedy)
   }
   if (code === 'self-isolated') {
@@ -88,13 +94,17 @@ function explainHold(state: State, failure: SimulatedFailure, code: GuardCode): 
   }
   if (code === 'storm' && state.policy.hosts.some((other) => other.cluster === host.cluster && isRouted(other))) {
     const what = 'too many hosts would seem to be down: the watchdog reaches others only through'
-    return explain(what, gateway, 'Give the watchdog an address in their subnet, or let HA manage the router.')
+    return explain(
+      what,
+      gateway,
+      `Give the watchdog an address in their subnet${offerHa(state, failure, 'the router')}.`,
+    )
   }
   if (code === 'power-device-unreachable') {
     const providers = host.levels.map((level) =>
       level.map(({ device }) => findLostProvider(failure, 'power-device', device)).find(Boolean),
     )
-    const remedy = 'Use a device that the watchdog reaches directly, also as a `fallback`, or let HA manage that guest.'
+    const remedy = `Use a device that the watchdog reaches directly, also as a \`fallback\`${offerHa(state, failure, 'that guest')}.`
     return explain('its power device needs', providers.includes(undefined) ? undefined : providers[0], remedy)
   }
   return undefined

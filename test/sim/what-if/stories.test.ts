@@ -354,7 +354,7 @@ describe('the predicted power cycle', () => {
       expect.stringContaining('its power device needs guest c4 (104) on pve2. Use a device'),
     ])
     expect(sentences({ ownAddresses: ['192.0.2.53'] })).toEqual([
-      expect.stringContaining('this watchdog needs guest c4 (104) on pve2. Run a second instance'),
+      expect.stringContaining('this watchdog needs guest c4 (104) on pve2. Run the watchdog or a second'),
     ])
     expect(sentences({ relied: [relying('name-server', '192.0.2.53')] })).toEqual([])
   })
