@@ -624,6 +624,7 @@ export class RunningDaemon implements Daemon {
         process.emitWarning(`An event listener failed: ${getErrorMessage(error)}`)
       }
     }
+    this.archive.recordAbsence(event)
     const replacement = findReplacement(event)
     if (replacement !== undefined) void this.loaded.then(() => this.#ignoreRules.apply([replacement]))
     this.#alertService?.scheduleHealthCheck()

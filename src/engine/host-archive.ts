@@ -1,8 +1,9 @@
+import { runsWatchdog } from '../core/dependencies/queries.ts'
 import { getPresence } from '../core/power/presence/presence.ts'
 import { requestsForTarget } from '../core/power/requests.ts'
 import { getHostRecord } from '../core/state/initial.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
-import type { State } from '../core/state/types.ts'
+import type { Event, EventFacts, State } from '../core/state/types.ts'
 import { DAY_MS, elapsedMs, type Instant } from '../core/time.ts'
 import type { HostSample } from '../ports/daemon.ts'
 import type { ArchivedSample, HostArchiveSource, HostDay, HostDayStore } from '../ports/host-archive.ts'
@@ -24,7 +25,10 @@ const MAX_OBSERVATION_GAP_MS = 30 * 60_000
 const MAX_GAP_INTERVALS = 3
 
 type RunningMean = { sum: number; count: number }
+type Absence = NonNullable<EventFacts['absence']> & { readonly host: string }
 type HostAccumulator = {
+  /** The wall clock times between which no watchdog process has recorded the host. */
+  readonly gap: { readonly fromMs: number; readonly untilMs: number }
   today: HostDay
   pastDays?: readonly HostDay[]
   slotIndex?: number
@@ -36,8 +40,10 @@ type HostAccumulator = {
 export class HostArchive implements HostArchiveSource {
   readonly #store: HostDayStore
   readonly #accumulators = new Map<string, HostAccumulator>()
-  /** The history of completed days that has not been written yet, keyed by host. */
+  /** The history of completed days that has not been written yet, keyed by `HOST/DAY`. */
   readonly #unsavedDays = new Map<string, HostDay>()
+  /** The absences that the next round adds. A reboot can be reported before the first round. */
+  readonly #absences: Absence[] = []
   #lastRound: Instant | undefined
   #savedAt: Instant | undefined
   #hasHostGoneDown = false
@@ -58,7 +64,7 @@ export class HostArchive implements HostArchiveSource {
     this.#lastRound = at
     this.#savedAt ??= at
     for (const host of state.policy.hosts) {
-      const accumulator = this.#getAccumulator(host.name, Math.floor(at.wallMs / DAY_MS))
+      const accumulator = this.#getAccumulator(host.name, at)
       addSample(accumulator, at, getLatestSample(host.name))
       const verdict = state.liveHosts[host.name]?.verdict ?? 'unknown'
       if (verdict === 'unknown') continue
@@ -76,9 +82,38 @@ export class HostArchive implements HostArchiveSource {
       const field = accumulator.wasDowntimePlanned ? 'plannedMs' : 'downMs'
       accumulator.today = { ...today, [field]: today[field] + countedMs, lastSeenMs: at.wallMs, upSinceMs: undefined }
     }
+    for (const absence of this.#absences.splice(0)) this.#addAbsence(state, absence)
     if (this.#accumulators.size === state.policy.hosts.length) return
     const names = new Set(state.policy.hosts.map(({ name }) => name))
     for (const name of this.#accumulators.keys()) if (!names.has(name)) this.#accumulators.delete(name)
+  }
+
+  /** Takes note of a node's reboot, which is the only trace of an outage that has stopped the watchdog too. */
+  recordAbsence({ host, facts }: Pick<Event, 'host' | 'facts'>): void {
+    if (host !== undefined && facts?.absence !== undefined) this.#absences.push({ ...facts.absence, host })
+  }
+
+  /** Adds the part of an absence that no probe round has counted. */
+  #addAbsence(state: State, absence: Absence): void {
+    const { host, cause } = absence
+    const accumulator = this.#accumulators.get(host)
+    // Without its journal, a node may have run for most of the time in which a watchdog elsewhere was stopped.
+    if (accumulator === undefined || (cause === 'unknown' && runsWatchdog(state, host) !== 'yes')) return
+    const { gap, today } = accumulator
+    const untilMs = Math.min(absence.untilMs, gap.untilMs)
+    const fromMs = Math.max(absence.fromMs, gap.fromMs, untilMs - ARCHIVE_RETENTION_MS)
+    if (fromMs >= untilMs) return
+    const field = cause === 'planned' ? 'plannedMs' : 'downMs'
+    const rows = [...this.#pastDays(today), today]
+    for (let day = Math.floor(fromMs / DAY_MS); day * DAY_MS < untilMs; day += 1) {
+      const row = rows.find((each) => each.day === day) ?? createEmptyDay(host, day)
+      const awayMs = Math.min(untilMs, (day + 1) * DAY_MS) - Math.max(fromMs, day * DAY_MS)
+      const updated = { ...row, [field]: row[field] + Math.round(awayMs) }
+      if (row === today) accumulator.today = updated
+      else this.#unsavedDays.set(`${host}/${day}`, updated)
+    }
+    accumulator.pastDays = undefined
+    this.#hasHostGoneDown = true
   }
 
   /**
@@ -125,30 +160,37 @@ export class HostArchive implements HostArchiveSource {
 
   #pastDays({ host, day: today }: HostDay): HostDay[] {
     const fromDay = today - ARCHIVE_RETENTION_DAYS + 1
-    const unsavedDay = this.#unsavedDays.get(host)
-    const storedDays = this.#store.days(host, fromDay).filter(({ day }) => day !== unsavedDay?.day)
-    return [...storedDays, ...(unsavedDay ? [unsavedDay] : [])]
+    const unsavedDays = [...this.#unsavedDays.values()].filter((row) => row.host === host)
+    const storedDays = this.#store.days(host, fromDay).filter(({ day }) => !this.#unsavedDays.has(`${host}/${day}`))
+    return [...storedDays, ...unsavedDays]
       .filter(({ day }) => day >= fromDay && day < today)
       .sort((a, b) => a.day - b.day)
   }
 
-  #getAccumulator(host: string, day: number): HostAccumulator {
+  #getAccumulator(host: string, at: Instant): HostAccumulator {
+    const day = Math.floor(at.wallMs / DAY_MS)
     const existing = this.#accumulators.get(host)
     if (existing?.today.day === day) return existing
-    if (existing !== undefined) this.#unsavedDays.set(host, existing.today)
-    const storedDays = this.#store.days(host, day - 1)
+    if (existing !== undefined) this.#unsavedDays.set(`${host}/${existing.today.day}`, existing.today)
+    this.#unsavedDays.delete(`${host}/${day - ARCHIVE_RETENTION_DAYS}`)
+    const storedDays = this.#store.days(host, existing === undefined ? day - ARCHIVE_RETENTION_DAYS : day)
     const { lastSeenMs = 0, upSinceMs } =
       existing?.today ?? storedDays.findLast((storedDay) => storedDay.day <= day) ?? {}
-    const samples = new Float32Array(2 * SLOTS_PER_DAY).fill(Number.NaN)
-    const emptyDay = { host, day, upMs: 0, downMs: 0, plannedMs: 0, samples }
-    const today = { ...(storedDays.find((storedDay) => storedDay.day === day) ?? emptyDay), lastSeenMs, upSinceMs }
-    const accumulator = { today, means: [], wasDowntimePlanned: existing?.wasDowntimePlanned }
+    const row = storedDays.find((storedDay) => storedDay.day === day) ?? createEmptyDay(host, day)
+    const today = { ...row, lastSeenMs, upSinceMs }
+    const gap = existing?.gap ?? { fromMs: lastSeenMs, untilMs: at.wallMs }
+    const accumulator = { today, gap, means: [], wasDowntimePlanned: existing?.wasDowntimePlanned }
     this.#accumulators.set(host, accumulator)
     return accumulator
   }
 }
 
 const NO_SAMPLES = new Float32Array()
+
+function createEmptyDay(host: string, day: number): HostDay {
+  const samples = new Float32Array(2 * SLOTS_PER_DAY).fill(Number.NaN)
+  return { host, day, upMs: 0, downMs: 0, plannedMs: 0, lastSeenMs: 0, samples }
+}
 
 function addSample(accumulator: HostAccumulator, at: Instant, sample: HostSample | undefined): void {
   const slot = Math.floor((at.wallMs % DAY_MS) / SLOT_MS)

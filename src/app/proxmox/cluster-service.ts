@@ -16,11 +16,12 @@ import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isMerelyLeased } from '../../core/queries/plan-impact.ts'
 import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
 import { showsCrash } from '../../core/reboots/live.ts'
+import { isExpectedReboot } from '../../core/reboots/severity.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { getClusterFeeds } from '../../core/state/initial.ts'
 import { getPolicyIndex } from '../../core/state/policy-index.ts'
-import type { Event } from '../../core/state/types.ts'
+import type { Event, EventFacts } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { guestDurationKey } from '../../core/ups/timing/measured-durations.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
@@ -317,12 +318,15 @@ export class ClusterService {
       onReboot: ({ cluster, node, host, verdict, severity, atMs, lastLifeMs }) => {
         this.#journalFindings.recordReboot({ cluster, node }, verdict, atMs, lastLifeMs, this.#deps.clock.now())
         const sentence = `${verdict.sentence} (${verdict.confidence})`
+        const cause = classifyAbsence(verdict)
+        const absence = lastLifeMs === undefined ? undefined : { fromMs: lastLifeMs, untilMs: atMs, cause }
         this.#deps.dispatch({
           kind: 'noted',
           code: 'node-rebooted',
           sentence,
           severity,
           host,
+          facts: { absence },
         })
       },
       onLastRebootLoaded: ({ cluster, node, verdict, atMs, lastLifeMs }) =>
@@ -346,6 +350,12 @@ export class ClusterService {
   #eventsInWindow(window: RebootWindow): readonly Event[] {
     return this.#deps.listEventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
   }
+}
+
+function classifyAbsence({ cause, plannedAs }: RebootVerdict): NonNullable<EventFacts['absence']>['cause'] {
+  if (cause === 'cannot-tell') return 'unknown'
+  const isRecovery = cause === 'own-cycle' && plannedAs === undefined
+  return isExpectedReboot({ cause }) && !isRecovery ? 'planned' : 'failure'
 }
 
 type ImminentFencing = NonNullable<ExternalFacts['imminentFences']>[string]

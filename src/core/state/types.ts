@@ -516,6 +516,12 @@ export type EventFacts = {
   readonly loss?: LossCause
   /** Why power was cut, unless it was to recover a host that had failed. */
   readonly plannedAs?: PlannedCycle
+  /** The wall clock times of a rebooted node's last sign of life and of its boot. */
+  readonly absence?: {
+    readonly fromMs: number
+    readonly untilMs: number
+    readonly cause: 'failure' | 'planned' | 'unknown'
+  }
   /** The configured mode, at a start or a reload. */
   readonly mode?: Policy['mode']
   /** The names of what dry-run mode has kept the watchdog from shutting down, resetting or starting. */

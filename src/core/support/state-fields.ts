@@ -105,6 +105,7 @@ export const EVENT_FACTS: Rule<EventFacts> = {
   ...keys('guest', 'ups'),
   ...text('basis'),
   spared: 'name',
+  absence: keep('fromMs', 'untilMs', 'cause'),
 }
 
 const EVIDENCE: Rule<Evidence> = {

@@ -108,3 +108,13 @@ test('a history that cannot be stored is kept in memory', () => {
   site.database.exec('drop table host_day')
   expect(site.run(DAY).availability).toMatchObject({ ratio: 1, days: expect.stringMatching(/\+\+$/) })
 })
+
+test('an outage that the watchdog saw only in part is counted once, on the days on which it happened', () => {
+  const site = new Site().run(HOUR)
+  const fromMs = site.now.wallMs
+  site.run(HOUR, 'down').restart(3 * DAY)
+  const absence = { fromMs, untilMs: site.now.wallMs, cause: 'failure' }
+  site.archive.recordAbsence({ host: 'pve2', facts: { absence } })
+  site.run(HOUR).restart().run(HOUR)
+  expect(site.availability).toMatchObject({ downMs: 3 * DAY + HOUR, days: expect.stringMatching(/\?-{4}$/) })
+})

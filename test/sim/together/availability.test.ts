@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest'
+import { computeAvailability } from '../../../src/http/page/hosts.ts'
+import { MINUTE } from '../setup.ts'
+import { INSIDE, open } from './guest-night.ts'
+
+test('a blackout that stops the watchdog too counts once as downtime, and a clean reboot does not', async () => {
+  const night = await open({ ...INSIDE, outlets: 'none' })
+  const read = ({ daemon } = night.site.watchdog) => computeAvailability(daemon.archive.days('pve1'), daemon.now())
+  await night.blackout(30)
+  await night.wait(5)
+  const { downMs } = read()
+  expect(downMs / MINUTE).toBeGreaterThan(30)
+  expect(downMs / MINUTE).toBeLessThan(35)
+  night.act('reboot', { host: 'pve1' })
+  await night.wait(5)
+  expect(read()).toMatchObject({ downMs })
+})
