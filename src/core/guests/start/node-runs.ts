@@ -26,7 +26,8 @@ export function updateNodeRuns(before: NodeRuns, evidence: NodeEvidence): NodeRu
   const entries = evidence.model.nodes.map(
     ({ name, online }) => [name, online ? updateNodeRun(name, before[name], evidence) : before[name]] as const,
   )
-  return entries.every(([name, run]) => run === before[name]) ? before : Object.fromEntries(entries)
+  const hasNodeLeft = Object.keys(before).some((known) => entries.every(([name]) => name !== known))
+  return !hasNodeLeft && entries.every(([name, run]) => run === before[name]) ? before : Object.fromEntries(entries)
 }
 
 function updateNodeRun(node: string, before: NodeRun | undefined, evidence: NodeEvidence): NodeRun {
