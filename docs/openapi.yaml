@@ -130,6 +130,10 @@ paths:
                             what: { type: string, description: "a short label for what is expected to happen next, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
+                        status:
+                          description: whether the problem is being handled, needs you or is over; absent in older versions
+                          type: string
+                          enum: [ handled, needs-you, over ]
                         needsPerson: { type: boolean }
                         action: { description: what the operator needs to know or do, type: string }
                         consequences:
@@ -702,6 +706,10 @@ paths:
                             what: { type: string, description: "a short label for what is expected to happen next, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
+                        status:
+                          description: whether the problem is being handled, needs you or is over; absent in older versions
+                          type: string
+                          enum: [ handled, needs-you, over ]
                         needsPerson: { type: boolean }
                         action: { description: what the operator needs to know or do, type: string }
                         consequences:

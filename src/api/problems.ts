@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ALERT_SEVERITIES } from '../core/alert-catalog/types.ts'
-import { PROBLEM_KINDS } from '../core/problems/types.ts'
+import { PROBLEM_KINDS, PROBLEM_STATUSES } from '../core/problems/types.ts'
 import type { Route } from './route.ts'
 import { futureTimeSchema, pastTimeSchema } from './values.ts'
 
@@ -21,6 +21,10 @@ export const problemSchema = z.object({
     })
     .optional()
     .describe('when the current action is expected to finish'),
+  status: z
+    .enum(PROBLEM_STATUSES)
+    .optional()
+    .describe('whether the problem is being handled, needs you or is over; absent in older versions'),
   needsPerson: z.boolean(),
   action: z.string().optional().describe('what the operator needs to know or do'),
   consequences: z.array(z.object({ sentence: z.string(), severity: severitySchema, alert: z.int().optional() })),

@@ -1,5 +1,6 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence, TimelineEntry } from '../core/alert-catalog/types.ts'
 import type { ProblemRecord } from '../core/problems/record.ts'
+import type { ProblemMemory } from '../core/problems/types.ts'
 import type { Risk } from '../core/risk-catalog/risk.ts'
 import type { ChannelQueue, DeliveryQuery, IncidentQuery } from './alert-store.ts'
 import type { CommitOutcome } from './journal.ts'
@@ -118,10 +119,7 @@ export type IncomingHeartbeat = {
 export interface Alerting {
   status(): AlertingStatus
   list(query: IncidentQuery): readonly Incident[]
-  /**
-   * Returns the guests that were on each failed host before the failure. The keys are problem IDs such as `host/pve1`.
-   */
-  previousGuestsByCause?(): Readonly<Record<string, readonly string[]>>
+  recallProblems?(): ProblemMemory
   /** Returns the stored problems that an incident has been part of, oldest first, with it and their other incidents. */
   getProblems?(id: number): { readonly records: readonly ProblemRecord[]; readonly incidents: readonly Incident[] }
   getIncident(id: number): IncidentDetail | undefined

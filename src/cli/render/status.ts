@@ -20,7 +20,7 @@ import { sanitizeLine } from '../../core/escape.ts'
 import { limitLines, stripFinalPeriod } from '../../core/format.ts'
 import { maxValue } from '../../core/large-arrays.ts'
 import { wrap } from '../../core/layout.ts'
-import { formatProgressText } from '../../core/problems/format.ts'
+import { formatProgressText, getShownSeverity } from '../../core/problems/format.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, SEVERITY_STYLE, type Style, VERDICT_STYLE } from '../text/paint.ts'
 import { type Cell, renderTableRows } from '../text/table.ts'
@@ -81,7 +81,7 @@ function siteProblemLines(status: Status, canvas: Canvas): string[] {
 }
 
 function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): string[] {
-  const { title, severity, planned, kind, detail, doing, due, action, acknowledgedBy, consequences = [] } = problem
+  const { title, planned, kind, detail, doing, due, action, acknowledgedBy, consequences = [] } = problem
   const sentences = consequences.map(({ sentence }) => sentence)
   const headline = [
     `${planned === true ? 'In progress: ' : ''}${stripFinalPeriod(title)}.`,
@@ -97,7 +97,7 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
     ...limitLines(sentences, MAX_SHOWN_CONSEQUENCES).map((line) => `- ${line}`),
   ]
   return [
-    paint(SEVERITY_STYLE[severity], wrap(sanitizeLine(headline.join(' ')), columns, '  ')),
+    paint(SEVERITY_STYLE[getShownSeverity(problem)], wrap(sanitizeLine(headline.join(' ')), columns, '  ')),
     ...detailLines.map((line) => `  ${wrap(sanitizeLine(line), columns === 0 ? 0 : columns - 2, '    ')}`),
   ]
 }

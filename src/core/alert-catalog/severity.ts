@@ -13,3 +13,7 @@ export function compareSeverity(a: { severity: AlertSeverity }, b: { severity: A
 export function highestSeverity(severities: readonly AlertSeverity[]): AlertSeverity {
   return SEVERITIES_BY_URGENCY.find((severity) => severities.includes(severity)) ?? 'info'
 }
+
+export function isCriticalOrWorse(severity: AlertSeverity): boolean {
+  return severityRank(severity) >= severityRank('critical')
+}

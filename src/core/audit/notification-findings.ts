@@ -43,7 +43,8 @@ export function hasOutsideMonitor({ heartbeats, hasRelay }: AlertingTargets, map
 /** Returns a risk if every heartbeat and relay would fail together with the site. */
 export function listHostedMonitorRisks(targets: AlertingTargets, map: DependencyMap): Risk[] {
   const providers = listMonitors(map).flatMap((monitor) => findClusterProvider(monitor) ?? [])
-  if (providers.length === 0 || hasOutsideMonitor(targets, map)) return []
+  const isMonitored = targets.heartbeats.length > 0 || targets.hasRelay
+  if (!isMonitored || hasOutsideMonitor(targets, map)) return []
   const places = formatList([...new Set(providers.map(describeProvider))])
   const sentence = `The watchdog is monitored only from ${places}, so no heartbeat will alert you if they go down together.`
   return [createRisk('nobody-outside', sentence, { remedy: 'Add a heartbeat to a service outside this site.' })]

@@ -6,7 +6,7 @@ import { LOSS_CAUSES, type LossCause, type LostGuests } from '../state/features/
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_S } from '../time.ts'
 import { isManagedByHa } from './guest-state.ts'
-import { findFailedStart, listBulkStops, type PowerTask } from './guest-tasks.ts'
+import { findFailedStart, listBulkStops, overlapsBackup, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes } from './node-times.ts'
 import { describeFullStorage, findMissingStorage } from './storage-problems.ts'
@@ -30,6 +30,8 @@ export type GuestStop = {
   readonly hadStorageFault?: true
   /** Set if a person has paused the guest or cancelled its start. A later shutdown on battery does not outrank that. */
   readonly isKeptOff?: true
+  /** Set if a task has stopped the guest, but may not have been meant to leave it off. */
+  readonly isDoubtful?: true
   /** Set if the guest was lost before an earlier boot, so that the last reboot does not explain its stop. */
   readonly isCarriedOver?: true
 }
@@ -82,6 +84,8 @@ export function explainStop(guest: GuestModel, history: GuestHistory, evidence: 
   const found = findCause(guest, history, evidence)
   const isSame = found.cause === before?.cause && Math.abs(found.atS - before.atS) < SAME_EVENT_S
   const stop = isSame && found.isKeptOff === before.isKeptOff ? before : found
+  if (stop.user !== undefined && !stop.isDoubtful && mayBeUnintended(guest, stop, evidence.tasks))
+    return { ...stop, isDoubtful: true }
   if (!isLoss(stop) && stop.cause !== 'ha') return stop
   const failure = findFailure(guest, history, evidence) ?? stop.failure
   const { model } = evidence
@@ -92,6 +96,12 @@ export function explainStop(guest: GuestModel, history: GuestHistory, evidence: 
     before?.hadStorageFault || (hasStorageFault && !isTooLate) || STORAGE_ERROR.test(failure?.error ?? '') || undefined
   const isUnchanged = failure === stop.failure && hadStorageFault === stop.hadStorageFault
   return isUnchanged ? stop : { ...stop, failure, hadStorageFault }
+}
+
+/** A backup in stop mode shuts its guest down as root@pam, and can fail to start it again. So can a person's restart. */
+function mayBeUnintended(guest: GuestModel, { user, atS }: GuestStop, tasks: readonly Task[]): boolean {
+  const hasFailedToStart = (findFailedStart(tasks, guest.vmid)?.startS ?? 0) > atS
+  return hasFailedToStart || (user === 'root@pam' && overlapsBackup(guest, atS, tasks))
 }
 
 function findFailure({ vmid }: GuestModel, { seenS = 0, stop }: GuestHistory, { tasks, taskErrors }: StopEvidence) {

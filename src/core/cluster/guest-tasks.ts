@@ -59,6 +59,14 @@ export function isStopForBackup({ lock, node }: GuestModel, task: PowerTask, tas
   )
 }
 
+/** Reports whether a backup that may include the guest was running at a time. A backup of several guests has no ID. */
+export function overlapsBackup({ node, vmid }: GuestModel, atS: number, tasks: readonly Task[]): boolean {
+  const candidates = ['', String(vmid)].flatMap((id) => groupById(tasks).get(id) ?? [])
+  return candidates.some(
+    (task) => task.type === 'vzdump' && task.node === node && task.startS <= atS && atS <= (task.endS ?? atS),
+  )
+}
+
 export function listBulkStops(tasks: readonly Task[], node: string): readonly Task[] {
   return (groupById(tasks).get('') ?? []).filter((task) => task.type === 'stopall' && task.node === node)
 }

@@ -61,6 +61,9 @@ const REMEDIES: Remedies = {
 
 export const isLastingGuard = (code: GuardCode) => code in LASTING_REMEDIES
 
+/** Reports whether a guard only waits for something that will happen without a person. */
+export const isPassingGuard = (code: GuardCode) => !(code in REMEDIES)
+
 /** With one of these guards, a power cycle on request would be refused too, or might cut another machine. */
 const OUTLET_GUARDS: readonly GuardCode[] = [
   'unmapped',

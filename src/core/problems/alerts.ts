@@ -9,12 +9,13 @@ import { formatGuestName, stripFinalPeriod } from '../format.ts'
 import { describeBlockedHost } from '../guards/remedies.ts'
 import { findCondition } from '../power/presence/presence.ts'
 import { Draft } from '../state/draft.ts'
-import { withShortGuestNames } from '../state/released-text.ts'
+import { withoutFirstStep, withShortGuestNames } from '../state/released-text.ts'
 import { listAlertRecords } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import { stripClusterName } from './format.ts'
+import { assessGuestAlert } from './guest-alerts.ts'
 import { findAlertGuest, listAlertHosts } from './subjects.ts'
 import type { ProblemAlert, ProblemContext } from './types.ts'
 
@@ -58,14 +59,33 @@ function summarizeUnreachableHost(
 export function toProblemAlert(incident: Incident, site: ProblemContext | undefined): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, endsMs, muted, source } = incident
   const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
-  return {
+  return rewordIntendedStop({
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
     summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
     description: describeCurrentHold(incident, site) ?? reword(getAlertDescription(incident)),
     acknowledgedBy: incident.acknowledged?.by,
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
+    ...(source === 'own' && site !== undefined && status === 'firing' && assessGuestAlert(site, labels, startsMs)),
+  })
+}
+
+function rewordIntendedStop(alert: ProblemAlert): ProblemAlert {
+  const { name, guestState, guestTitle } = alert
+  if (name !== 'PveGuestDown' || guestState !== 'intended') return alert
+  return {
+    ...alert,
+    summary: `${guestTitle} was stopped on purpose, and will be left off`,
+    description: `${withoutAdvice(alert.description, name)} If it should stay off, tag it no-alert.`,
   }
+}
+
+/** Removes the advice from an alert's description, for a problem in which the owner need not act. That for a kill prevents the next one. */
+export function withoutAdvice(description: string, name = ''): string {
+  const { firstStep } = findAlertDefinition(name) ?? {}
+  return firstStep === undefined || name === 'PveGuestOomKilled'
+    ? description
+    : withoutFirstStep(description, firstStep)
 }
 
 /**
@@ -166,7 +186,7 @@ function recordToProblemAlert(
   if (state === 'pending' && !isFinding) return undefined
   const firedAlert = state === 'firing' ? fired : undefined
   const labels = firedAlert?.labels ?? { ...buildAlertLabels(context, name, subject), ...raised?.labels }
-  return {
+  return rewordIntendedStop({
     name,
     labels,
     fingerprint: firedAlert?.fingerprint ?? computeFingerprint(labels),
@@ -178,5 +198,7 @@ function recordToProblemAlert(
       shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),
     description: raised === undefined ? '' : shortenAlertText(condition.describe(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
-  }
+    ...assessGuestAlert(site, labels, since.wallMs),
+    guestTitle: describeAlertGuest(site, labels).guestTitle,
+  })
 }

@@ -2,12 +2,9 @@ import { severityRank } from '../alert-catalog/severity.ts'
 import type { Labels } from '../alert-catalog/types.ts'
 import { findAlertDefinition } from '../alerts/own/catalog.ts'
 import { isSilenced, shouldRun } from '../cluster/guest-state.ts'
-import { guestsNotStartedAtBoot } from '../cluster/missed-starts.ts'
 import { getDependencies, isAt, listServicesAt } from '../dependencies/queries.ts'
 import { formatCount, formatGuestName } from '../format.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
-import { getPolicyIndex } from '../state/policy-index.ts'
-import { hasRecentlyRecovered } from './alerts.ts'
 import {
   type CauseSelector,
   canCauseOtherAlerts,
@@ -16,8 +13,10 @@ import {
   type SharedSubject,
 } from './correlation-rules.ts'
 import { formatNameList, formatNamesWithState, formatStorageName, listNodeLabels } from './format.ts'
+import { listAwaitedStorages } from './guest-alerts.ts'
 import { describeGuestFates, listGuestFates } from './guests.ts'
 import { listHostCauses } from './hosts.ts'
+import { describeReboot, findNetworkOutage, isOutage } from './outages.ts'
 import { findPowerFailureCause } from './power.ts'
 import {
   findAlertDisk,
@@ -25,11 +24,14 @@ import {
   findCheckContext,
   findClusterModel,
   hostToNodeName,
+  isClusterSilent,
+  listAlertGuests,
   listAlertHosts,
   listAlertNodes,
   listAlertStorages,
   listProviders,
 } from './subjects.ts'
+import { describeSuspects, describeUnconfirmedFailure } from './suspects.ts'
 import type { AlertRole, Cause, ProblemAlert, ProblemContext } from './types.ts'
 import { findUpdateCause } from './update.ts'
 
@@ -57,10 +59,12 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
     ...siteWideCauses,
     ...listHostCauses(site, new Set(siteWideCauses.flatMap(({ hosts = [] }) => hosts))),
   ]
+  const networkOutage = findNetworkOutage(site, causes)
+  if (networkOutage !== undefined) causes.push(networkOutage)
   const ids = new Set(causes.map(({ id }) => id))
-  const reported = alerts.flatMap((alert) => {
+  const reported = [...alerts, ...listAwaitedStorages(site, alerts)].flatMap((alert) => {
     const cause = findReportedCause(site, alert)
-    return cause === undefined || ids.has(cause.id) ? [] : [{ alert, cause }]
+    return cause === undefined || cause.hasEnded || ids.has(cause.id) ? [] : [{ alert, cause }]
   })
   // Sort root causes before their possible consequences, regardless of which was detected first. For example, a failed
   // host comes before the failure of its storage.
@@ -137,7 +141,7 @@ function determineRole(
   isReportedCause: boolean,
 ): AlertRole {
   const rule = findCorrelationRule(name)
-  if (rule?.role === 'step') return 'step'
+  if (rule?.role === 'step' || rule?.role === 'why') return rule.role
   // A disk that vanishes, or that drops out of its pool long after its first fault, has become worse.
   const isLater = name === 'PveDiskMissing' || startsMs - cause.sinceMs > SAME_EVENT_MS
   if (rule?.opens === 'disk' && rule.role === 'worse' && isLater && cause.labels?.alertname !== name) return 'worse'
@@ -170,23 +174,18 @@ export function findCause(
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
       return isExact || (selector === 'host' && showsHostAlive) ? 0 : MAX_ALERT_LEAD_TIME_MS
     }
-    // An alert that explains a reboot (`role === 'why'`) is attributed only to a host failure. If no host failed, the
-    // reboot is reported separately.
+    // Planned work does not explain an unexpected reboot.
     const found = causes.filter(
       (cause) =>
         explains(cause) &&
         startsMs >= (cause.firstMs ?? cause.sinceMs) - allowedLeadMs(cause) &&
-        (role !== 'why' || isFailedHost(cause)),
+        (role !== 'why' || isOutage(cause)),
     )
     // A cluster-wide alert may match several causes, because several nodes can be down. In that case, choose the most
     // recent cause. For other alerts, choose the first match.
     if (found.length > 0) return found.reduce((a, b) => (selector === 'cluster' && b.sinceMs > a.sinceMs ? b : a))
   }
   return undefined
-}
-
-export function isFailedHost({ kind, planned }: Cause): boolean {
-  return (kind === 'host' || kind === 'storm') && !planned
 }
 
 /**
@@ -219,18 +218,31 @@ function buildCauseMatcher(
           (host) => getCauseHostSet(cause).has(host) && (isCurrent(host) || startsMs - cause.sinceMs < SAME_EVENT_MS),
         )
     }
+    case 'aftermath': {
+      const isRelated = buildCauseMatcher(
+        site,
+        listAlertHosts(site, labels).length > 0 ? 'host' : 'cluster',
+        labels,
+        startsMs,
+      )
+      return (cause) => cause.hasEnded === true && cause.downMs !== undefined && isRelated(cause)
+    }
     case 'all-hosts': {
-      const hosts = getPolicyIndex(site.state.policy).clusters.get(labels.cluster ?? '')
-      return (cause) => isFailedHost(cause) && hosts?.every(({ name }) => getCauseHostSet(cause).has(name)) === true
+      const isSilent = isClusterSilent(site.state, labels.cluster ?? '')
+      return (cause) => isSilent && isOutage(cause) && cause.clusters?.includes(labels.cluster ?? '') === true
     }
     case 'provider': {
       const providers = listProviders(site, labels)
-      const service = findCorrelationRule(labels.alertname)?.service
-      const followsFailedHost = service === 'qdevice' || service === 'gateway'
+      // The owner may not expect a service to stop with a host that they shut down, except for these.
+      const isObvious = ['qdevice', 'gateway'].includes(findCorrelationRule(labels.alertname)?.service ?? '')
       return (cause) =>
-        (followsFailedHost ? cause.kind !== 'unknown' : ['power', 'update'].includes(cause.kind)) &&
-        providers.some(({ host }) => getCauseHostSet(cause).has(host ?? ''))
+        (isObvious ? cause.kind !== 'unknown' : isOutage(cause) || ['power', 'update'].includes(cause.kind)) &&
+        providers.some(
+          ({ host = '', guest }) => getCauseHostSet(cause).has(host) || (cause.kind === 'power' && guest?.isStopped),
+        )
     }
+    case 'network':
+      return ({ origin }) => origin === 'network'
     case 'cluster': {
       // Only a node with a monitor or an OSD can explain the health of Ceph.
       const isCeph = labels.alertname?.startsWith('PveCeph') === true
@@ -287,15 +299,8 @@ function sharesSubject(site: ProblemContext, same: SharedSubject, alert: Labels,
       return isOnNode && usesType(/^\d/.test(pool) ? 'lvmthin' : 'zfspool', 'dir')
     case 'service':
       return listProviders(site, alert).some((provider) => isAt(provider, { cluster, guest }))
-    case 'boot': {
-      const { model, boots = {} } = findCheckContext(site, cluster) ?? {}
-      const boot = boots[node]
-      return (
-        model !== undefined &&
-        boot !== undefined &&
-        guestsNotStartedAtBoot(node, boot, model).some(({ id }) => id === alert.guest)
-      )
-    }
+    case 'boot':
+      return listAlertGuests(site, cause).some(({ id }) => id === alert.guest)
     case 'storage': {
       // A shared storage that is inactive on some nodes explains nothing about the guests on the others.
       const isAnyNode =
@@ -325,13 +330,11 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
   const { labels } = alert
   const { cluster = '', storage } = labels
   const { opens: kind, together } = findCorrelationRule(alert.name) ?? {}
+  if (alert.name === 'PveGuestDown') return describeStoppedGuest(site, alert)
   if (together !== undefined) return { ...alertToCause(alert), id: `alert/${alert.name}/${cluster}`, isGroup: true }
   switch (kind) {
-    case undefined: {
-      const services = listServicesAt(getDependencies(site.state), { cluster, guest: labels.guest ?? '' })
-      const isProvider = services.some((service) => service.kind === 'qdevice')
-      return alert.name !== undefined && canCauseOtherAlerts(labels, isProvider) ? alertToCause(alert) : undefined
-    }
+    case undefined:
+      return alert.name !== undefined && canCauseOtherAlerts(labels) ? alertToCause(alert) : undefined
     case 'disk': {
       const disk = findAlertDisk(site, labels)
       return { ...alertToCause(alert), ...(disk && { id: `disk/${cluster}/${labels.node}/${disk}` }) }
@@ -341,10 +344,24 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
       const [host = ''] = hosts
       const cause = { ...alertToCause(alert), kind, id: `host/${host}`, host, hosts, clusters: [cluster] }
       const effects = describeGuestFates(listGuestFates(site, cause))
-      return { ...cause, effects, ...describeUnconfirmedFailure(site, host) }
+      return { ...cause, effects, downMs: alert.startsMs, ...describeUnconfirmedFailure(site, host) }
     }
-    case 'storm':
-      return { ...alertToCause(alert), kind, id: `storm/${cluster}`, clusters: [cluster] }
+    case 'reboot':
+      return describeReboot(site, alertToCause(alert))
+    case 'storm': {
+      const suspects = describeSuspects(site, cluster, alert.startsMs)
+      if (suspects === undefined && alert.name === 'PveQuorumLost') return undefined
+      // Each host that is down has a cause of its own, which says whether the owner is needed.
+      return {
+        ...alertToCause(alert),
+        kind,
+        id: `storm/${cluster}`,
+        clusters: [cluster],
+        isHandled: true,
+        isPremature: true,
+        ...suspects,
+      }
+    }
     case 'storage': {
       const node = findLocalStorageNode(site, labels)
       const id = ['storage', cluster, node ?? [], storage].flat().join('/')
@@ -363,17 +380,19 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
   }
 }
 
-/**
- * Describes a host that is offline according to its cluster, although the watchdog's probes have not declared it down.
- */
-function describeUnconfirmedFailure(site: ProblemContext, host: string): Partial<Cause> {
-  const liveHost = site.state.liveHosts[host]
-  if (liveHost === undefined) return {}
-  if (hasRecentlyRecovered(site, host))
-    return { title: `${host} is coming back`, detail: undefined, doing: 'Waiting for it to rejoin its cluster' }
-  return liveHost.failures > 0 || liveHost.verdict === 'unknown'
-    ? { doing: 'Checking whether it is down and needs a power cycle' }
-    : {}
+/** Guests that are shut down within this period share a problem. */
+const STOP_PERIOD_MS = 5 * 60_000
+
+/** A guest that has failed for no known cause needs no problem, because the message of its alert says everything. */
+function describeStoppedGuest(site: ProblemContext, alert: ProblemAlert): Cause | undefined {
+  const { guestState, labels } = alert
+  const { cluster = '', guest = '' } = labels
+  const services = listServicesAt(getDependencies(site.state), { cluster, guest })
+  const cause = { ...alertToCause(alert), mayBeIntended: guestState === 'intended' || guestState === 'unexplained' }
+  if (services.some(({ kind }) => kind === 'qdevice')) return cause
+  if (!cause.mayBeIntended) return undefined
+  const { stoppedMs = 0 } = findCheckContext(site, cluster)?.evidence.guestRuns?.[guest] ?? {}
+  return { ...cause, id: `alert/${guestState}/${cluster}/${Math.floor(stoppedMs / STOP_PERIOD_MS)}`, isGroup: true }
 }
 
 /** Lists the guests that depend on a storage and are running or should be, as lines for the problem's consequences. */

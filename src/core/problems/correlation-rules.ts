@@ -6,20 +6,24 @@ import type { AlertRole, ProblemKind } from './types.ts'
 /**
  * Selects the causes that can explain an alert.
  * - `host`: a cause that affects the alert's host, its node, or the node of its guest or replication job.
+ * - `aftermath`: the same, while it waits for its guests. An alert without a host follows any host of its cluster.
  * - `all-hosts`: the failure of every host of the alert's cluster, which may have only one.
  * - `cluster`: a cause that has taken a node out of the alert's cluster.
  * - `storage`: the failure of the alert's storage, or of a storage that the alert's guest depends on.
  * - `power` and `update`: the power failure or the rolling update.
- * - `provider`: either of those two, if it has taken down the host that runs the rule's `service`.
+ * - `network`: the loss of the watchdog's network.
+ * - `provider`: a cause that has taken down the host or the guest that runs the rule's `service`.
  * - `{ alert, same }`: another alert about the same subject. `where` lists labels that the other alert must have.
  */
 export type CauseSelector =
   | 'host'
+  | 'aftermath'
   | 'all-hosts'
   | 'cluster'
   | 'storage'
   | 'power'
   | 'update'
+  | 'network'
   | 'provider'
   | { readonly alert: string; readonly same: SharedSubject; readonly where?: Labels }
 
@@ -49,7 +53,9 @@ export type CorrelationRule = {
   /** The kind of service whose failure the alert reports. */
   readonly service?: ServiceKind
   /** The kind of problem to open for this alert if no existing cause explains it. A disk has one for all its alerts. */
-  readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'> | 'disk'
+  readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'> | 'disk' | 'reboot'
+  /** Set if the alert only shows the extent of its cause. It then wakes nobody unless the cause does. */
+  readonly isSymptom?: true
   /**
    * Marks a critical alert as normal during planned work. Without this flag, a critical alert caused by planned work
    * means that the work has failed.
@@ -91,10 +97,10 @@ function standingNotice(predicate: string, over: string): CorrelationRule {
 
 /** The possible causes of each built-in alert. An alert that is not listed here becomes a standalone problem. */
 const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
-  ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host' },
-  ProxmoxHostWedged: { role: 'worse', by: ['host'], opens: 'host' },
+  ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host', isSymptom: true },
+  ProxmoxHostWedged: { role: 'worse', by: ['host'], opens: 'host', isSymptom: true },
   ProxmoxHostUnknown: { role: 'worse', by: ['host'], opens: 'unknown' },
-  ProxmoxStorm: { role: 'worse', by: ['cluster'], opens: 'storm' },
+  ProxmoxStorm: { role: 'worse', by: ['cluster'], opens: 'storm', isSymptom: true },
   ProxmoxPowerCycle: { role: 'step', by: ['host'] },
   ProxmoxSwitchedOff: { role: 'step', by: ['host'] },
   ProxmoxSwitchedOn: { role: 'step', by: ['host'] },
@@ -104,17 +110,24 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   ProxmoxPowerCycleFailed: { role: 'worse', by: ['host'] },
   ProxmoxOutletNotOn: { role: 'person', by: ['host'] },
   ProxmoxMaxPowerCycles: { role: 'person', by: ['host'] },
-  ProxmoxRecoveryHeld: { role: 'person', by: ['host'], repeats: 'ProxmoxMaxPowerCycles' },
+  ProxmoxRecoveryHeld: { role: 'person', by: ['host'], repeats: 'ProxmoxMaxPowerCycles', isSymptom: true },
+  OutletMappingSuspect: { role: 'worse', by: ['host'] },
+  KasaOutletHighPower: { role: 'effect', by: ['host'] },
 
   PveNodeOffline: { role: 'effect', by: ['host'], opens: 'host' },
-  PveNodeRebooted: { role: 'why', by: ['host'] },
+  PveNodeRebooted: { role: 'why', by: ['host'], opens: 'reboot' },
   PveHaFence: { role: 'effect', by: ['host'], expected: true },
-  PveFenceCountdown: { role: 'worse', by: ['host'] },
-  PveQuorumLost: { role: 'worse', by: ['host', 'cluster'] },
+  PveFenceCountdown: { role: 'worse', by: ['host', 'cluster', 'network'] },
+  PveQuorumLost: {
+    role: 'worse',
+    by: ['host', 'cluster', 'network'],
+    opens: 'storm',
+    milestone: 'quorum',
+  },
   PveMarginZero: MISSING_VOTES,
   PveVotesMissing: MISSING_VOTES,
   PveQDeviceDown: { role: 'effect', by: ['provider', QDEVICE_GUEST_DOWN], service: 'qdevice' },
-  PveViewStale: { role: 'effect', by: ['host', 'all-hosts'] },
+  PveViewStale: { role: 'effect', by: ['host', 'all-hosts', 'network'] },
 
   PveGuestDown: {
     role: 'effect',
@@ -125,6 +138,7 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
       { alert: 'PveHaError', same: 'guest' },
       { alert: 'PveGuestNotStarted', same: 'boot' },
     ],
+    together: { title: (amount) => `${amount} guests are stopped`, over: 'No guest is stopped that should be running' },
   },
   PveGuestFrozen: {
     role: 'effect',
@@ -142,27 +156,33 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   },
   PveGuestLeftDown: {
     role: 'worse',
-    by: ['storage', { alert: 'PveGuestOomKilled', same: 'guest' }],
+    by: ['storage', { alert: 'PveGuestOomKilled', same: 'guest' }, 'aftermath'],
     together: {
       title: (amount) => `${amount} guests are still down`,
       over: 'No guest is waiting to be started any more',
     },
   },
   ProxmoxGuestsBroughtBack: { role: 'step', by: ['host'] },
-  PveGuestNotStarted: { role: 'effect', by: ['host'] },
+  PveGuestNotStarted: { role: 'effect', by: ['host', 'storage'] },
   PveHaError: {
     role: 'person',
     by: ['host', 'storage'],
     together: { title: (amount) => `HA has given up on ${amount} guests`, over: 'HA no longer reports errors' },
   },
-  WatchdogDnsFailing: { role: 'effect', by: ['host', 'provider', 'power'], service: 'name-server' },
-  WatchdogUplinkDown: { role: 'effect', by: ['provider'], service: 'gateway', expected: true },
-  WatchdogSelfIsolated: { role: 'effect', by: ['provider'], service: 'reference', expected: true },
-  PowerDeviceUnreachable: { role: 'effect', by: ['provider'], service: 'power-device', expected: true },
-  UpsNotHeard: { role: 'effect', by: ['provider'], service: 'upsd', expected: true },
+  WatchdogDnsFailing: { role: 'effect', by: ['host', 'provider', 'power', 'network'], service: 'name-server' },
+  WatchdogUplinkDown: { role: 'effect', by: ['provider', 'network'], service: 'gateway', expected: true },
+  WatchdogChannelFailing: { role: 'effect', by: ['provider', 'network'], service: 'gateway' },
+  WatchdogSelfIsolated: { role: 'effect', by: ['provider', 'network'], service: 'reference', expected: true },
+  PowerDeviceUnreachable: { role: 'effect', by: ['provider', 'network'], service: 'power-device', expected: true },
+  UpsNotHeard: { role: 'effect', by: ['provider', 'network'], service: 'upsd', expected: true },
   ProxmoxGuestHung: { role: 'effect', by: ['storage'] },
 
-  PveStorageInactive: { role: 'effect', by: ['host', 'storage'], opens: 'storage' },
+  PveStorageInactive: {
+    role: 'effect',
+    by: ['host', 'provider', 'power', 'network', 'storage', 'aftermath'],
+    service: 'storage',
+    opens: 'storage',
+  },
   PveNodeRootDiskFull: { role: 'effect', by: [{ alert: 'PveStorageFull', same: 'node', where: { storage: 'local' } }] },
   PveBackupJobOverdue: { role: 'effect', by: [SCHEDULER_DOWN] },
   PveCorosyncLinkDown: { role: 'worse', by: [{ alert: 'PveCorosyncLinkFlapping', same: 'cluster' }] },
@@ -227,12 +247,12 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   PowerFailureStage: { role: 'step', by: ['power'], opens: 'power' },
   PowerFailureHost: { role: 'step', by: ['power'], opens: 'power' },
   PowerFailureOver: { role: 'step', by: ['power'], opens: 'power' },
-  UpsLowBattery: { role: 'worse', by: ['power'], milestone: 'urgent' },
-  UpsForcedShutdown: { role: 'worse', by: ['power'], milestone: 'urgent' },
+  UpsLowBattery: { role: 'worse', by: ['power'], milestone: 'urgent', isSymptom: true },
+  UpsForcedShutdown: { role: 'worse', by: ['power'], milestone: 'urgent', isSymptom: true },
   PowerFailureTrouble: { role: 'worse', by: ['power'] },
   PowerNodeNotOff: { role: 'worse', by: ['power'] },
-  PowerHostNotBack: { role: 'person', by: ['power'] },
-  PowerReturnStuck: { role: 'person', by: ['power'] },
+  PowerHostNotBack: { role: 'person', by: ['power'], isSymptom: true },
+  PowerReturnStuck: { role: 'person', by: ['power'], isSymptom: true },
 
   UpdateStopped: { role: 'person', by: ['update'] },
   UpdateLeftPaused: { role: 'person', by: ['update'] },
@@ -248,14 +268,9 @@ const ALERT_CAUSE_SELECTORS = Object.values(CORRELATION_RULES).flatMap(({ by }) 
   by.filter((selector) => typeof selector !== 'string'),
 )
 
-/**
- * Reports whether `CORRELATION_RULES` lists an alert with these labels as a possible cause of another alert.
- * `isProvider` says whether its guest provides a service.
- */
-export function canCauseOtherAlerts(labels: Labels, isProvider = false): boolean {
-  return ALERT_CAUSE_SELECTORS.some(
-    (selector) => matchesAlertSelector(selector, labels) && (isProvider || selector.same !== 'service'),
-  )
+/** Reports whether an alert with these labels can be the cause of another alert, whatever its guest provides. */
+export function canCauseOtherAlerts(labels: Labels): boolean {
+  return ALERT_CAUSE_SELECTORS.some((selector) => matchesAlertSelector(selector, labels) && selector.same !== 'service')
 }
 
 export function matchesAlertSelector({ alert, where = {} }: Exclude<CauseSelector, string>, labels: Labels): boolean {

@@ -1,6 +1,6 @@
 import { formatDurationText, formatList, formatShortList } from '../format.ts'
 import { MINUTE_MS } from '../time.ts'
-import type { ProblemAlert } from './types.ts'
+import type { Problem, ProblemAlert } from './types.ts'
 
 /** Returns a sentence such as `Power-cycling it (1 of 5), back in about 12 min.` */
 export function formatProgressText(activity: string, dueLabel?: string, inMs?: number): string {
@@ -45,6 +45,8 @@ export function wrapCommandsInBackticks(text: string): string {
 const PAST_SUMMARIES: Readonly<Record<string, (alert: ProblemAlert) => string>> = {
   WatchdogUplinkDown: () => 'The internet connection was down, so alerts were delayed',
   WatchdogDnsFailing: () => 'The watchdog could not resolve names',
+  WatchdogSelfIsolated: () => 'The watchdog could not reach its reference targets',
+  ProxmoxHostDown: ({ labels }) => `${labels.host} did not respond`,
   PveNodeOffline: ({ labels }) => `${labels.node} was offline`,
   PveMarginZero: ({ labels }) => `Cluster ${labels.cluster} was one vote away from losing quorum`,
   PveVotesMissing: ({ labels }) => `Cluster ${labels.cluster} was missing quorum votes`,
@@ -95,4 +97,10 @@ export function mergeGuestDescriptions(alerts: readonly ProblemAlert[]): readonl
       .slice(0, 1)
       .map((first) => (guests.length > 1 ? withGuests(first, formatList(guests)) : describe(first)))
   })
+}
+
+/** Returns the severity whose colour a problem has. Only one that needs the owner is red. */
+export function getShownSeverity({ severity, status }: Pick<Problem, 'severity'> & Partial<Pick<Problem, 'status'>>) {
+  if (status === 'over') return 'info'
+  return status === 'handled' && severity === 'critical' ? 'warning' : severity
 }

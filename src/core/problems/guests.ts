@@ -100,6 +100,28 @@ function predictReturn(
     : outlook
 }
 
+/** A guest that was shut down with its node is missing only if it should have started at boot. */
+export function isMissing({ guest, state, context }: GuestFate): boolean {
+  const cause = context.evidence.guestRuns?.[guest.id]?.stop?.cause
+  const isLeftOff = cause === 'node-stop' && shouldRun(guest) === false
+  return (state === 'down' || guest.running !== true) && !isLeftOff
+}
+
+/** Describes the guests that have not come back with their hosts, although the owner wants them to. */
+export function describeMissingGuests(site: ProblemContext, outage: Outage) {
+  const isWanted = ({ guest, context }: GuestFate) =>
+    !isSilenced(guest) && context.evidence.guestRuns?.[guest.id]?.stop?.cause !== 'person'
+  const missing = listGuestFates(site, outage).filter((fate) => isMissing(fate) && isWanted(fate))
+  return { effects: describeGuestFates(missing), isWaiting: missing.some(isAwaited) }
+}
+
+/** Reports whether the problem of its host must follow a missing guest. One that nothing will start is left to its alert. */
+function isAwaited({ guest, context, outlook }: GuestFate): boolean {
+  if (outlook?.kind === 'expected') return true
+  const alerts = [...context.open('PveGuestDown'), ...context.open('PveHaError')]
+  return !isLeftDown(guest, context) && !alerts.some(({ subject, firing }) => subject === guest.id && firing)
+}
+
 /** Returns one line for each fate, such as `db (101) and web (102) are down until HA moves them`. */
 export function describeGuestFates(fates: readonly GuestFate[]): readonly CauseEffect[] {
   const listFailovers = memoizeByIdentity((context: ClusterContext) => {

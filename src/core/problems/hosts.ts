@@ -3,7 +3,13 @@ import { CLEAN_SHUTDOWN_GRACE_MS } from '../cluster/clean-stops.ts'
 import type { GuardCode } from '../codes.ts'
 import { describeEvidence, initialLiveHostState } from '../evidence/observe.ts'
 import { stripFinalPeriod } from '../format.ts'
-import { describeBlockedHost, formatReasons, isLastingGuard } from '../guards/remedies.ts'
+import {
+  describeBlockedHost,
+  describeRemedy,
+  formatReasons,
+  isLastingGuard,
+  isPassingGuard,
+} from '../guards/remedies.ts'
 import { offPeriodEnd } from '../operations/off-period.ts'
 import { ASSUMED_BOOT_MS } from '../plan/ups/site-model.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../power/arbiter.ts'
@@ -21,6 +27,7 @@ import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState } from './format.ts'
 import { describeGuestFates, listGuestFates } from './guests.ts'
+import { isClusterSilent } from './subjects.ts'
 import type { Cause, ExpectedEvent, ProblemContext } from './types.ts'
 import { describeDrain } from './update.ts'
 
@@ -29,6 +36,9 @@ type CauseDetails = Omit<Cause, 'id' | 'kind'>
 
 /** A host that has been left off for this long no longer explains a new alert about its cluster. */
 const CLUSTER_SETTLE_MS = 10 * 60_000
+
+/** Other nodes and instances need this long to notice a failure, so their objections may pass until then. */
+const GUARD_SETTLE_MS = 90_000
 
 const PLANNED_WORK = { planned: true, severity: 'info' } as const
 
@@ -108,15 +118,21 @@ function describeFailure(site: ProblemContext, host: HostPolicy, liveHost: LiveH
   const isUnprobed =
     Object.keys(liveHost.latest).length === 0 && findTargetOperation(site.state, host.name) === undefined
   const condition = findCondition(site.state, host.name) ?? liveHost.verdict
+  const sinceMs = (outage?.relapsedAt ?? outage?.startedAt ?? liveHost.verdictSince).wallMs
+  const recovery = describeRecovery(site, host, liveHost)
   return {
     planned: false,
     severity: 'critical',
     title: `${host.name} ${isUnprobed ? 'was' : 'is'} ${condition}`,
     detail: liveHost.verdict === 'down' ? downDetail : `${wedgedDetail} (${evidence}).`,
-    sinceMs: (outage?.relapsedAt ?? outage?.startedAt ?? liveHost.verdictSince).wallMs,
+    sinceMs,
+    downMs: sinceMs,
     firstMs: outage?.startedAt.wallMs,
     wouldCycleMs: outage?.firstWouldCycleAt?.wallMs,
-    ...describeRecovery(site, host, liveHost),
+    origin: isWakingAfterBlackout(site.state, host.name) ? 'blackout' : undefined,
+    mayBeIntended: liveHost.refusals.some(({ code }) => code === 'shut-down'),
+    isHandled: recovery.action === undefined,
+    ...recovery,
   }
 }
 
@@ -151,6 +167,7 @@ function describeRecovery(
   const codes = [...new Set(liveHost.refusals.map(({ code }) => code))]
   // An instance that is not the leader evaluates no guards.
   if (getRoundState(state).pair?.role === 'detached') codes.push('not-leader')
+  if (liveHost.verdict === 'down' && liveHost.failures === 0) return { doing: 'It has begun to respond again' }
   if (codes.includes('self-reset')) return { doing: 'Waiting for its hardware timer to reset it, and for it to boot' }
   const persistentCodes = record?.lockout === undefined ? codes.filter(isLastingGuard) : ['cycle-limit' as const]
   if (persistentCodes.join() === 'dry-run')
@@ -159,11 +176,16 @@ function describeRecovery(
       action: describeBlockedHost(state, host.name, persistentCodes),
     }
   if (persistentCodes.length > 0) return { action: describeBlockedHost(state, host.name, persistentCodes) }
+  const mayPass =
+    codes.includes('host-alive') ||
+    codes.every(isPassingGuard) ||
+    elapsedMs(liveHost.refusedSince ?? now, now) < GUARD_SETTLE_MS
   return {
     doing:
       codes.length === 0
         ? 'A power cycle is about to begin'
         : `No power cycle yet, because ${formatReasons(state, host.name, codes)}`,
+    action: mayPass ? undefined : describeRemedy(state, host.name, codes),
   }
 }
 
@@ -276,7 +298,7 @@ function describeRequestedOperation(
     const { verdict, lastUserlandLifeAt } = state.liveHosts[name] ?? {}
     const hasFailedSince = (verdict === 'down' || verdict === 'wedged') && (lastUserlandLifeAt?.wallMs ?? 0) > sinceMs
     const title = hasFailedSince ? `${name} started, but has stopped responding` : `${name} is starting`
-    return { ...PLANNED_WORK, title, doing: 'Waiting for it to boot', due, sinceMs }
+    return { ...PLANNED_WORK, title, doing: 'Waiting for it to boot', due, sinceMs, isBooting: true }
   }
   if (state.liveHosts[name]?.verdict === 'wedged' || !isKeptOffOnRequest(state, host)) return undefined
   const sinceMs = (state.liveHosts[name]?.verdictSince ?? now).wallMs
@@ -319,6 +341,10 @@ function describeCleanStop(site: ProblemContext, host: HostPolicy): CauseDetails
   if (remainingMs > 0 || hasReturned || excuse === 'left-off') {
     const common = {
       ...PLANNED_WORK,
+      clusters: [cluster],
+      expects: ['ProxmoxStorm'],
+      isPremature: true,
+      leftMs: (liveHost?.verdict === 'up' ? now : (liveHost?.silentAfter ?? stop?.at))?.wallMs,
       sinceMs: (stop?.at ?? liveHost?.silentAfter ?? liveHost?.verdictSince ?? now).wallMs,
     }
     if (hasReturned && stop === undefined)
@@ -334,7 +360,7 @@ function describeCleanStop(site: ProblemContext, host: HostPolicy): CauseDetails
           listGuestFates(site, { ...common, id: `host/${name}`, cluster, hosts: [name] }),
         ).map((effect) => ({ ...effect, severity: 'info' })),
         doing: `The watchdog will leave ${name} off`,
-        ...(isSettled && { clusters: [] }),
+        ...(isSettled && { clusters: [], isPremature: isClusterSilent(state, cluster) }),
       }
     }
     const due = { what: 'back', atMs: now.wallMs + remainingMs } as const
@@ -377,7 +403,8 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
     const stormCauseSet = new Set(stormCauses)
     const storm: Cause = {
       ...{ id: `storm/${cluster}`, kind: 'storm', planned: false, severity: 'critical', sinceMs: since.wallMs },
-      ...{ cluster, clusters: [cluster], hosts },
+      ...{ cluster, clusters: [cluster], hosts, downMs: since.wallMs },
+      mayBeIntended: stormCauses.every(({ mayBeIntended }) => mayBeIntended),
       title: formatNamesWithState(
         hosts,
         hosts.some((host) => (findCondition(state, host) ?? 'down') !== 'down') ? 'not responding' : 'down',
@@ -389,6 +416,8 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
         detail: 'They seem to have lost power.',
         doing: 'The watchdog is trying to wake them',
         action: undefined,
+        origin: 'blackout',
+        isHandled: true,
       }),
     }
     merged = [storm, ...merged.filter((cause) => !stormCauseSet.has(cause))]

@@ -1,10 +1,15 @@
 import { highestSeverity, severityRank } from '../alert-catalog/severity.ts'
 import type { Incident, Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
-import { listCurrentAlerts } from './alerts.ts'
+import { listCurrentAlerts, withoutAdvice } from './alerts.ts'
 import { alertToCause, assignAlertToCause, listCauses } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
-import type { Cause, Consequence, Problem, ProblemContext, ProblemMember } from './types.ts'
+import { followDowntime, isOverdue } from './downtime.ts'
+import { findGuestsDownMs, GUEST_DOWN_ALERTS } from './guest-alerts.ts'
+import { isCurrentlyUrgent, isOngoing, isUrgentRole } from './members.ts'
+import { combineOutage, isSameProblem } from './outages.ts'
+import { assessProblem } from './status.ts'
+import type { Cause, Consequence, Downtime, Problem, ProblemContext, ProblemMember } from './types.ts'
 
 /** Returns all problems and planned work, most important first. Ignored alerts are left out. */
 export function listProblems(
@@ -28,53 +33,54 @@ export function listProblems(
     groups.set(cause.id, group)
     causesByIncident.set(alert.id, cause)
   }
-  const problems = [...groups.values()].map(({ cause, members }) => toProblem(cause, members, site.now.wallMs))
+  const problems = joinOutages([...groups.values()]).map(({ cause, members }) => {
+    const downMs = cause.downMs ?? findGuestsDownMs(members.map(({ alert }) => alert))
+    const stored = site.downtimesByCause?.[cause.parts?.[0]?.id ?? cause.id]
+    return toProblem(
+      cause,
+      members,
+      downMs === undefined ? undefined : followDowntime(site, stored, downMs),
+      site.now.wallMs,
+    )
+  })
   return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
+}
+
+type Group = { readonly cause: Cause; readonly members: readonly ProblemMember[] }
+
+/** Lists the reboots of one outage once. A host that is still down keeps its own entry, which has its buttons. */
+function joinOutages(groups: readonly Group[]): readonly Group[] {
+  const reboots = groups.filter(({ cause }) => cause.hasEnded)
+  const outages = Map.groupBy(
+    reboots,
+    (group) => reboots.find(({ cause }) => isSameProblem(cause, group.cause)) ?? group,
+  )
+  const joined = [...outages].map(([first, parts]) => ({
+    cause: combineOutage(
+      first.cause,
+      parts.map(({ cause }) => cause),
+    ),
+    members: parts.flatMap(({ members }) => members),
+  }))
+  return [...groups.filter(({ cause }) => !cause.hasEnded), ...joined]
 }
 
 /**
  * Ranks a problem for sorting, with higher values first. A power failure outranks everything except an emergency (an
  * outlet that is stuck off). Planned work comes after failures and before informational problems.
  */
-function rankProblem({ kind, planned, severity, silenced }: Problem): number {
+function rankProblem({ kind, planned, severity, silenced, status }: Problem): number {
+  if (status === 'over') return 0.25
   if (kind === 'power') return severityRank('critical') + 0.5
   return planned ? 0.5 : severityRank(severity) - (silenced ? 0.25 : 0)
 }
-
-/** Reports whether an alert in a problem requires an immediate notification. */
-export function isUrgentRole({ role }: Pick<ProblemMember, 'role'>): boolean {
-  return role === 'worse' || role === 'person'
-}
-
-/**
- * One-time alerts (status `notice`), such as a failed shutdown step, never resolve. They stop being treated as urgent
- * after this time, or when their problem takes a turn for the better.
- */
-const NOTICE_TTL_MS = 10 * 60_000
-
-/** Reports whether an alert in a problem requires an immediate notification and is still current. */
-export function isCurrentlyUrgent(member: ProblemMember, cause: Cause, nowMs: number): boolean {
-  const { status, startsMs } = member.alert
-  const isFresh = nowMs - startsMs < NOTICE_TTL_MS && startsMs >= (cause.improvedMs ?? 0)
-  return isUrgentRole(member) && (status === 'firing' || (status === 'notice' && isFresh))
-}
-
-/**
- * Reports whether an alert is about the problem itself rather than a consequence. If a problem has such an alert, its
- * consequences need no separate messages.
- */
-export function isPrimaryAlert({ role }: Pick<ProblemMember, 'role'>): boolean {
-  return role === 'cause' || role === 'step'
-}
-
-export const isRepairNotice = ({ alert }: ProblemMember) => alert.name === 'ProxmoxGuestsBroughtBack'
 
 /** Reports whether the problem is a notice about several nodes, whose title says everything. */
 export const isStandingNotice = ({ isGroup, severity }: Cause) => isGroup === true && severity === 'info'
 
 /** Describes a problem whose cause has cleared. It is not called resolved while a guest or an urgent alert remains. */
 export function describeSettling({ kind }: Cause, members: readonly ProblemMember[]): string {
-  const remaining = members.filter(({ alert }) => alert.status === 'firing' && !alert.isLingering)
+  const remaining = members.filter(isOngoing)
   const isGuestAffected = remaining.some(({ alert }) => alert.labels.guest !== undefined)
   if (kind === 'storage' && isGuestAffected)
     return 'The storage appears to be back; waiting to confirm that its guests recover'
@@ -84,22 +90,33 @@ export function describeSettling({ kind }: Cause, members: readonly ProblemMembe
 }
 
 /** Builds a problem from a root cause and its alerts. Resolved alerts are ignored. */
-export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], nowMs: number): Problem {
+export function toProblem(
+  cause: Cause,
+  allMembers: readonly ProblemMember[],
+  downtime: Downtime | undefined,
+  nowMs: number,
+): Problem {
   const { id, kind, doing, sinceMs, host, cluster, guest, storage } = cause
   const members = allMembers.filter(({ alert }) => alert.status !== 'resolved')
   const firing = members.filter(({ alert }) => alert.status === 'firing')
   const urgentAlerts = members.filter((member) => isCurrentlyUrgent(member, cause, nowMs)).map(({ alert }) => alert)
-  const operatorAlert = firing.findLast(({ alert, role }) => role === 'person' && !alert.isLingering)?.alert
-  const planned = cause.planned && urgentAlerts.length === 0
-  const title = (cause.planned ? urgentAlerts.at(-1)?.summary : undefined) ?? cause.title
+  const { status, action } = assessProblem(cause, allMembers, downtime, nowMs)
+  const planned = cause.planned && urgentAlerts.length === 0 && status !== 'needs-you'
+  const title =
+    (cause.planned && !planned ? (urgentAlerts.at(-1)?.summary ?? cause.lateTitle) : undefined) ?? cause.title
   const severities = firing.flatMap(({ alert, role }) => (role === 'step' ? [] : [alert.severity]))
   const severity = planned
     ? 'info'
-    : highestSeverity([cause.severity, ...severities, ...urgentAlerts.map((alert) => alert.severity)])
+    : highestSeverity([
+        isOverdue(downtime, nowMs) ? 'critical' : cause.severity,
+        ...severities,
+        ...urgentAlerts.map((alert) => alert.severity),
+      ])
   const leadCandidates = [
     ...urgentAlerts.filter(({ status }) => status === 'firing').toReversed(),
     ...filterAlertsByRole(firing, 'cause'),
     ...filterAlertsByRole(firing, 'step'),
+    ...filterAlertsByRole(firing, 'why'),
   ]
   // The problem is acknowledged if `leadAlert` is acknowledged. Prefer an unacknowledged urgent alert, so that the
   // operator has to acknowledge the problem again if it gets worse.
@@ -117,28 +134,29 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
   const describedAlert = isAlertOnly
     ? filterAlertsByRole(firing, 'cause').find(({ description }) => description !== title)
     : undefined
-  const detail = cause.detail ?? (describedAlert?.description || undefined)
-  const action = operatorAlert?.description || cause.action
-  // The watchdog cannot repair a problem that was derived from an alert, so an operator is needed. Pending alerts are
-  // ignored, because they may still clear by themselves.
-  const hasFired = firing.some(({ alert }) => alert.isPending !== true)
-  const isUnattended = isAlertOnly && severity !== 'info' && hasFired
+  const description = cause.detail ?? (describedAlert?.description || undefined)
+  const detail =
+    description && status === 'handled' && !cause.mayBeIntended
+      ? withoutAdvice(description, cause.labels?.alertname)
+      : description
   return {
     ...{ id, kind, severity, planned, title, detail, doing, action, sinceMs, host, cluster, guest, storage },
     due: cause.due !== undefined && cause.due.atMs > nowMs ? cause.due : undefined,
-    needsPerson: action !== undefined || isUnattended,
+    status,
+    // A pending alert may still clear by itself.
+    needsPerson:
+      status === 'needs-you' &&
+      (action !== undefined || (severity !== 'info' && firing.some(({ alert }) => !alert.isPending))),
     consequences: dedupeConsequences(isStandingNotice(cause) ? [] : listConsequences(cause, members), title).map(
       (consequence) => (planned ? { ...consequence, severity: 'info' } : consequence),
     ),
-    downGuests: listDownGuests(cause, firing),
+    downGuests: cause.hasEnded ? undefined : listDownGuests(cause, firing),
     alerts: [...orderedAlerts].flatMap(({ id }) => id ?? []),
     acknowledgedBy: leadAlert?.acknowledgedBy,
     silenced: members.length > 0 && members.every(({ alert }) => alert.muted?.by === 'silence'),
     runbook: [...orderedAlerts][0]?.name?.toLowerCase(),
   }
 }
-
-const GUEST_DOWN_ALERTS: readonly unknown[] = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveHaError']
 
 function listDownGuests({ cluster, effects = [] }: Cause, members: readonly ProblemMember[]): string[] | undefined {
   const keys = new Set([
@@ -170,10 +188,12 @@ export function listFrozenGuests(members: readonly ProblemMember[]): readonly st
 }
 
 /** A guest that an effect reports as down is not listed again for its own alert. */
-function listConsequences({ effects = [] }: Cause, members: readonly ProblemMember[]): Consequence[] {
+function listConsequences({ effects = [], bootedMs, kind }: Cause, members: readonly ProblemMember[]): Consequence[] {
   const downGuests = new Set(effects.flatMap((effect) => effect.downGuests ?? []))
-  const isRepeated = ({ alert }: ProblemMember) =>
-    alert.name === 'PveGuestDown' && downGuests.has(alert.labels.guest ?? '')
+  const isRepeated = ({ alert, role }: ProblemMember) =>
+    (alert.name === 'PveGuestDown' && downGuests.has(alert.labels.guest ?? '')) ||
+    (role === 'why' && bootedMs !== undefined) ||
+    (kind === 'storm' && alert.name === 'ProxmoxHostDown')
   return [
     ...effects.map(({ downGuests: _, ...consequence }) => consequence),
     ...members.filter((member) => isListedConsequence(member) && !isRepeated(member)).map(toConsequence),

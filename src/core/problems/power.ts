@@ -14,10 +14,11 @@ import type { OutageHostStep, PowerOutage, StoredUpsState } from '../state/featu
 import { getRoundState } from '../state/initial.ts'
 import { listRequests } from '../state/rows.ts'
 import type { StagePolicy } from '../state/ups-policy.ts'
-import { elapsedMs } from '../time.ts'
+import { elapsedMs, MINUTE_MS } from '../time.ts'
 import { findUrgentShutdownReason } from '../ups/battery/runtime.ts'
 import { guestKey } from '../ups/guests/progress.ts'
-import { findRemaining } from '../ups/remaining.ts'
+import { findRemaining, listStagedHosts } from '../ups/remaining.ts'
+import { listPowerRisks, listReturnObstacles } from '../ups/return-risks.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
 import { findStableWaitMs } from '../ups/timing/stable-mains.ts'
 import { describeHeldShutdown, formatUtcTime } from './dry-run.ts'
@@ -55,6 +56,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
     hosts: [...new Set([...leasedHosts, ...(hostsShutDownByPlan(state) ?? []), ...recoveredHosts])],
     clusters: [...new Set(affectedHosts.flatMap((host) => outage.hosts[host]?.cluster ?? []))],
     effects: describeOutageEffects(site, outage, leasedHosts),
+    downMs: hasStoppedAnything(outage) ? now.wallMs : undefined,
     milestones: [
       ...(affectedHosts.length > 0 ? ['shutdown'] : []),
       ...(describeDryRunStages(site, outage) === undefined ? [] : ['would-shut-down']),
@@ -71,6 +73,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       planned: true,
       severity: 'info',
       title: isPresumed ? 'Mains power is assumed to be back' : 'Mains power is back',
+      lateTitle: `${formatNameList(listHostsInSteps(outage, 'off', 'starting')) || 'Some guests'} did not come back after the power failure`,
       detail: describeComingSilence(site, outage),
       improvedMs: outage.mainsBackAt.wallMs,
       ...describeRestartProgress(site, outage),
@@ -91,8 +94,45 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       [common.detail, describeComingSilence(site, outage), describeOwnShutdown(site, outage)]
         .filter(Boolean)
         .join(' ') || undefined,
+    isHandled: listStagedHosts(state).length > 0,
+    mayFallSilent: isAlertPathStaged(site) || outage.urgent !== undefined || isOwnHostLeaving(site, outage),
+    action: adviseOnReturn(site, outage, affectedHosts),
     ...describeShutdownProgress(site, outage),
   }
+}
+
+function hasStoppedAnything(outage: PowerOutage): boolean {
+  return (
+    listHostsInSteps(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting').length > 0 ||
+    Object.values(outage.guests).some(({ step }) => step !== 'running')
+  )
+}
+
+/** A router can stop within seconds, so a message must leave this long before a stage begins. */
+const LAST_CALL_MS = MINUTE_MS
+
+function isAlertPathStaged({ state }: ProblemContext): boolean {
+  const map = getDependencies(state)
+  const lostServices = listLostServices(map, ({ host = '' }) => listStagedHosts(state).includes(host))
+  return findLostAlertPath(map, lostServices) !== undefined
+}
+
+/**
+ * Calls the owner if the plan shuts down a host that is predicted to stay off. If this may be the last message, the hosts
+ * that the plan would shut down later count too.
+ */
+function adviseOnReturn(site: ProblemContext, outage: PowerOutage, hosts: readonly string[]): string | undefined {
+  const isStageNear =
+    hasStoppedAnything(outage) ||
+    upcomingStages(site.state, outage, site.now).some(({ dueInMs }) => dueInMs < LAST_CALL_MS)
+  const isLastChance =
+    outage.urgent !== undefined || isOwnHostLeaving(site, outage) || (isStageNear && isAlertPathStaged(site))
+  const leaving = hosts.filter((host) => !findRemaining(site.state)?.hosts.has(host))
+  if (!isLastChance && leaving.length === 0) return undefined
+  const obstacle = listReturnObstacles(listPowerRisks(site.state)).find(
+    ({ subjects }) => isLastChance || subjects.some((name) => leaving.includes(name)),
+  )
+  return obstacle && `${obstacle.sentence} When mains power is back, press the power button of any host that stays off.`
 }
 
 function describeBattery({ state }: ProblemContext, stored: StoredUpsState): string {
@@ -198,10 +238,7 @@ function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOu
   if (outage.phase === 'on-battery') {
     const stableMs = ups === undefined ? 0 : findStableWaitMs(state, ups, outage, now)
     const atMs = now.wallMs + stableMs - elapsedMs(outage.mainsBackAt ?? now, now)
-    const hasStoppedAnything =
-      listHostsInSteps(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting').length > 0 ||
-      Object.values(outage.guests).some(({ step }) => step !== 'running')
-    const what = hasStoppedAnything ? 'restart' : 'done'
+    const what = hasStoppedAnything(outage) ? 'restart' : 'done'
     return { doing: 'Waiting to confirm that power is stable', due: { what, atMs } }
   }
   const starting = listHostsInSteps(outage, 'starting')

@@ -1,6 +1,6 @@
 import type { AlertSeverity } from '../alert-catalog/types.ts'
 import { isRecord } from '../json.ts'
-import type { AlertRole, Cause } from './types.ts'
+import type { AlertRole, Cause, Downtime } from './types.ts'
 
 /** The stored state of one occurrence of a problem. It allows notifications to continue after a restart. */
 export type ProblemRecord = {
@@ -19,6 +19,11 @@ export type ProblemRecord = {
    * resolve.
    */
   readonly goneMs?: number
+  readonly downtime?: Downtime
+  /** The reasons for which the owner has been called, and the time of the last call. */
+  readonly rung?: { readonly keys: readonly string[]; readonly atMs: number }
+  /** The keys of the records that this one has absorbed. Queued messages may still refer to them. */
+  readonly formerKeys?: readonly number[]
   readonly ending?: ResolutionSummary
   readonly channels: Readonly<Record<string, ChannelRecord>>
 }
@@ -26,7 +31,10 @@ export type ProblemRecord = {
 /** The summary of a problem that has ended. */
 export type ResolutionSummary = {
   readonly atMs: number
+  readonly writtenMs?: number
   readonly title: string
+  /** The title without the guests that are still down. */
+  readonly plainTitle?: string
   readonly lines: readonly string[]
   /** Whether everything returned to normal. If false, the summary is sent as a warning. */
   readonly isClean: boolean
@@ -34,6 +42,8 @@ export type ResolutionSummary = {
   readonly stillOpen?: readonly string[]
   /** Set if each thing that remains is posted by an alert of its own, so that the summary need not notify. */
   readonly isQuiet?: boolean
+  /** Set if nothing had failed after all, so that only a channel that has heard of the problem needs the summary. */
+  readonly isFalseAlarm?: boolean
 }
 
 /** Tracks the messages that have been sent to one channel about a problem. */
@@ -52,6 +62,8 @@ export type ChannelRecord = {
   readonly shownMs: number
   /** The digest of the most recently queued message update. It is cleared when a message has been sent. */
   readonly queued?: string
+  /** Set if a post has been held back, for example until the end of quiet hours. */
+  readonly isDeferred?: true
   readonly ended?: true
 }
 
@@ -68,4 +80,33 @@ export function isProblemRecord(value: unknown): value is ProblemRecord {
 
 export function getChannelRecord({ channels }: ProblemRecord, channel: string): ChannelRecord | undefined {
   return Object.hasOwn(channels, channel) ? channels[channel] : undefined
+}
+
+/** Joins two problems that have turned out to be one. The messages of both then belong to `kept`. */
+export function mergeRecords(kept: ProblemRecord, other: ProblemRecord): ProblemRecord {
+  const channels = { ...other.channels, ...kept.channels }
+  for (const [channel, theirs] of Object.entries(other.channels)) {
+    const ours = getChannelRecord(kept, channel)
+    if (ours !== undefined) channels[channel] = mergeChannelRecords(ours, theirs)
+  }
+  return {
+    ...kept,
+    channels,
+    members: [...kept.members, ...other.members],
+    guests: [...new Set([...kept.guests, ...other.guests])],
+    formerKeys: [...(kept.formerKeys ?? []), other.key, ...(other.formerKeys ?? [])],
+    downtime: kept.downtime ?? other.downtime,
+    rung: kept.rung ?? other.rung,
+  }
+}
+
+function mergeChannelRecords(a: ChannelRecord, b: ChannelRecord): ChannelRecord {
+  const [older, newer] = a.postedMs < b.postedMs ? [a, b] : [b, a]
+  return {
+    ...newer,
+    refs: [...older.refs, ...newer.refs],
+    superseded: [...(older.superseded ?? []), ...(newer.superseded ?? [])],
+    news: [...new Set([...older.news, ...newer.news])],
+    isDeferred: older.isDeferred ?? newer.isDeferred,
+  }
 }

@@ -1,16 +1,20 @@
 import { isLeftDown } from '../checks/guests/losses.ts'
 import { isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import { formatGuestName } from '../format.ts'
+import { findPresence } from '../power/presence/presence.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import { REBOOT_CAUSES, type RebootCause } from '../reboots/types.ts'
 import { isFullyRestored } from '../ups/report.ts'
-import { listCurrentAlerts } from './alerts.ts'
-import { findCause, findLocalStorageNode, isFailedHost } from './causes.ts'
+import { listCurrentAlerts, withoutAdvice } from './alerts.ts'
+import { findCause, findLocalStorageNode } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
+import { isOverdue } from './downtime.ts'
 import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
-import { formatNamesWithState, formatRoundedDuration, formatStorageName, splitTitle } from './format.ts'
-import { describeGuestFates, type GuestFate, listGuestFates } from './guests.ts'
-import { isPrimaryAlert, isRepairNotice, listFrozenGuests } from './list.ts'
+import { formatNameList, formatNamesWithState, formatRoundedDuration, formatStorageName, splitTitle } from './format.ts'
+import { describeGuestFates, type GuestFate, isMissing, listGuestFates } from './guests.ts'
+import { listFrozenGuests } from './list.ts'
+import { isAboutDelivery, isOngoing, isPrimaryAlert, isRepairNotice } from './members.ts'
+import { isOutage } from './outages.ts'
 import { describeDryRunStages } from './power.ts'
 import type { ProblemRecord, ResolutionSummary } from './record.ts'
 import { findClusterModel, hostToNodeName } from './subjects.ts'
@@ -19,19 +23,25 @@ import type { Cause, ProblemContext, ProblemMember } from './types.ts'
 /** The one-time alerts that report the end of a rolling update or a recovery test. */
 const RUN_REPORT_ALERTS: readonly unknown[] = ['UpdateEnded', 'ProxmoxRecoveryTestEnded']
 
-/** How long the end of a problem waits for the guests that Proxmox or the watchdog should start. */
+/** How long the end of a problem waits for the guests that should start. */
 const GUEST_START_MS = 5 * 60_000
+/** It waits longer for guests that the watchdog is still trying to start. */
+const GUEST_REPAIR_MS = 45 * 60_000
 
 /** Reports whether a problem whose cause has cleared must stay open, because its guests may still be starting. */
 export function isAwaitingGuests(site: ProblemContext, record: ProblemRecord): boolean {
-  const { cause, goneMs = site.now.wallMs } = record
-  const isHostDown = cause.hosts?.some((host) => site.state.liveHosts[host]?.verdict === 'down')
-  if (isHostDown || site.now.wallMs - goneMs >= GUEST_START_MS) return false
-  const mayStart = ({ guest, state, outlook }: GuestFate) =>
-    state === 'unknown' ||
-    outlook?.kind === 'expected' ||
-    (state === 'down' && shouldRun(guest) !== false && guest.ha?.state !== 'error')
-  return areGuestsUnread(site, record) || listGuestFates(site, cause).some(mayStart)
+  const { cause, downtime, goneMs = site.now.wallMs } = record
+  const waitedMs = site.now.wallMs - goneMs
+  const isHostDown =
+    cause.bootedMs === undefined && cause.hosts?.some((host) => site.state.liveHosts[host]?.verdict === 'down')
+  if (isHostDown || waitedMs >= GUEST_REPAIR_MS) return false
+  const fates = listGuestFates(site, cause)
+  if (cause.downMs !== undefined && !isOverdue(downtime, site.now.wallMs)) return true
+  if (fates.some(({ outlook }) => outlook?.kind === 'expected')) return true
+  if (waitedMs >= GUEST_START_MS) return false
+  const mayStart = ({ guest, state }: GuestFate) =>
+    state === 'unknown' || (state === 'down' && shouldRun(guest) !== false && guest.ha?.state !== 'error')
+  return areGuestsUnread(site, record) || fates.some(mayStart)
 }
 
 function areGuestsUnread(site: ProblemContext, { cause, guests }: ProblemRecord): boolean {
@@ -46,8 +56,16 @@ export function buildResolutionSummary(
   members: readonly ProblemMember[],
 ): ResolutionSummary {
   const { cause, goneMs = site.now.wallMs } = record
+  if (
+    cause.isPremature &&
+    !cause.planned &&
+    cause.hosts?.every((host) => findPresence(site.state, host)?.stop !== undefined)
+  ) {
+    const title = formatNamesWithState(cause.hosts, 'away on purpose')
+    return { title, lines: [], atMs: goneMs, isClean: true, isFalseAlarm: true }
+  }
   const fates = listGuestFates(site, cause)
-  const missing = fates.filter(({ guest, state }) => state === 'down' || guest.running !== true)
+  const missing = fates.filter(isMissing)
   const firing = members.flatMap(({ alert }) => (alert.status === 'firing' ? [alert] : []))
   const pending = listCurrentAlerts(site, []).filter(
     (alert) =>
@@ -81,24 +99,28 @@ export function buildResolutionSummary(
   const isCurrent = ({ alert }: ProblemMember) => !isAnyLostAgain || alert.startsMs >= goneMs
   const repairNotices = members.filter((member) => isRepairNotice(member) && isCurrent(member))
   const repairs = new Set(repairNotices.map(({ alert }) => alert.description))
+  const isAnythingOpen = pending.length > 0 || members.some((member) => isOngoing(member) && !isAboutDelivery(member))
   const summary = {
     ...ending,
     lines: [...ending.lines, ...repairs],
     stillOpen,
+    writtenMs: site.now.wallMs,
+    isFalseAlarm: cause.planned && cause.isPremature,
+    ...(ending.isClean && isAnythingOpen && { isClean: false, isQuiet: true }),
     atMs: Math.min(endsMs, site.now.wallMs),
   }
   const hasOwnAlert = ({ guest }: GuestFate) =>
     guest.running === false && shouldRun(guest) === true && !isSilenced(guest)
   // The plan restores only the guests that ran when it began, and not those of a host that had just failed.
   const isGuestForgotten = cause.kind === 'power' && missing.some((fate) => fate.state === 'down' && !hasOwnAlert(fate))
-  if (!(isFailedHost(cause) || isGuestForgotten) || !summary.isClean || (missing.length === 0 && !isUnread))
-    return summary
+  if (!(isOutage(cause) || isGuestForgotten) || !ending.isClean || (missing.length === 0 && !isUnread)) return summary
   const names = missing.map(({ guest }) => formatGuestName(guest))
   const state = missing.every((fate) => fate.state === 'down') ? 'still down' : 'not known to be running'
   const title = isUnread ? summary.title : `${summary.title}, but ${formatNamesWithState(names, state)}`
   return {
     ...summary,
     title,
+    plainTitle: summary.title,
     isClean: false,
     isQuiet: !isUnread && missing.every((fate) => hasOwnAlert(fate) || isLeftDown(fate.guest, fate.context)),
   }
@@ -113,6 +135,15 @@ function describeEnding(
 ): Omit<ResolutionSummary, 'atMs'> {
   const { host, cluster = '' } = cause
   const duration = formatRoundedDuration(goneMs - cause.sinceMs)
+  const isBack = (name: string) => (site.state.liveHosts[name]?.failures ?? 0) === 0
+  if (
+    (cause.origin !== undefined || cause.kind === 'storm') &&
+    (cause.hosts ?? []).every(isBack) &&
+    !isCauseFiring(members)
+  ) {
+    const title = formatOutageEnd(cause, duration)
+    if (title !== undefined) return { title, lines: describeOutage(site, cause, members, fates), isClean: true }
+  }
   if (
     cause.kind === 'host' &&
     host !== undefined &&
@@ -120,11 +151,10 @@ function describeEnding(
     !isCauseFiring(members)
   ) {
     if (cause.planned) return { title: `${host} is up, and the planned work has finished`, lines: [], isClean: true }
-    const moved = describeGuestFates(fates.filter(({ state }) => state === 'running'))
     const lines = [
       ...describePowerCycles(site, cause, host, goneMs, members),
       ...describeFailureCause(site, cause, host),
-      ...moved.map(({ sentence }) => `${sentence}.`),
+      ...describeReturnedGuests(fates),
     ]
     return { title: `${host} is back after ${duration}`, lines, isClean: true }
   }
@@ -148,6 +178,42 @@ function describeEnding(
     lines: [...describeHeldStages(site, cause), ...lines],
     isClean: hasEndedCleanly(site, cause, members),
   }
+}
+
+function formatOutageEnd({ origin, hosts = [] }: Cause, duration: string): string | undefined {
+  if (origin === 'network') return 'The network outage is over'
+  if (hosts.length === 0) return undefined
+  const back = formatNamesWithState(hosts, 'back')
+  if (origin === 'blackout') return `${back} after a blackout`
+  return origin === 'reboot' ? `${back} after rebooting unexpectedly` : `${back} after ${duration}`
+}
+
+function describeOutage(
+  { state }: ProblemContext,
+  { origin, hosts = [], sinceMs }: Cause,
+  members: readonly ProblemMember[],
+  fates: readonly GuestFate[],
+): readonly string[] {
+  const reboots = members.flatMap(({ alert, role }) => (role === 'why' && alert.status === 'firing' ? alert : []))
+  const cycled = hosts.filter((host) => state.hosts[host]?.cycleTimes.some(({ wallMs }) => wallMs >= sinceMs))
+  return [
+    ...(origin === 'blackout' && reboots.length > 1
+      ? [
+          `They seem to have lost power together. To see the evidence, run proxmox-watchdog why ${reboots[0]?.labels.node}.`,
+        ]
+      : reboots.map(({ description, name }) => withoutAdvice(description, name))),
+    ...(cycled.length === 0 ? [] : [`The watchdog power-cycled ${formatNameList(cycled)}.`]),
+    ...describeReturnedGuests(fates),
+  ]
+}
+
+function describeReturnedGuests(fates: readonly GuestFate[]): readonly string[] {
+  const running = fates.filter(({ guest, state }) => guest.running && state !== 'down')
+  const names = formatNameList(running.map(({ guest }) => formatGuestName(guest)))
+  return [
+    ...(running.length === 0 ? [] : [`These guests are running: ${names}.`]),
+    ...describeGuestFates(running.filter(({ state }) => state === 'running')).map(({ sentence }) => `${sentence}.`),
+  ]
 }
 
 /** Compares the shutdown that dry-run mode held back in a power failure with the return of mains power. */

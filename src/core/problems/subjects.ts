@@ -4,12 +4,15 @@ import { createClusterContext } from '../checks/frame/context.ts'
 import { getLatestDiskList } from '../checks/storage/disk-list.ts'
 import { zfsPoolsReading } from '../checks/storage/zfs-pools.ts'
 import { indexGuestsById } from '../cluster/guest-state.ts'
+import { guestsNotStartedAtBoot } from '../cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getDependencies } from '../dependencies/queries.ts'
 import { OUTLET_PREFIX } from '../power/arbiter.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { nodeToHostName } from '../state/node-hosts.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import type { State } from '../state/types.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import type { ProblemContext } from './types.ts'
 
@@ -28,9 +31,23 @@ export function hostToNodeName({ state }: ProblemContext, cluster: string, host:
   return getClusterFeeds(state).peers[cluster]?.nodeNames?.[host] ?? host
 }
 
+export function isClusterSilent({ policy, liveHosts }: State, cluster: string): boolean {
+  const hosts = getPolicyIndex(policy).clusters.get(cluster)
+  return hosts?.every(({ name }) => liveHosts[name]?.verdict !== 'up') === true
+}
+
 export function findAlertGuest(site: ProblemContext, { cluster, guest }: Labels): GuestModel | undefined {
   const model = findClusterModel(site, cluster)
   return model === undefined || guest === undefined ? undefined : indexGuestsById(model.guests).get(guest)
+}
+
+/** Returns the alert's guest, or the guests that its node did not start. */
+export function listAlertGuests(site: ProblemContext, labels: Labels): readonly GuestModel[] {
+  const { alertname, cluster, node = '' } = labels
+  if (alertname !== 'PveGuestNotStarted') return [findAlertGuest(site, labels) ?? []].flat()
+  const { model, boots = {} } = findCheckContext(site, cluster) ?? {}
+  const boot = boots[node]
+  return model === undefined || boot === undefined ? [] : guestsNotStartedAtBoot(node, boot, model)
 }
 
 /**
@@ -48,7 +65,12 @@ export function listAlertNodes(site: ProblemContext, labels: Labels): readonly s
 export function listAlertHosts(site: ProblemContext, labels: Labels): readonly string[] {
   const { host, device, outlet, cluster } = labels
   if (host !== undefined) return [host]
-  if (device !== undefined) return [`${OUTLET_PREFIX}${device}/${outlet}`]
+  if (device !== undefined) {
+    const powered = site.state.policy.hosts.filter(({ levels }) =>
+      levels.flat().some((each) => each.device === device && each.outlet === outlet),
+    )
+    return [`${OUTLET_PREFIX}${device}/${outlet}`, ...powered.map(({ name }) => name)]
+  }
   const formerHosts = Object.entries(site.previousGuestsByCause ?? {}).flatMap(([id, guests]) =>
     id.startsWith('host/') && guests.includes(`${cluster}/${labels.guest}`) ? [id.slice('host/'.length)] : [],
   )
@@ -58,11 +80,11 @@ export function listAlertHosts(site: ProblemContext, labels: Labels): readonly s
 /** Returns the hosts and guests that run the service whose failure an alert reports. */
 export function listProviders(
   { state }: ProblemContext,
-  { alertname, cluster, device, ups }: Labels,
+  { alertname, cluster, device, ups, storage }: Labels,
 ): readonly Provider[] {
   const kind = findCorrelationRule(alertname)?.service
   return getDependencies(state)
-    .services.filter((service) => service.kind === kind && service.name === (device ?? ups ?? service.name))
+    .services.filter((service) => service.kind === kind && service.name === (device ?? ups ?? storage ?? service.name))
     .flatMap((service) => ((service.cluster ?? cluster) === cluster ? service.providers : []))
 }
 
@@ -85,5 +107,8 @@ export function findAlertDisk(site: ProblemContext, { cluster, node = '', disk, 
 }
 
 export function listAlertStorages(site: ProblemContext, labels: Labels): readonly string[] {
-  return [...(labels.storage === undefined ? [] : [labels.storage]), ...(findAlertGuest(site, labels)?.needs ?? [])]
+  return [
+    ...(labels.storage === undefined ? [] : [labels.storage]),
+    ...listAlertGuests(site, labels).flatMap(({ needs = [] }) => needs),
+  ]
 }

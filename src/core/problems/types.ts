@@ -14,19 +14,50 @@ import type { Instant } from '../time.ts'
 export const PROBLEM_KINDS = ['power', 'storm', 'host', 'update', 'storage', 'unknown', 'pause', 'alert'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
+/** A problem is `handled` if the watchdog or Proxmox will act unaided, or if the owner has caused it on purpose. */
+export const PROBLEM_STATUSES = ['handled', 'needs-you', 'over'] as const
+export type ProblemStatus = (typeof PROBLEM_STATUSES)[number]
+
+/**
+ * What has become of a guest that an alert reports as stopped.
+ * - `returning`: the watchdog or HA will start it.
+ * - `lost`: a failure has stopped it, and nothing will start it.
+ * - `intended`: a task proves that a person has stopped it.
+ * - `unexplained`: it was shut down from inside, or has crashed.
+ */
+export type GuestState = 'back' | 'returning' | 'lost' | 'intended' | 'unexplained'
+
 /** Formats a wall clock time with its preposition, such as `at 03:12` or `on 2025-03-01 at 03:12`. */
 export type TimeFormatter = (wallMs: number) => string
 
-/** The inputs, other than alerts, that are needed to build the list of problems. */
-export type ProblemContext = {
-  readonly state: State
-  readonly now: Instant
-  readonly clusters: readonly ClusterModel[]
+/** How long and how often the subject of a problem has been down. All times are wall clock times. */
+export type Downtime = {
+  /** When the current failure has lasted too long. Time without mains power moves it. */
+  readonly deadlineMs: number
+  /** Since when the clock has been stopped. */
+  readonly pausedMs?: number
+  /** When everything ran again. */
+  readonly endedMs?: number
+  /** The failures of the last day, including the current one. */
+  readonly failuresMs: readonly number[]
+}
+
+/** What the records of the open problems know, and the state does not. */
+export type ProblemMemory = {
   /**
    * The guests that were on each failed host, in the form `main/qemu/100`, keyed by problem ID. The watchdog tracks
    * them because Proxmox does not record where a guest ran before HA moved it.
    */
   readonly previousGuestsByCause?: Readonly<Record<string, readonly string[]>>
+  /** The stored downtime of each open problem, keyed by problem ID. */
+  readonly downtimesByCause?: Readonly<Record<string, Downtime | undefined>>
+}
+
+/** The inputs, other than alerts, that are needed to build the list of problems. */
+export type ProblemContext = ProblemMemory & {
+  readonly state: State
+  readonly now: Instant
+  readonly clusters: readonly ClusterModel[]
   /** Formats a time in the local time zone. Without it, times are given in UTC. */
   readonly formatTime?: TimeFormatter
   /** Returns what the checks know about a cluster beyond its model, such as its HA rules and disks. */
@@ -56,6 +87,11 @@ export type ProblemAlert = {
   readonly guestTitle?: string
   /** The description to use if other guests have the same one. See `AlertFacts.sharedSentence`. */
   readonly sharedDescription?: string
+  readonly guestState?: GuestState
+  /** True if the guest's start waits for something that the owner may be able to change, such as a share. */
+  readonly isHeldUp?: boolean
+  /** When a failure stopped the alert's guest. */
+  readonly downMs?: number
   readonly startsMs: number
   readonly endsMs?: number
   /** True if the alert's condition is met but the alert has not fired yet. It may clear without ever firing. */
@@ -113,6 +149,32 @@ type ProblemBase = {
 
 /** A failure or planned work that can explain alerts. */
 export type Cause = ProblemBase & {
+  /** True if the watchdog or Proxmox will repair the failure unaided. */
+  readonly isHandled?: boolean
+  /** True if the owner may have caused the failure on purpose, although nothing proves that. */
+  readonly mayBeIntended?: boolean
+  /** True while a quiet post can wait, because nothing is known to have failed. */
+  readonly isPremature?: boolean
+  /** True if the watchdog or its way out may stop, so that it cannot promise to call the owner later. */
+  readonly mayFallSilent?: boolean
+  /** When a host that was shut down fell silent. It is the current time until then. */
+  readonly leftMs?: number
+  /** True if a host has been switched on or woken, and has its time to boot. */
+  readonly isBooting?: boolean
+  /** The title of planned work that has taken too long. */
+  readonly lateTitle?: string
+  /** True if the failure itself is over. Some of its consequences may remain. */
+  readonly hasEnded?: boolean
+  /** When a host or a guest went down. It is undefined if nothing is down. */
+  readonly downMs?: number
+  /** What began an outage, if it is more than a silent host. */
+  readonly origin?: 'blackout' | 'network' | 'reboot'
+  /** When a host booted after a failure that the watchdog did not see. */
+  readonly bootedMs?: number
+  /** A key for each host that has failed long after the outage began. */
+  readonly laterFailures?: readonly string[]
+  /** The causes that an outage of several hosts consists of now. */
+  readonly parts?: readonly Pick<Cause, 'id' | 'hosts'>[]
   /**
    * The hosts that this cause affects. Their alerts can be attributed to it. An outlet without a host is listed as
    * `outlet:DEVICE/OUTLET`.
@@ -151,6 +213,7 @@ export type Cause = ProblemBase & {
  * whether an operator is needed.
  */
 export type Problem = ProblemBase & {
+  readonly status: ProblemStatus
   readonly needsPerson: boolean
   readonly consequences: readonly Consequence[]
   /** The guests that the problem reports as down, such as `main/qemu/100`. */

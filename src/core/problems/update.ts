@@ -93,7 +93,8 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
   }
   if (current?.step === 'booting' && (current.reboot?.cycles ?? 0) > 0) {
     const title = `${current.host} has not come back from its reboot during the update`
-    return { ...common, planned: false, severity: 'critical', title, doing: 'Power-cycling it' }
+    const recovery = { doing: 'Power-cycling it', isHandled: true, downMs: current.since.wallMs }
+    return { ...common, ...recovery, planned: false, severity: 'critical', title }
   }
   // The remaining time of the update cannot be estimated until the first host is done. Until then, show the reboot
   // deadline while a host is booting.

@@ -85,7 +85,7 @@ const PLAN_GUEST = {
   storages: 'storage',
   missingStorage: 'storage',
   missingMount: 'storage',
-  ...keep('isKeptOff', 'awaitsStartall'),
+  ...keep('isKeptOff', 'isDoubtful', 'awaitsStartall'),
   stoppedByTaskAt: 'keep',
   shutdownTask: keep('startS', 'endS'),
 } as const

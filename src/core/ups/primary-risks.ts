@@ -18,8 +18,10 @@ export function listPrimaryRisks(state: State): Risk[] {
   const own = findUpsHostPolicy(ups, findStagedOwnHost(state) ?? '')
   if (ups === undefined || own === undefined || findRemaining(state) === undefined) return []
   return own.units.flatMap((unit) => {
-    // In a power failure, the primary logs out as part of its shutdown.
-    if (state.liveUps[unit]?.heard?.otherClientCount === 0 && activePowerOutage(state) === undefined) {
+    const { otherClientCount, status = [] } = state.liveUps[unit]?.heard ?? {}
+    // The primary logs out after it has set FSD, and needs a while to log in again when mains power is back.
+    const isExpected = activePowerOutage(state) === undefined || (status.includes('OB') && !status.includes('FSD'))
+    if (otherClientCount === 0 && isExpected) {
       const sentence = `No NUT primary is connected to UPS ${unit}, so nothing turns it off. ${describeStayingOff(own)}`
       return createRisk('no-nut-primary', sentence, { subjects: [unit] })
     }

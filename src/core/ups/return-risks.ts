@@ -35,6 +35,11 @@ export function listPowerRisks(state: State): Risk[] {
   ]
 }
 
+/** Selects the risks by which the site is predicted to stay off. Those that are merely untested do not count. */
+export function listReturnObstacles(risks: readonly Risk[]): Risk[] {
+  return groupRisks(risks.filter(({ topic, severity }) => topic === 'return' && severity !== 'info'))
+}
+
 /**
  * Says whether the site comes back without a person, given its risks. An accepted risk counts too. The first sentence is
  * the verdict. Returns undefined if the plan shuts no host down.
@@ -42,7 +47,7 @@ export function listPowerRisks(state: State): Risk[] {
 export function summarizeReturn(state: State, risks: readonly Risk[] = listPowerRisks(state)) {
   const { ups } = state.policy
   if (ups === undefined || listStagedHosts(state).length === 0) return undefined
-  const obstacles = groupRisks(risks.filter(({ topic, severity }) => topic === 'return' && severity !== 'info'))
+  const obstacles = listReturnObstacles(risks)
   if (obstacles.length > 0)
     return {
       byItself: false,

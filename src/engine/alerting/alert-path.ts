@@ -1,6 +1,7 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { composeReportMessage, type ReportContent } from '../../core/alerts/delivery/compose.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
+import type { ProblemMemory } from '../../core/problems/types.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import type { AlertStore, ChannelQueue, DeliveryQuery, DueTimeLimits, IncidentQuery } from '../../ports/alert-store.ts'
 import {
@@ -35,7 +36,7 @@ import {
   executeUnsilence,
   unwrapCommandResult,
 } from './operator-commands.ts'
-import { indexGuestsByCause, readIncidentProblems, readRecords } from './problems/records.ts'
+import { readIncidentProblems, readRecords, recallOpenProblems } from './problems/records.ts'
 import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
 import { DrillRunner, TestMessageSender } from './proof/drills.ts'
 import {
@@ -272,9 +273,9 @@ export class AlertPath implements Alerting {
     return this.#deps.store.listIncidents(query)
   }
 
-  previousGuestsByCause(): Readonly<Record<string, readonly string[]>> {
+  recallProblems(): ProblemMemory {
     // Bypass the transaction runner, which would treat a successful read as proof that the store is writable.
-    const result = this.#deps.store.transact((rows) => indexGuestsByCause(readRecords(rows)))
+    const result = this.#deps.store.transact((rows) => recallOpenProblems(readRecords(rows)))
     return result.ok ? result.value : {}
   }
 

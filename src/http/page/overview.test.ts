@@ -33,9 +33,9 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
   ['a healthy site', {}, 'ok', 'All 5 hosts are up.'],
   ['a missed round', pve2(hostNow('pve2', 'up', 1)), 'ok', 'All 5 hosts are up.'],
   [
-    'a dead host',
+    'a dead host that is being power-cycled',
     { current: powerCyclingState(), ...firing(incident(1, { annotations: { summary: 'x' } })) },
-    'critical',
+    'warning',
     'pve2 is down.',
   ],
   ['a host in maintenance that is down', { current: inMaintenance() }, 'info', 'pve2 is in maintenance.'],

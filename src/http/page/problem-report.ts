@@ -63,7 +63,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
   )
   return {
     ...state,
-    id: state.ended === undefined ? cause.id : undefined,
+    id: state.ended === undefined ? (cause.parts?.[0] ?? cause).id : undefined,
     link: buildProblemLink({ ...cause, runbook: linked.name?.toLowerCase() }),
     guests: (await buildGuestList(daemon)).guests.filter(({ id }) => guestIds.has(id)),
     timeline: [
@@ -86,7 +86,9 @@ function describeState(
     const lines = [
       ...ending.lines,
       ...(ending.stillOpen ?? []).map((sentence) => `At that time: ${sentence}.`),
-      ...alerts.filter((alert) => alert.status === 'firing').map(({ summary }) => `Still open: ${summary}.`),
+      ...alerts
+        .filter((alert) => alert.status === 'firing' && alert.name !== 'PveNodeRebooted')
+        .map(({ summary }) => `Still open: ${summary}.`),
     ]
     return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.atMs }
   }

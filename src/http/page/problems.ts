@@ -7,7 +7,7 @@ import { formatHealthySummary, formatIsolationNotice } from '../../api/text/stat
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { formatCount, stripFinalPeriod } from '../../core/format.ts'
-import { stripTitlePrefix } from '../../core/problems/format.ts'
+import { getShownSeverity, stripTitlePrefix } from '../../core/problems/format.ts'
 import type { Instant } from '../../core/time.ts'
 import { getGuestAction } from './guests.ts'
 import { compareByTone, toStableTimestamp } from './rows.ts'
@@ -37,7 +37,7 @@ export function buildProblemRows(
       // Omit the detail for a failed host, because the host's own screen shows its probe results.
       detail: kind === 'host' && !planned ? undefined : withoutTitle(detail),
       action: withoutTitle(action) || action,
-      tone: silenced ? 'unknown' : SEVERITY_TONE[problem.severity],
+      tone: silenced ? 'unknown' : SEVERITY_TONE[getShownSeverity(problem)],
       due: due && { what: due.what, at: toStableTimestamp(due.at, now) },
       since: toStableTimestamp(problem.since, now),
       consequences: problem.consequences

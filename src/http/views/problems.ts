@@ -14,13 +14,13 @@ const MAX_ALERTS = 200
 export function listProblemViews(daemon: Daemon): Problem[] {
   const now = daemon.now()
   const clusters = currentClusters(daemon).map(({ model }) => model)
-  const { firing, silences, previousGuestsByCause } = readAlerts(daemon)
+  const { firing, silences, memory } = readAlerts(daemon)
   const problems = listProblems(
     {
       state: daemon.state(),
       now,
       clusters,
-      previousGuestsByCause,
+      ...memory,
       getCheckContext,
       formatTime: createTimeFormatter(now.wallMs),
     },
@@ -40,7 +40,7 @@ export function listProblemViews(daemon: Daemon): Problem[] {
 function readAlerts({ alerting }: Daemon) {
   try {
     const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
-    return { firing, silences: alerting?.silences(), previousGuestsByCause: alerting?.previousGuestsByCause?.() }
+    return { firing, silences: alerting?.silences(), memory: alerting?.recallProblems?.() }
   } catch {
     return { firing: [] }
   }

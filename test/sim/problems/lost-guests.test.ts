@@ -55,8 +55,7 @@ test('guests that are brought back after a crash share one calm message, as pred
   site.act(CRASH)
   await wait(6)
   expect(posts()).toEqual([
-    expect.not.stringContaining('minecraft'),
-    expect.stringMatching(/INFO The watchdog has brought back \w+ \(\d+\) and /),
+    expect.stringMatching(/RESOLVED pve1 is back after rebooting.*has brought back \w+ \(\d+\) and /s),
   ])
 })
 
@@ -67,7 +66,7 @@ test('a guest whose first start fails is in the same message as the others', asy
   expect(await wait(4, () => site.diary.some((line) => line.includes('guest-start-failed')))).toBe(true)
   minecraft.deviceNode = 'pve1'
   await wait(3)
-  expect(posts().slice(1)).toEqual([expect.stringContaining('They went down with pve1.')])
+  expect(posts()).toEqual([expect.stringContaining('They went down with pve1.')])
 })
 
 test('the repair of a hung node’s guests is part of the message that the node is back', async () => {
@@ -111,8 +110,8 @@ test('a tagged guest and one that fails to start are reported with their reasons
   site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-recover'] })
   Object.assign(findGuest(site, 'postgres'), MISSING_DEVICE)
   site.act(CRASH)
-  await wait(9)
-  expect(posts()).toContainEqual(expect.stringContaining('has brought back wiki (102)\n'))
+  await wait(17)
+  expect(posts()).toContainEqual(expect.stringContaining('has brought back wiki (102).'))
   expect(posts()).toContainEqual(expect.stringMatching(/minecraft \(103\) is still down.*tag no-recover/s))
   expect(posts()).toContainEqual(expect.stringMatching(/did not start postgres.*PCI device/))
   expect(await listButtons()).toEqual(['minecraft (103)', 'postgres (101)'])

@@ -46,7 +46,7 @@ test('the failure of the router’s node is told in one post soon after its retu
   expect(posts().filter(({ text }) => text.includes('internet connection is down'))).toEqual([])
 })
 
-test('what has ended while the router was down is told in one account, and the end of the outage in another', async () => {
+test('what has ended while the router was down is told as over, with one post for each problem', async () => {
   const { site, wait, posts, audience } = await begin({ outlets: 'none' })
   const before = audience.on('discord', 'post').length
   site.act({ kind: 'gateway-down' })
@@ -59,8 +59,8 @@ test('what has ended while the router was down is told in one account, and the e
   site.act({ kind: 'gateway-up' })
   await wait(5)
   expect(posts().map(({ text }) => text)).toEqual([
-    expect.stringMatching(/pve2 is back.*pve3 is back/s),
-    expect.stringMatching(/^✅ RESOLVED.*uplink is working again.*Names are being resolved again/s),
+    expect.stringMatching(/^✅ RESOLVED pve3 is back/),
+    expect.stringMatching(/^✅ RESOLVED The network outage is over.*pve2 rebooted.*internet connection was down/s),
   ])
   expect(audience.on('discord', 'post').length - before).toBe(2)
 })
@@ -172,17 +172,18 @@ test('hosts that are being woken after a blackout are not reported as a network 
   await wait(0.2)
   site.act({ kind: 'mains-on' })
   await wait(5)
-  expect([texts(/trying to wake it/).length, texts(/too many hosts/i)]).toEqual([3, []])
+  expect([texts(/trying to wake it/).length, texts(/too many hosts/i)]).toEqual([1, []])
 })
 
-test('a second unexpected reboot does not post the first one as resolved', async () => {
+test('each unexpected reboot is one post, and the third of a day rings and stays open', async () => {
   const { site, wait, texts } = await begin({ nodes: '1', watchdog: 'machine', bootSeconds: '30', outlets: 'none' })
-  for (let count = 0; count < 2; count += 1) {
+  for (let count = 0; count < 4; count += 1) {
     site.act({ kind: 'hold-power-button', host: 'pve1' })
     site.act({ kind: 'press-power-button', host: 'pve1' })
     await wait(4)
   }
-  expect([texts(/CRITICAL pve1 has rebooted/).length, texts(/RESOLVED/)]).toEqual([2, []])
+  const back = expect.stringContaining('RESOLVED pve1 is back after rebooting unexpectedly')
+  expect(texts(/pve1 rebooted/)).toEqual([back, back, expect.stringMatching(/CRITICAL.*failure number 3/s)])
 })
 
 test('a lone node that stays dead is one problem, and is not called partially monitored', async () => {

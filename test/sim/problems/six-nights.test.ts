@@ -18,7 +18,7 @@ function wordsOf(text: string): string {
     .replace(/, updated [^\n]*/g, '')
     .replace(/\b\d+:\d\d\b/g, 'TIME')
     .replace(/#\/alerts\/\d+/g, '#/alerts/ID')
-    .replace(/[\d.]+ Wh/g, 'ENERGY')
+    .replace(/\d[\d.]* Wh/g, 'ENERGY')
 }
 
 /** Plays a night, checks the properties of grouping, and compares what was sent with the golden file. */

@@ -56,7 +56,10 @@ describe('a watchdog in a guest of pve1', () => {
     for (const host of booting) site.act({ kind: 'press-power-button', host })
     await wait(8)
     expect([stateOf('pve2'), cuts()]).toEqual(['up', []])
-    expect(posts()).toContain('It lost power.')
+    expect(posts().match(/^\S+ [A-Z]{4,} .*/gm), posts()).toEqual([
+      expect.stringContaining('WARNING Blackout: '),
+      expect.stringMatching(/RESOLVED .* are back after a blackout/),
+    ])
   })
 })
 
@@ -70,7 +73,7 @@ test('a crash during the planned reboot of another node is not called a loss of 
   await wait(0.2)
   site.act({ kind: 'press-power-button', host: 'pve2' })
   await wait(6)
-  expect(posts()).toContain('The logs do not show why it failed.')
+  expect(posts()).toContain('It went down abruptly, and the logs do not show why.')
 })
 
 test('a node that hangs while the watchdog is stopped is recovered if its peers confirm it', async () => {

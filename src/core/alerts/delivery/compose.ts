@@ -65,7 +65,7 @@ export function composeAlertMessage(
 
 /** The content of a message about a problem. A problem is a group of alerts that have the same root cause. */
 export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsMs' | 'endsMs' | 'acknowledgedBy'> &
-  Pick<Message, 'title' | 'thread' | 'late'> & {
+  Pick<Message, 'title' | 'thread' | 'late' | 'isSilent'> & {
     readonly lines: readonly string[]
     readonly planned: boolean
     readonly isReminder: boolean
@@ -97,7 +97,7 @@ export function composeProblemMessage(
       runbookUrl: status === 'firing' && !planned ? alert.runbookUrl : undefined,
     }),
   )
-  return { ...message, status, severity, planned, title, alerts }
+  return { ...message, status, severity, planned, title, alerts, isSilent: content.isSilent }
 }
 
 /** Returns the thread ID that all messages about an incident share. */

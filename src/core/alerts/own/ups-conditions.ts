@@ -319,7 +319,8 @@ export const POWER_ALERTS = {
       const { state, now } = context
       // Do not evaluate the alert on battery power. The power failure plan already accounts for the remaining runtime.
       if (getPowerSource(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
-      if (describeRuntimeShortfall(state, unit.name) !== undefined) return 'holds'
+      if (describeRuntimeShortfall(state, unit.name) !== undefined)
+        return isRecharging(context, unit.name) ? 'unsure' : 'holds'
       const isFiring = state.alerts[`UpsBudgetTooSmall/${unit.name}`]?.state === 'firing'
       return isFiring && hasNarrowReserve(state, unit.name) ? 'unsure' : 'over'
     }),
@@ -362,6 +363,16 @@ function hasNarrowReserve(state: State, unit: string): boolean {
   const { ups } = state.policy
   const { marginMs = 0, runtimeMs = 0 } = (ups && computeBatteryBudget(state, ups, unit)) ?? {}
   return marginMs < runtimeMs * MIN_RESERVE_RATIO
+}
+
+const MAX_RECHARGE_MS = 12 * 60 * MINUTE
+const CHARGED_PERCENT = 90
+
+/** The runtime of a battery that a power failure has drained says nothing about its size. */
+function isRecharging(context: AlertContext, unit: string): boolean {
+  const { restoredAt } = context.state.upsUnits[unit] ?? {}
+  const { chargePercent = CHARGED_PERCENT } = context.state.liveUps[unit]?.heard ?? {}
+  return restoredAt !== undefined && context.elapsedMs(restoredAt) < MAX_RECHARGE_MS && chargePercent < CHARGED_PERCENT
 }
 
 function describeRuntimeShortfall(state: State, unit: string): string | undefined {

@@ -75,6 +75,12 @@ export function listWitnessedOomKills(journals: ReadonlyMap<string, unknown>, { 
   })
 }
 
+/** Returns when a guest was last killed as a whole, if the watchdog saw that. */
+export function findLastKillMs(context: ClusterContext, id: string): number | undefined {
+  const kills = listOomKills(context).filter(({ guest, isFatal, isBacklog }) => guest === id && isFatal && !isBacklog)
+  return kills.length === 0 ? undefined : Math.max(...kills.map(({ at }) => at.wallMs))
+}
+
 function findRecentKills(context: ClusterContext): Finding[] {
   const findings = new Map<string, Finding>()
   for (const { guest: id, node, isGlobal, isFatal, at } of listOomKills(context)) {

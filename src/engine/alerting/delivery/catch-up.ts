@@ -4,14 +4,20 @@ import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog
 import type { ProblemContent } from '../../../core/alerts/delivery/compose.ts'
 import { hasOnlyUpdateEvents, listIncidentIds } from '../../../core/alerts/delivery/events.ts'
 import { toProblemAlert } from '../../../core/problems/alerts.ts'
-import { isFailedHost } from '../../../core/problems/causes.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
 import { splitTitle, stripTitlePrefix } from '../../../core/problems/format.ts'
+import { isOutage } from '../../../core/problems/outages.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
+import { assessProblem } from '../../../core/problems/status.ts'
 import { getRoundState } from '../../../core/state/initial.ts'
 import { listAlertRecords } from '../../../core/state/rows.ts'
 import { elapsedMs } from '../../../core/time.ts'
-import { buildNextProblemMessage, loadProblemMembers, type SentProblemMessage } from '../problems/messages.ts'
+import {
+  buildNextProblemMessage,
+  isPostDeferred,
+  loadProblemMembers,
+  type SentProblemMessage,
+} from '../problems/messages.ts'
 import { findProblemByGroup, listProblemRecords } from '../problems/records.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 
@@ -40,6 +46,7 @@ const CONNECTION_ALERTS: readonly string[] = [
 const MIN_WAIT_MS = 60_000
 const MAX_FIRST_PROBE_WAIT_MS = 30_000
 const MAX_SUMMARY_WAIT_MS = 3 * 60_000
+const NETWORK_RETRY_MS = 10 * 60_000
 const MAX_DELIVERIES = 50
 /** Pushover takes 1,024 characters. What does not fit goes into the next account. */
 const MAX_CHARACTERS = 900
@@ -86,13 +93,16 @@ export function isAwaitingConnectionAlerts(tx: AlertTransaction, { id, channel }
 }
 
 /**
- * Reports whether a delayed message about a failed host should wait a moment longer. After a start, the host may be
+ * Reports whether a quiet message about a reboot, or a delayed one about a failed host, should wait a moment longer. After a start, the host may be
  * back without the watchdog knowing it. If it is back and the channel has heard nothing yet, the summary says it all.
  */
 export function isAwaitingOutcome(tx: AlertTransaction, record: ProblemRecord, channel: string): boolean {
   const { cause, ending, goneMs } = record
-  const site = isFailedHost(cause) && ending === undefined ? tx.setup.site?.() : undefined
-  if (site === undefined || listBacklog(tx, channel).length === 0) return false
+  const site = isOutage(cause) && ending === undefined ? tx.setup.site?.() : undefined
+  if (site === undefined) return false
+  const isDelayed = listBacklog(tx, channel).length > 0
+  const isQuietReboot = cause.bootedMs !== undefined && tx.setup.policy.ringsWhenNeeded
+  if (!isDelayed && !isQuietReboot) return false
   const { state, now } = site
   const { hosts = [] } = cause
   if (hosts.some((host) => Object.keys(state.liveHosts[host]?.latest ?? {}).length === 0))
@@ -101,11 +111,22 @@ export function isAwaitingOutcome(tx: AlertTransaction, record: ProblemRecord, c
   if ((getChannelRecord(record, channel)?.postedMs ?? 0) > 0) return false
   // A host that keeps failing may take the connection down again before there is a summary.
   const isBack = (host: string) =>
-    state.liveHosts[host]?.verdict === 'up' && state.hosts[host]?.outage?.relapsedAt === undefined
-  const needsPerson = loadProblemMembers(tx, record).some(
-    ({ alert, role }) => role === 'person' && alert.status === 'firing' && !alert.isLingering,
-  )
-  return hosts.length > 0 && hosts.every(isBack) && !needsPerson
+    (cause.bootedMs !== undefined || state.liveHosts[host]?.verdict === 'up') &&
+    state.hosts[host]?.outage?.relapsedAt === undefined
+  const { status } = assessProblem(cause, loadProblemMembers(tx, record), record.downtime, tx.nowMs)
+  return (hosts.length > 0 || cause.origin === 'network') && hosts.every(isBack) && status !== 'needs-you'
+}
+
+/**
+ * Reports whether a message about the loss of the network should wait for the probes. If its channel is cut off too, it
+ * would otherwise ring in the seconds between the return of the network and the next round. It is still tried in
+ * the last minute of each `NETWORK_RETRY_MS`, in case only the channel has come back.
+ */
+export function isAwaitingNetwork(tx: AlertTransaction, { cause }: ProblemRecord, channel: string): boolean {
+  const site = tx.setup.policy.ringsWhenNeeded && cause.origin === 'network' ? tx.setup.site?.() : undefined
+  if (site === undefined || getRoundState(site.state).isolatedSince === undefined) return false
+  const attempts = tx.rows.listQueuedDeliveries(channel, MAX_DELIVERIES).reduce((sum, each) => sum + each.attempts, 0)
+  return attempts > 1 && (tx.nowMs - cause.sinceMs) % NETWORK_RETRY_MS < NETWORK_RETRY_MS - MIN_WAIT_MS
 }
 
 /** Returns a channel's queued deliveries, if they have been held up. */
@@ -116,7 +137,7 @@ function listBacklog({ rows, nowMs }: AlertTransaction, channel: string): readon
 
 /** Notices of trouble come first, then failures that have ended, and then the rest. */
 function rank({ status, severity, problem, planned }: Story): number {
-  return (status === 'notice' ? severityRank(severity) : 0) + (problem !== undefined && !planned ? 0.5 : 0)
+  return (status !== 'resolved' ? severityRank(severity) : 0) + (problem !== undefined && !planned ? 0.5 : 0)
 }
 
 function countCharacters(stories: readonly Story[]): number {
@@ -144,6 +165,7 @@ function listProblemStories(
   const { text, sendOptions } = buildNextProblemMessage(tx, record, members, delivery.channel, events) ?? {}
   const incident = members[0]?.incident
   if (!text || !incident || sendOptions?.how !== 'post' || sendOptions.ref !== undefined) return []
+  if (tx.setup.policy.ringsWhenNeeded && isPostDeferred(tx, record, delivery.channel, { text, sendOptions })) return []
   const times = { startsMs: record.cause.sinceMs, endsMs: record.ending.atMs }
   return [{ ...text, ...times, delivery, events, incident, problem: { ...sendOptions, key: record.key } }]
 }

@@ -28,6 +28,7 @@ import { reviewNotification } from '../grouping/notifications.ts'
 import {
   buildNextProblemMessage,
   isDisprovedByDelivery,
+  isPostDeferred,
   loadProblemMembers,
   type SentProblemMessage,
 } from '../problems/messages.ts'
@@ -39,6 +40,7 @@ import {
   describeOwnAlert,
   findCatchUp,
   isAwaitingConnectionAlerts,
+  isAwaitingNetwork,
   isAwaitingOutcome,
 } from './catch-up.ts'
 import type { AlertEventIdentity } from './direct.ts'
@@ -141,15 +143,19 @@ function prepareProblemMessage(
   record: ProblemRecord,
 ): PreparedDelivery {
   const { channel } = delivery
-  if (isAwaitingOutcome(tx, record, channel)) return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
+  if (isAwaitingOutcome(tx, record, channel) || isAwaitingNetwork(tx, record, channel))
+    return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
   const events = allEvents.filter(({ kind }) => kind !== 'update')
   const members = loadProblemMembers(tx, record)
   const next = buildNextProblemMessage(tx, record, members, channel, events)
   const leadMember = members.find(({ incident }) => incident.id === next?.text.primaryIncidentId) ?? members[0]
-  if (next === undefined || leadMember === undefined) {
+  // The problem's tracker sends such a post later, as the problem then stands.
+  const isDeferred = tx.setup.policy.ringsWhenNeeded && next && isPostDeferred(tx, record, channel, next)
+  if (next === undefined || leadMember === undefined || isDeferred) {
     saveChannelRecord(tx, record.key, channel, {
       ...(getChannelRecord(record, channel) ?? EMPTY_CHANNEL_RECORD),
       queued: undefined,
+      ...(isDeferred && { isDeferred }),
     })
     const sentence = `On ${channel}, this alert is grouped under the problem “${record.cause.title}”.`
     addTimelineEntries(tx, listIncidentIds(events.filter(({ kind }) => kind !== 'resolved')), [
@@ -249,8 +255,9 @@ function prepareMessage(
     { thread, delayNotice },
     setup.senderInfo,
   )
+  const isOver = notified.every(({ incident }) => incident.source === 'own' && incident.status === 'resolved')
   return markSending(tx, delivery, {
-    message,
+    message: isOver && setup.policy.ringsWhenNeeded ? { ...message, isSilent: true } : message,
     incidents: notified.map(({ incident }) => incident.id),
     merged: [
       ...merged.map((other) => ({

@@ -28,7 +28,8 @@ import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
 import { saysNoChannel } from '../../../core/state/released-text.ts'
-import { applyProblemAcknowledgement } from '../problems/records.ts'
+import { isKeptQuiet } from '../problems/messages.ts'
+import { applyProblemAcknowledgement, findProblemByGroup } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
 // A notification sends a group of alert events along a receiver's escalation chain. It queues one delivery for each
@@ -62,6 +63,15 @@ export function openNotifications(
   }
 }
 
+const RING_KEY_PREFIX = 'ring:'
+const isRing = ({ key }: AlertEvent) => key.startsWith(RING_KEY_PREFIX)
+
+/** Starts the receiver's chain for a problem that needs the owner. Programs get nothing, because no alert has changed. */
+export function openRing(tx: AlertTransaction, group: NotificationGroup, incident: Incident): void {
+  const key = `${RING_KEY_PREFIX}${group.group}:${tx.nowMs}`
+  openNotification(tx, group, [{ incident: incident.id, kind: 'escalated', atMs: tx.nowMs, key }], [incident])
+}
+
 function openNotification(
   tx: AlertTransaction,
   { receiver, group, isDigest }: NotificationGroup,
@@ -69,7 +79,7 @@ function openNotification(
   incidents: readonly Incident[],
 ): void {
   const { isPresent } = tx.setup
-  const severity = highestSeverity(incidents.map((incident) => incident.severity))
+  const severity = events.some(isRing) ? 'critical' : highestSeverity(incidents.map((incident) => incident.severity))
   const lastImmediateStep = lastImmediateEscalationStep(
     receiver,
     severity,
@@ -199,7 +209,9 @@ export function reviewNotification(tx: AlertTransaction, id: number): void {
     isDeliveredElsewhere:
       receiver !== undefined && wasDeliveredElsewhere(tx, notification, receiver, events, incidents, deliveries),
     awaitsAcknowledgement:
-      receiver?.until === 'acknowledged' && firingIncidents.some((incident) => incident.acknowledged === undefined),
+      receiver?.until === 'acknowledged' &&
+      firingIncidents.some((incident) => incident.acknowledged === undefined) &&
+      !isLeftToRing(tx, receiver, notification),
     isAcknowledged:
       firingIncidents.length > 0 && firingIncidents.every((incident) => incident.acknowledged !== undefined),
     nowMs,
@@ -209,6 +221,11 @@ export function reviewNotification(tx: AlertTransaction, id: number): void {
     return rows.updateNotification(withFinalState(notification, action === 'confirmed' ? 'confirmed' : 'exhausted'))
   }
   escalateToStep(tx, notification, receiver, nextStep, events, incidents)
+}
+
+/** The ring of a quiet problem starts its chain anew. It skips programs, so a chain that leads to one must go on. */
+function isLeftToRing(tx: AlertTransaction, { chain }: ReceiverPolicy, { group }: Notification): boolean {
+  return chain.slice(1).flat().every(tx.setup.isHumanFacing) && isKeptQuiet(tx, findProblemByGroup(tx, group))
 }
 
 function escalateToStep(
@@ -308,7 +325,8 @@ function queueDeliveries(
   let queuedCount = 0
   const allEvents = withResolutionEvents(events, incidents)
   for (const { channel, step } of targets) {
-    const toSend = eventsStillToSend(tx, channel, allEvents, incidents)
+    if (events.some(isRing) && !tx.setup.isHumanFacing(channel)) continue
+    const toSend = events.some(isRing) ? events : eventsStillToSend(tx, channel, allEvents, incidents)
     if (toSend.length === 0) continue
     const queuedDelivery = {
       ...newDelivery(tx, notification, channel, step, toSend, incidents),
@@ -341,7 +359,7 @@ function newDelivery(
     receiver: notification.receiver,
     step,
     severity: notification.severity,
-    priority: computeDeliveryPriority(toSend, notification.digest),
+    priority: events.some(isRing) ? URGENT_PRIORITY : computeDeliveryPriority(toSend, notification.digest),
     createdMs: nowMs,
     dueMs: nowMs,
     expiresMs: nowMs + setup.policy.expireAfterMs,

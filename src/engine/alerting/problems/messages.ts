@@ -1,13 +1,13 @@
+import { highestSeverity } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
-import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
+import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { findLingeringAlerts, indexFlappingAlerts, toProblemAlert } from '../../../core/problems/alerts.ts'
-import {
-  nextProblemMessage,
-  type ProblemMessage,
-  type ProblemSendOptions,
-  recordSentMessage,
-} from '../../../core/problems/notify.ts'
+import { formatUtcTime } from '../../../core/problems/dry-run.ts'
+import { reportsStoppedGuest } from '../../../core/problems/guest-alerts.ts'
+import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/message-types.ts'
+import { nextProblemMessage, recordSentMessage } from '../../../core/problems/notify.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
+import { assessProblem } from '../../../core/problems/status.ts'
 import type { ProblemMember } from '../../../core/problems/types.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { getProblemRecord, saveChannelRecord } from './records.ts'
@@ -28,12 +28,12 @@ const MAX_TIMELINE_ENTRIES = 20
  */
 export function loadProblemMembers(
   { rows, setup }: AlertTransaction,
-  { members, goneMs }: ProblemRecord,
+  { members }: ProblemRecord,
 ): readonly LoadedProblemMember[] {
   const incidents = new Map(rows.incidents(members.map(({ id }) => id)).map((incident) => [incident.id, incident]))
   const site = setup.site?.()
   const flapping = site && indexFlappingAlerts(site.state)
-  const lingering = site && goneMs !== undefined ? findLingeringAlerts(site.state) : undefined
+  const lingering = site && findLingeringAlerts(site.state)
   return members.flatMap(({ id, role, left }) => {
     const incident = incidents.get(id)
     if (incident === undefined) return []
@@ -59,6 +59,24 @@ export function isDisprovedByDelivery({ setup }: AlertTransaction, incident: Inc
   return isUplinkDown && incident.status === 'firing' && setup.isHumanFacing(channel) && !setup.channel(channel)?.local
 }
 
+/** A warning that rings for a lost guest also goes where critical alerts go, because that is where the phone is. */
+export function listReceivers(
+  { setup: { routing } }: AlertTransaction,
+  incident: Incident,
+  isRinging: boolean,
+): readonly string[] {
+  const receivers = selectReceivers(routing, incident)
+  if (!isRinging || receivers.length === 0 || !reportsStoppedGuest(incident.labels.alertname)) return receivers
+  const labels = { ...incident.labels, severity: 'critical' }
+  return [...receivers, ...selectReceivers(routing, { labels, severity: 'critical' })]
+}
+
+/** Reports whether a problem is kept quiet, so that nobody has to acknowledge it. */
+export function isKeptQuiet(tx: AlertTransaction, record: ProblemRecord | undefined): boolean {
+  if (record === undefined || !tx.setup.policy.ringsWhenNeeded || record.rung !== undefined) return false
+  return assessProblem(record.cause, loadProblemMembers(tx, record), record.downtime, tx.nowMs).status !== 'needs-you'
+}
+
 /**
  * Returns the next message to send to `channel` about a problem, or undefined if there is nothing to send. Alerts that
  * are silenced or not routed to the channel are left out.
@@ -73,7 +91,9 @@ export function buildNextProblemMessage(
   const { rows, setup, nowMs } = tx
   const isRouted = (incident: Incident) =>
     events.some((event) => event.incident === incident.id) ||
-    selectReceivers(setup.routing, incident).some((name) => setup.receiver(name)?.chain.flat().includes(channel))
+    listReceivers(tx, incident, record.rung !== undefined).some((name) =>
+      setup.receiver(name)?.chain.flat().includes(channel),
+    )
   const members = allMembers.filter(
     ({ incident }) =>
       incident.muted?.by !== 'silence' && isRouted(incident) && !isDisprovedByDelivery(tx, incident, channel),
@@ -94,7 +114,25 @@ export function buildNextProblemMessage(
     messageEditSupport: setup.getEditSupport(channel),
     inhibitedCount: inhibited - listedInhibitedCount,
     remindEveryMs: setup.policy.remindEveryMs,
+    ringsWhenNeeded: setup.policy.ringsWhenNeeded === true,
+    formatTime: setup.site?.().formatTime ?? formatUtcTime,
   })
+}
+
+/**
+ * Reports whether a post must wait, for the end of quiet hours or until it is known that something has failed. An owner
+ * who has been woken is told how it goes on.
+ */
+export function isPostDeferred(
+  { setup, nowMs }: AlertTransaction,
+  record: ProblemRecord,
+  channel: string,
+  { text, sendOptions }: ProblemMessage,
+): boolean {
+  if (sendOptions.how !== 'post') return false
+  if (text.isSilent && record.cause.isPremature && record.ending === undefined) return true
+  const loudest = highestSeverity([text.severity, getChannelRecord(record, channel)?.severity ?? 'info'])
+  return isDeferredByQuietHours(setup.policy.quietHours, loudest, setup.getQuietHoursMinuteOfDay(nowMs))
 }
 
 /**

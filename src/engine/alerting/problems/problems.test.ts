@@ -45,7 +45,7 @@ async function start(policy: Partial<AlertPolicy> = {}, options: AlertHarnessOpt
   clock.wallClockOffsetMs = NOON.wallMs - clock.now().wallMs
   const bench = new AlertHarness({
     clock,
-    site: () => ({ state, now: NOON, clusters: [] }),
+    site: () => ({ state, now: { ...NOON, wallMs: clock.now().wallMs }, clusters: [] }),
     policy: {
       channels: ['chat', 'mail'].map((name) => channelPolicy(name)),
       receivers: [receiverPolicy('all', { chain: [['chat', 'mail']] })],
@@ -108,11 +108,15 @@ test('the loss of quorum and a second dead host each notify again, and every mes
   await bench.submitAlerts(resolved(QUORUM))
   setVerdict('pve3', 'down')
   await bench.submitAlerts(own('ProxmoxHostDown', 'pve3 is down', { host: 'pve3' }))
-  expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'pve3 is down'])
+  expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'pve2 and pve3 are not responding'])
   await recover(bench)
-  await bench.advance(20_000)
+  await bench.advance(5 * MINUTE)
+  expect(bench.channel('chat').requests.map(({ message }) => message.status)).not.toContain('resolved')
+  setVerdict('pve3', 'up')
+  await bench.submitAlerts(resolved(own('ProxmoxHostDown', 'pve3 is down', { host: 'pve3' })))
+  await bench.advance(40_000)
   const ended = bench.channel('chat').requests.filter(({ message }) => message.status === 'resolved')
-  expect(ended.map(({ edit }) => edit).toSorted()).toEqual(['chat-1', 'chat-2'])
+  expect(ended.map(({ edit }) => edit).toSorted()).toEqual(['chat-1', 'chat-2', 'chat-3'])
 })
 
 test('a host that turns out to need a person notifies again', async () => {
@@ -141,12 +145,12 @@ test('a consequence that outlasts its cause becomes a problem of its own', async
     .acceptedMessages.map(({ status, title }) => `${status} ${title}`.replace(/ after.*/, ''))
   expect(statuses.slice(1).toSorted()).toEqual([
     'firing Guests did not start',
+    'notice pve2 is back',
     'resolved Guests did not start',
-    'resolved pve2 is back',
   ])
 })
 
-test('a turn for the worse that outlasts its cause is posted again, because its message has turned green', async () => {
+test('a turn for the worse that outlasts its cause is posted again, because its message has ended', async () => {
   const bench = await withFailedHost()
   await bench.submitAlerts(QUORUM)
   await recover(bench)
@@ -408,4 +412,43 @@ test('an error that is quoted under another title says what it is about', async 
   const failed = own('ProxmoxPowerCycleFallback', 'The fallback device is used', { host: 'pve2' }, 'warning')
   await bench.submitAlerts({ ...failed, annotations: { ...failed.annotations, description: 'No route.' } })
   expect(lastText(bench, 'mail')).toContain('The fallback device is used. No route.')
+})
+
+const severities = (bench: AlertHarness, channel: string) =>
+  bench.channel(channel).acceptedMessages.map(({ severity }) => severity)
+
+test('a ring for a repair that takes too long goes to the next channel if the first one has broken meanwhile', async () => {
+  const bench = await withFailedHost({ ...chain('delivered'), ringsWhenNeeded: true })
+  bench.channel('chat').respond = () => fakeSendFailure('not-found', { retryAdvice: 'never' })
+  await bench.advance(16 * MINUTE)
+  expect([severities(bench, 'chat'), severities(bench, 'mail')]).toEqual([['warning'], ['critical']])
+})
+
+test('a webhook gets a critical alert in quiet hours although it is being handled, and nothing for the ring', async () => {
+  const policy = { ringsWhenNeeded: true, quietHours: { fromMinute: 0, toMinute: 1439 } }
+  const bench = await withFailedHost(policy, (each) => Object.assign(each.channel('mail'), { type: 'webhook' }))
+  expect([severities(bench, 'chat'), severities(bench, 'mail')]).toEqual([[], ['critical']])
+  await bench.advance(16 * MINUTE)
+  expect([severities(bench, 'chat'), severities(bench, 'mail')]).toEqual([['critical'], ['critical']])
+})
+
+test('an emergency rings although its problem is being handled', async () => {
+  const bench = await withFailedHost({ ringsWhenNeeded: true })
+  await bench.submitAlerts(own('ProxmoxOutletNotOn', 'The outlet is off', { host: 'pve2' }, 'emergency'))
+  expect(severities(bench, 'mail')).toEqual(['warning', 'emergency'])
+})
+
+test('a silenced host does not ring when its time is up', async () => {
+  const bench = await withFailedHost({ ringsWhenNeeded: true })
+  await bench.path.createSilence({ matchers: ['host=pve2'], forMs: HOUR, by: 'anna', comment: '' })
+  await bench.advance(16 * MINUTE)
+  expect(severities(bench, 'mail')).toEqual(['warning'])
+})
+
+test('a chain waits for the acknowledgement of a ring, and not for that of a silent post', async () => {
+  const bench = await withFailedHost({ ...chain('acknowledged'), ringsWhenNeeded: true })
+  await bench.advance(10 * MINUTE)
+  expect(severities(bench, 'mail')).toEqual([])
+  await bench.advance(15 * MINUTE)
+  expect(severities(bench, 'mail')).toEqual(['critical'])
 })

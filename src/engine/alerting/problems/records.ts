@@ -1,12 +1,15 @@
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { listCurrentAlerts, toProblemAlert } from '../../../core/problems/alerts.ts'
-import { assignAlertToCause, listCauses } from '../../../core/problems/causes.ts'
+import { listCauses } from '../../../core/problems/causes.ts'
 import { canCauseOtherAlerts, findCorrelationRule } from '../../../core/problems/correlation-rules.ts'
+import { followDowntime } from '../../../core/problems/downtime.ts'
 import { listGuestFates } from '../../../core/problems/guests.ts'
-import { isPrimaryAlert, isUrgentRole } from '../../../core/problems/list.ts'
-import { type ChannelRecord, isProblemRecord, type ProblemRecord } from '../../../core/problems/record.ts'
-import type { Cause, ProblemContext } from '../../../core/problems/types.ts'
+import { isPrimaryAlert, isUrgentRole } from '../../../core/problems/members.ts'
+import { isSameProblem, widenOutage } from '../../../core/problems/outages.ts'
+import { findEarlierDowntime, placeAlert } from '../../../core/problems/progress.ts'
+import { type ChannelRecord, isProblemRecord, mergeRecords, type ProblemRecord } from '../../../core/problems/record.ts'
+import type { Cause, ProblemContext, ProblemMemory } from '../../../core/problems/types.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 
@@ -63,7 +66,7 @@ export function listProblemRecords(tx: AlertTransaction): readonly ProblemRecord
 }
 
 export function getProblemRecord(tx: AlertTransaction, key: number): ProblemRecord | undefined {
-  return getRecordCache(tx).get(key)
+  return getRecordCache(tx).get(key) ?? listProblemRecords(tx).find(({ formerKeys }) => formerKeys?.includes(key))
 }
 
 export function saveRecord(tx: AlertTransaction, record: ProblemRecord): ProblemRecord {
@@ -82,6 +85,13 @@ export function saveChannelRecord(
   if (record !== undefined) saveRecord(tx, { ...record, channels: { ...record.channels, [channel]: channelRecord } })
 }
 
+/** Makes the problem `other` a part of `kept`. */
+export function absorbRecord(tx: AlertTransaction, kept: ProblemRecord, other: ProblemRecord): ProblemRecord {
+  getRecordCache(tx).delete(other.key)
+  tx.rows.deleteRecord('problem', String(other.key))
+  return saveRecord(tx, { ...mergeRecords(kept, other), cause: widenOutage(kept.cause, other.cause) })
+}
+
 /** Moves an ended problem out of the records that every transaction reads. */
 export function deleteProblemRecord(tx: AlertTransaction, record: ProblemRecord): void {
   const { rows } = tx
@@ -92,14 +102,16 @@ export function deleteProblemRecord(tx: AlertTransaction, record: ProblemRecord)
   for (const key of keys.sort().slice(0, -MAX_PAST_PROBLEMS)) rows.deleteRecord('past-problem', key)
 }
 
-export function indexGuestsByCause(
-  records: readonly ProblemRecord[],
-): NonNullable<ProblemContext['previousGuestsByCause']> {
-  return Object.fromEntries(
-    records
-      .filter((record) => isProblemOpen(record) && record.guests.length > 0)
-      .map(({ cause, guests }) => [cause.id, guests]),
-  )
+export function recallOpenProblems(records: readonly ProblemRecord[]): ProblemMemory {
+  const open = records.filter(isProblemOpen)
+  return {
+    previousGuestsByCause: Object.fromEntries(
+      open.filter(({ guests }) => guests.length > 0).map(({ cause, guests }) => [cause.id, guests]),
+    ),
+    downtimesByCause: Object.fromEntries(
+      open.flatMap(({ cause, downtime }) => (cause.parts ?? [cause]).map(({ id }) => [id, downtime])),
+    ),
+  }
 }
 
 export function isProblemOpen({ ending }: ProblemRecord): boolean {
@@ -115,7 +127,7 @@ export function getSiteSnapshot(tx: AlertTransaction): SiteSnapshot | undefined 
   const site = tx.setup.site()
   const cached = snapshotCache.get(site.state)
   if (cached !== undefined && Math.abs(site.now.wallMs - cached.context.now.wallMs) < SNAPSHOT_CACHE_MS) return cached
-  const siteWithGuests = { ...site, previousGuestsByCause: indexGuestsByCause(listProblemRecords(tx)) }
+  const siteWithGuests = { ...site, ...recallOpenProblems(listProblemRecords(tx)) }
   const snapshot = {
     context: siteWithGuests,
     causes: listCauses(siteWithGuests, listCurrentAlerts(siteWithGuests, [])),
@@ -144,29 +156,33 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
   const { context, causes } = snapshot
   const alert = toProblemAlert(incident, context)
   const openRecords = listProblemRecords(tx).filter(isProblemOpen)
-  // Some alerts can arrive after the root cause has cleared, such as those that report a power cycle or a reboot
-  // reason. For these alerts, also consider the causes that are stored with open problems.
-  const mayBeLate =
-    alert.name === 'WatchdogUplinkDown' || ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
-  const placement = assignAlertToCause(
-    context,
-    alert,
-    mayBeLate ? [...causes, ...openRecords.map(({ cause }) => cause)] : causes,
-  )
+  const placement = placeAlert(context, alert, causes, openRecords)
   if (placement === undefined) return undefined
   const { cause, role } = placement
-  const record = openRecords.find((candidate) => candidate.cause.id === cause.id)
+  const record =
+    openRecords.find((each) => each.cause.id === cause.id) ??
+    openRecords.find((each) => isSameProblem(each.cause, cause))
   const member = { id: incident.id, role }
+  const downMs = cause.bootedMs ?? cause.downMs ?? alert.downMs
   if (record !== undefined) {
-    const isFull = record.members.length >= MAX_PROBLEM_MEMBERS
-    return isFull ? undefined : saveRecord(tx, { ...record, members: [...record.members, member] })
+    if (record.members.length >= MAX_PROBLEM_MEMBERS) return undefined
+    return saveRecord(tx, {
+      ...record,
+      cause: widenOutage(record.cause, cause),
+      members: [...record.members, member],
+      ...(role === 'why' && { goneMs: undefined, downtime: followDowntime(context, record.downtime, downMs) }),
+    })
   }
   if (listProblemRecords(tx).length >= MAX_PROBLEM_RECORDS) return undefined
   const guests = listGuestFates(context, cause).map(({ key }) => key)
   // Use the incident's ID as the key, but raise it above all existing keys if necessary. The ID alone is not unique,
   // because an incident can outlast its first problem and start a second one.
-  const key = listProblemRecords(tx).reduce((nextKey, candidate) => Math.max(nextKey, candidate.key + 1), incident.id)
-  return saveRecord(tx, { key, cause, members: [member], guests, channels: {} })
+  const key = listProblemRecords(tx).reduce(
+    (nextKey, candidate) => Math.max(nextKey, Math.max(candidate.key, ...(candidate.formerKeys ?? [])) + 1),
+    incident.id,
+  )
+  const downtime = followDowntime(context, findEarlierDowntime(listProblemRecords(tx), cause), downMs)
+  return saveRecord(tx, { key, cause, members: [member], guests, downtime, channels: {} })
 }
 
 /**

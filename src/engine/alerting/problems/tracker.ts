@@ -1,17 +1,19 @@
-import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
-import { findLingeringAlerts, indexFlappingAlerts } from '../../../core/problems/alerts.ts'
-import { isFailedHost } from '../../../core/problems/causes.ts'
-import { listGuestFates } from '../../../core/problems/guests.ts'
-import { isUrgentRole } from '../../../core/problems/list.ts'
+import { indexFlappingAlerts } from '../../../core/problems/alerts.ts'
+import { followDowntime, isRepeated } from '../../../core/problems/downtime.ts'
+import { isAboutDelivery, isUrgentRole } from '../../../core/problems/members.ts'
+import { isOutage, isSameProblem } from '../../../core/problems/outages.ts'
+import { hasRingArrived } from '../../../core/problems/posting.ts'
+import { followProblem, listCurrentParts } from '../../../core/problems/progress.ts'
 import type { ProblemRecord } from '../../../core/problems/record.ts'
 import { buildResolutionSummary, isAwaitingGuests } from '../../../core/problems/resolution.ts'
-import type { Cause } from '../../../core/problems/types.ts'
+import type { ProblemContext } from '../../../core/problems/types.ts'
 import { HOUR_MS } from '../../../core/time.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
 import { queueUpdate } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
-import { buildNextProblemMessage, type LoadedProblemMember, loadProblemMembers } from './messages.ts'
+import { buildNextProblemMessage, isPostDeferred, type LoadedProblemMember, loadProblemMembers } from './messages.ts'
 import {
+  absorbRecord,
   assignIncidentToProblem,
   deleteProblemRecord,
   getProblemRecord,
@@ -19,11 +21,13 @@ import {
   hasCachedRecords,
   isProblemOpen,
   listProblemRecords,
+  MAX_PROBLEM_MEMBERS,
   MAX_PROBLEM_RECORDS,
   problemGroupName,
   saveChannelRecord,
   saveRecord,
 } from './records.ts'
+import { markAsRung, ringIfNeeded } from './ring.ts'
 
 /**
  * How often open problems are re-evaluated. Polling is needed because a root cause can change without raising an alert.
@@ -37,6 +41,10 @@ const MIN_EDIT_INTERVAL_MS = 60_000
  * after this time are reported separately.
  */
 export const DEPENDENT_ALERT_GRACE_MS = 120_000
+/** A host that keeps failing must run for this long before its problem ends. */
+const RELAPSE_WATCH_MS = HOUR_MS
+/** For this long after a ring, the owner is taken to be awake. */
+const AWAKE_MS = 10 * 60_000
 /** How long an ended problem is retained. This is long enough for events deferred by quiet hours to be sent. */
 const ENDED_PROBLEM_RETENTION_MS = 26 * HOUR_MS
 
@@ -78,17 +86,12 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
   for (const [channel, channelRecord] of Object.entries(record.channels)) {
     if (!setup.isPresent(channel)) continue
     const { sendOptions, text } = buildNextProblemMessage(tx, record, members, channel, []) ?? {}
-    if (sendOptions === undefined || leadMember === undefined) {
+    if (sendOptions === undefined || text === undefined || leadMember === undefined) {
       if (!isProblemOpen(record)) saveChannelRecord(tx, key, channel, { ...channelRecord, refs: [], ended: true })
       continue
     }
-    const isDeferred = isDeferredByQuietHours(
-      setup.policy.quietHours,
-      channelRecord.severity,
-      setup.getQuietHoursMinuteOfDay(nowMs),
-    )
-    const isRecent =
-      Math.abs(nowMs - channelRecord.shownMs) < MIN_EDIT_INTERVAL_MS && text?.acknowledgedBy === undefined
+    const isDeferred = isPostDeferred(tx, record, channel, { text, sendOptions })
+    const isRecent = Math.abs(nowMs - channelRecord.shownMs) < MIN_EDIT_INTERVAL_MS && text.acknowledgedBy === undefined
     if (
       channelRecord.queued === sendOptions.shown ||
       (sendOptions.how === 'post' ? isDeferred : isRecent && !sendOptions.isEnd && !sendOptions.isSuperseded)
@@ -120,39 +123,53 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   if (snapshot === undefined) return record
   const { context, causes } = snapshot
   const members = loadProblemMembers(tx, record)
-  // Only a delivery ends the alert about the uplink, and the first delivery may be waiting for this problem's summary.
-  const isUnposted =
-    isFailedHost(record.cause) && Object.values(record.channels).every(({ postedMs }) => postedMs === 0)
-  const firing = members.filter(
-    ({ alert, role }) =>
-      alert.status === 'firing' && role !== 'why' && !(isUnposted && alert.name === 'WatchdogUplinkDown'),
+  const parts = listCurrentParts(context, record, members, causes)
+  const followed = followProblem(context, record, members, parts)
+  const twin = listProblemRecords(tx).find(
+    (other) =>
+      other.key !== record.key &&
+      isProblemOpen(other) &&
+      other.members.length + members.length <= MAX_PROBLEM_MEMBERS &&
+      parts.some((part) => isSameProblem(other.cause, part)),
   )
-  const currentCause = causes.find(({ id }) => id === record.cause.id)
-  // Treat a host failure as cleared if the host has since been put into maintenance and no alert of the problem is
-  // still firing, or the host is up again.
-  const isNowInMaintenance =
-    currentCause?.kind === 'host' &&
-    currentCause.planned &&
-    !record.cause.planned &&
-    (firing.length === 0 || context.state.liveHosts[currentCause.host ?? '']?.verdict === 'up')
-  if (currentCause !== undefined && !isNowInMaintenance) {
-    const failures = record.cause.planned && !currentCause.planned ? (record.failures ?? 0) + 1 : record.failures
-    const improvedMs = currentCause.improvedMs ?? record.cause.improvedMs
-    const cause = { ...currentCause, improvedMs, sinceMs: Math.min(currentCause.sinceMs, record.cause.sinceMs) }
-    const guests = [...new Set([...record.guests, ...listGuestFates(context, cause).map(({ key }) => key)])]
-    const next = { ...record, goneMs: undefined, failures, cause, guests }
-    const isSame = record.goneMs === undefined && guests.length === record.guests.length
-    return isSame && areCausesEquivalent(currentCause, record.cause) ? next : saveRecord(tx, next)
-  }
-  const goneMs = Math.min(record.goneMs ?? tx.nowMs, tx.nowMs)
-  const clearedRecord = goneMs === record.goneMs ? record : saveRecord(tx, { ...record, goneMs })
-  const lingering = findLingeringAlerts(context.state)
+  if (twin !== undefined)
+    return advanceProblem(
+      tx,
+      twin.key < record.key ? absorbRecord(tx, twin, followed) : absorbRecord(tx, followed, twin),
+    )
+  const next = tx.setup.policy.ringsWhenNeeded ? ringIfNeeded(tx, followed, members) : followed
+  if (summarizeForStorage(next) !== summarizeForStorage(record)) saveRecord(tx, next)
+  return parts.length > 0 ? next : closeIfSettled(tx, context, next, members)
+}
+
+function closeIfSettled(
+  tx: AlertTransaction,
+  site: ProblemContext,
+  record: ProblemRecord,
+  members: readonly LoadedProblemMember[],
+): ProblemRecord {
+  const { cause, downtime, goneMs = tx.nowMs } = record
+  // The delivery that would end the alerts about delivery may be waiting for this problem's summary.
+  const isUnposted = isOutage(cause) && Object.values(record.channels).every(({ postedMs }) => postedMs === 0)
+  const firing = members.filter(
+    ({ alert, role }) => alert.status === 'firing' && role !== 'why' && !(isUnposted && isAboutDelivery({ alert })),
+  )
+  if (firing.some(({ alert }) => alert.isLingering)) return record
   // Also wait while the inbox is not empty, because it may hold alerts that were raised when the root cause cleared.
   const isUnsettled = firing.length > 0 || tx.rows.inbox(1).length > 0
-  if (firing.some(({ alert }) => lingering.has(alert.fingerprint))) return clearedRecord
-  if (isUnsettled && tx.nowMs - goneMs < DEPENDENT_ALERT_GRACE_MS) return clearedRecord
-  if (isAwaitingGuests(context, clearedRecord)) return clearedRecord
-  return detachAlerts(tx, { ...clearedRecord, ending: buildResolutionSummary(context, clearedRecord, members) }, firing)
+  const waitedMs = tx.nowMs - Math.max(goneMs, downtime?.endedMs ?? 0)
+  if ((isUnsettled && waitedMs < DEPENDENT_ALERT_GRACE_MS) || isAwaitingGuests(site, record)) return record
+  const areOnlyGuestsLost = firing.every(({ alert }) => alert.guestState === 'lost')
+  if (
+    isOutage(cause) &&
+    !cause.isPremature &&
+    isRepeated(downtime, cause.sinceMs) &&
+    areOnlyGuestsLost &&
+    waitedMs < RELAPSE_WATCH_MS
+  )
+    return record
+  const ending = buildResolutionSummary(site, record, members)
+  return detachAlerts(tx, { ...record, ending, downtime: followDowntime(site, downtime, undefined) }, firing)
 }
 
 /**
@@ -186,30 +203,31 @@ function detachAlerts(
   return record
 }
 
-/**
- * Compares two root causes to decide whether the stored record is still up to date. Details and countdowns are ignored,
- * because they change too often to justify a write.
- */
-function areCausesEquivalent(a: Cause, b: Cause): boolean {
-  const serialize = ({ title, doing, planned, milestones }: Cause) =>
-    JSON.stringify([title, doing, planned, milestones])
-  return serialize(a) === serialize(b)
+/** Leaves out details and countdowns, which change too often to justify a write. */
+function summarizeForStorage({ cause, goneMs, guests, downtime, rung }: ProblemRecord): string {
+  const { id, title, doing, planned, milestones, parts } = cause
+  return JSON.stringify([id, title, doing, planned, milestones, parts, goneMs, guests.length, downtime, rung])
 }
 
 /**
  * Handles an alert that is still firing after its problem was closed. The alert is assigned to another problem if
  * possible, and a reminder is queued so that the alert is not overlooked.
  */
-function detachAlertFromProblem(
-  tx: AlertTransaction,
-  member: LoadedProblemMember,
-  { cause, ending }: ProblemRecord,
-): void {
+function detachAlertFromProblem(tx: AlertTransaction, member: LoadedProblemMember, record: ProblemRecord): void {
+  const { cause, ending, rung } = record
   const { incident } = member
   addTimelineEntries(tx, incident.id, [
     { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
   const next = assignIncidentToProblem(tx, incident)
+  // The closing summary tells an owner who has just been woken which guests remain.
+  const isAwake =
+    Math.abs(tx.nowMs - (rung?.atMs ?? 0)) < AWAKE_MS &&
+    Object.values(record.channels).some((channel) => hasRingArrived(record, channel))
+  if (isAwake && incident.labels.guest !== undefined) {
+    if (next !== undefined) markAsRung(tx, next, incident.id)
+    return
+  }
   // An urgent alert has its own notification. If the problem did not end cleanly, its closing summary sends a second
   // notification. A reminder would be redundant in that case, unless the alert has joined a new problem.
   const isAlreadyReported = isUrgentRole(member) && next === undefined && ending?.isClean === false && !ending.isQuiet

@@ -23,6 +23,7 @@ describe('the return from a power failure', () => {
       watchdog: 'guest',
       upses: 'one',
       timing: 'clock',
+      ring: 'critical',
       router: 'guest',
       firmware: 'stays off',
       wakeOnLan: 'forgotten',

@@ -81,6 +81,10 @@ const COURSES: Readonly<Record<string, Course>> = {
   'ups-empty two/container': 'needs the owner',
   'ups-empty three/container': 'needs the owner',
   'ups-empty three-ha/container': 'needs the owner',
+  // The node has no outlet, so nothing would have repaired a hang.
+  'crash trio': 'ends by itself',
+  // The journals end between two polls, and no peer is left to see the nodes leave.
+  'site-shutdown three/outside no-meter +0s': 'unseen',
   // Only its peers see the node leave, and its meter says that it still runs.
   'quick-shutdown three/outside swapped-cables': 'unseen',
 }
@@ -96,6 +100,7 @@ export function buildNight(event: string, happening: Happening, setting: Setting
     .map(([minute, ...rest]): Episode => [minute + delaySeconds / 60, ...rest])
   const name = [event, site, hardware !== 'plain' && hardware].filter(Boolean).join(' ')
   const phase = quiet === undefined ? '' : ` +${delaySeconds}s`
-  const course = COURSES[name] ?? happening.course ?? (quiet === undefined ? 'repaired' : 'seen')
+  const course =
+    COURSES[name + phase] ?? COURSES[name] ?? happening.course ?? (quiet === undefined ? 'repaired' : 'seen')
   return { name: name + phase, story: { site: spec, episodes }, course, quiet }
 }

@@ -29,10 +29,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const routerHost = routerNode?.host
   const all: Record<Circumstance, boolean> = {
     'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
-    'guest with "start at boot" kept off': cluster.guests.some(
-      (guest) =>
-        guest.onboot && (chronicle.stoppedGuests.has(guest) || chronicle.findAutostartHold(guest) === 'stopped'),
-    ),
     'other node asleep': others.some((node) => chronicle.absenceOf(node)?.isAsleep),
     'other node hung just after its cut': chronicle.cutBeforeOtherHang.has(subject),
     'spare lost power': spec.spare === 'yes' && subjectNode === cluster.nodes.at(-1) && absence?.by === 'power',

@@ -36,7 +36,6 @@ export const RULES = {
 /** What was also so in the world when a rule was broken. Exceptions and known failures are recognised by these. */
 export type Circumstance =
   | 'database damaged in a power failure'
-  | 'guest with "start at boot" kept off'
   | 'no outlets'
   | 'other node asleep'
   | 'other node hung just after its cut'

@@ -786,4 +786,22 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [8.2, 'wedge', 'pve3'],
     ],
   },
+  'a guest with "start at boot" that its owner has shut down is not called critical': {
+    site: { nodes: '1' },
+    episodes: [[15, 'guest shutdown', 'postgres']],
+  },
+  'a shutdown that the watchdog missed in a network outage is told as a part of that outage': {
+    site: { ha: 'yes', watchdog: 'guest' },
+    episodes: [
+      [0.164, 'network fails', '', 15],
+      [6.491, 'shutdown', 'pve2'],
+    ],
+  },
+  'a node that hangs while the problem of a blackout is still open is reported': {
+    site: { meter: 'slow', mapping: 'swapped, named', bootSeconds: '360' },
+    episodes: [
+      [0.103, 'blackout', '', 2],
+      [9.814, 'hang', 'pve3'],
+    ],
+  },
 }

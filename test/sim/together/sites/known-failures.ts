@@ -140,13 +140,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'started against its owner', 'single node', 'watchdog restarted during its shutdown'),
   },
   {
-    title: 'a guest with "start at boot" that its owner has shut down is called critical',
-    story: { site: { nodes: '1' }, episodes: [[15, 'guest shutdown', 'postgres']] },
-    matches: (finding) =>
-      is(finding, 'called critical', 'guest with "start at boot" kept off') &&
-      /should be running/.test(finding.sentence),
-  },
-  {
     title: 'a spare that stays off after a blackout is not reported',
     story: {
       site: { spare: 'yes', outlets: 'none', firmware: 'stays off', wakeOnLan: 'forgotten' },
@@ -314,15 +307,16 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'blocked in silence', 'Ceph error'),
   },
   {
-    title: 'a shutdown is called critical if it came while HA had reset the watchdog’s node in a network outage',
+    title: 'a reboot that only the peers saw hangs, and is reported as a shutdown without a ring',
     story: {
-      site: { ha: 'yes', watchdog: 'guest' },
+      site: { watchdog: 'guest', outlets: 'none', bootSeconds: '590', on: { watchdog: 'pve3' } },
       episodes: [
-        [0.164, 'network fails', '', 15],
-        [6.491, 'shutdown', 'pve2'],
+        [0.713, 'panic', 'pve3'],
+        [2.503, 'boot hangs', 'pve1'],
+        [8.837, 'reboot', 'pve1'],
       ],
     },
-    matches: (finding) => is(finding, 'called critical', 'went down unwatched', 'watchdog in a guest under HA fencing'),
+    matches: (finding) => is(finding, 'not rung', 'only its peers saw it leave'),
   },
   {
     title: 'a guest that HA moved just before quorum was lost is said to be down and immovable',

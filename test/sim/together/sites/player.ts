@@ -19,7 +19,7 @@ export class Player implements Disposable {
 
   /** The process loads the source with these edits. */
   constructor(edits: readonly Edit[] = []) {
-    const env = { ...process.env, SOURCE_EDITS: JSON.stringify(edits) }
+    const env = { ...process.env, TZ: 'UTC', SOURCE_EDITS: JSON.stringify(edits) }
     this.#child = fork(new URL('player-process.ts', import.meta.url), { env, execArgv: [] })
     this.#child.once('exit', (code, signal) => this.#ended.abort(`The simulation ended with ${signal ?? code}.`))
   }

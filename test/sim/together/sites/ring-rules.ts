@@ -13,7 +13,7 @@ const DEADLINE_MS = 20 * MINUTE_MS
 const SILENCING_TAGS = ['no-alert', 'maintenance']
 
 type Subject = ClusterNode | Guest
-type Outage = { readonly sinceMs: number; remainingMs: number }
+type Outage = { readonly sinceMs: number; remainingMs: number; isReported?: boolean }
 
 /** Rule 9: the owner does not sleep through real harm. */
 export class RingRules {
@@ -61,7 +61,20 @@ export class RingRules {
     // If the problem that rang earlier is resolved, the watchdog needs a moment to ring for what is still down.
     if (this.#hasRung(outage)) outage.remainingMs = Math.max(outage.remainingMs, LAG_MS)
     else if (outage.remainingMs >= 0) this.isRingDue = true
-    else this.#report('not rung', subject.name, `${subject.name} has been down for 20 minutes, and no post has rung`)
+    else if (!outage.isReported) this.#reportSilence(subject, outage)
+  }
+
+  /** A guest that is down with its node is a finding about that node. */
+  #reportSilence(subject: Subject, outage: Outage): void {
+    outage.isReported = true
+    const node = this.#site.cluster.nodes.find(
+      (each) => 'vmid' in subject && each.name === subject.node && this.#outages.has(each),
+    )
+    this.#report(
+      'not rung',
+      (node ?? subject).name,
+      `${subject.name} has been down for 20 minutes, and no post has rung`,
+    )
   }
 
   #hasRung({ sinceMs }: Outage): boolean {

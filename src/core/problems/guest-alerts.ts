@@ -1,0 +1,105 @@
+import type { Labels } from '../alert-catalog/types.ts'
+import { computeFingerprint } from '../alerts/fingerprint.ts'
+import type { ClusterContext } from '../checks/frame/check.ts'
+import { findOutlook } from '../checks/guests/losses.ts'
+import { findLastKillMs } from '../checks/guests/oom-kills.ts'
+import { isLoss } from '../cluster/guest-stops.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
+import { getNodeTimes } from '../cluster/node-times.ts'
+import { findMissingStorage } from '../cluster/storage-problems.ts'
+import { activePowerOutage } from '../queries/supply.ts'
+import { MINUTE_MS } from '../time.ts'
+import { formatStorageName } from './format.ts'
+import { findCheckContext, findClusterModel, listAlertGuests } from './subjects.ts'
+import type { GuestState, ProblemAlert, ProblemContext } from './types.ts'
+
+// An alert says that a guest has stopped. This file finds out who stopped it, and whether anything will start it.
+
+export const GUEST_DOWN_ALERTS: readonly unknown[] = [
+  'PveGuestDown',
+  'PveGuestLeftDown',
+  'PveGuestFrozen',
+  'PveHaError',
+]
+
+export function reportsStoppedGuest(name: string | undefined): boolean {
+  return name === 'PveGuestOomKilled' || name === 'PveGuestNotStarted' || GUEST_DOWN_ALERTS.includes(name)
+}
+
+type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp'>
+
+/** With one of these holds, a guest only waits for its turn. */
+const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-not-ready', 'unread']
+
+/** Returns nothing for other alerts, and if the guest's state is not known. */
+export function assessGuestAlert(site: ProblemContext, labels: Labels, startsMs: number): GuestStanding {
+  const { alertname, cluster } = labels
+  const isKill = alertname === 'PveGuestOomKilled'
+  const context = reportsStoppedGuest(alertname) ? findCheckContext(site, cluster) : undefined
+  if (context === undefined) return {}
+  const standings = listAlertGuests(site, labels).map((guest) =>
+    isKill ? assessKill(site, guest, context, startsMs) : assessGuest(site, guest, context),
+  )
+  return standings.find(({ guestState }) => guestState !== 'returning') ?? standings[0] ?? {}
+}
+
+/** The journal shows a kill before the list of guests does, and HA can restart a guest between two polls. */
+function assessKill(site: ProblemContext, guest: GuestModel, context: ClusterContext, startsMs: number): GuestStanding {
+  const { stoppedMs = 0 } = context.evidence.guestRuns?.[guest.id] ?? {}
+  const downMs = Math.max(startsMs, stoppedMs, findLastKillMs(context, guest.id) ?? 0)
+  const sinceKillMs = site.now.wallMs - downMs
+  if (guest.running && guest.row.uptimeS * 1000 < sinceKillMs + MINUTE_MS) return { guestState: 'back', downMs }
+  const { guestState } = assessGuest(site, guest, context)
+  const isUndecided =
+    guestState === undefined || guestState === 'back' || (guestState === 'unexplained' && sinceKillMs < MINUTE_MS)
+  return { guestState: isUndecided ? 'returning' : guestState, downMs }
+}
+
+function assessGuest(site: ProblemContext, guest: GuestModel, context: ClusterContext): GuestStanding {
+  const stop = context.evidence.guestRuns?.[guest.id]?.stop
+  if (stop === undefined) return guest.running && guest.frozen === undefined ? { guestState: 'back' } : {}
+  const { nowS, bootedS = 0 } = getNodeTimes(context.model, guest.node)
+  const downMs = context.model.at.wallMs - (nowS - Math.max(stop.atS, bootedS)) * 1000
+  const hold = site.state.guestRepairs[`${context.model.cluster}/${guest.id}`]?.hold
+  if (isLoss(stop))
+    return { guestState: predictLoss(site, guest, context), downMs, isHeldUp: !QUEUE_HOLDS.includes(hold?.code) }
+  // A stop before the node's last boot does not explain why the boot has left the guest off.
+  const hasTask = stop.cause === 'node-stop' || stop.user !== undefined || stop.isKeptOff
+  if (stop.isDoubtful) return { guestState: 'unexplained' }
+  if (hasTask && stop.atS >= bootedS) return { guestState: 'intended' }
+  return stop.cause === 'unknown' ? { guestState: 'unexplained' } : {}
+}
+
+function predictLoss({ state }: ProblemContext, guest: GuestModel, context: ClusterContext): GuestState {
+  const { kind } = findOutlook(guest, context) ?? {}
+  // A VM that an I/O error has paused can resume only after someone has repaired its storage.
+  if (guest.frozen !== undefined) return 'lost'
+  return kind === 'expected' || (kind === 'held' && activePowerOutage(state) !== undefined) ? 'returning' : 'lost'
+}
+
+/** Returns the time at which the first of the guests went down that something is still trying to start. */
+export function findGuestsDownMs(alerts: readonly ProblemAlert[]): number | undefined {
+  const times = alerts.flatMap(({ guestState, downMs }) => (guestState === 'returning' ? (downMs ?? []) : []))
+  return times.length === 0 ? undefined : Math.min(...times)
+}
+
+/**
+ * A storage gets ten minutes after a boot before its alert fires. If guests are reported that wait for it, this returns
+ * that alert as pending, so that they share its problem from the start.
+ */
+export function listAwaitedStorages(site: ProblemContext, alerts: readonly ProblemAlert[]): readonly ProblemAlert[] {
+  const name = 'PveStorageInactive'
+  const reported = new Set(alerts.flatMap((alert) => (alert.name === name ? alert.labels.storage : [])))
+  return alerts.flatMap(({ labels: guestLabels, guestState, startsMs }) => {
+    const model = guestState === 'returning' ? findClusterModel(site, guestLabels.cluster) : undefined
+    if (model === undefined) return []
+    return listAlertGuests(site, guestLabels).flatMap((guest): ProblemAlert[] => {
+      const storage = findMissingStorage(guest, model)
+      if (storage === undefined || reported.has(storage)) return []
+      const labels = { alertname: name, cluster: model.cluster, node: guest.node, storage }
+      const texts = { summary: `${formatStorageName(labels)} is not active`, description: '' }
+      const state = { status: 'firing', severity: 'critical', isPending: true } as const
+      return [{ ...texts, ...state, name, labels, startsMs, fingerprint: computeFingerprint(labels) }]
+    })
+  })
+}
