@@ -82,6 +82,8 @@ export function buildResolutionSummary(
   const endsMs = [
     ...members.map(({ alert, role }) => (role === 'why' ? undefined : alert.endsMs)),
     ...fates.map(({ upMs }) => upMs),
+    // After so long a wait, the problem can end before the record has the start of its last guest.
+    site.now.wallMs - goneMs >= GUEST_REPAIR_MS ? record.downtime?.endedMs : undefined,
   ].reduce((latest: number, ms = 0) => Math.max(latest, ms), goneMs)
   const ending = describeEnding(
     site,

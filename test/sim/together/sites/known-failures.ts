@@ -142,7 +142,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'a spare that stays off after a blackout is not reported',
     story: {
-      site: { spare: 'yes', outlets: 'none', firmware: 'stays off', wakeOnLan: 'forgotten' },
+      site: { spare: 'yes', outlets: 'none', firmware: 'stays off', wakeOnLan: 'forgotten', watchdog: 'laptop' },
       episodes: [[0.2, 'blackout', '', 2]],
     },
     matches: (finding) => is(finding, 'not reported', 'spare lost power', 'firmware stays off'),
