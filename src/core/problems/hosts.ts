@@ -131,7 +131,7 @@ function describeFailure(site: ProblemContext, host: HostPolicy, liveHost: LiveH
     wouldCycleMs: outage?.firstWouldCycleAt?.wallMs,
     origin: isWakingAfterBlackout(site.state, host.name) ? 'blackout' : undefined,
     mayBeIntended: liveHost.refusals.some(({ code }) => code === 'shut-down'),
-    isHandled: recovery.action === undefined,
+    isHandled: recovery.action === undefined && liveHost.refusals.every(({ code }) => code !== 'maintenance'),
     ...recovery,
   }
 }

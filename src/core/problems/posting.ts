@@ -24,7 +24,9 @@ export function decideBySeverity(context: NotificationContext): Decision {
   const { record, members, channelRecord, nowMs } = context
   const text = { ...buildProblemText(context), isReminder: isReminderDue(context) }
   const relapses = isOutage(record.cause) ? (record.downtime?.failuresMs.slice(1) ?? []).map((ms) => `down-${ms}`) : []
-  const news = [...listSignificantChangeKeys(context), ...relapses]
+  // A host that has crashed beside the one that is down would otherwise be named only in the summary.
+  const crashes = record.cause.origin === 'reboot' ? members.filter(({ role }) => role === 'why') : []
+  const news = [...listSignificantChangeKeys(context), ...relapses, ...crashes.map(({ alert }) => `#${alert.id}`)]
   const isAnyGuestUntold = members.some(
     (member) => isLeftBehind(member, record.cause) && !channelRecord?.news.includes(`#${member.alert.id}`),
   )

@@ -80,9 +80,11 @@ export function listAlertHosts(site: ProblemContext, labels: Labels): readonly s
 /** Returns the hosts and guests that run the service whose failure an alert reports. */
 export function listProviders(
   { state }: ProblemContext,
-  { alertname, cluster, device, ups, storage }: Labels,
+  { alertname, cluster, device, ups, storage, server }: Labels,
 ): readonly Provider[] {
-  const kind = findCorrelationRule(alertname)?.service
+  // A name server that responds but resolves nothing has lost its way out.
+  const isForwarding = alertname === 'WatchdogDnsFailing' && server === undefined
+  const kind = isForwarding ? 'gateway' : findCorrelationRule(alertname)?.service
   return getDependencies(state)
     .services.filter((service) => service.kind === kind && service.name === (device ?? ups ?? storage ?? service.name))
     .flatMap((service) => ((service.cluster ?? cluster) === cluster ? service.providers : []))
