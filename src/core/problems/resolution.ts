@@ -11,6 +11,7 @@ import { findCorrelationRule } from './correlation-rules.ts'
 import { isOverdue } from './downtime.ts'
 import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState, formatRoundedDuration, formatStorageName, splitTitle } from './format.ts'
+import { GUEST_DOWN_ALERTS } from './guest-alerts.ts'
 import { describeGuestFates, type GuestFate, isMissing, listGuestFates } from './guests.ts'
 import { listFrozenGuests } from './list.ts'
 import { isAboutDelivery, isOngoing, isPrimaryAlert, isRepairNotice } from './members.ts'
@@ -37,7 +38,11 @@ export function isAwaitingGuests(site: ProblemContext, record: ProblemRecord): b
   if (isHostDown || waitedMs >= GUEST_REPAIR_MS) return false
   const fates = listGuestFates(site, cause)
   if (cause.downMs !== undefined && !isOverdue(downtime, site.now.wallMs)) return true
-  if (fates.some(({ outlook }) => outlook?.kind === 'expected')) return true
+  // A guest without an alert is named only by the summary, which must then not wait for its repair.
+  const mayWait = ({ key }: GuestFate) =>
+    waitedMs < GUEST_START_MS ||
+    GUEST_DOWN_ALERTS.some((name) => site.state.alerts[`${name}/${key}`]?.state === 'firing')
+  if (fates.some((fate) => fate.outlook?.kind === 'expected' && mayWait(fate))) return true
   if (waitedMs >= GUEST_START_MS) return false
   const mayStart = ({ guest, state }: GuestFate) =>
     state === 'unknown' || (state === 'down' && shouldRun(guest) !== false && guest.ha?.state !== 'error')
