@@ -8,7 +8,7 @@ import type { Cause, Downtime, ProblemAlert, ProblemMember, ProblemStatus } from
 
 export type Assessment = {
   readonly status: ProblemStatus
-  /** What the owner should do, unless the description of an alert says it. */
+  /** The advice for the owner. It is undefined if the description of an alert gives it. */
   readonly action?: string
   /** A key for each reason to wake the owner. Each rings once. */
   readonly rings: readonly string[]

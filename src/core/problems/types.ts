@@ -42,7 +42,7 @@ export type Downtime = {
   readonly failuresMs: readonly number[]
 }
 
-/** What the records of the open problems know, and the state does not. */
+/** The facts that only the records of the open problems store. */
 export type ProblemMemory = {
   /**
    * The guests that were on each failed host, in the form `main/qemu/100`, keyed by problem ID. The watchdog tracks
@@ -167,7 +167,7 @@ export type Cause = ProblemBase & {
   readonly hasEnded?: boolean
   /** When a host or a guest went down. It is undefined if nothing is down. */
   readonly downMs?: number
-  /** What began an outage, if it is more than a silent host. */
+  /** The event that began an outage. It is undefined if a host has merely fallen silent. */
   readonly origin?: 'blackout' | 'network' | 'reboot'
   /** When a host booted after a failure that the watchdog did not see. */
   readonly bootedMs?: number

@@ -121,7 +121,7 @@ export function buildNextProblemMessage(
 
 /**
  * Reports whether a post must wait, for the end of quiet hours or until it is known that something has failed. An owner
- * who has been woken is told how it goes on.
+ * who has been woken gets the later posts at once.
  */
 export function isPostDeferred(
   { setup, nowMs }: AlertTransaction,
