@@ -2,7 +2,12 @@ import { isRecord } from '../core/json.ts'
 import { append } from '../core/large-arrays.ts'
 import type { ConfigFinding } from './checks/finding.ts'
 import { findInlineSecrets } from './checks/inline-secrets.ts'
-import { checkAlertingReferences, checkClustersHaveHosts, checkDuplicateNames } from './checks/names.ts'
+import {
+  checkAlertingReferences,
+  checkApplicationGuests,
+  checkClustersHaveHosts,
+  checkDuplicateNames,
+} from './checks/names.ts'
 import { checkOutletMapping } from './checks/outlet-mapping.ts'
 import { buildConfigOutline } from './checks/outline.ts'
 import type { Configuration } from './configuration.ts'
@@ -143,6 +148,7 @@ function checkConsistency(data: unknown, registries: Registries): ConfigFinding[
     ...checkDuplicateNames(outline),
     ...checkAlertingReferences(outline),
     ...checkClustersHaveHosts(outline),
+    ...checkApplicationGuests(outline),
     ...checkOutletMapping(outline, registries),
     ...findInlineSecrets(data),
   ]

@@ -327,6 +327,13 @@ export const EVENT_CODES = {
   'guest-test-passed': ['info', 'A VM’s watchdog recovered the VM during a test.'],
   'guest-test-failed': ['warning', 'A test could not confirm that a VM’s watchdog can recover the VM.'],
   'guest-hung': ['warning', 'A VM is hung and is not being reset. The event message gives the reason.'],
+  'guest-restarting': ['warning', 'A guest is being restarted, because an application in it is down.'],
+  'guest-not-restarted': [
+    'info',
+    'A guest with a dead application is not being restarted. The event message gives the reason.',
+  ],
+  'guest-restart-failed': ['warning', 'An announced restart of a guest could not be made, or has not helped.'],
+  'applications-changed': ['info', 'An operator has changed how the applications of a guest are watched.'],
   'guest-recovering': ['warning', 'A hung VM is being reset.'],
   'guest-recovery-failed': ['warning', 'An attempt to reset a hung VM failed or could not be confirmed.'],
   'guest-order': ['info', 'An operator requested that a guest be started or resumed.'],

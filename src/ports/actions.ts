@@ -11,6 +11,9 @@ import type { Vm } from './vms.ts'
 
 export type VmActionRequest =
   | { readonly do: 'reset-vm' }
+  /** Asks a VM or a container to shut down and start again. The action completes once the task has begun. */
+  | { readonly do: 'reboot-guest'; readonly type: 'qemu' | 'lxc'; readonly timeoutS: number }
+  | { readonly do: 'stop-task'; readonly upid: string }
   /** Resumes a paused or frozen VM. The action completes once the VM is reported as running. */
   | { readonly do: 'resume-vm' }
   /** Sets the VM's watchdog device, or removes it if `device` is undefined. */

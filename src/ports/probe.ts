@@ -26,6 +26,11 @@ export type ProbeResult = {
    * target, so the probe may still work for other targets.
    */
   readonly noSuchName?: boolean
+  /** The address to which the target's host name was resolved. */
+  readonly resolvedAddress?: string
+  /** Set if the TCP handshake succeeded. */
+  readonly isConnected?: true
+  readonly httpStatus?: number
 }
 
 /**

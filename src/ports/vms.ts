@@ -1,8 +1,10 @@
 import type { ApiFailure } from '../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type { GuestNetwork } from '../core/state/features/applications.ts'
 import type { GuestBoot, GuestInspection, VmSample, WatchdogSettings } from '../core/state/features/guests.ts'
 
 export type Vm = { readonly node: string; readonly vmid: number }
+export type VmOrContainer = Vm & { readonly type: 'qemu' | 'lxc' }
 
 /**
  * The reason why a VM request failed. In addition to the API failures:
@@ -22,6 +24,7 @@ export interface VmApi {
   samples(node: string): Promise<VmOutcome<readonly VmSample[]>>
   sample(vm: Vm): Promise<VmOutcome<VmSample>>
   settings(vm: Vm): Promise<VmOutcome<WatchdogSettings>>
+  readNetwork(guest: VmOrContainer): Promise<VmOutcome<GuestNetwork>>
   ping(vm: Vm): Promise<VmOutcome>
   /** Returns the ID of the guest's operating system, such as `debian` or `mswindows`. */
   getOsId(vm: Vm): Promise<VmOutcome<string>>

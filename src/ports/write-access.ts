@@ -5,7 +5,7 @@ import type { HostAction } from '../core/state/features/update-host.ts'
 import type { ApiOutcome, ClusterWatch, GuestLocation, RestorePoints, TaskOutcome } from './cluster.ts'
 import type { HostUpdater } from './host-updater.ts'
 import type { HostShell, NodeCommand, NodeShell, ShellFailure } from './node-shell.ts'
-import type { Vm, VmApi, VmOutcome } from './vms.ts'
+import type { Vm, VmApi, VmOrContainer, VmOutcome } from './vms.ts'
 
 // The interfaces in this file extend the read-only ports with the methods that modify a cluster. None of these methods
 // throws. Only the action runner in engine/actions/ may call them; test/tidy.test.ts enforces this rule.
@@ -33,6 +33,9 @@ export interface WritableVmApi extends VmApi {
   reset(vm: Vm): Promise<VmOutcome>
   /** Resumes the VM, and succeeds once the Proxmox task has succeeded. */
   resume(vm: Vm): Promise<VmOutcome>
+  /** Succeeds once the Proxmox task has begun. */
+  reboot(guest: VmOrContainer, timeoutS: number): Promise<VmOutcome>
+  stopTask(node: string, upid: string): Promise<VmOutcome>
   setUpWatchdogFeeder(vm: Vm): Promise<VmOutcome>
   triggerKernelPanic(vm: Vm, fallbackS: number): Promise<VmOutcome>
 }

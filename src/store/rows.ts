@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { APPLICATION_PROTOCOLS, RESTART_STAGES } from '../core/state/features/applications.ts'
 import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
 import { HOST_STEPS } from '../core/state/features/updates.ts'
 import type { DurableCollectionName, DurableCollections } from '../core/state/types.ts'
@@ -379,6 +380,22 @@ const guestRepairRowSchema = z.looseObject({
   history: z.array(z.looseObject({ at: timestampSchema })).readonly(),
 })
 
+const guestApplicationsRowSchema = z.looseObject({
+  applications: z
+    .array(
+      z.looseObject({
+        id: z.string(),
+        protocol: z.enum(APPLICATION_PROTOCOLS),
+        port: z.int().min(1).max(65_535),
+        path: z.string(),
+      }),
+    )
+    .readonly(),
+  down: z.array(z.looseObject({ id: z.string(), sinceMs: z.number(), outageMs: z.number() })).readonly(),
+  restart: z.looseObject({ stage: z.enum(RESTART_STAGES), at: timestampSchema }).optional(),
+  restarts: z.array(timestampSchema).readonly(),
+})
+
 const metaRowSchema = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
@@ -409,6 +426,7 @@ export const ROW_SCHEMAS = {
   disarms: disarmRowSchema,
   guestRecords: guestRowSchema,
   guestRepairs: guestRepairRowSchema,
+  guestApplications: guestApplicationsRowSchema,
   dependencies: dependencyMapRowSchema,
   meta: metaRowSchema,
 } as const

@@ -82,6 +82,14 @@ export async function openGuestSite(spec: SiteSpec = {}) {
       core.change(undefined, input)
     },
     alerts: () => core.state.alerts,
+    state: () => core.state,
+    applications: {
+      policy: () => ({ discovers: false, guests: new Map() }),
+      facts: () => ({}),
+      probe: async () => new Map(),
+      listTakenAddresses: () => ({ reserved: new Set(), otherClusters: new Set() }),
+      readAnnouncement: () => undefined,
+    },
     log: () => {},
     recovery: () => spec.recovery,
     toHoldTarget: ({ node }) => ({ host: node }),

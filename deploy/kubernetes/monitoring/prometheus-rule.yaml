@@ -337,6 +337,30 @@ spec:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has updates to install"
             description: Package updates are available for a node. Install the updates at a convenient time.
             runbook_url: docs/runbook.md#pveupdatespending
+        - alert: PveApplicationDown
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationDown"})
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} is down"
+            description: An application that you have confirmed, added or configured has failed for six minutes in a running guest, or a restart has not cured one. Open the guest’s console, and check the application and its log.
+            runbook_url: docs/runbook.md#pveapplicationdown
+        - alert: PveApplicationMissing
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationMissing"})
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering"
+            description: An application that the watchdog has found by itself has failed for six minutes in a running guest. It may be dead, or it may have been removed. Check it in the guest. If you have removed it, choose "Stop watching" on the guest’s screen in the watchdog’s web UI.
+            runbook_url: docs/runbook.md#pveapplicationmissing
+        - alert: PveApplicationRestart
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationRestart"})
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} will be restarted in five minutes"
+            description: A guest will be restarted in five minutes, because its applications are down and you have allowed that. This alert ignores quiet hours. If you are working in the guest, acknowledge this alert to cancel the restart.
+            runbook_url: docs/runbook.md#pveapplicationrestart
         - alert: PveGuestDiskFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})
           for: 10m

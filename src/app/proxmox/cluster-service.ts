@@ -10,6 +10,7 @@ import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import { findQdeviceProvider } from '../../core/dependencies/order.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
+import { followIdentity } from '../../core/guests/applications/choices.ts'
 import { describeBlackout } from '../../core/power/blackout.ts'
 import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
@@ -28,6 +29,7 @@ import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
 import { NetworkRescueReader } from '../../engine/cluster/network-rescues.ts'
 import type { RebootCallbacks } from '../../engine/reboots/deps.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
+import type { ApplicationChoices } from '../../ports/applications.ts'
 import type { CheckDataProvider } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { GuestOrders } from '../../ports/guest-orders.ts'
@@ -82,7 +84,7 @@ export class ClusterService {
     this.#guests = new GuestService({
       ...deps,
       configuration: () => this.#configuration,
-      getReadiness: (cluster) => this.#monitor?.getCheckInputs(cluster)?.evidence?.readiness,
+      getFacts: (cluster) => this.#monitor?.getCheckInputs(cluster)?.evidence,
       findHostName: (cluster, node) => this.findHostName(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, journalTails, log })
@@ -157,6 +159,10 @@ export class ClusterService {
     return this.#clusters.length === 0 ? undefined : this.#guests.orders
   }
 
+  applicationChoices(): ApplicationChoices {
+    return this.#guests.applicationChoices
+  }
+
   guestWatchdogs(): GuestWatchdogs | undefined {
     return this.#clusters.length === 0 ? undefined : this.#guests.commands
   }
@@ -223,6 +229,7 @@ export class ClusterService {
         evidence: (cluster) => ({
           ...this.#journalFindings.getFacts(cluster),
           ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustRevertSetting }) => mustRevertSetting),
+          applications: this.#guests.getMonitor(cluster)?.applications,
           backupServers: this.#monitor?.listBackupServerFacts(),
           qdeviceNode: findQdeviceProvider(getDependencies(state()), cluster)?.node,
           listStorageHosts: (storage) =>
@@ -249,11 +256,16 @@ export class ClusterService {
   }
 
   #applySubjectChanges(changes: readonly SubjectChange[]): boolean {
+    const applicationChanges = this.#isLeader()
+      ? changes.flatMap((change) => followIdentity(this.#deps.state(), change))
+      : []
+    if (applicationChanges.length > 0 && !this.#deps.write(applicationChanges)) return false
     if (this.#deps.ignoreRules?.apply(changes) === false) return false
     for (const { cluster = '', guest, node, disk } of changes.map(({ from }) => from)) {
       if (node !== undefined && disk === undefined) this.#journalFindings.forget({ cluster, node })
       if (guest === undefined || !this.#isLeader()) continue
       this.#guests.getMonitor(cluster)?.guestStates.remove(guest)
+      this.#guests.getMonitor(cluster)?.applications.forget(guest)
       const removals = [
         { collection: 'learnedTimes', key: guestDurationKey(cluster, guest), value: undefined } as const,
         { collection: 'guestRepairs', key: `${cluster}/${guest}`, value: undefined } as const,

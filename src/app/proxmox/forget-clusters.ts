@@ -38,7 +38,11 @@ function listGuestChanges(configured: readonly string[], { state, now }: ForgetC
       resets.every((at) => elapsedMs(at, now) >= DAY_MS),
   )
   const repairs = Object.entries(state.guestRepairs).filter(([, { cluster }]) => !configured.includes(cluster))
+  const applicationKeys = Object.keys(state.guestApplications).filter(
+    (key) => !configured.includes(key.split('/')[0] ?? ''),
+  )
   return [
+    ...applicationKeys.map((key) => ({ collection: 'guestApplications', key, value: undefined }) as const),
     ...repairs.map(([key]) => ({ collection: 'guestRepairs', key, value: undefined }) as const),
     ...durationKeys.map((key) => ({ collection: 'learnedTimes', key, value: undefined }) as const),
     ...records.map(([key]) => ({ collection: 'guestRecords', key, value: undefined }) as const),

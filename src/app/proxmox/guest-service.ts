@@ -1,26 +1,36 @@
+import { toApplicationPolicy } from '../../config/applications.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
+import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import type { ReadinessFacts } from '../../core/cluster/readiness-facts.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
+import { failure } from '../../core/result.ts'
+import { memoizeByIdentity } from '../../core/state/memoize.ts'
+import { http } from '../../drivers/probes/http.ts'
+import { https } from '../../drivers/probes/https.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
+import { tcp } from '../../drivers/probes/tcp.ts'
+import { ApplicationProbes } from '../../engine/guests/applications/probes.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
+import type { ApplicationDeps } from '../../engine/guests/deps.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
 import { GuestOrderService } from '../../engine/guests/orders.ts'
 import { findHostForGuest, GuestProbes } from '../../engine/guests/probes.ts'
+import type { ApplicationChoices } from '../../ports/applications.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { listLocalAddresses } from '../configuration/machine-facts.ts'
+import { listReservedAddresses, readAnnouncement } from './application-inputs.ts'
 import type { ClusterServiceDeps } from './deps.ts'
 
 type GuestServiceDeps = Pick<
   ClusterServiceDeps,
-  'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients'
+  'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients' | 'store'
 > & {
-  readonly getReadiness: (cluster: string) => ReadinessFacts | undefined
+  readonly getFacts: (cluster: string) => ExternalFacts | undefined
   readonly configuration: () => Configuration
   readonly findHostName: (cluster: string, node: string) => string | undefined
 }
@@ -37,11 +47,18 @@ export class GuestService {
   readonly #deps: GuestServiceDeps
   readonly #runningMonitors = new Map<ClusterWatch, RunningMonitor>()
   readonly #probes: GuestProbes
+  readonly #applicationProbes = new ApplicationProbes({ http, https, tcp })
+  readonly applicationChoices: ApplicationChoices = {
+    choose: ({ cluster, guest, by }, choice) =>
+      this.getMonitor(cluster)?.applications.choose(guest, choice, by) ??
+      failure('not-found', `There is no cluster named ${cluster}.`),
+  }
 
   constructor(deps: GuestServiceDeps) {
     this.#deps = deps
     this.orders = new GuestOrderService({
       ...deps,
+      getReadiness: (cluster) => deps.getFacts(cluster)?.readiness,
       watches: () => [...this.#runningMonitors.keys()],
       perform: (action) => deps.clients.actions.perform(action),
       toHoldTarget: this.toHoldTarget,
@@ -94,11 +111,30 @@ export class GuestService {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#runningMonitors.values()].map(({ stop }) => stop()))
-    await Promise.all([this.commands.waitForHangTests(), this.#probes.close()])
+    await Promise.all([this.commands.waitForHangTests(), this.#probes.close(), this.#applicationProbes.close()])
   }
 
   #monitors(): readonly GuestMonitor[] {
     return [...this.#runningMonitors.values()].map(({ monitor }) => monitor)
+  }
+
+  #createApplicationDeps(cluster: string, signal: AbortSignal): ApplicationDeps {
+    const { configuration, state, store, getFacts, findHostName } = this.#deps
+    const getPolicy = memoizeByIdentity(({ applications }: Configuration) => toApplicationPolicy(applications, cluster))
+    return {
+      policy: () => getPolicy(configuration()),
+      facts: () => getFacts(cluster) ?? {},
+      probe: (targets) => this.#applicationProbes.probe(targets, signal),
+      listTakenAddresses: (model) => {
+        const others = this.#monitors().flatMap(({ deps }) => (deps.watch.cluster === cluster ? [] : deps.model()))
+        const otherGuests = others.flatMap(({ guests }) => guests.filter(({ running }) => running))
+        return {
+          reserved: listReservedAddresses(configuration(), state(), [model, ...others], findHostName),
+          otherClusters: new Set(otherGuests.flatMap(({ addresses }) => addresses)),
+        }
+      },
+      readAnnouncement: ({ id }, announcedMs) => readAnnouncement(store, state(), `${cluster}/${id}`, announcedMs),
+    }
   }
 
   #start(watch: ClusterWatch): void {
@@ -109,7 +145,7 @@ export class GuestService {
     const vms = watch.vms?.(signal)
     if (vms === undefined) return
     const model = () => buildClusterModel(watch.views(), clock.now(), pollMs)
-    const toHoldTarget = (guest: GuestModel) => this.toHoldTarget(guest, model())
+    const { toHoldTarget } = this
     const monitor: GuestMonitor = new GuestMonitor({
       ...this.#deps,
       journal: this.#deps,
@@ -123,10 +159,11 @@ export class GuestService {
       recovery: () => configuration().proxmox.find((entry) => entry.cluster === cluster && entry.recover)?.recovery,
       probe: (guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal),
       toHoldTarget,
+      applications: this.#createApplicationDeps(cluster, signal),
       findGlobalHold: (target) => findGlobalResetBlocker(state(), target, clock.now()),
       runAction(purpose, guest, change) {
         const request = { ...change, node: guest.node, vmid: guest.vmid }
-        return clients.actions.perform({ purpose, cluster, request, target: toHoldTarget(guest) }, signal)
+        return clients.actions.perform({ purpose, cluster, request, target: toHoldTarget(guest, model()) }, signal)
       },
     })
     const runPromise = monitor.run()

@@ -18,6 +18,7 @@ export type LocalMachine = {
 const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
   'restarts-offered': [proposeGuestRestarts],
+  'applications-offered': [proposeApplicationDiscovery],
   'first-hosts': [proposeGateway, proposeWakingAfterBlackout, proposeShortFirstCut],
   'first-channel': [proposeWeeklyReport, proposeRingingWhenNeeded],
   'first-ups': [proposeStayingUp, proposeBatteryTiming],
@@ -41,6 +42,11 @@ function proposeOwnGuest(draft: ConfigurationDraft, { vmid }: LocalMachine): voi
 function proposeGuestRestarts(draft: ConfigurationDraft): void {
   if (draft.get(['proxmox']) !== undefined && draft.get(['guests', 'restart']) === undefined)
     draft.set(['guests', 'restart'], true)
+}
+
+function proposeApplicationDiscovery(draft: ConfigurationDraft): void {
+  const path = ['applications', 'discover']
+  if (draft.get(['proxmox']) !== undefined && draft.get(path) === undefined) draft.set(path, true)
 }
 
 /**

@@ -96,3 +96,20 @@ export function checkClustersHaveHosts({ proxmox, clusters, hosts }: ConfigOutli
     return [{ path: [...path, 'cluster'], message }]
   })
 }
+
+/** Finds entries of `applications.guests` that do not name one guest of one cluster, or that name it again. */
+export function checkApplicationGuests({ proxmox, applicationGuests }: ConfigOutline): ConfigFinding[] {
+  const clusters = proxmox.flatMap(({ name }) => name ?? [])
+  const unclear = applicationGuests.flatMap(({ cluster, path }): ConfigFinding[] => {
+    if (cluster !== undefined)
+      return findUnknownNames([{ name: cluster, path: [...path, 'cluster'] }], clusters, 'cluster', 'proxmox')
+    if (clusters.length === 0) return [{ path, message: 'the guest’s cluster must be configured under `proxmox`' }]
+    return clusters.length === 1
+      ? []
+      : [{ path, message: `add the guest’s \`cluster\` (known: ${clusters.join(', ')})` }]
+  })
+  const keyed = applicationGuests.flatMap(({ vmid, cluster = clusters[0], path }) =>
+    typeof vmid === 'number' && cluster !== undefined ? { key: `${vmid} of cluster ${cluster}`, path } : [],
+  )
+  return [...unclear, ...findDuplicateKeys(keyed, (guest) => `guest ${guest} is listed twice`, 'vmid')]
+}

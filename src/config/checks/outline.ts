@@ -21,6 +21,7 @@ export type ConfigOutline = {
   /** The clusters under `proxmox`, by their configured names. */
   readonly proxmox: readonly NamedEntry[]
   readonly clusters: readonly string[]
+  readonly applicationGuests: readonly { readonly vmid: unknown; readonly cluster?: string; readonly path: Path }[]
 }
 
 export type NamedEntry = { readonly name: string | undefined; readonly path: Path }
@@ -64,6 +65,10 @@ export function buildConfigOutline(data: unknown): ConfigOutline {
       name: nonEmptyString(entry.cluster) ?? 'default',
       path,
     })),
+    applicationGuests: objectEntriesWithPaths(isRecord(root.applications) && root.applications.guests, [
+      'applications',
+      'guests',
+    ]).map(([{ vmid, cluster }, path]) => ({ vmid, cluster: nonEmptyString(cluster), path })),
     clusters: objectEntriesWithPaths(root.hosts, ['hosts']).map(([host]) => nonEmptyString(host.cluster) ?? 'default'),
   }
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { alertsSchema } from './alerts.ts'
+import { applicationsSchema } from './applications.ts'
 import { channelSchema } from './channels.ts'
 import { deadmanSchema, heartbeatSchema } from './heartbeats.ts'
 import { incomingWebhooksSchema, relaySchema } from './hooks.ts'
@@ -64,6 +65,7 @@ export function configurationSchema(registries: Registries) {
     proxmox: proxmoxSchema,
     pbs: pbsSchema,
     guests: guestsSchema,
+    applications: applicationsSchema,
     thresholds: thresholdsSchema,
     nodes: nodesSchema,
     netconsole: netconsoleSchema,

@@ -175,11 +175,15 @@ export const HOLD_RULES_BY_PURPOSE = {
     'dry-run': [{ ...dryRunRule('The watchdog is in dry-run mode, so it will not move guests.'), lasting: true }],
   },
   'guest-recovery': {
-    description: 'Reset a hung VM',
+    description: 'Reset a hung VM, or restart a guest whose application is dead',
     ...GUEST_HOLD_RULES,
     store: [storeUnavailableRule()],
-    work: [...GUEST_HOLD_RULES.work, guestPatchingRule('Guest patching is in progress and may involve this VM.')],
-    'dry-run': [dryRunRule('The VM would be reset now, but the watchdog is in dry-run mode.')],
+    work: [...GUEST_HOLD_RULES.work, guestPatchingRule('Guest patching is in progress and may involve this guest.')],
+    'dry-run': [dryRunRule('That would be done now, but the watchdog is in dry-run mode.')],
+  },
+  'reboot-stop': {
+    description: 'Stop the task of such a restart, if the guest has not shut down in time',
+    ...OPERATOR_HOLD_RULES,
   },
   'missed-start': {
     description: 'Start a guest that did not start at boot',

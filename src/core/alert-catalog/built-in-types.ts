@@ -129,6 +129,8 @@ export type AlertFacts = {
   readonly sharedSentence?: string
   /** The occurrence that the alert reports, so that a restarted watchdog recognizes the next one. */
   readonly occurrenceId?: string
+  /** The start of the outage that an application shares with those that failed together with it. */
+  readonly outageMs?: number
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
+import type { ApplicationReport } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { Instant } from '../time.ts'
 import type { GuestRuns } from './guest-runs.ts'
@@ -9,6 +10,15 @@ import type { ReadinessFacts } from './readiness-facts.ts'
 import type { Feature } from './sections.ts'
 import type { BackupServerFacts } from './server-storages.ts'
 import type { ApiFailure } from './types.ts'
+
+/** What is known about the applications in a cluster's guests. */
+export interface ApplicationFacts {
+  isInUse(): boolean
+  describe(guest: GuestModel): ApplicationReport
+  /** Lists the guests that may have an application that is down or cannot be probed. Checks need to look at no others. */
+  listTroubledIds(): readonly string[]
+  listConfiguredVmids(): readonly number[]
+}
 
 /** Information about the cluster from other components. A missing field means that nothing is known. */
 export type ExternalFacts = {
@@ -47,6 +57,9 @@ export type ExternalFacts = {
   /** Where each guest was last seen running, also before a restart of the watchdog. */
   readonly guestRuns?: GuestRuns
   readonly readiness?: ReadinessFacts
+  readonly applications?: ApplicationFacts
+  /** The token's privileges by path, as they were last read. */
+  readonly privileges?: Readonly<Record<string, readonly string[]>>
   /** Predicts whether the watchdog would bring a guest back from such a loss. */
   readonly predictRepair?: (guest: GuestModel, cause: LossCause) => RepairOutlook
   /** When this process began to watch the cluster. */

@@ -69,6 +69,8 @@ export type GuestHistory = {
 export const SAME_EVENT_S = 20
 /** A change shows in the list of guests, the list of tasks and the journal within this time. */
 const POLL_DELAY_S = MINUTE_S
+/** systemd forces a shutdown that hangs after half an hour. A guest that powers off much later does so for its owner. */
+export const REBOOT_WANTED_S = 45 * MINUTE_S
 const NODE_SHUTDOWN_S = 15 * MINUTE_S
 const CLEAN_REBOOTS: readonly RebootCause[] = ['clean-reboot', 'clean-shutdown', 'update']
 /** The errors of `activate_storage` and of the NFS, CIFS and RBD plugins (pve-storage). */
@@ -197,6 +199,11 @@ function findCauseWithoutTask(guest: GuestModel, history: GuestHistory, evidence
     .map(({ at }) => toNodeTimeS(evidence.model, guest.node, at))
     .find((atS) => atS > aliveS && Math.abs(atS - current.atS) < POLL_DELAY_S)
   if (killedS !== undefined) return { cause: 'oom', atS: killedS }
+  // Proxmox forgets a reboot that times out, so a guest that powers off later would stay off.
+  const { rebootRequestedS = Infinity } =
+    evidence.state.guestApplications[`${evidence.model.cluster}/${guest.id}`] ?? {}
+  const isLateReboot = current.atS > rebootRequestedS - SAME_EVENT_S && current.atS < rebootRequestedS + REBOOT_WANTED_S
+  if (isLateReboot && !hasRunSince) return { cause: 'restart', atS: current.atS }
   // A guest that has just been started is still listed as stopped.
   return hasRunSince && nowS - startedS < POLL_DELAY_S ? stop : current
 }
@@ -258,6 +265,8 @@ export function describeStop({ cause, user }: Pick<GuestStop, 'cause' | 'user'>,
       return 'was killed because memory ran out'
     case 'io-error':
       return 'was paused by an I/O error'
+    case 'restart':
+      return 'was shut down for a restart'
     case 'person':
       return user === undefined ? 'was stopped on purpose' : `was stopped by ${user}`
     case 'node-stop':

@@ -25,6 +25,10 @@ export function isStartTask({ type }: Task): boolean {
   return type === 'qmstart' || type === 'vzstart'
 }
 
+export function isRebootTask({ type }: Task): boolean {
+  return type === 'qmreboot' || type === 'vzreboot'
+}
+
 /** A task that a user has stopped ends with `received interrupt` (`fork_worker` in pve-common) or `interrupted by signal`. */
 export function wasCancelled({ status = '' }: Task): boolean {
   return /received interrupt|interrupted by signal/.test(status)

@@ -1,10 +1,30 @@
 import { formatCount, formatDurationText } from '../format.ts'
+import type { RestartEvidence } from '../state/features/applications.ts'
 import type { RecordedReset, ResetEvidence } from '../state/features/guests.ts'
 import { DAY_MS, elapsedMs } from '../time.ts'
 import { hasPanicked, inactiveMs } from './activity.ts'
+import { DOWN_AFTER_MS } from './applications/health.ts'
+import { MAX_DAILY_RESTARTS } from './applications/restart.ts'
 
-/** Lists the evidence for a reset, or for one that only dry-run mode prevented. No decision reads these lines. */
+/** Lists the evidence for a reset or a restart, or for one that only dry-run mode prevented. No decision reads these lines. */
 export function describeResetBasis({ evidence, heldBy }: RecordedReset): string[] {
+  return [
+    ...('applications' in evidence ? describeDeadApplications(evidence) : describeHang(evidence)),
+    heldBy === 'dry-run' ? 'Holds: none applied, except for dry-run mode.' : 'Holds: none applied.',
+  ]
+}
+
+function describeDeadApplications({ applications, recentRestarts }: RestartEvidence): string[] {
+  const down = applications.filter(({ isDown }) => isDown)
+  return [
+    `Applications: ${down.length} of ${applications.length} had failed for ${formatDurationText(DOWN_AFTER_MS)}, none of them with a 503.`,
+    'Guest: it had answered in this run, still had its address, and had no lock, task or pending change.',
+    'Cluster: it had quorum, the guest’s storage was active, and no other guest had failed with it.',
+    `Earlier restarts: ${recentRestarts} of ${MAX_DAILY_RESTARTS} in 24 hours.`,
+  ]
+}
+
+function describeHang(evidence: ResetEvidence): string[] {
   const { monitorState, policy, now } = evidence
   const { outageResets, resets } = monitorState.record
   const recentResets = resets.filter((at) => elapsedMs(at, now) < DAY_MS).length
@@ -12,7 +32,6 @@ export function describeResetBasis({ evidence, heldBy }: RecordedReset): string[
     ...describeSigns(evidence),
     'Cluster: it had quorum, the VM had no lock or task, and its storage was active.',
     `Earlier resets: ${outageResets} of ${policy.maxResetsPerOutage} in this outage, and ${recentResets} of ${policy.maxResetsPerDay} in 24 hours.`,
-    heldBy === 'dry-run' ? 'Holds: none applied, except for dry-run mode.' : 'Holds: none applied.',
   ]
 }
 

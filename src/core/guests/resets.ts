@@ -99,6 +99,7 @@ export function recordPageFaults(monitor: GuestMonitorState, { faults }: VmSampl
     ...next,
     observations: {
       ...next.observations,
+      rebootedAt: now,
       restart: monitor.observations.restart ?? { from: previous.changedAt, at: now },
     },
   }

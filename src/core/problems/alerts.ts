@@ -13,6 +13,7 @@ import { withoutFirstStep, withShortGuestNames } from '../state/released-text.ts
 import { listAlertRecords } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
+import { rewordRestart } from './applications.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import { stripClusterName } from './format.ts'
 import { assessGuestAlert } from './guest-alerts.ts'
@@ -59,7 +60,7 @@ function summarizeUnreachableHost(
 export function toProblemAlert(incident: Incident, site: ProblemContext | undefined): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, endsMs, muted, source } = incident
   const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
-  return rewordIntendedStop({
+  const alert = rewordIntendedStop({
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
     summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
@@ -68,6 +69,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
     ...(source === 'own' && site !== undefined && status === 'firing' && assessGuestAlert(site, labels, startsMs)),
   })
+  return rewordRestart(alert, site)
 }
 
 function rewordIntendedStop(alert: ProblemAlert): ProblemAlert {

@@ -5,14 +5,16 @@ import { isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import { getDependencies, isAt, listServicesAt } from '../dependencies/queries.ts'
 import { formatCount, formatGuestName } from '../format.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
+import { getApplicationProblemId } from './applications.ts'
 import {
   type CauseSelector,
   canCauseOtherAlerts,
   findCorrelationRule,
+  isApplicationAlert,
   matchesAlertSelector,
   type SharedSubject,
 } from './correlation-rules.ts'
-import { formatNameList, formatNamesWithState, formatStorageName, listNodeLabels } from './format.ts'
+import { formatNameList, formatNamesWithState, formatStorageName, listGuestTitles, listNodeLabels } from './format.ts'
 import { listAwaitedStorages } from './guest-alerts.ts'
 import { describeGuestFates, listGuestFates } from './guests.ts'
 import { listHostCauses } from './hosts.ts'
@@ -98,9 +100,9 @@ function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): 
   if (together !== undefined)
     return {
       ...cause,
-      title: together.title(alerts.length, listNodeLabels(alerts)),
+      title: together.title(alerts.length, listNodeLabels(alerts), listGuestTitles(alerts)),
       detail: undefined,
-      guest: undefined,
+      guest: alerts.every(({ labels }) => labels.guest === cause.guest) ? cause.guest : undefined,
     }
   if (findCorrelationRule(alerts[0]?.name)?.opens === 'disk') {
     const worst = alerts.reduce((a, b) => (severityRank(b.severity) > severityRank(a.severity) ? b : a))
@@ -331,6 +333,8 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
   const { cluster = '', storage } = labels
   const { opens: kind, together } = findCorrelationRule(alert.name) ?? {}
   if (alert.name === 'PveGuestDown') return describeStoppedGuest(site, alert)
+  if (isApplicationAlert(alert.name))
+    return { ...alertToCause(alert), id: getApplicationProblemId(site, labels), isGroup: true }
   if (together !== undefined) return { ...alertToCause(alert), id: `alert/${alert.name}/${cluster}`, isGroup: true }
   switch (kind) {
     case undefined:

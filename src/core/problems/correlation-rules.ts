@@ -77,7 +77,10 @@ export type CorrelationRule = {
    * Combines all alerts with this name into one problem per cluster. Alerts that have a known cause are not included.
    * `title` returns the title while the problem is open, and `over` is the title after it is resolved.
    */
-  readonly together?: { readonly title: (amount: number, nodes: readonly string[]) => string; readonly over: string }
+  readonly together?: {
+    readonly title: (amount: number, nodes: readonly string[], guests: readonly string[]) => string
+    readonly over: string
+  }
 }
 
 const SCHEDULER_DOWN: CauseSelector = { alert: 'PveServiceDown', same: 'node', where: { service: 'pvescheduler' } }
@@ -88,6 +91,15 @@ const MISSING_VOTES: CorrelationRule = {
   service: 'qdevice',
 }
 const DISK_FAULT: CorrelationRule = { role: 'effect', by: [], opens: 'disk' }
+
+/** Applications are not probed while something else explains their failure, so their alerts have no causes. */
+const DEAD_APPLICATIONS: CorrelationRule['together'] = {
+  title: (_amount, _nodes, guests) => `Applications in ${formatNameList(guests)} are down`,
+  over: 'The applications are no longer reported as down',
+}
+
+export const isApplicationAlert = (name: string | undefined) =>
+  findCorrelationRule(name)?.together === DEAD_APPLICATIONS
 
 /** Returns the rule of a notice that is one line for all nodes. Only the first node triggers a notification. */
 function standingNotice(predicate: string, over: string): CorrelationRule {
@@ -154,6 +166,9 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
     role: 'effect',
     by: ['storage', { alert: 'ProxmoxGuestHung', same: 'guest' }, { alert: 'PveGuestFrozen', same: 'guest' }],
   },
+  PveApplicationDown: { role: 'effect', by: [], milestone: 'down', together: DEAD_APPLICATIONS },
+  PveApplicationMissing: { role: 'effect', by: [], milestone: 'missing', together: DEAD_APPLICATIONS },
+  PveApplicationRestart: { role: 'effect', by: [], together: DEAD_APPLICATIONS },
   PveGuestLeftDown: {
     role: 'worse',
     by: ['storage', { alert: 'PveGuestOomKilled', same: 'guest' }, 'aftermath'],

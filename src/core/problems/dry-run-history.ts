@@ -16,6 +16,7 @@ export const DRY_RUN_EVENT_CODES = [
   'power-outage-over',
   'guest-would-start',
   'guest-hung',
+  'guest-not-restarted',
 ] as const satisfies readonly EventCode[]
 
 /**
@@ -28,15 +29,18 @@ export function readDryRunHistory(events: readonly Event[], nowMs: number): Omit
   const period = start < 0 ? [] : events.slice(start)
   return {
     watchedMs: measureWatchedMs(period, nowMs),
-    repairs: period.flatMap(({ code, at, facts }) =>
-      code === 'guest-would-start' ? (facts?.spared ?? []).map((guest) => ({ atMs: at.wallMs, guest })) : [],
-    ),
+    repairs: listSparedGuests(period, 'guest-would-start'),
     cycles: listCycles(period),
     shutdowns: listShutdowns(period),
-    resets: period.flatMap(({ code, at, facts }) =>
-      code === 'guest-hung' ? (facts?.spared ?? []).map((guest) => ({ atMs: at.wallMs, guest })) : [],
-    ),
+    resets: listSparedGuests(period, 'guest-hung'),
+    restarts: listSparedGuests(period, 'guest-not-restarted'),
   }
+}
+
+function listSparedGuests(events: readonly Event[], code: EventCode): DryRunHistory['resets'] {
+  return events
+    .filter((event) => event.code === code)
+    .flatMap(({ at, facts }) => (facts?.spared ?? []).map((guest) => ({ atMs: at.wallMs, guest })))
 }
 
 /** Leaves out the time between a stop and the next start. A crash leaves no event, so the time after it is counted. */

@@ -50,6 +50,7 @@ export type DryRunHistory = {
     readonly overMs?: number
   }[]
   readonly resets: readonly { readonly atMs: number; readonly guest: string }[]
+  readonly restarts: DryRunHistory['resets']
   /** True if there were too many events to read them all. */
   readonly isPartial: boolean
 }
@@ -62,7 +63,7 @@ export type DryRunRecord = {
 }
 
 export function buildDryRunRecord(history: DryRunHistory, formatTime: TimeFormatter): DryRunRecord {
-  const { watchedMs, cycles, shutdowns, resets, repairs } = history
+  const { watchedMs, cycles, shutdowns, resets, restarts, repairs } = history
   const decisions = [
     ...cycles.map((cycle) => ({ atMs: cycle.atMs, sentence: describeHeldCycle(cycle, formatTime) })),
     ...shutdowns.map(({ atMs, targets, overMs }) => {
@@ -72,6 +73,10 @@ export function buildDryRunRecord(history: DryRunHistory, formatTime: TimeFormat
     ...resets.map(({ atMs, guest }) => ({
       atMs,
       sentence: `In act mode, the hung VM ${guest} would have been reset ${formatTime(atMs)}.`,
+    })),
+    ...restarts.map(({ atMs, guest }) => ({
+      atMs,
+      sentence: `In act mode, a restart of ${guest} for a dead application would have been announced ${formatTime(atMs)}.`,
     })),
     ...repairs.map(({ atMs, guest }) => ({
       atMs,
@@ -88,7 +93,7 @@ export function describeHeldShutdown(targets: readonly string[], atMs: number, f
   return `In act mode, the watchdog would have shut down ${names}, beginning ${formatTime(atMs)}`
 }
 
-function summarize({ watchedMs, cycles, shutdowns, resets, repairs, isPartial }: DryRunHistory): string {
+function summarize({ watchedMs, cycles, shutdowns, resets, restarts, repairs, isPartial }: DryRunHistory): string {
   const days = Math.floor(watchedMs / DAY_MS)
   const hours = Math.floor(watchedMs / HOUR_MS)
   const period = days > 0 ? formatCount(days, 'day') : hours > 0 ? formatCount(hours, 'hour') : 'less than an hour'
@@ -100,6 +105,7 @@ function summarize({ watchedMs, cycles, shutdowns, resets, repairs, isPartial }:
       : [`power-cycled ${hosts.size === 1 ? cycles[0]?.host : 'a host'} ${formatTimes(cycles)}`]),
     ...(shutdowns.length === 0 ? [] : [`begun a shutdown in ${formatCount(shutdowns.length, 'power failure')}`]),
     ...(resets.length === 0 ? [] : [`reset a hung VM ${formatTimes(resets)}`]),
+    ...(restarts.length === 0 ? [] : [`restarted a guest with a dead application ${formatTimes(restarts)}`]),
     ...(repairs.length === 0 ? [] : [`brought back a lost guest ${formatTimes(repairs)}`]),
   ]
   const needless = cycles.filter(isLikelyNeedless).length

@@ -104,3 +104,7 @@ export function getShownSeverity({ severity, status }: Pick<Problem, 'severity'>
   if (status === 'over') return 'info'
   return status === 'handled' && severity === 'critical' ? 'warning' : severity
 }
+
+export function listGuestTitles(alerts: readonly Pick<ProblemAlert, 'guestTitle'>[]): readonly string[] {
+  return [...new Set(alerts.flatMap(({ guestTitle }) => guestTitle ?? []))]
+}

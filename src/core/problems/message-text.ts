@@ -1,6 +1,7 @@
 import { highestSeverity, severityRank } from '../alert-catalog/severity.ts'
 import { computeFingerprint } from '../alerts/fingerprint.ts'
 import { findAlertDefinition } from '../alerts/own/catalog.ts'
+import { ignoresQuietHours } from '../alerts/routing/routing.ts'
 import { isCheckAlert } from '../checks/catalog.ts'
 import { formatCount, limitLines } from '../format.ts'
 import { withoutAdvice } from './alerts.ts'
@@ -12,6 +13,7 @@ import {
   formatPastSummary,
   formatProgressText,
   formatRoundedDuration,
+  listGuestTitles,
   listNodeLabels,
   mergeGuestDescriptions,
   stripTitlePrefix,
@@ -63,6 +65,7 @@ export function buildProblemText(context: NotificationContext): ProblemText {
     ? (findCorrelationRule(latest?.name)?.together?.title(
         urgent.length,
         listNodeLabels(urgent.map(({ alert }) => alert)),
+        listGuestTitles(urgent.map(({ alert }) => alert)),
       ) ?? problem.title)
     : frozen.length > 1
       ? formatNamesWithState(frozen, 'frozen')
@@ -113,6 +116,7 @@ export function buildProblemText(context: NotificationContext): ProblemText {
     severity: isCapped ? maxSeverity : problem.severity,
     isReminder: false,
     primaryIncidentId: problem.alerts[0],
+    ...(urgent.some(({ alert }) => ignoresQuietHours(alert.labels)) && { ignoresQuietHours: true }),
   }
 }
 

@@ -37,6 +37,7 @@ export type ProblemText = {
   readonly planned: boolean
   readonly isReminder: boolean
   readonly isSilent?: boolean
+  readonly ignoresQuietHours?: boolean
   /** The ID of the incident that the message links to. */
   readonly primaryIncidentId?: number
   readonly acknowledgedBy?: string

@@ -3,6 +3,7 @@ import type { ObservedAlertName } from '../alert-catalog/table.ts'
 import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
 import type { Instant } from '../time.ts'
+import type { ApplicationRecord } from './features/applications.ts'
 import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DependencyMap } from './features/dependencies.ts'
 import type { DisarmRow } from './features/disarm.ts'
@@ -228,6 +229,8 @@ const DURABLE_COLLECTIONS = {
   guestRecords: emptyCollection<GuestRecord>(),
   /** The attempts to bring lost guests back, keyed by `CLUSTER/TYPE/VMID`. */
   guestRepairs: emptyCollection<GuestRepair>(),
+  /** The applications of each guest and the owner's choices about them, keyed by `CLUSTER/TYPE/VMID`. */
+  guestApplications: emptyCollection<ApplicationRecord>(),
   dependencies: emptyCollection<DependencyMap>(),
   meta: emptyCollection<Meta>(),
 }
@@ -486,7 +489,16 @@ export type Change = {
 /** A state change that comes from a service outside the core. The core only stores and reads these rows. */
 export type ServiceChange = Extract<
   Change,
-  { readonly collection: 'disarms' | 'guestRecords' | 'guestRepairs' | 'dependencies' | 'learnedTimes' | 'meta' }
+  {
+    readonly collection:
+      | 'disarms'
+      | 'guestRecords'
+      | 'guestRepairs'
+      | 'guestApplications'
+      | 'dependencies'
+      | 'learnedTimes'
+      | 'meta'
+  }
 >
 
 /** An event for the history. It is stored in the same transaction as the state changes. */
@@ -610,7 +622,7 @@ export type Input =
       readonly host?: string
       readonly guest?: string
       readonly facts?: EventFacts
-      /** Set if the event reports a decision about the reset of a VM. */
+      /** Set if the event reports a decision about the reset or the restart of a guest. */
       readonly reset?: RecordedReset
       /** Overrides the default severity of the event code. */
       readonly severity?: Severity

@@ -1,4 +1,5 @@
 import type { EventCode } from '../codes.ts'
+import type { RecordedReset } from '../state/features/guests.ts'
 import type { Event, Input, State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 
@@ -53,19 +54,25 @@ export function listOutcomes(events: readonly Event[]): Outcome[] {
     .map(({ code, host, guards, sentence }) => ({ code, host, guards, sentence }))
 }
 
-/** Resets of VMs are decided outside of `decide`. The input that reports such a decision carries its outcome. */
+/** Resets and restarts are decided outside of `decide`. The input that reports such a decision carries its outcome. */
 export function listResetOutcomes(input: Input): Outcome[] {
   if (input.kind !== 'noted' || input.reset === undefined) return []
-  return [toResetOutcome(input.reset.heldBy, input.sentence)]
+  return [toResetOutcome(input.reset, input.sentence)]
 }
 
-export function toResetOutcome(heldBy: string | undefined, sentence: string): Outcome {
+export function toResetOutcome(
+  { evidence, heldBy }: Pick<RecordedReset, 'evidence' | 'heldBy'>,
+  sentence: string,
+): Outcome {
+  const isRestart = 'applications' in evidence
   return heldBy === undefined
-    ? { code: 'guest-recovering', sentence }
-    : { code: 'guest-hung', guards: [heldBy], sentence }
+    ? { code: isRestart ? 'guest-restarting' : 'guest-recovering', sentence }
+    : { code: isRestart ? 'guest-not-restarted' : 'guest-hung', guards: [heldBy], sentence }
 }
 
 export function classifyDecision(outcomes: readonly Outcome[]): DecisionKind {
-  const kinds = outcomes.map(({ code }) => (code === 'guest-recovering' ? 'action' : RECORDED_EVENTS[code]))
+  const kinds = outcomes.map(({ code }) =>
+    code === 'guest-recovering' || code === 'guest-restarting' ? 'action' : RECORDED_EVENTS[code],
+  )
   return ACTION_KINDS.find((kind) => kinds.includes(kind)) ?? 'refusal'
 }

@@ -1,4 +1,5 @@
 import { decide } from '../decide.ts'
+import { decideRestart } from '../guests/applications/restart.ts'
 import { decideRecovery, findGlobalResetBlocker } from '../guests/recover.ts'
 import { decideWithMultipleInstances } from '../pair/decide.ts'
 import { EMPTY_SNAPSHOT } from '../state/initial.ts'
@@ -47,10 +48,15 @@ export function markIfNotReplayable(decision: RecordedDecision): RecordedDecisio
 function replayReset(state: State, input: Input | null): Outcome[] {
   if (input?.kind !== 'noted' || input.reset === undefined) return []
   const { evidence, target } = input.reset
-  const decision = decideRecovery(evidence, findGlobalResetBlocker(state, target, evidence.now))
-  if (decision.action === 'nothing') return []
-  if (decision.action === 'reset') return [toResetOutcome(undefined, `${input.guest} is being reset.`)]
-  return [toResetOutcome(decision.hold.code, `${input.guest} is not reset. ${decision.hold.sentence}`)]
+  const globalHold = findGlobalResetBlocker(state, target, evidence.now)
+  const decision =
+    'applications' in evidence ? decideRestart(evidence, globalHold) : decideRecovery(evidence, globalHold)
+  const verb = 'applications' in evidence ? 'restarted' : 'reset'
+  if (decision.action === 'reset' || decision.action === 'restart')
+    return [toResetOutcome({ evidence }, `${input.guest} is being ${verb}.`)]
+  if (!('hold' in decision)) return []
+  const { code: heldBy, sentence } = decision.hold
+  return [toResetOutcome({ evidence, heldBy }, `${input.guest} is not ${verb}. ${sentence}`)]
 }
 
 function toKey(outcomes: readonly Outcome[]): string {

@@ -41,6 +41,7 @@ const ALERT_FACTS = {
   serial: 'serial',
   smartdMessages: 'omit',
   occurrenceId: 'omit',
+  ...keep('outageMs'),
 } as const
 const STAGE = {
   ...keep('afterMs', 'chargeBelowPercent', 'runtimeBelowMs'),
@@ -458,6 +459,13 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     history: { ...keep('at', 'cause', 'lostS'), ...keys('node') },
     hold: HOLD,
   },
+  guestApplications: {
+    ...keep('mayRestart', 'chosenMs', 'restarts', 'rebootRequestedS'),
+    applications: 'omit',
+    address: 'omit',
+    down: 'omit',
+    restart: { ...keep('stage', 'at', 'announcedMs', 'outageMs'), ...text('sentence') },
+  },
   dependencies: {
     ...keep('key'),
     ...keys('unmatchedRunsIn'),
@@ -575,7 +583,11 @@ const RESET: Rule<RecordedReset> = {
   ...codes('heldBy'),
   target: { ...keep('patching'), ...keys('node', 'host', 'guestHost') },
   evidence: {
-    ...keep('isExcluded', 'now'),
+    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts'),
+    applications: keep('isDown', 'isOverdue', 'isEssential', 'isInGuest', 'hasAnsweredInThisRun', 'wasUnavailable'),
+    restart: keep('stage', 'at'),
+    announcement: keep('sentMs', 'isAcknowledged'),
+    blocker: HOLD,
     stallCause: HOLD,
     policy: keep('afterMs', 'bootGraceMs', 'maxResetsPerOutage', 'maxResetsPerDay', 'clearAfterHealthyMs'),
     monitorState: {
@@ -591,6 +603,7 @@ const RESET: Rule<RecordedReset> = {
         },
         faults: 'omit',
         restart: 'omit',
+        rebootedAt: 'omit',
         boot: 'omit',
       },
     },

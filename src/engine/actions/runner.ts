@@ -144,6 +144,8 @@ export class ActionRunner implements Actions {
         if (updater === undefined || target?.host === undefined) return sshNotConfiguredResult(target?.host ?? cluster)
         return shellOutcomeToActionResult(await updater.runAction(target.host, request, signal))
       }
+      case 'reboot-guest':
+      case 'stop-task':
       case 'reset-vm':
       case 'resume-vm':
       case 'set-watchdog':
@@ -223,6 +225,10 @@ function executeVmAction(vms: WritableVmApi, work: VmActionRequest & Vm): Promis
   switch (work.do) {
     case 'reset-vm':
       return vms.reset(work)
+    case 'reboot-guest':
+      return vms.reboot(work, work.timeoutS)
+    case 'stop-task':
+      return vms.stopTask(work.node, work.upid)
     case 'resume-vm':
       return resumeAndVerify(vms, work)
     case 'set-watchdog':

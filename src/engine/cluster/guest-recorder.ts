@@ -152,7 +152,10 @@ export class GuestRecorder {
     const { cluster } = model
     const repairs = Object.values(state.guestRepairs).filter((repair) => repair.cluster === cluster)
     const repairedIds = new Set(repairs.map(({ guest }) => guest))
-    const isLost = (guest: GuestModel) => state.policy.guests !== undefined && findLoss(runs, guest) !== undefined
+    const isLost = (guest: GuestModel) => {
+      const cause = findLoss(runs, guest)?.cause
+      return cause === 'restart' || (cause !== undefined && state.policy.guests !== undefined)
+    }
     const listed = model.guests.filter((guest) => isLost(guest) || repairedIds.has(guest.id))
     if (!listed.some(isLost) && repairs.every(({ loss, orderedAt }) => (loss ?? orderedAt) === undefined))
       return undefined

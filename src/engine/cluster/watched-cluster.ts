@@ -183,6 +183,7 @@ export class WatchedCluster {
       this.#cluster.isLeader,
     )
     const guestRuns = readiness.runs
+    const privileges = this.#getLastValue(tokenPrivilegesReading, model)?.current.byPath
     const stops = mergeCleanStops(completedCleanStops(this.#shutdownIndicators), journalStops)
     const peers = buildPeerViewFromModel(model, hosts, deps.listOwnNodes?.(name) ?? [], {
       views: this.#cluster.watch.views(),
@@ -205,7 +206,8 @@ export class WatchedCluster {
         hosts,
         guestRuns,
         readiness,
-        predictRepair: this.#createRepairPredictor(model, readiness),
+        privileges,
+        predictRepair: this.#createRepairPredictor(model, readiness, privileges),
         watchedSince: this.#watchedSince,
         hostsMatchedToNodes: Object.keys(this.#identities.nodeByHost),
         endpoints: this.#cluster.watch.endpoints(),
@@ -238,11 +240,14 @@ export class WatchedCluster {
     return (result.state === 'known' ? result : result.state === 'unknown' ? result.last : undefined)?.value
   }
 
-  #createRepairPredictor(model: ClusterModel, readiness: ReadinessFacts): ExternalFacts['predictRepair'] {
-    const facts = { model, readiness, privileges: this.#getLastValue(tokenPrivilegesReading, model)?.current.byPath }
+  #createRepairPredictor(
+    model: ClusterModel,
+    readiness: ReadinessFacts,
+    privileges: ExternalFacts['privileges'],
+  ): ExternalFacts['predictRepair'] {
     return (guest, cause) => {
       const getHoldTarget = () => this.#deps.toHoldTarget(guest, model)
-      return predictRepair({ ...facts, state: this.#deps.state(), getHoldTarget }, guest, cause)
+      return predictRepair({ model, readiness, privileges, state: this.#deps.state(), getHoldTarget }, guest, cause)
     }
   }
 

@@ -1,7 +1,13 @@
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
+import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import type { ProbeReplies } from '../../core/guests/activity.ts'
+import type {
+  ApplicationReply,
+  ClusterApplicationPolicy,
+  RestartAnnouncement,
+} from '../../core/state/features/applications.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { GuestRecoveryPolicy } from '../../core/state/features/guests.ts'
 import type { Input, State } from '../../core/state/types.ts'
@@ -11,6 +17,7 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
 import type { VmApi } from '../../ports/vms.ts'
+import type { ApplicationTarget } from './applications/probes.ts'
 
 /** The dependencies of the VM monitor for one cluster. */
 export type GuestMonitorDeps = {
@@ -30,11 +37,11 @@ export type GuestMonitorDeps = {
    * any time.
    */
   readonly recovery: () => GuestRecoveryPolicy | undefined
-  readonly toHoldTarget: (guest: GuestModel) => HoldTarget
+  readonly toHoldTarget: (guest: GuestModel, model: ClusterModel) => HoldTarget
   readonly findGlobalHold: (target: HoldTarget) => Hold | undefined
   /** Performs an action on a VM, such as a reset. */
   readonly runAction: (
-    purpose: 'guest-recovery' | 'order',
+    purpose: 'guest-recovery' | 'reboot-stop' | 'order',
     guest: GuestModel,
     work: VmActionRequest,
   ) => Promise<ActionResult>
@@ -43,7 +50,18 @@ export type GuestMonitorDeps = {
    * guest no longer reports its addresses.
    */
   readonly probe: (guest: GuestModel, knownAddresses: readonly string[]) => Promise<ProbeReplies>
+  readonly state: () => State
+  readonly applications: ApplicationDeps
   readonly runsWatchdog: (guest: GuestModel) => boolean
   /** Aborts all work on shutdown, including pending VM API calls. */
   readonly signal: AbortSignal
+}
+
+export type ApplicationDeps = {
+  readonly policy: () => ClusterApplicationPolicy
+  readonly facts: () => ExternalFacts
+  readonly probe: (targets: readonly ApplicationTarget[]) => Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>>
+  /** Returns the addresses of nodes, power devices and the watchdog, and those of the guests in other clusters. */
+  readonly listTakenAddresses: (model: ClusterModel) => Record<'reserved' | 'otherClusters', ReadonlySet<string>>
+  readonly readAnnouncement: (guest: GuestModel, announcedMs: number) => RestartAnnouncement | undefined
 }

@@ -2,6 +2,7 @@ import { oldestMajorVersion } from '../../core/audit/access/features.ts'
 import { hasPrivilegesOnGuest } from '../../core/audit/access/privileges.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { selectGuestsToPoll } from '../../core/guests/activity.ts'
+import { ROUND_INTERVAL_MS } from '../../core/guests/applications/schedule.ts'
 import { wasResetInLastDay } from '../../core/guests/recover.ts'
 import {
   classifyUnexplainedRestart,
@@ -11,6 +12,9 @@ import {
   recordQemuEvent,
 } from '../../core/guests/resets.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
+import { ApplicationChecker } from './applications/checker.ts'
+import { ApplicationRestarts } from './applications/restarts.ts'
+import { ApplicationTracker } from './applications/tracker.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import { GuestRecovery } from './recovery.ts'
 import { GuestTracker } from './tracker.ts'
@@ -27,6 +31,9 @@ const PERMISSIONS_REFRESH_MS = 600_000
 export class GuestMonitor {
   readonly deps: GuestMonitorDeps
   readonly guestStates: GuestTracker
+  readonly applications: ApplicationTracker
+  readonly #checker: ApplicationChecker
+  readonly #restarts: ApplicationRestarts
   #recovery: GuestRecovery
   /**
    * The IDs of VMs whose watchdog device was detected during an operator command. They are tracked here because the
@@ -39,17 +46,36 @@ export class GuestMonitor {
   constructor(deps: GuestMonitorDeps) {
     this.deps = deps
     this.guestStates = new GuestTracker(deps)
+    this.applications = new ApplicationTracker(deps, this.guestStates)
+    this.#checker = new ApplicationChecker(deps, this.applications)
+    this.#restarts = new ApplicationRestarts(deps, this.applications, this.#checker, this.guestStates)
     this.#recovery = new GuestRecovery(deps, this.guestStates)
   }
 
-  /** Polls the VMs until the monitor is stopped. */
+  /** Polls until the monitor is stopped. Applications have their own timer, so that their timeouts delay no reset. */
   async run(): Promise<void> {
-    const { clock, intervalMs, signal, log } = this.deps
+    await Promise.all([
+      this.#repeat(this.deps.intervalMs, () => this.poll()),
+      this.#repeat(ROUND_INTERVAL_MS, () => this.#pollApplications()),
+    ])
+  }
+
+  async #repeat(intervalMs: number, poll: () => Promise<void>): Promise<void> {
+    const { clock, signal, log } = this.deps
     await clock.sleep(intervalMs, signal)
     while (!signal.aborted) {
-      await this.poll().catch((error) => log('error', `Internal error while watching guests: ${error?.stack ?? error}`))
+      await poll().catch((error) => log('error', `Internal error while watching guests: ${error?.stack ?? error}`))
       await clock.sleep(intervalMs, signal)
     }
+  }
+
+  async #pollApplications(): Promise<void> {
+    if (!this.isLeader || !this.applications.isInUse()) return
+    const surroundings = this.applications.getSurroundings()
+    const guests = await this.#checker.runRound(surroundings)
+    if (this.deps.signal.aborted || !this.isLeader) return this.applications.forgetAll()
+    await this.#restarts.step(guests, surroundings)
+    this.applications.save()
   }
 
   get isLeader(): boolean {
@@ -62,6 +88,7 @@ export class GuestMonitor {
    */
   handleRoleChange(): void {
     this.guestStates.reload()
+    this.applications.forgetAll()
     this.#recovery = new GuestRecovery(this.deps, this.guestStates)
   }
 

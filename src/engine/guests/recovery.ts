@@ -1,5 +1,4 @@
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { findGuestTask, isRunning } from '../../core/cluster/tasks.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatDurationText, formatGuestName } from '../../core/format.ts'
 import {
@@ -22,11 +21,8 @@ import { describeResetBasis } from '../../core/guests/reset-basis.ts'
 import type { GuestMonitorState, RecordedReset } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { GuestMonitorDeps } from './deps.ts'
+import { runFinalCheck } from './final-check.ts'
 import { formatGuestWithNode, type GuestTracker } from './tracker.ts'
-
-/** If the last check before a VM reset takes longer than this, its result is considered stale. */
-const FINAL_CHECK_LIMIT_MS = 30_000
-const TASK_LOOKBACK_S = 3_600
 
 type DecisionWithRecord = RecoveryDecision & { readonly reset: RecordedReset }
 
@@ -86,7 +82,7 @@ export class GuestRecovery {
     const policy = recovery()
     if (policy === undefined) return undefined
     const evidence = collectResetEvidence({ guest, model, policy, guestStates: this.#tracks.all, now: clock.now() })
-    const target = toHoldTarget(guest)
+    const target = toHoldTarget(guest, model)
     const decision = decideRecovery(evidence, findGlobalHold(target))
     const heldBy = decision.action === 'hold' ? decision.hold.code : undefined
     return { ...decision, reset: { evidence, target, heldBy } }
@@ -100,31 +96,19 @@ export class GuestRecovery {
 
   /** Fetches the current state of the cluster and the VM, and resets the VM if a reset is still needed and allowed. */
   async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
-    const { watch, vms, clock, signal } = this.#deps
-    const reportCheckFailure = (sentence: string) => this.#reportBlockedReset(guest, { code: 'last-look', sentence })
-    await watch.refresh(['status', 'resources', 'tasks', 'storage', 'ha'])
-    const startedAt = clock.now()
-    if (!hasPanicked(this.#tracks.getState(guest.id))) await this.checkLiveness(guest)
-    const inspection = await watch.inspectGuest(
-      guest.id,
-      guest.node,
-      Math.floor(startedAt.wallMs / 1000) - TASK_LOOKBACK_S,
-      signal,
-    )
-    const sample = await vms.sample(guest)
-    if (signal.aborted) return
-    if (!inspection.ok) return reportCheckFailure(inspection.sentence)
-    if (!sample.ok) return reportCheckFailure(sample.sentence)
-    const { config, tasks } = inspection.value
-    if (tasks === undefined) return reportCheckFailure(`Could not fetch the task list from ${guest.node}.`)
-    if (elapsedMs(startedAt, clock.now()) > FINAL_CHECK_LIMIT_MS)
-      return reportCheckFailure(`${guest.node} is responding too slowly.`)
-    this.#tracks.applySample(guest, sample.value)
-    const model = this.#deps.model()
-    const currentGuest = model.guests.find(({ id, node }) => id === guest.id && node === guest.node)
-    if (currentGuest === undefined) return
-    const task = currentGuest.task ?? findGuestTask(tasks.filter(isRunning), guest.vmid, guest.node)
-    const decision = this.#decide({ ...currentGuest, task, needs: config.storages }, model)
+    const check = await runFinalCheck(this.#deps, guest, {
+      probe: async () => {
+        if (!hasPanicked(this.#tracks.getState(guest.id))) await this.checkLiveness(guest)
+      },
+      sample: async () => {
+        const sample = await this.#deps.vms.sample(guest)
+        if (sample.ok) this.#tracks.applySample(guest, sample.value)
+        return sample
+      },
+    })
+    if (check === undefined) return
+    if (!check.ok) return this.#reportBlockedReset(guest, { code: 'last-look', sentence: check.sentence })
+    const decision = this.#decide(check.guest, this.#deps.model())
     return decision?.action === 'reset' ? this.#reset(guest, decision) : this.#skipReset(guest, decision)
   }
 

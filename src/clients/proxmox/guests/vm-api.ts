@@ -1,7 +1,7 @@
 import { WATCHDOG_FEED_SCRIPT } from '../../../core/guests/setup.ts'
 import { asRow, asRows, asText } from '../../../core/lenient-parse.ts'
 import { failure } from '../../../core/result.ts'
-import type { Vm, VmOutcome } from '../../../ports/vms.ts'
+import type { Vm, VmOrContainer, VmOutcome } from '../../../ports/vms.ts'
 import type { WritableVmApi } from '../../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { waitForTask } from '../client/actions.ts'
@@ -9,6 +9,7 @@ import type { ClusterClient } from '../client/cluster-client.ts'
 import { readVmSample, readWatchdogSettings } from '../reading/vms.ts'
 import { GuestAgent } from './agent.ts'
 import { buildKernelPanicScript, INSPECT_SCRIPT, parseGuestInspection, readGuestBootInfo } from './linux.ts'
+import { readGuestNetwork } from './network.ts'
 
 const TASK_TIMEOUT_MS = 60_000
 
@@ -25,8 +26,12 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
     )
     return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
   }
-  const call = (method: ApiRequest['method'], { node, vmid }: Vm, path: string, extraParams?: ApiRequest['params']) =>
-    send(node, { method, path: `/nodes/{node}/qemu/{vmid}/${path}`, params: { node, vmid, ...extraParams } })
+  const call = (
+    method: ApiRequest['method'],
+    { node, vmid, type = 'qemu' }: Vm & Partial<VmOrContainer>,
+    path: string,
+    extraParams?: ApiRequest['params'],
+  ) => send(node, { method, path: `/nodes/{node}/${type}/{vmid}/${path}`, params: { node, vmid, ...extraParams } })
   const runTask = async (vm: Vm, path: string): Promise<VmOutcome> => {
     const task = await call('POST', vm, path)
     if (!task.ok) return task
@@ -49,6 +54,10 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
     },
     reset: (vm) => runTask(vm, 'status/reset'),
     resume: (vm) => runTask(vm, 'status/resume'),
+    reboot: (guest, timeoutS) => call('POST', guest, 'status/reboot', { timeout: timeoutS }),
+    stopTask: (node, upid) =>
+      send(node, { method: 'DELETE', path: '/nodes/{node}/tasks/{upid}', params: { node, upid } }),
+    readNetwork: (guest) => readGuestNetwork(guest.type, (path) => call('GET', guest, path)),
     ping: (vm) => agent(vm).call('POST', 'ping'),
     getOsId: (vm) => parseOutcome(agent(vm).call('GET', 'get-osinfo'), ({ result }) => asText(asRow(result)?.id)),
     readBootInfo: (vm, previousBoot) => readGuestBootInfo(agent(vm), previousBoot),

@@ -1,3 +1,4 @@
+import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { AlertSeverity, DeferredAlertEvent, Labels } from '../../alert-catalog/types.ts'
 import { MINUTE_MS } from '../../time.ts'
 import type { AlertPolicy, InhibitionPolicy, QuietHours, RoutePolicy } from '../policy.ts'
@@ -83,13 +84,16 @@ export function buildGroupKey(
 
 const MINUTES_PER_DAY = 1_440
 
+/** The owner must get the chance to cancel a restart. */
+export const ignoresQuietHours = (labels: Labels) => labels.alertname === 'PveApplicationRestart'
+
 /** Reports whether quiet hours defer this severity at this local time. Critical alerts are never deferred. */
 export function isDeferredByQuietHours(
   hours: QuietHours | undefined,
   severity: AlertSeverity,
   minuteOfDay: number,
 ): boolean {
-  if (hours === undefined || severity === 'critical' || severity === 'emergency') return false
+  if (hours === undefined || isCriticalOrWorse(severity)) return false
   const { fromMinute, toMinute } = hours
   if (fromMinute <= toMinute) return minuteOfDay >= fromMinute && minuteOfDay < toMinute
   return minuteOfDay >= fromMinute || minuteOfDay < toMinute

@@ -2,16 +2,17 @@ import type { BootsByNode } from '../../cluster/boots.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, toStartStatus } from '../../cluster/guest-state.ts'
 import { type GuestStop, isLoss, type StopEvidence } from '../../cluster/guest-stops.ts'
+import { isRebootTask } from '../../cluster/guest-tasks.ts'
 import { confirmMissedStart, type PreStartReading } from '../../cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import type { ReadinessFacts } from '../../cluster/readiness-facts.ts'
 import { describeFullStorage, describeInactiveStorage } from '../../cluster/storage-problems.ts'
-import { CONSOLE_TASKS, findGuestTask, isRunning } from '../../cluster/tasks.ts'
+import { CONSOLE_TASKS, findGuestTask, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
 import type { GuestConfig } from '../../cluster/types.ts'
 import type { Hold } from '../../codes.ts'
 import type { GuestLoss, ObservedGuest } from '../../state/features/guest-repairs.ts'
-import { DAY_S } from '../../time.ts'
+import { DAY_S, MINUTE_S } from '../../time.ts'
 import { findGuestStorageProblem, isExcludedFromRecovery } from '../recover.ts'
 import { checkCrashLoop } from './crash-loops.ts'
 import { findUnreadiness, listRivals } from './readiness.ts'
@@ -105,7 +106,8 @@ function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEviden
     loss.cause === 'ha-error'
       ? guest.ha?.state !== 'error'
       : lastTask?.kind === 'start' && (lastTask.endS ?? 0) > loss.atS
-  if (isStarting) return { code: 'starting', sentence: 'It is being started.' }
+  if (isStarting || (loss.cause === 'restart' && hasJustRebooted(guest, evidence)))
+    return { code: 'starting', sentence: 'It is being started.' }
   if (guest.onboot === undefined) return { code: 'unread', sentence: 'Its configuration has not been read yet.' }
   // A guest may have all of its disks passed through, as a NAS that serves the other storages does.
   const storage = guest.needs?.length === 0 ? undefined : describeInactiveStorage(guest, model)
@@ -113,6 +115,12 @@ function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEviden
   const fault =
     loss.cause === 'io-error' ? (findGuestStorageProblem(guest, model) ?? describeFullStorage(guest, model)) : undefined
   return fault === undefined ? undefined : { code: 'storage', sentence: fault }
+}
+
+/** A guest is still listed as stopped for a moment after its reboot, which leaves no start task for a container. */
+function hasJustRebooted({ vmid, node }: GuestModel, { model, tasks }: RepairEvidence): boolean {
+  const { nowS } = getNodeTimes(model, node)
+  return tasks.some((task) => isRebootTask(task) && isTaskForGuest(task, vmid) && nowS - (task.endS ?? nowS) < MINUTE_S)
 }
 
 function findDoubt(

@@ -13,6 +13,7 @@ const EVIDENCE: Readonly<Record<LossCause, string>> = {
   'boot-start': 'It is set to start at boot, has not run since the boot, and no task has stopped it.',
   'ha-error': 'HA is asked to run it, and has put it into the error state.',
   oom: 'The kernel logged the kill, no task has stopped it, and its node has enough free memory.',
+  restart: 'The watchdog had asked it to reboot, and no task has stopped it since.',
   'io-error': 'QEMU reports the state io-error.',
 }
 

@@ -31,7 +31,8 @@ export function findRepairPurpose(
 ): RepairPurpose | undefined {
   if (repair?.orderedAt !== undefined) return 'guest-order'
   if (cause === 'boot-start' && guests?.startMissed) return 'missed-start'
-  return guests?.restart ? 'guest-repair' : undefined
+  // The consent to restart a guest includes starting it again.
+  return guests?.restart || cause === 'restart' ? 'guest-repair' : undefined
 }
 
 export type RepairCase = {

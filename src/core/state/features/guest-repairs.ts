@@ -3,7 +3,15 @@ import type { Instant } from '../../time.ts'
 import type { ActionAttempt, ClusterActionByKind } from './cluster-actions.ts'
 
 /** The failures after which a guest should be running, but is not. */
-export const LOSS_CAUSES = ['node-failure', 'power-failure', 'boot-start', 'ha-error', 'oom', 'io-error'] as const
+export const LOSS_CAUSES = [
+  'node-failure',
+  'power-failure',
+  'boot-start',
+  'ha-error',
+  'oom',
+  'io-error',
+  'restart',
+] as const
 export type LossCause = (typeof LOSS_CAUSES)[number]
 
 /** The facts about a guest that decide whether and how it can be started. They come from a node with quorum. */

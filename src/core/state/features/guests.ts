@@ -1,5 +1,6 @@
 import type { EventCode, Hold } from '../../codes.ts'
 import type { Instant } from '../../time.ts'
+import type { RestartEvidence } from './applications.ts'
 
 /** The actions that QEMU can take when a watchdog expires (`$watchdog_fmt` in PVE/QemuServer.pm, qemu-server 9.2.6). */
 export const WATCHDOG_ACTIONS = ['reset', 'shutdown', 'poweroff', 'pause', 'debug', 'none'] as const
@@ -122,6 +123,8 @@ export type GuestObservations = {
    * counter between `from` and `at`.
    */
   readonly restart?: { readonly from: Instant; readonly at: Instant }
+  /** The time at which that counter last showed a restart. */
+  readonly rebootedAt?: Instant
   /** The time at which qmeventd last logged a reset of any kind. */
   readonly loggedResetAt?: Instant
   readonly boot?: GuestBoot
@@ -171,9 +174,9 @@ export type ResetEvidence = {
   readonly now: Instant
 }
 
-/** A decision about a reset, as a support file needs it for a replay. */
+/** A decision about a reset or a restart, as a support file needs it for a replay. */
 export type RecordedReset = {
-  readonly evidence: ResetEvidence
+  readonly evidence: ResetEvidence | RestartEvidence
   /** The `HoldTarget` for which the holds of the site were looked up. */
   readonly target: {
     readonly node?: string

@@ -119,7 +119,8 @@ class RunningExchange {
     const bytes = this.#receivedBytes === undefined ? chunk : Buffer.concat([this.#receivedBytes, chunk])
     this.#receivedBytes = bytes
     const reading = this.#request.read?.(bytes)
-    if (reading?.ok) this.#end({ outcome: 'life', proves: 'userland', detail: reading.detail })
+    if (reading?.ok)
+      this.#end({ outcome: 'life', proves: 'userland', detail: reading.detail, httpStatus: reading.httpStatus })
     else if (reading) this.#reportKernelAlive(reading.detail)
     else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected response ${quoteBytes(bytes)}`)
   }
@@ -170,6 +171,6 @@ class RunningExchange {
     // The result is final, so later errors are ignored.
     this.#socket.on('error', () => {})
     this.#socket.destroy()
-    this.#onDone(outcome)
+    this.#onDone(this.#isConnected ? { ...outcome, isConnected: true } : outcome)
   }
 }

@@ -5,7 +5,7 @@ import { z } from 'zod'
  * The result of checking the bytes received so far. `ok` is true if they are the expected response. Check functions
  * return undefined while the response is still incomplete.
  */
-export type ResponseCheck = { readonly ok: boolean; readonly detail: string }
+export type ResponseCheck = { readonly ok: boolean; readonly detail: string; readonly httpStatus?: number }
 
 /** Formats untrusted bytes as a short, printable quotation for a message. */
 export function quoteBytes(bytes: Buffer): string {
@@ -45,7 +45,7 @@ export function readStatusLine(bytes: Buffer): ResponseCheck | undefined {
   const line = bytes.subarray(0, end === -1 ? MAX_LINE_BYTES : end).toString('latin1')
   const status = STATUS_LINE_PATTERN.exec(line)
   if (!status || end === -1) return { ok: false, detail: `not HTTP: ${quoteBytes(bytes)}` }
-  return { ok: true, detail: `HTTP ${status[1]}` }
+  return { ok: true, detail: `HTTP ${status[1]}`, httpStatus: Number(status[1]) }
 }
 
 function isHttpPrefix(bytes: Buffer): boolean {

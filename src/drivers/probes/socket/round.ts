@@ -115,7 +115,7 @@ async function probeOne<Settings extends { readonly timeout: number }>(
   const result = await probeTarget(target, address, timeoutMs, signal)
   // A missing reply proves nothing if the host was given less than half of its timeout.
   const hadEnoughTime = timeoutMs >= target.settings.timeout / 2
-  return result.outcome === 'silence' && !hadEnoughTime
-    ? brokenResult(`not enough time was left in the probe interval (${result.detail})`)
-    : result
+  if (result.outcome === 'silence' && !hadEnoughTime)
+    return brokenResult(`not enough time was left in the probe interval (${result.detail})`)
+  return address === target.address ? result : { ...result, resolvedAddress: address }
 }

@@ -11,6 +11,7 @@ import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { applyMuteCause, describeMuteCause } from '../../../core/alerts/routing/muting.ts'
 import {
   buildGroupKey,
+  ignoresQuietHours,
   isDeferredByQuietHours,
   nextTimeOfDayMs,
   selectReceivers,
@@ -43,7 +44,8 @@ function bufferEvent(tx: AlertTransaction, receiver: string, incident: Incident,
   const { policy } = setup
   const { severity } = incident
   const relayDelayMs = isFromWebhook(incident) ? setup.relayWaitMs : 0
-  const isDeferred = isDeferredByQuietHours(policy.quietHours, severity, setup.getQuietHoursMinuteOfDay(nowMs))
+  const isDeferred =
+    isStillInQuietHours(tx, incident) && !(event.kind === 'firing' && ignoresQuietHours(incident.labels))
   const why: DeferredAlertEvent['why'] = isDeferred ? 'quiet-hours' : relayDelayMs > 0 ? 'relay' : 'group'
   const groupDelayMs = severity === 'emergency' ? 0 : policy.groupWaitMs
   tx.rows.holdEvent({

@@ -1,0 +1,93 @@
+import { z } from 'zod'
+import { explainForbiddenPort, getApplicationId } from '../../core/guests/applications/ports.ts'
+import { APPLICATION_PROTOCOLS, type ApplicationEndpoint } from '../../core/state/features/applications.ts'
+import { entryName, port } from '../values.ts'
+import { section } from './section.ts'
+
+const MAX_GUESTS = 5_000
+const MAX_CHECKS = 64
+
+type CheckTarget = Partial<Omit<ApplicationEndpoint, 'host'>> & { readonly url?: string }
+
+export function toEndpoint({ url, protocol = 'http', port = 80, path = '/' }: CheckTarget): ApplicationEndpoint {
+  const parsed = url === undefined ? null : URL.parse(url)
+  if (parsed === null) return { protocol, port, path }
+  const isSecure = parsed.protocol === 'https:'
+  return {
+    protocol: isSecure ? 'https' : 'http',
+    host: parsed.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(parsed.port || (isSecure ? 443 : 80)),
+    path: parsed.pathname + parsed.search,
+  }
+}
+
+function findCheckError(check: CheckTarget): string | undefined {
+  const { url, port, protocol, path } = check
+  if (url === undefined && port === undefined) return 'specify a port or a url'
+  if (url !== undefined && (port ?? protocol ?? path) !== undefined)
+    return 'a url already has its port, protocol and path'
+  if (protocol === 'tcp' && path !== undefined) return 'a tcp check has no path'
+  const { username, password } = URL.parse(url ?? '') ?? {}
+  if (username || password) return 'remove the login from the url; a login page counts as an answer'
+  return explainForbiddenPort(toEndpoint(check))
+}
+
+const checkSchema = section({
+  name: z
+    .string()
+    .regex(/^\P{C}{1,60}$/u, 'expected one line of at most 60 characters')
+    .optional()
+    .describe('The name in messages.'),
+  port: port().optional().describe('A port at the guest’s own address.'),
+  protocol: z
+    .enum(APPLICATION_PROTOCOLS)
+    .optional()
+    .describe('How to probe the port. `tcp` only opens a connection. Default: http.'),
+  path: z
+    .string()
+    .regex(/^\/[\x21-\x7e]{0,200}$/, 'the path must start with /, have no spaces and at most 200 characters')
+    .optional()
+    .describe('The path to request. Default: /.'),
+  url: z
+    .url({ protocol: /^https?$/, error: 'expected a URL such as https://photos.example.com/' })
+    .max(500)
+    .optional()
+    .describe('A URL to request instead of a port, such as a name behind a proxy. Its certificate is not checked.'),
+  essential: z.boolean().default(false).describe('Whether the failure of this application alone justifies a restart.'),
+}).superRefine((check, context) => {
+  const message = findCheckError(check)
+  if (message !== undefined) context.addIssue({ code: 'custom', message })
+})
+
+const guestSchema = section({
+  vmid: z.int().min(100).max(999_999_999).describe('The ID of the VM or container.'),
+  cluster: entryName().optional().describe('The guest’s cluster. It is required if there are several.'),
+  restart: z
+    .boolean()
+    .optional()
+    .describe(
+      'Reboot the guest if all its watched applications are down, or an essential one is. This is announced five minutes ' +
+        'ahead. Requires VM.PowerMgmt. By default, the choice on the guest’s screen applies.',
+    ),
+  checks: z
+    .array(checkSchema)
+    .max(MAX_CHECKS)
+    .refine(
+      (checks) => new Set(checks.map((check) => getApplicationId(toEndpoint(check)))).size === checks.length,
+      'two checks have the same port and path',
+    )
+    .prefault([])
+    .describe('Applications to watch in addition to those that are found. Their failure is critical.'),
+})
+
+export const applicationsSchema = section({
+  discover: z
+    .boolean()
+    .optional()
+    .describe(
+      'Try the common web ports of each running guest, and watch those that have answered for an hour. Default: false.',
+    ),
+  guests: z.array(guestSchema).max(MAX_GUESTS).prefault([]).describe('Checks and restarts for single guests.'),
+})
+  .optional()
+  .describe('The applications that run in the guests (docs/applications.md).')

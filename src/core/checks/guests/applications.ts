@@ -1,0 +1,199 @@
+import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { capitalize, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
+import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
+import type { Check, CheckAlert, ClusterContext, Finding } from '../frame/check.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+
+type ReportedGuest = ApplicationReport & { readonly guest: GuestModel }
+
+function withReport(guest: GuestModel | undefined, { evidence }: ClusterContext): ReportedGuest | undefined {
+  const report = guest && evidence.applications?.describe(guest)
+  return guest && report && { ...report, guest }
+}
+
+function listTroubledGuests(context: ClusterContext): ReportedGuest[] {
+  const ids = context.evidence.applications?.listTroubledIds() ?? []
+  return ids.flatMap((id) => withReport(indexGuestsById(context.model.guests).get(id), context) ?? [])
+}
+
+const listDown = ({ applications }: ReportedGuest) => applications.filter(({ state }) => state === 'down')
+
+const toSubject = ({ guest }: ReportedGuest, { id }: ApplicationStatus) => `${guest.vmid}/${id}`
+
+/** An application that was only found may have been removed. It rings only if restarts have not helped. */
+function isWorthRinging({ restart, restartHold }: ReportedGuest, { origin }: ApplicationStatus): boolean {
+  return origin !== 'found' || restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
+}
+
+function findSuppression({ restart, excuse }: ReportedGuest, { down, isOverdue }: ApplicationStatus) {
+  if (restart?.stage === 'failed') return undefined
+  if (restart !== undefined && (down?.sinceMs ?? 0) < restart.announcedMs) return 'A restart has been announced.'
+  return isOverdue ? undefined : (excuse?.sentence ?? 'The application is being given time to recover.')
+}
+
+function describeFailures(
+  { guest, address, isAddressConfirmed }: ReportedGuest,
+  failed: readonly ApplicationStatus[],
+): string {
+  const failures = [...Map.groupBy(failed, ({ detail = 'no answer' }) => stripFinalPeriod(detail))].map(
+    ([detail, some]) => `${formatShortList(some.map(({ title }) => title))}: ${detail}`,
+  )
+  const place = address === undefined ? '' : ` at ${address}`
+  const doubt = isAddressConfirmed ? '' : ' The guest has not confirmed that it still has this address.'
+  return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${doubt}`
+}
+
+function explainNoRestart({ mayRestart, restart, restartHold }: ReportedGuest): string {
+  if (restart?.stage === 'failed') return ` ${restart.sentence}`
+  return mayRestart && restartHold !== undefined ? ` The guest is not being restarted. ${restartHold.sentence}` : ''
+}
+
+/** The applications of a guest that failed together get the same sentence, so that their message has it only once. */
+function listFindings(
+  context: ClusterContext,
+  select: (guest: ReportedGuest, application: ApplicationStatus) => boolean,
+): Finding[] {
+  return listTroubledGuests(context).flatMap((reported) => {
+    const selected = listDown(reported).filter((application) => select(reported, application))
+    return selected.map((application) => {
+      const { title, name, host, down } = application
+      const together = selected.filter((other) => other.down?.outageMs === down?.outageMs)
+      const subjectTitle = (name ?? host) === undefined ? `The application on ${title}` : title
+      return {
+        subject: toSubject(reported, application),
+        sentence: describeFailures(reported, together) + explainNoRestart(reported),
+        labels: { guest: reported.guest.id },
+        facts: { guestTitle: `${subjectTitle} in ${formatGuestName(reported.guest)}`, outageMs: down?.outageMs },
+        suppressedBy: findSuppression(reported, application),
+      }
+    })
+  })
+}
+
+function findSubject(subject: string, context: ClusterContext) {
+  const guest = context.model.guests.find(({ vmid }) => subject.startsWith(`${vmid}/`))
+  const reported = withReport(guest, context)
+  return { guest, reported, application: reported?.applications.find((each) => toSubject(reported, each) === subject) }
+}
+
+function describeRetirement(guest: GuestModel): string {
+  const name = formatGuestName(guest)
+  if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
+  return guest.running
+    ? `The application in ${name} is no longer watched.`
+    : `${name} is stopped, so its applications are not checked.`
+}
+
+const isOpen = (context: ClusterContext, name: CheckAlertName, subject: string) =>
+  context.open(name).some((alert) => alert.subject === subject)
+
+const applicationDown: CheckAlert = {
+  severity: 'critical',
+  subjectKind: ['vmid', 'application'],
+  description:
+    'An application that you have confirmed, added or configured has failed for six minutes in a running guest, or a restart has not cured one.',
+  firstStep: 'Open the guest’s console, and check the application and its log.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (subjectName) => `${subjectName} is down`,
+  findProblems: (context) => listFindings(context, isWorthRinging),
+  isKnown(context, subject) {
+    const { guest, reported, application } = findSubject(subject, context)
+    return (
+      isGuestListFresh(context) && (guest === undefined || (reported !== undefined && application?.state !== 'down'))
+    )
+  },
+  describeResolution(subject, context) {
+    const { guest, application } = findSubject(subject, context)
+    if (guest === undefined) return `Guest ${subject.split('/')[0]} was removed.`
+    if (application?.state !== 'up') return describeRetirement(guest)
+    const { title, name, host } = application
+    return `${(name ?? host) === undefined ? capitalize(title) : title} in ${formatGuestName(guest)} answers again.`
+  },
+}
+
+const applicationMissing: CheckAlert = {
+  ...applicationDown,
+  severity: 'warning',
+  description:
+    'An application that the watchdog has found by itself has failed for six minutes in a running guest. It may be dead, or it may have been removed.',
+  firstStep:
+    'Check it in the guest. If you have removed it, choose "Stop watching" on the guest’s screen in the watchdog’s web UI.',
+  isReportedOnce: true,
+  summary: (subjectName) => `${subjectName} has stopped answering`,
+  findProblems: (context) =>
+    listFindings(
+      context,
+      (guest, application) =>
+        !isWorthRinging(guest, application) && !isOpen(context, 'PveApplicationDown', toSubject(guest, application)),
+    ),
+}
+
+const applicationRestart: CheckAlert = {
+  severity: 'warning',
+  subjectKind: 'guest',
+  description:
+    'A guest will be restarted in five minutes, because its applications are down and you have allowed that. This alert ignores quiet hours.',
+  firstStep: 'If you are working in the guest, acknowledge this alert to cancel the restart.',
+  forMs: 0,
+  keepFiringMs: 0,
+  everyTime: true,
+  isReportedOnce: true,
+  summary: (subjectName) => `${subjectName} will be restarted in five minutes`,
+  findProblems: (context) =>
+    listTroubledGuests(context).flatMap((reported) => {
+      const { guest, restart } = reported
+      if (restart === undefined || restart.stage === 'failed') return []
+      return {
+        subject: guest.id,
+        sentence: describeFailures(reported, listDown(reported)),
+        facts: { outageMs: restart.outageMs },
+        occurrenceId: String(restart.announcedMs),
+      }
+    }),
+  // An application that is still down needs an alert of its own before this one ends.
+  isKnown(context, subject) {
+    const guest = findGuestById(context.model, subject)
+    const reported = withReport(guest, context)
+    if (reported === undefined) return guest === undefined && isGuestListFresh(context)
+    return listDown(reported).every((application) => findSuppression(reported, application) === undefined)
+  },
+  describeResolution: (subject, context) =>
+    guestResolutionMessage((name, guest) => {
+      const states = withReport(guest, context)?.applications.map(({ state }) => state) ?? []
+      if (states.includes('down')) return `No further restart of ${name} is planned.`
+      return states.includes('up') ? `The watched applications in ${name} answer again.` : describeRetirement(guest)
+    })(subject, context),
+}
+
+export const guestApplications: Check = {
+  name: 'applications',
+  title: 'Applications',
+  area: 'guests',
+  sections: ['resources'],
+  applies: ({ evidence }) => evidence.applications?.isInUse() === true,
+  alerts: {
+    PveApplicationDown: applicationDown,
+    PveApplicationMissing: applicationMissing,
+    PveApplicationRestart: applicationRestart,
+  },
+  listUncheckedItems: (context) => [
+    ...listTroubledGuests(context).flatMap(({ guest, applications }) =>
+      applications
+        .filter(({ isUnchecked, origin }) => isUnchecked && origin !== 'found')
+        .map(({ title, detail = '' }) => ({
+          node: guest.node,
+          description: `${title} in ${formatGuestName(guest)}`,
+          why: `${capitalize(stripFinalPeriod(detail))}.`,
+        })),
+    ),
+    ...(isGuestListFresh(context) ? (context.evidence.applications?.listConfiguredVmids() ?? []) : [])
+      .filter((vmid) => !context.model.guests.some((guest) => guest.vmid === vmid))
+      .map((vmid) => ({
+        description: `the applications of guest ${vmid}`,
+        why: 'There is no such guest. Correct or remove its entry under `applications.guests`.',
+      })),
+  ],
+}

@@ -1,0 +1,53 @@
+import type { Hold } from '../../codes.ts'
+import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
+import type { GuestApplications } from '../../state/features/applications.ts'
+
+// A guest can claim any address. This file chooses the one at which its applications may be probed.
+
+/** The private ranges of RFC 1918, and those of RFC 5737, which are not routed either. */
+const PRIVATE_IPV4 = /^(?:10|192\.168|172\.(?:1[6-9]|2\d|3[01])|192\.0\.2|198\.51\.100|203\.0\.113)\./
+/** Unique local addresses, without the prefixes of the clouds' metadata services. */
+const PRIVATE_IPV6 = /^(?!fd00:ec2:|fd20:ce:)f[cd][\da-f]{2}:/
+
+export type AddressRules = {
+  /** Reports whether an address is that of a node, a power device or the watchdog. */
+  readonly isReserved: (address: string) => boolean
+  readonly isReportedByOtherGuest: (address: string) => boolean
+  /** The watchdog's own subnets. */
+  readonly subnets: readonly string[]
+}
+
+export type AddressChoice = { readonly address: string | undefined; readonly addressProblem: Hold | undefined }
+
+/** A guest whose agent has stopped keeps the address at which it last answered. */
+export function chooseAddress(
+  { record, observations: { network } }: GuestApplications,
+  rules: AddressRules,
+): AddressChoice {
+  const refuse = (addressProblem: Hold | undefined) => ({ address: undefined, addressProblem })
+  if (network === undefined) return refuse({ code: 'unread', sentence: 'Its address has not been read yet.' })
+  const remembered = network.error === undefined || record.address === undefined ? [] : [record.address]
+  const ranked = [...remembered, ...network.addresses].sort(
+    (a, b) => rankAddress(a, record.address, rules) - rankAddress(b, record.address, rules),
+  )
+  const address = ranked.find((each) => findAddressProblem(each, rules) === undefined)
+  if (address !== undefined) return { address, addressProblem: undefined }
+  if (ranked[0] !== undefined) return refuse(findAddressProblem(ranked[0], rules))
+  return refuse({ code: 'no-address', sentence: network.error ?? 'Its network cards have no address.' })
+}
+
+function rankAddress(address: string, lastAnswered: string | undefined, rules: AddressRules): number {
+  if (address === lastAnswered) return 0
+  const isRouted = (findSubnet(rules, [address]) ?? ROUTED) === ROUTED
+  return (address.includes(':') ? 3 : 1) + Number(isRouted)
+}
+
+function findAddressProblem(address: string, rules: AddressRules): Hold | undefined {
+  if (!PRIVATE_IPV4.test(address) && !PRIVATE_IPV6.test(address))
+    return { code: 'not-private', sentence: `Its address ${address} is not a private one.` }
+  if (rules.isReserved(address))
+    return { code: 'reserved', sentence: `Its address ${address} is that of a node, a power device or the watchdog.` }
+  if (rules.isReportedByOtherGuest(address))
+    return { code: 'duplicate', sentence: `Another guest reports its address ${address} too.` }
+  return undefined
+}

@@ -1,0 +1,92 @@
+import type { SubjectChange } from '../../cluster/identities.ts'
+import { type CodedFailure, failure, type Result } from '../../result.ts'
+import type { Application, ApplicationRecord, GuestApplications } from '../../state/features/applications.ts'
+import type { ServiceChange, State } from '../../state/types.ts'
+import { listApplications, listLearning } from './health.ts'
+import { explainForbiddenPort, formatApplication, getApplicationId } from './ports.ts'
+
+// This file applies the choices that an operator makes on a guest's screen.
+
+export const MAX_APPLICATIONS = 64
+
+export type ApplicationChoice =
+  | {
+      readonly do: 'add'
+      readonly protocol: 'http' | 'https'
+      readonly port: number
+      readonly path: string
+      readonly name?: string
+    }
+  /** `confirm` also watches an application again that was stopped. */
+  | { readonly do: 'confirm' | 'stop-watching'; readonly id: string }
+  | { readonly do: 'mark-essential'; readonly id: string; readonly isEssential: boolean }
+  | { readonly do: 'allow-restart'; readonly isAllowed: boolean }
+
+export type ChoiceFailure = 'not-found' | 'configured' | 'forbidden-port' | 'too-many'
+
+/** `clause` completes a sentence that begins with the operator's name and ends with the guest's. */
+type ChoiceResult = Result<{ record: ApplicationRecord; clause: string }, CodedFailure<ChoiceFailure>>
+
+const CONFIGURED = failure('configured', 'This is set under `applications` in the configuration. Change it there.')
+
+export function applyChoice(guest: GuestApplications, choice: ApplicationChoice): ChoiceResult {
+  if (choice.do === 'add') return addApplication(guest, choice)
+  if (choice.do === 'allow-restart') {
+    if (guest.policy.mayRestart !== undefined) return CONFIGURED
+    const record = { ...guest.record, mayRestart: choice.isAllowed, chosenMs: guest.now.wallMs }
+    return { ok: true, record, clause: `turned ${choice.isAllowed ? 'on' : 'off'} restarts for dead applications in` }
+  }
+  const application = [...listApplications(guest), ...listLearning(guest)].find(({ id }) => id === choice.id)
+  if (application === undefined) return failure('not-found', 'The guest has no such application.')
+  const origin = application.origin === 'found' ? 'confirmed' : application.origin
+  switch (choice.do) {
+    case 'confirm':
+      return store(guest, { ...application, origin, isIgnored: false }, 'confirmed')
+    case 'stop-watching':
+      return store(guest, { ...application, isIgnored: true }, 'stopped watching')
+    case 'mark-essential': {
+      const { isEssential } = choice
+      return store(guest, { ...application, origin, isEssential }, isEssential ? 'marked as essential' : 'unmarked')
+    }
+  }
+}
+
+function addApplication(guest: GuestApplications, choice: Extract<ApplicationChoice, { do: 'add' }>): ChoiceResult {
+  const { protocol, port, path, name } = choice
+  const reason = explainForbiddenPort(choice)
+  if (reason !== undefined) return failure('forbidden-port', `The watchdog does not probe this, because ${reason}.`)
+  return store(guest, { id: getApplicationId(choice), protocol, port, path, name, origin: 'added' }, 'added')
+}
+
+function store({ policy, record, now }: GuestApplications, application: Application, verb: string): ChoiceResult {
+  if (policy.checks.some(({ id }) => id === application.id)) return CONFIGURED
+  const others = record.applications.filter(({ id }) => id !== application.id)
+  if (others.length === record.applications.length && others.length >= MAX_APPLICATIONS)
+    return failure(
+      'too-many',
+      `A guest can have ${MAX_APPLICATIONS} applications. List further ones in the configuration.`,
+    )
+  const down = record.down.filter(({ id }) => id !== application.id || !application.isIgnored)
+  return {
+    ok: true,
+    record: { ...record, applications: [...others, application], down, chosenMs: now.wallMs },
+    clause: `${verb} ${formatApplication(application)} in`,
+  }
+}
+
+/** Ends the record of a guest that has gone, or moves it to the ID under which that was restored, as with ignore rules. */
+export function followIdentity(
+  state: State,
+  { from, to, movesRulesBeforeMs = Infinity }: SubjectChange,
+): ServiceChange[] {
+  const collection = 'guestApplications'
+  const key = `${from.cluster}/${from.guest}`
+  const record = state.guestApplications[key]
+  if (record === undefined) return []
+  const removal = { collection, key, value: undefined } as const
+  const newKey = `${from.cluster}/${to?.guest}`
+  const { applications, mayRestart, chosenMs, restarts } = record
+  const hasOwnChoices = state.guestApplications[newKey]?.chosenMs !== undefined
+  if (to === undefined || hasOwnChoices || (chosenMs ?? 0) >= movesRulesBeforeMs) return [removal]
+  return [removal, { collection, key: newKey, value: { applications, mayRestart, chosenMs, restarts, down: [] } }]
+}

@@ -1,0 +1,99 @@
+import type { HoldTarget } from '../../actions/hold-rules.ts'
+import { listActiveHolds } from '../../actions/holds.ts'
+import type { ExternalFacts } from '../../cluster/external-facts.ts'
+import { isSilenced } from '../../cluster/guest-state.ts'
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
+import { findBlockingCephProblem, findMissingStorage, listNodeStorages } from '../../cluster/storage-problems.ts'
+import { CONSOLE_TASKS, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
+import type { Hold } from '../../codes.ts'
+import { getDependencies, listServices } from '../../dependencies/queries.ts'
+import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
+import type { GuestMonitorState } from '../../state/features/guests.ts'
+import { getRoundState } from '../../state/initial.ts'
+import type { State } from '../../state/types.ts'
+import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
+import { findMissingMount } from '../start/readiness.ts'
+
+// This file knows why the applications of a guest may be away without a fault of their own.
+
+/** A guest that its owner stops for less than this is probably being restarted. */
+const RETIRED_AFTER_MS = 15 * MINUTE_MS
+
+export type Surroundings = {
+  readonly state: State
+  readonly model: ClusterModel
+  readonly facts: ExternalFacts
+  readonly toHoldTarget: (guest: GuestModel) => HoldTarget
+}
+
+/** Returns the reason why a guest's applications are not expected to answer now. */
+export function findExcuse(guest: GuestModel, surroundings: Surroundings): Hold | undefined {
+  return (
+    findGuestExcuse(guest, surroundings) ??
+    findStorageExcuse(guest, surroundings) ??
+    findSiteExcuse(guest, surroundings)
+  )
+}
+
+function findGuestExcuse(guest: GuestModel, { model, state }: Surroundings): Hold | undefined {
+  const { id, running, frozen, lock, vmid } = guest
+  if (!model.trusted || running === undefined)
+    return { code: 'cluster-unknown', sentence: 'It is not known whether the guest is running.' }
+  if (isSilenced(guest)) return { code: 'tag', sentence: 'The guest has the tag no-alert or maintenance.' }
+  if (!running) return { code: 'stopped', sentence: 'The guest is stopped.' }
+  if (frozen !== undefined || state.alerts[`ProxmoxGuestHung/${model.cluster}/${id}`]?.raised?.holds)
+    return { code: 'frozen', sentence: 'The guest is paused or hung.' }
+  if (lock !== undefined) return { code: 'locked', sentence: `The guest is locked (${lock}).` }
+  // A console can stay open for days, and the backup of other guests can take all night.
+  const task =
+    guest.task &&
+    model.tasks.find((each) => isRunning(each) && isTaskForGuest(each, vmid) && !CONSOLE_TASKS.has(each.type))
+  return task && { code: 'task', sentence: `A ${task.type} task is running on the guest.` }
+}
+
+function findStorageExcuse(guest: GuestModel, { model, facts: { readiness } }: Surroundings): Hold | undefined {
+  const { node, needs = [] } = guest
+  const missing = findMissingStorage(guest, model) ?? (readiness && findMissingMount(guest, model, readiness)?.storage)
+  if (missing !== undefined) return { code: 'storage', sentence: `Storage ${missing} is not active on ${node}.` }
+  const isOnCeph = listNodeStorages(node, model).some(({ storage, type }) => type === 'rbd' && needs.includes(storage))
+  const sentence = isOnCeph && model.ceph !== undefined ? findBlockingCephProblem(model.ceph.value) : undefined
+  return sentence === undefined ? undefined : { code: 'storage', sentence }
+}
+
+function findSiteExcuse(guest: GuestModel, { state, model, facts, toHoldTarget }: Surroundings): Hold | undefined {
+  const { cluster } = model
+  const target = toHoldTarget(guest)
+  if (facts.nodesExpectedDown?.includes(guest.node) || state.liveHosts[target.host ?? '']?.verdict === 'down')
+    return { code: 'node', sentence: `${guest.node} is down or in maintenance.` }
+  if (isCutOff(state, state.guestApplications[`${cluster}/${guest.id}`]?.address))
+    return { code: 'self-isolated', sentence: 'The watchdog’s own network or its router is down.' }
+  return listActiveHolds(state, 'guest-recovery', { cluster, ...target }, model.at).find(
+    ({ code }) => code === 'guest-patching' || code === 'power-failure',
+  )
+}
+
+function isCutOff(state: State, address: string | undefined): boolean {
+  if (getRoundState(state).referencesAnswer === false) return true
+  const map = getDependencies(state)
+  const isRouterDown = listServices(map, 'gateway').some(
+    ({ providers }) =>
+      providers.length > 0 &&
+      providers.every(({ guest, host = '' }) => guest?.isStopped || state.liveHosts[host]?.verdict === 'down'),
+  )
+  return isRouterDown && address !== undefined && findSubnet(map, [address]) === ROUTED
+}
+
+/** Reports whether the owner no longer expects a guest's applications to answer, so that their outage ends. */
+export function isRetired(guest: GuestModel, { model, facts }: Surroundings): boolean {
+  const { stop, stoppedMs = Infinity } = facts.guestRuns?.[guest.id] ?? {}
+  const isStoppedOnPurpose = stop?.cause === 'person' || stop?.cause === 'unknown' || stop?.cause === 'node-stop'
+  return isSilenced(guest) || (isStoppedOnPurpose && model.at.wallMs - stoppedMs >= RETIRED_AFTER_MS)
+}
+
+/** Returns the time since a guest's system booted. Proxmox's uptime of a VM runs on across a reset and a reboot from inside. */
+export function measureUptimeMs(guest: GuestModel, { record, observations }: GuestMonitorState, now: Instant): number {
+  const bootTimes = [observations.rebootedAt, observations.loggedResetAt, record.resets.at(-1), record.last?.at]
+  let uptimeMs = guest.running ? guest.row.uptimeS * 1000 + guest.ageMs : 0
+  for (const at of bootTimes) if (at !== undefined) uptimeMs = Math.min(uptimeMs, Math.abs(elapsedMs(at, now)))
+  return uptimeMs
+}

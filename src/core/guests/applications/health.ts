@@ -1,0 +1,155 @@
+import type { Hold } from '../../codes.ts'
+import type {
+  Application,
+  ApplicationHealth,
+  ApplicationObservations,
+  ApplicationRecord,
+  ApplicationReply,
+  DownApplication,
+  GuestApplications,
+} from '../../state/features/applications.ts'
+import { elapsedMs, HOUR_MS, MINUTE_MS } from '../../time.ts'
+import { COMMON_APPLICATIONS } from './ports.ts'
+
+// This file decides from the replies to probes which applications are watched, and which are down.
+
+export const DOWN_AFTER_MS = 6 * MINUTE_MS
+/** An application that has not answered since its guest booted is given this long. */
+const SLOW_START_MS = 15 * MINUTE_MS
+/** One answer does not end an outage, because an application that keeps crashing answers now and then. */
+const BACK_AFTER_MS = MINUTE_MS
+const LEARNING_MS = HOUR_MS
+/** Failures that begin within this time are one outage. */
+const SAME_OUTAGE_MS = 3 * MINUTE_MS
+/** A report needs a reading of the guest's address that is at most this old. */
+export const FRESH_ADDRESS_MS = MINUTE_MS
+
+/** Lists the configured and the stored applications, including those that the owner has stopped watching. */
+export function listApplications({ policy, record }: Pick<GuestApplications, 'policy' | 'record'>): Application[] {
+  const isReplaced = ({ id, port, origin }: Application) =>
+    policy.checks.some(
+      (check) => check.id === id || (origin === 'found' && check.host === undefined && check.port === port),
+    )
+  const stored = record.applications.filter(
+    (each) => !isReplaced(each) && (policy.discovers || each.origin !== 'found'),
+  )
+  return [...policy.checks, ...stored]
+}
+
+export function listWatched(guest: GuestApplications): Application[] {
+  return listApplications(guest).filter(({ isIgnored }) => !isIgnored)
+}
+
+/** Lists the common applications whose ports a scan tries. */
+export function listUndiscovered({ policy, record }: GuestApplications): Application[] {
+  if (!policy.discovers) return []
+  const known = [...policy.checks, ...record.applications].filter(({ host }) => host === undefined)
+  return COMMON_APPLICATIONS.filter(({ port }) => !known.some((each) => each.port === port))
+}
+
+/** Lists the applications that a scan has found, and that have not answered for an hour yet. */
+export function listLearning(guest: GuestApplications): Application[] {
+  return listUndiscovered(guest).filter(({ id }) => guest.observations.health[id]?.reply.outcome === 'answered')
+}
+
+/** Records the replies of one round, by application. Those that are neither watched nor answering are forgotten. */
+export function recordReplies(
+  guest: GuestApplications,
+  replies: ReadonlyMap<string, ApplicationReply>,
+): ApplicationObservations {
+  const { observations, now } = guest
+  const watchedIds = new Set(listWatched(guest).map(({ id }) => id))
+  const health: Record<string, ApplicationHealth> = {}
+  for (const [id, reply] of replies) {
+    const before = observations.health[id]
+    const since = (before?.reply.outcome === reply.outcome ? before.since : undefined) ?? now
+    const wasUnavailable = before?.wasUnavailable || reply.httpStatus === 503
+    if (reply.outcome === 'answered') health[id] = { reply, since, answeredAt: now }
+    else if (watchedIds.has(id)) health[id] = { ...before, reply, since, wasUnavailable }
+  }
+  return { ...observations, health, excuse: undefined }
+}
+
+/** After an excuse, an application has to fail for the whole time again. */
+export function recordExcuse(observations: ApplicationObservations, excuse: Hold): ApplicationObservations {
+  const entries = Object.entries(observations.health).map(([id, health]) => [
+    id,
+    health?.reply.outcome === 'failed' ? { ...health, since: undefined } : health,
+  ])
+  return { ...observations, health: Object.fromEntries(entries), excuse }
+}
+
+/** A guest that has lost its address cannot be reached by its users either. Any other lack of an address proves nothing. */
+export function getReplyWithoutAddress({
+  record,
+  observations: { addressProblem },
+}: GuestApplications): ApplicationReply {
+  if (addressProblem?.code === 'no-address' && record.address !== undefined)
+    return { outcome: 'failed', detail: 'the guest has lost its address' }
+  return { outcome: 'unknown', detail: addressProblem?.sentence ?? '' }
+}
+
+/** Returns for how long every probe has had this outcome, or undefined if the last one had another. */
+export function measureOutcomeMs(
+  { observations, now }: GuestApplications,
+  id: string,
+  outcome: ApplicationReply['outcome'],
+) {
+  const { reply, since } = observations.health[id] ?? {}
+  return reply?.outcome === outcome && since !== undefined ? elapsedMs(since, now) : undefined
+}
+
+export function hasAnsweredInThisRun({ observations, uptimeMs, now }: GuestApplications, id: string): boolean {
+  const answeredAt = observations.health[id]?.answeredAt
+  return answeredAt !== undefined && elapsedMs(answeredAt, now) < uptimeMs
+}
+
+export function findDown({ record }: GuestApplications, id: string): DownApplication | undefined {
+  return record.down.find((each) => each.id === id)
+}
+
+/** Reports whether the current probes prove that an application is down. */
+export function isOverdue(guest: GuestApplications, id: string): boolean {
+  const mayBeStarting = guest.uptimeMs < SLOW_START_MS && !hasAnsweredInThisRun(guest, id)
+  return !mayBeStarting && (measureOutcomeMs(guest, id, 'failed') ?? 0) >= DOWN_AFTER_MS
+}
+
+/**
+ * Brings a guest's record up to date after its probes. `outagesMs` has the start of each outage in the cluster, so that a
+ * new failure can join one.
+ */
+export function updateRecord(guest: GuestApplications, outagesMs: ReadonlySet<number>): ApplicationRecord {
+  const { record, observations } = guest
+  const learned = listLearning(guest).filter(({ id }) => (measureOutcomeMs(guest, id, 'answered') ?? 0) >= LEARNING_MS)
+  const watched = [...listWatched(guest), ...learned]
+  const hasAnswered = watched.some(
+    ({ id, host }) => host === undefined && observations.health[id]?.reply.outcome === 'answered',
+  )
+  return {
+    ...record,
+    applications: [...record.applications, ...learned],
+    address: hasAnswered ? observations.address : record.address,
+    down: watched.flatMap(({ id }) => followDown(guest, id, outagesMs) ?? []),
+  }
+}
+
+function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet<number>): DownApplication | undefined {
+  const { observations, now } = guest
+  const down = findDown(guest, id)
+  if (down !== undefined) return (measureOutcomeMs(guest, id, 'answered') ?? 0) >= BACK_AFTER_MS ? undefined : down
+  const isAddressFresh =
+    observations.network !== undefined && elapsedMs(observations.network.at, now) < FRESH_ADDRESS_MS
+  if (!isOverdue(guest, id) || !isAddressFresh) return undefined
+  const sinceMs = Math.round(now.wallMs - (measureOutcomeMs(guest, id, 'failed') ?? 0))
+  const outageMs = [...outagesMs].find((startMs) => Math.abs(startMs - sinceMs) <= SAME_OUTAGE_MS) ?? sinceMs
+  return { id, sinceMs, outageMs }
+}
+
+/** Returns when the latest of a guest's current failures began, whether or not it has lasted for six minutes. */
+export function findLatestFailureMs(guest: GuestApplications): number | undefined {
+  const times = listWatched(guest).flatMap(({ id }) => {
+    const failingMs = measureOutcomeMs(guest, id, 'failed')
+    return findDown(guest, id)?.sinceMs ?? (failingMs === undefined ? [] : guest.now.wallMs - failingMs)
+  })
+  return times.length === 0 ? undefined : Math.max(...times)
+}

@@ -1,0 +1,79 @@
+import type { Application, ApplicationEndpoint } from '../../state/features/applications.ts'
+
+type WebPort = readonly [port: number, protocol: 'http' | 'https', name?: string]
+
+/** The default web ports of common applications. A port that many of them use has no name. */
+const WEB_PORTS: readonly WebPort[] = [
+  [80, 'http'],
+  [81, 'http', 'Nginx Proxy Manager'],
+  [443, 'https'],
+  [1880, 'http', 'Node-RED'],
+  [2283, 'http', 'Immich'],
+  [2342, 'http', 'PhotoPrism'],
+  [3000, 'http'],
+  [3001, 'http'],
+  [4533, 'http', 'Navidrome'],
+  [5000, 'http'],
+  [5006, 'http'],
+  [5055, 'http', 'Seerr'],
+  [5380, 'http', 'Technitium'],
+  [5678, 'http', 'n8n'],
+  [6052, 'http', 'ESPHome'],
+  [6767, 'http', 'Bazarr'],
+  [7575, 'http', 'Homarr'],
+  [7878, 'http', 'Radarr'],
+  [8000, 'http'],
+  [8007, 'https', 'Proxmox Backup Server'],
+  [8080, 'http'],
+  [8081, 'http'],
+  [8083, 'http'],
+  [8096, 'http', 'Jellyfin or Emby'],
+  [8112, 'http', 'Deluge'],
+  [8123, 'http', 'Home Assistant'],
+  [8181, 'http'],
+  [8384, 'http', 'Syncthing'],
+  [8443, 'https'],
+  [8581, 'http', 'Homebridge'],
+  [8686, 'http', 'Lidarr'],
+  [8971, 'https', 'Frigate'],
+  [8989, 'http', 'Sonarr'],
+  [9000, 'http'],
+  [9090, 'http'],
+  [9091, 'http'],
+  [9443, 'https'],
+  [9696, 'http', 'Prowlarr'],
+  [9925, 'http', 'Mealie'],
+  [13378, 'http', 'Audiobookshelf'],
+  [32400, 'http', 'Plex'],
+]
+
+/** SSH, SQL Server, Oracle, MySQL, PostgreSQL, Redis and MongoDB. */
+const BANNING_PORTS = [22, 1433, 1521, 3306, 5432, 6379, 27017]
+
+export const COMMON_APPLICATIONS: readonly Application[] = WEB_PORTS.map(([port, protocol, name]) => ({
+  id: String(port),
+  protocol,
+  port,
+  path: '/',
+  name,
+  origin: 'found',
+}))
+
+/** Says why a port must not be probed, if that is so. Only the owner's plain TCP check may reach SSH or a database. */
+export function explainForbiddenPort({ port, protocol }: Pick<ApplicationEndpoint, 'port' | 'protocol'>) {
+  if (port === 515 || (port >= 9100 && port <= 9107)) return `printers print whatever is sent to port ${port}`
+  if (protocol !== 'tcp' && BANNING_PORTS.includes(port))
+    return `port ${port} belongs to SSH or a database, which may ban a client that sends web requests`
+  return undefined
+}
+
+/** The query is left out, because it may hold a secret. */
+export function getApplicationId({ host, port, path }: ApplicationEndpoint): string {
+  const [shownPath] = path.split('?')
+  return `${host === undefined ? '' : `${host}:`}${port}${shownPath === '/' ? '' : shownPath}`
+}
+
+export function formatApplication({ id, name, host }: Application): string {
+  const place = host === undefined ? `port ${id}` : id
+  return name === undefined ? place : `${name} (${place})`
+}

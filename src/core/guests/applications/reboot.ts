@@ -1,0 +1,51 @@
+import { REBOOT_WANTED_S } from '../../cluster/guest-stops.ts'
+import { isRebootTask } from '../../cluster/guest-tasks.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
+import { isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
+import type { Task } from '../../cluster/types.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
+import { MINUTE_S } from '../../time.ts'
+import type { Surroundings } from './excuses.ts'
+import { RESTART_LIMIT_MS } from './restart.ts'
+import type { WatchedGuest } from './restart-evidence.ts'
+
+// This file follows a reboot that has been requested (`vm_reboot` in qemu-server 9.2.6 and pve-container 6.1.10).
+
+const LIMIT_S = RESTART_LIMIT_MS / 1000
+/** The watchdog knows a node's clock only to within a few seconds. */
+const CLOCK_ERROR_S = 10
+
+/** Proxmox kills a container at the timeout, so the watchdog needs time to stop the task before that. */
+export function getRebootTimeoutS({ type }: GuestModel): number {
+  return type === 'lxc' ? 2 * LIMIT_S : LIMIT_S
+}
+
+/**
+ * Returns the watchdog's own reboot task if it has to be stopped. Besides killing a container in the end, the task locks
+ * its guest, which the power failure plan could then not shut down.
+ */
+export function findRebootToStop({ guest, record }: WatchedGuest, { model, state }: Surroundings): Task | undefined {
+  const { rebootRequestedS: requestedS } = record
+  if (requestedS === undefined) return undefined
+  const task = model.tasks.find(
+    (each) =>
+      isRebootTask(each) &&
+      isRunning(each) &&
+      isTaskForGuest(each, guest.vmid) &&
+      Math.abs(each.startS - requestedS) < MINUTE_S,
+  )
+  const waitedS = getNodeTimes(model, guest.node).nowS - requestedS
+  const isOnBattery = activePowerOutage(state) !== undefined && waitedS >= MINUTE_S
+  return isOnBattery || (guest.type === 'lxc' && waitedS >= LIMIT_S) ? task : undefined
+}
+
+/** Reports whether the guest may still power off because of the requested reboot. */
+export function isRebootOutstanding({ guest, record, uptimeMs }: WatchedGuest, { model }: Surroundings): boolean {
+  if (record.rebootRequestedS === undefined) return false
+  if (guest.running === undefined) return true
+  const waitedS = getNodeTimes(model, guest.node).nowS - record.rebootRequestedS
+  if (waitedS >= REBOOT_WANTED_S) return false
+  const hasBooted = guest.running && uptimeMs / 1000 < waitedS + CLOCK_ERROR_S
+  return !hasBooted
+}

@@ -1,0 +1,72 @@
+import type { Hold } from '../../codes.ts'
+import type { Application, ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
+import { findDown, isOverdue, listApplications, listLearning, listWatched } from './health.ts'
+import { formatApplication } from './ports.ts'
+import { mayRestart, type WatchedGuest } from './restart-evidence.ts'
+
+/** Describes the applications of a guest. `lastingBlocker` is the reason why it would never be restarted. */
+export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Hold | undefined): ApplicationReport {
+  const { policy, record, observations } = watched
+  const { address, network, excuse, restartHold } = observations
+  const applications = [
+    ...listApplications(watched).map((application) => toStatus(watched, application, getState(watched, application))),
+    ...listLearning(watched).map((application) => toStatus(watched, application, 'learning')),
+  ]
+  return {
+    applications: applications.sort((a, b) => a.port - b.port),
+    address,
+    isAddressConfirmed: address === undefined || network?.addresses.includes(address) === true,
+    notWatched: explainNotWatched(watched),
+    excuse,
+    mayRestart: mayRestart(watched),
+    isRestartConfigured: policy.mayRestart !== undefined,
+    restart: record.restart,
+    restartHold: lastingBlocker ?? restartHold,
+  }
+}
+
+function getState(watched: WatchedGuest, { id, isIgnored }: Application): ApplicationStatus['state'] {
+  const { excuse, health } = watched.observations
+  if (isIgnored) return 'ignored'
+  if (findDown(watched, id) !== undefined) return 'down'
+  if (excuse !== undefined || !watched.guest.running) return 'unknown'
+  return ({ answered: 'up', failed: 'failing', unknown: 'unknown' } as const)[health[id]?.reply.outcome ?? 'unknown']
+}
+
+function toStatus(
+  watched: WatchedGuest,
+  application: Application,
+  state: ApplicationStatus['state'],
+): ApplicationStatus {
+  const { id } = application
+  const { excuse, health } = watched.observations
+  const reply = state === 'ignored' ? undefined : health[id]?.reply
+  return {
+    ...application,
+    title: formatApplication(application),
+    state,
+    detail: state === 'unknown' && excuse !== undefined ? excuse.sentence : reply?.detail,
+    down: findDown(watched, id),
+    isOverdue: isOverdue(watched, id),
+    isUnchecked: excuse === undefined && reply?.outcome === 'unknown',
+  }
+}
+
+function explainNotWatched(watched: WatchedGuest): Hold | undefined {
+  const { guest, policy, record, observations } = watched
+  const { address, addressProblem, excuse, scan } = observations
+  const applications = listWatched(watched)
+  if (applications.length > 0)
+    return record.down.length > 0 || applications.some(({ host }) => host !== undefined) ? undefined : addressProblem
+  if (!policy.discovers) return { code: 'off', sentence: '`applications.discover` is off, and none has been added.' }
+  if (guest.running === false) return { code: 'stopped', sentence: 'The guest is stopped.' }
+  if (scan === undefined) return excuse ?? { code: 'unread', sentence: 'Its ports have not been tried yet.' }
+  if (addressProblem !== undefined) return addressProblem
+  if (listLearning(watched).length > 0)
+    return { code: 'learning', sentence: 'An application is watched once it has answered for an hour.' }
+  if (record.applications.length > 0)
+    return { code: 'ignored', sentence: 'You have stopped watching its applications.' }
+  return scan.isReachable
+    ? { code: 'nothing-found', sentence: `None of the common web ports answers at ${address}.` }
+    : { code: 'unreachable', sentence: `${address} is out of the watchdog’s reach, or a firewall drops its probes.` }
+}

@@ -1,0 +1,100 @@
+import type { ExternalFacts } from '../../cluster/external-facts.ts'
+import { getGrantedPrivileges } from '../../cluster/granted-privileges.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import type { Hold } from '../../codes.ts'
+import { describeService, getDependencies, listServices, listServicesAt } from '../../dependencies/queries.ts'
+import { formatGuestName, formatShortList } from '../../format.ts'
+import type { GuestApplications, RestartAnnouncement, RestartEvidence } from '../../state/features/applications.ts'
+import type { State } from '../../state/types.ts'
+import { DAY_MS, elapsedMs, MINUTE_MS } from '../../time.ts'
+import { findClusterResetBlocker, isExcludedFromRecovery } from '../recover.ts'
+import { checkCrashLoop } from '../start/crash-loops.ts'
+import { findExcuse, type Surroundings } from './excuses.ts'
+import { findDown, findLatestFailureMs, hasAnsweredInThisRun, isOverdue, listWatched } from './health.ts'
+
+// This file reduces the state of a cluster to the facts that the restart of a guest rests on.
+
+/** A failure in another guest that began this much earlier may have the same cause, or be the cause. */
+const RELATED_FAILURE_MS = 15 * MINUTE_MS
+
+export type WatchedGuest = GuestApplications & { readonly guest: GuestModel }
+
+export type RestartContext = Surroundings & {
+  /** The guests of the cluster that have a failing application. */
+  readonly failingGuests: readonly WatchedGuest[]
+  readonly announcement?: RestartAnnouncement
+}
+
+export const mayRestart = ({ policy, record }: GuestApplications) => policy.mayRestart ?? record.mayRestart ?? false
+
+export function listRecentRestarts({ record, now }: GuestApplications) {
+  return record.restarts.filter((at) => elapsedMs(at, now) < DAY_MS)
+}
+
+export function collectRestartEvidence(watched: WatchedGuest, context: RestartContext): RestartEvidence {
+  const { guest, record, observations, now } = watched
+  const applications = listWatched(watched).map(({ id, host, isEssential = false }) => ({
+    isDown: findDown(watched, id) !== undefined,
+    isOverdue: isOverdue(watched, id),
+    isEssential,
+    isInGuest: host === undefined || observations.health[id]?.reply.address === observations.address,
+    hasAnsweredInThisRun: hasAnsweredInThisRun(watched, id),
+    wasUnavailable: observations.health[id]?.wasUnavailable === true,
+  }))
+  return {
+    mayRestart: mayRestart(watched),
+    applications,
+    restart: record.restart && { stage: record.restart.stage, at: record.restart.at },
+    announcement: context.announcement,
+    recentRestarts: listRecentRestarts(watched).length,
+    blocker:
+      findLastingBlocker(guest, context.model.cluster, context.state, context.facts) ??
+      findExcuse(guest, context) ??
+      findClusterResetBlocker(guest, context.model) ??
+      checkOtherGuests(watched, context) ??
+      checkConfiguration(watched) ??
+      // The starter would not bring such a guest back if it powered off late.
+      (context.facts.readiness && checkCrashLoop(guest, context.facts.readiness)),
+    now,
+  }
+}
+
+/** Returns a reason why a guest is never restarted, unless its owner changes something. */
+export function findLastingBlocker(
+  guest: GuestModel,
+  cluster: string,
+  state: State,
+  { privileges }: ExternalFacts,
+): Hold | undefined {
+  if (isExcludedFromRecovery(guest)) return { code: 'tag', sentence: 'It has the tag no-recover or maintenance.' }
+  const map = getDependencies(state)
+  const [service] = listServicesAt(map, { cluster, guest: guest.id })
+  if (service !== undefined) return { code: 'needed', sentence: `It runs ${describeService(service)}.` }
+  if (listServices(map, 'watchdog').some(({ uncheckedGuests }) => uncheckedGuests?.[cluster]?.includes(guest.id)))
+    return { code: 'needed', sentence: 'The watchdog may be running in it.' }
+  if (privileges === undefined || getGrantedPrivileges(`/vms/${guest.vmid}`, privileges).includes('VM.PowerMgmt'))
+    return undefined
+  return { code: 'privilege', sentence: 'The API token lacks VM.PowerMgmt. Add that privilege to its role in Proxmox.' }
+}
+
+function checkOtherGuests(watched: WatchedGuest, { failingGuests }: RestartContext): Hold | undefined {
+  const earliestMs = (findLatestFailureMs(watched) ?? 0) - RELATED_FAILURE_MS
+  const others = failingGuests.filter(
+    (other) => other.guest.id !== watched.guest.id && (findLatestFailureMs(other) ?? 0) >= earliestMs,
+  )
+  if (others.length === 0) return undefined
+  return {
+    code: 'several-fail',
+    sentence: `Applications in ${formatShortList(
+      others.map(({ guest }) => formatGuestName(guest)),
+      3,
+    )} have failed too, which suggests a common cause.`,
+  }
+}
+
+function checkConfiguration({ observations: { network, address } }: WatchedGuest): Hold | undefined {
+  if (address === undefined || !network?.addresses.includes(address))
+    return { code: 'address-unknown', sentence: 'Its address could not be confirmed.' }
+  if (network.hasPendingChanges === false) return undefined
+  return { code: 'pending-changes', sentence: 'A restart would apply the pending changes of its configuration.' }
+}

@@ -1,0 +1,89 @@
+import type { Hold } from '../../codes.ts'
+import { formatCount, formatDurationText } from '../../format.ts'
+import type { RestartEvidence } from '../../state/features/applications.ts'
+import { elapsedMs, MINUTE_MS } from '../../time.ts'
+
+// This file decides whether to restart a guest whose applications are down.
+
+/** The time that the owner has to cancel a restart, from the delivery of its announcement. */
+export const NOTICE_MS = 5 * MINUTE_MS
+/** The time that a guest has to shut down, boot and answer before its owner is called. */
+export const RESTART_LIMIT_MS = 10 * MINUTE_MS
+export const MAX_DAILY_RESTARTS = 3
+const DELIVERY_LIMIT_MS = 5 * MINUTE_MS
+/** An announced restart waits this long for a hold to end, and is then withdrawn. */
+const HOLD_LIMIT_MS = 2 * MINUTE_MS
+
+export type RestartDecision =
+  /** `end` forgets the restart, so that another can be announced. */
+  | { readonly action: 'nothing' | 'announce' | 'cancel' | 'restart' | 'end' }
+  | { readonly action: 'hold' | 'withdraw'; readonly hold: Hold }
+  | { readonly action: 'fail'; readonly sentence: string }
+
+/** `globalHold` is the result of `findGlobalResetBlocker`. */
+export function decideRestart(evidence: RestartEvidence, globalHold: Hold | undefined): RestartDecision {
+  const { restart, applications, mayRestart, now } = evidence
+  const isBroken = listReasons(evidence).length > 0
+  switch (restart?.stage) {
+    case undefined: {
+      if (!isBroken || !mayRestart) return { action: 'nothing' }
+      const hold = findRestartHold(evidence) ?? globalHold
+      return hold === undefined ? { action: 'announce' } : { action: 'hold', hold }
+    }
+    case 'announced':
+      if (!isBroken || !mayRestart) return { action: 'end' }
+      return followAnnouncement(evidence, Math.abs(elapsedMs(restart.at, now)), findRestartHold(evidence) ?? globalHold)
+    case 'sent':
+      if (!applications.some(({ isDown }) => isDown)) return { action: 'end' }
+      if (Math.abs(elapsedMs(restart.at, now)) < RESTART_LIMIT_MS) return { action: 'nothing' }
+      if (!isBroken) return { action: 'end' }
+      return {
+        action: 'fail',
+        sentence: `A restart of the guest has not helped within ${formatDurationText(RESTART_LIMIT_MS)}.`,
+      }
+    case 'cancelled':
+    case 'failed':
+      return { action: isBroken ? 'nothing' : 'end' }
+  }
+}
+
+/** Returns the applications that call for a restart: all of them if all are down, or else the essential ones that are. */
+function listReasons({ applications }: RestartEvidence): RestartEvidence['applications'] {
+  if (applications.every(({ isDown }) => isDown)) return applications
+  return applications.filter(({ isDown, isEssential }) => isDown && isEssential)
+}
+
+function followAnnouncement(
+  { announcement, now }: RestartEvidence,
+  announcedForMs: number,
+  hold: Hold | undefined,
+): RestartDecision {
+  if (announcement?.isAcknowledged) return { action: 'cancel' }
+  if (announcement?.sentMs === undefined) {
+    const sentence = 'The guest will not be restarted, because the warning that announces it has reached no channel.'
+    return announcedForMs < DELIVERY_LIMIT_MS ? { action: 'nothing' } : { action: 'fail', sentence }
+  }
+  const noticeMs = Math.min(announcedForMs, Math.abs(now.wallMs - announcement.sentMs))
+  if (noticeMs < NOTICE_MS) return { action: 'nothing' }
+  if (hold === undefined) return { action: 'restart' }
+  return { action: noticeMs < NOTICE_MS + HOLD_LIMIT_MS ? 'hold' : 'withdraw', hold }
+}
+
+function findRestartHold(evidence: RestartEvidence): Hold | undefined {
+  const { applications, blocker, recentRestarts } = evidence
+  if (blocker !== undefined) return blocker
+  if (applications.some(({ wasUnavailable }) => wasUnavailable))
+    return { code: 'unavailable', sentence: 'An application has answered with 503, as it does during an upgrade.' }
+  const reasons = listReasons(evidence)
+  const inGuest = reasons.filter(({ isInGuest }) => isInGuest)
+  if (inGuest.length === 0) return { code: 'elsewhere', sentence: 'The URL does not lead to the guest’s own address.' }
+  if (!inGuest.some(({ hasAnsweredInThisRun }) => hasAnsweredInThisRun))
+    return { code: 'never-answered', sentence: 'The application has not been seen to answer since the guest started.' }
+  if (!reasons.every(({ isOverdue }) => isOverdue))
+    return { code: 'settling', sentence: 'The application is being given time to recover.' }
+  if (recentRestarts < MAX_DAILY_RESTARTS) return undefined
+  return {
+    code: 'daily-budget',
+    sentence: `It was restarted ${formatCount(recentRestarts, 'time')} in the last 24 hours.`,
+  }
+}

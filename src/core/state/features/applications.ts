@@ -1,0 +1,182 @@
+import type { Hold } from '../../codes.ts'
+import type { Instant } from '../../time.ts'
+
+export const APPLICATION_PROTOCOLS = ['http', 'https', 'tcp'] as const
+export type ApplicationProtocol = (typeof APPLICATION_PROTOCOLS)[number]
+
+/** `found` by the watchdog, `confirmed` or `added` on the guest's screen, or `configured` in the file. */
+export const APPLICATION_ORIGINS = ['found', 'confirmed', 'added', 'configured'] as const
+
+export type ApplicationEndpoint = {
+  readonly protocol: ApplicationProtocol
+  /** The host of a configured URL. Without it, the guest's own address is probed. */
+  readonly host?: string
+  readonly port: number
+  readonly path: string
+}
+
+export type Application = ApplicationEndpoint & {
+  /** Unique within its guest, such as `8096`, `80/health` or `photos.example.com:443`. */
+  readonly id: string
+  readonly name?: string
+  readonly origin: (typeof APPLICATION_ORIGINS)[number]
+  /** Set if its failure alone justifies a restart of the guest. */
+  readonly isEssential?: boolean
+  /** Set if the owner has stopped watching it. It is kept, so that it is not found again. */
+  readonly isIgnored?: boolean
+}
+
+/** What the configuration says about the applications of one guest. */
+export type ApplicationPolicy = {
+  readonly discovers: boolean
+  readonly checks: readonly Application[]
+  /** If it is set, it outranks the choice on the guest's screen. */
+  readonly mayRestart?: boolean
+}
+
+/** `guests` has the guests that the configuration lists, by VMID. */
+export type ClusterApplicationPolicy = {
+  readonly discovers: boolean
+  readonly guests: ReadonlyMap<number, ApplicationPolicy>
+}
+
+/** An application that is down. Those that failed together share `outageMs`, also across guests. */
+export type DownApplication = { readonly id: string; readonly sinceMs: number; readonly outageMs: number }
+
+export const RESTART_STAGES = ['announced', 'cancelled', 'sent', 'failed'] as const
+
+/** The one restart that an outage may have. */
+export type ApplicationRestart = {
+  readonly stage: (typeof RESTART_STAGES)[number]
+  /** When this stage began. */
+  readonly at: Instant
+  readonly announcedMs: number
+  readonly outageMs: number
+  /** Why it has failed. */
+  readonly sentence?: string
+}
+
+/** The stored record of one guest's applications. It belongs to the guest's identity. */
+export type ApplicationRecord = {
+  readonly applications: readonly Application[]
+  readonly mayRestart?: boolean
+  /** When the owner last made a choice on the guest's screen. */
+  readonly chosenMs?: number
+  /** The address at which a watched application last answered. */
+  readonly address?: string
+  readonly down: readonly DownApplication[]
+  readonly restart?: ApplicationRestart
+  /** The restarts of the last day. */
+  readonly restarts: readonly Instant[]
+  /** The node's time at which a reboot was requested. While it is set, the guest is wanted even if it powers off. */
+  readonly rebootRequestedS?: number
+}
+
+export const EMPTY_APPLICATION_RECORD: ApplicationRecord = { applications: [], down: [], restarts: [] }
+
+/** What Proxmox says about a guest's network and configuration right now. */
+export type GuestNetwork = {
+  /** The addresses on the cards whose MAC addresses are in the guest's configuration. */
+  readonly addresses: readonly string[]
+  /** Why the guest itself has not reported them. `addresses` then has only those of its configuration. */
+  readonly error?: string
+  readonly hasPendingChanges?: boolean
+}
+
+export type ApplicationReply = {
+  /** `unknown` means that the probe could not run. */
+  readonly outcome: 'answered' | 'failed' | 'unknown'
+  readonly detail: string
+  readonly httpStatus?: number
+  /** The IP address that was probed. */
+  readonly address?: string
+  /** Set if the address has replied at all, even with a refusal. */
+  readonly isReachable?: boolean
+}
+
+export type ApplicationHealth = {
+  readonly reply: ApplicationReply
+  /** Since when every probe has had this outcome. An excuse ends a series of failures. */
+  readonly since?: Instant
+  readonly answeredAt?: Instant
+  /** Set if it has sent a 503 since it last answered. */
+  readonly wasUnavailable?: boolean
+}
+
+/** What has been seen of one guest's applications. It is kept only in memory. */
+export type ApplicationObservations = {
+  readonly health: Readonly<Record<string, ApplicationHealth | undefined>>
+  readonly checkedAt?: Instant
+  readonly scan?: { readonly at: Instant; readonly isReachable: boolean }
+  readonly network?: GuestNetwork & { readonly at: Instant }
+  /** The address that is probed, or the reason why there is none. */
+  readonly address?: string
+  readonly addressProblem?: Hold
+  /** The reason why its applications are not expected to answer now. */
+  readonly excuse?: Hold
+  /** The latest reason not to restart it. */
+  readonly restartHold?: Hold
+}
+
+/** Everything that is known about one guest's applications. */
+export type GuestApplications = {
+  readonly policy: ApplicationPolicy
+  readonly record: ApplicationRecord
+  readonly observations: ApplicationObservations
+  /** The time since the guest's system last booted. */
+  readonly uptimeMs: number
+  readonly now: Instant
+}
+
+/** What has become of the message that announced a restart. */
+export type RestartAnnouncement = { readonly sentMs?: number; readonly isAcknowledged: boolean }
+
+/** The facts from which a restart is decided. The holds of the site come from the state. */
+export type RestartEvidence = {
+  readonly mayRestart: boolean
+  readonly applications: readonly {
+    readonly isDown: boolean
+    /** Whether the current probes prove that too. */
+    readonly isOverdue: boolean
+    readonly isEssential: boolean
+    readonly isInGuest: boolean
+    readonly hasAnsweredInThisRun: boolean
+    readonly wasUnavailable: boolean
+  }[]
+  readonly restart?: Pick<ApplicationRestart, 'stage' | 'at'>
+  readonly announcement?: RestartAnnouncement
+  readonly recentRestarts: number
+  /** A reason not to restart that lies in the guest or its cluster. */
+  readonly blocker?: Hold
+  readonly now: Instant
+}
+
+export const APPLICATION_STATES = ['up', 'failing', 'down', 'unknown', 'learning', 'ignored'] as const
+
+export type ApplicationStatus = Application & {
+  /** A name for people, such as `Jellyfin (port 8096)`. */
+  readonly title: string
+  /** `failing` has not lasted for six minutes yet, and `learning` has not answered for an hour yet. */
+  readonly state: (typeof APPLICATION_STATES)[number]
+  /** The result of the last probe, or why there was none. */
+  readonly detail?: string
+  readonly down?: DownApplication
+  /** Whether the current probes prove that it is down. */
+  readonly isOverdue: boolean
+  /** Set if it should have been probed, but could not be. */
+  readonly isUnchecked: boolean
+}
+
+/** The applications of one guest, for alerts and screens. */
+export type ApplicationReport = {
+  readonly applications: readonly ApplicationStatus[]
+  readonly address?: string
+  readonly isAddressConfirmed: boolean
+  /** The reason why none of its applications is watched. */
+  readonly notWatched?: Hold
+  readonly excuse?: Hold
+  readonly mayRestart: boolean
+  readonly isRestartConfigured: boolean
+  readonly restart?: ApplicationRestart
+  readonly restartHold?: Hold
+}

@@ -1,0 +1,152 @@
+import type { GuestModel } from '../../../core/cluster/model-types.ts'
+import { getDependencies, isWatchdogGuest } from '../../../core/dependencies/queries.ts'
+import { chooseAddress } from '../../../core/guests/applications/addresses.ts'
+import { findExcuse, isRetired, type Surroundings } from '../../../core/guests/applications/excuses.ts'
+import {
+  getReplyWithoutAddress,
+  listLearning,
+  listUndiscovered,
+  listWatched,
+  recordExcuse,
+  recordReplies,
+  updateRecord,
+} from '../../../core/guests/applications/health.ts'
+import type { WatchedGuest } from '../../../core/guests/applications/restart-evidence.ts'
+import {
+  selectGuestsToCheck,
+  selectGuestsToScan,
+  selectNetworksToRead,
+} from '../../../core/guests/applications/schedule.ts'
+import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
+import type { GuestMonitorDeps } from '../deps.ts'
+import type { ApplicationTracker } from './tracker.ts'
+
+/** After a longer pause between two rounds, the earlier failures prove nothing about the time since. */
+const MAX_PAUSE_MS = 5 * MINUTE_MS
+const INTERRUPTED = { code: 'interrupted', sentence: 'The watchdog was interrupted.' }
+/** A silent agent takes three seconds to report, so a round stops reading addresses after this time. */
+const READ_LIMIT_MS = 20_000
+
+/** Finds and probes the applications of one cluster's guests. */
+export class ApplicationChecker {
+  readonly #deps: GuestMonitorDeps
+  readonly #tracker: ApplicationTracker
+  #lastRoundAt: Instant | undefined
+
+  constructor(deps: GuestMonitorDeps, tracker: ApplicationTracker) {
+    this.#deps = deps
+    this.#tracker = tracker
+  }
+
+  /** Checks the guests whose turn it is, and returns them. */
+  async runRound(surroundings: Surroundings): Promise<readonly GuestModel[]> {
+    const { clock } = this.#deps
+    const startedAt = clock.now()
+    const all = this.#listGuests(surroundings)
+    const wasInterrupted = elapsedMs(this.#lastRoundAt ?? startedAt, startedAt) > MAX_PAUSE_MS
+    this.#lastRoundAt = startedAt
+    if (wasInterrupted) {
+      for (const { guest, observations } of all) this.#tracker.observe(guest, recordExcuse(observations, INTERRUPTED))
+      return []
+    }
+    const due = selectGuestsToCheck(all)
+    const scanned = selectGuestsToScan(all, (watched) => this.#excuse(watched, surroundings))
+    const probed = due.filter((watched) => !scanned.includes(watched) && !this.#excuse(watched, surroundings))
+    // The requests are sent one at a time, because pvedaemon has only three workers.
+    for (const { guest } of selectNetworksToRead(probed))
+      if (elapsedMs(startedAt, clock.now()) < READ_LIMIT_MS) await this.#readNetwork(guest)
+    for (const { guest } of scanned) await this.#readNetwork(guest)
+    const guests = [...probed, ...scanned].map(({ guest }) => guest)
+    this.#chooseAddresses(guests, surroundings)
+    await this.#probe(guests, new Set(scanned.map(({ guest }) => guest)))
+    const outagesMs = new Set(all.flatMap(({ record }) => record.down.map(({ outageMs }) => outageMs)))
+    for (const guest of guests) {
+      const record = updateRecord(this.#tracker.get(guest), outagesMs)
+      for (const { outageMs } of record.down) outagesMs.add(outageMs)
+      this.#tracker.update(guest, record)
+    }
+    for (const { guest } of due) this.#tracker.observe(guest, { checkedAt: startedAt })
+    return due.map(({ guest }) => guest)
+  }
+
+  /** Reads a guest's address and configuration again, and probes its applications once more. */
+  async recheck(guest: GuestModel): Promise<void> {
+    await this.#readNetwork(guest)
+    this.#chooseAddresses([guest], this.#tracker.getSurroundings())
+    await this.#probe([guest], new Set())
+  }
+
+  #listGuests({ model }: Surroundings): WatchedGuest[] {
+    const now = this.#deps.clock.now()
+    return model.guests.map((guest) => this.#tracker.get(guest, now))
+  }
+
+  /** Records the reason why a guest is not probed now. Returns false if there is none. */
+  #excuse({ guest, observations }: WatchedGuest, surroundings: Surroundings): boolean {
+    const excuse = findExcuse(guest, surroundings)
+    if (excuse === undefined) return false
+    this.#tracker.observe(guest, recordExcuse(observations, excuse))
+    if (isRetired(guest, surroundings)) this.#tracker.update(guest, { down: [] })
+    return true
+  }
+
+  async #readNetwork(guest: GuestModel): Promise<void> {
+    const result = await this.#deps.vms.readNetwork(guest)
+    const network = result.ok ? result.value : { addresses: [], error: result.sentence }
+    this.#tracker.observe(guest, { network: { ...network, at: this.#deps.clock.now() } })
+  }
+
+  #chooseAddresses(guests: readonly GuestModel[], surroundings: Surroundings): void {
+    if (guests.length === 0) return
+    const { state, model } = surroundings
+    const map = getDependencies(state)
+    const { reserved, otherClusters } = this.#deps.applications.listTakenAddresses(model)
+    const claims = this.#listGuests(surroundings)
+      .filter(({ guest }) => guest.running)
+      .flatMap((watched) => listClaimedAddresses(watched).map((address) => ({ address, id: watched.guest.id })))
+    const claimsByAddress = Map.groupBy(claims, ({ address }) => address)
+    for (const guest of guests) {
+      const choice = chooseAddress(this.#tracker.get(guest), {
+        subnets: map.subnets,
+        isReserved: (address) => reserved.has(address) || isWatchdogGuest(map, model.cluster, guest.id),
+        isReportedByOtherGuest: (address) =>
+          otherClusters.has(address) || claimsByAddress.get(address)?.some(({ id }) => id !== guest.id) === true,
+      })
+      this.#tracker.observe(guest, choice)
+    }
+  }
+
+  async #probe(guests: readonly GuestModel[], scanned: ReadonlySet<GuestModel>): Promise<void> {
+    const plans = guests.map((guest) => {
+      const watched = this.#tracker.get(guest)
+      const applications = [
+        ...listWatched(watched),
+        ...(scanned.has(guest) ? listUndiscovered(watched) : listLearning(watched)),
+      ]
+      const probes = applications.map((application) => {
+        const host = application.host ?? watched.observations.address
+        return { id: application.id, target: host === undefined ? undefined : { ...application, host } }
+      })
+      return { guest, probes }
+    })
+    const results = await this.#deps.applications.probe(
+      plans.flatMap(({ probes }) => probes.flatMap(({ target }) => target ?? [])),
+    )
+    for (const { guest, probes } of plans) {
+      const watched = this.#tracker.get(guest)
+      const replies = new Map(
+        probes.map(({ id, target }) => [id, (target && results.get(target)) ?? getReplyWithoutAddress(watched)]),
+      )
+      this.#tracker.observe(guest, recordReplies(watched, replies))
+      if (!scanned.has(guest)) continue
+      const isReachable = [...replies.values()].some((reply) => reply.isReachable)
+      this.#tracker.observe(guest, { scan: { at: watched.now, isReachable } })
+    }
+  }
+}
+
+/** The cluster model has the addresses of all guests, but they can be an hour old. */
+function listClaimedAddresses({ guest, observations: { network }, now }: WatchedGuest): readonly string[] {
+  const hasReading = network !== undefined && network.error === undefined
+  return hasReading && elapsedMs(network.at, now) < HOUR_MS ? network.addresses : guest.addresses
+}

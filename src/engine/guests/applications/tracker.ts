@@ -1,0 +1,155 @@
+import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
+import type { GuestModel } from '../../../core/cluster/model-types.ts'
+import { formatGuestName } from '../../../core/format.ts'
+import { type ApplicationChoice, applyChoice } from '../../../core/guests/applications/choices.ts'
+import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'
+import { buildApplicationReport } from '../../../core/guests/applications/report.ts'
+import { findLastingBlocker, type WatchedGuest } from '../../../core/guests/applications/restart-evidence.ts'
+import { failure } from '../../../core/result.ts'
+import {
+  type ApplicationObservations,
+  type ApplicationRecord,
+  type ApplicationReport,
+  EMPTY_APPLICATION_RECORD,
+} from '../../../core/state/features/applications.ts'
+import { memoizeByIdentity } from '../../../core/state/memoize.ts'
+import type { ServiceChange, State } from '../../../core/state/types.ts'
+import type { ChoiceOutcome } from '../../../ports/applications.ts'
+import type { GuestMonitorDeps } from '../deps.ts'
+import type { GuestTracker } from '../tracker.ts'
+
+const NO_OBSERVATIONS: ApplicationObservations = { health: {} }
+
+/** Holds what is known about the applications of one cluster's guests. Records are written only when they change. */
+export class ApplicationTracker implements ApplicationFacts {
+  readonly #deps: GuestMonitorDeps
+  readonly #vms: GuestTracker
+  readonly #observations = new Map<string, ApplicationObservations>()
+  /** The changed records, which also keep the alerts working while the store cannot be written. */
+  readonly #unsaved = new Map<string, ApplicationRecord>()
+  /** The guests with an application that could not be probed. */
+  readonly #uncheckedIds = new Set<string>()
+  readonly #listStoredTrouble = memoizeByIdentity((records: State['guestApplications']) => {
+    const prefix = this.#vms.keyOf('')
+    return Object.entries(records)
+      .filter(([key, { down, restart }]) => key.startsWith(prefix) && (down.length > 0 || restart !== undefined))
+      .map(([key]) => key.slice(prefix.length))
+  })
+
+  constructor(deps: GuestMonitorDeps, vms: GuestTracker) {
+    this.#deps = deps
+    this.#vms = vms
+  }
+
+  isInUse(): boolean {
+    const { discovers, guests } = this.#deps.applications.policy()
+    const prefix = this.#vms.keyOf('')
+    return (
+      discovers ||
+      guests.size > 0 ||
+      Object.keys(this.#deps.state().guestApplications).some((key) => key.startsWith(prefix))
+    )
+  }
+
+  listConfiguredVmids(): readonly number[] {
+    return [...this.#deps.applications.policy().guests.keys()]
+  }
+
+  listTroubledIds(): readonly string[] {
+    const stored = this.#listStoredTrouble(this.#deps.state().guestApplications)
+    return [...new Set([...stored, ...this.#unsaved.keys(), ...this.#uncheckedIds])]
+  }
+
+  describe(guest: GuestModel): ApplicationReport {
+    const { state, watch, applications, gate } = this.#deps
+    const report = buildApplicationReport(
+      this.get(guest),
+      findLastingBlocker(guest, watch.cluster, state(), applications.facts()),
+    )
+    if (gate?.getRefusalReason() === undefined) return report
+    const excuse = { code: 'not-leader', sentence: 'Only the leading instance probes applications.' }
+    return { ...report, excuse, notWatched: report.notWatched && excuse }
+  }
+
+  get(guest: GuestModel, now = this.#deps.clock.now()): WatchedGuest {
+    const { id, vmid } = guest
+    const { discovers, guests } = this.#deps.applications.policy()
+    return {
+      guest,
+      policy: guests.get(vmid) ?? { discovers, checks: [] },
+      record: this.#getRecord(id),
+      observations: this.#observations.get(id) ?? NO_OBSERVATIONS,
+      uptimeMs: measureUptimeMs(guest, this.#vms.getState(id), now),
+      now,
+    }
+  }
+
+  getSurroundings(): Surroundings {
+    const { state, applications, toHoldTarget } = this.#deps
+    const model = this.#deps.model()
+    return { state: state(), model, facts: applications.facts(), toHoldTarget: (guest) => toHoldTarget(guest, model) }
+  }
+
+  observe({ id }: GuestModel, changes: Partial<ApplicationObservations>): void {
+    const observations = { ...(this.#observations.get(id) ?? NO_OBSERVATIONS), ...changes }
+    this.#observations.set(id, observations)
+    if (Object.values(observations.health).some((health) => health?.reply.outcome === 'unknown'))
+      this.#uncheckedIds.add(id)
+    else this.#uncheckedIds.delete(id)
+  }
+
+  update({ id }: GuestModel, changes: Partial<ApplicationRecord>): void {
+    const before = this.#getRecord(id)
+    const record = { ...before, ...changes }
+    if (JSON.stringify(record) !== JSON.stringify(before)) this.#unsaved.set(id, record)
+  }
+
+  /** Changes a record only if that can be written to disk at once. Returns whether it was. */
+  commit(guest: GuestModel, changes: Partial<ApplicationRecord>): boolean {
+    const before = this.#getRecord(guest.id)
+    this.update(guest, changes)
+    if (this.save()) return true
+    this.#unsaved.set(guest.id, before)
+    return false
+  }
+
+  /** Writes the records that have changed. Returns whether all records are on disk now. */
+  save(): boolean {
+    const changes = [...this.#unsaved].map(
+      ([id, value]): ServiceChange => ({ collection: 'guestApplications', key: this.#vms.keyOf(id), value }),
+    )
+    if (changes.length > 0 && !this.#deps.journal.write(changes)) return false
+    this.#unsaved.clear()
+    return true
+  }
+
+  choose(id: string, choice: ApplicationChoice, by: string): ChoiceOutcome {
+    if (this.#deps.gate?.getRefusalReason() !== undefined)
+      return failure('not-leader', 'This instance is not the leader. Make the choice on the one that is.')
+    const guest = this.#deps.model().guests.find((each) => each.id === id && !each.template)
+    if (guest === undefined) return failure('not-found', `There is no guest ${id}.`)
+    const result = applyChoice(this.get(guest), choice)
+    if (!result.ok) return result
+    if (!this.commit(guest, result.record))
+      return failure('store-unavailable', 'The choice could not be saved. Check the watchdog’s disk, and try again.')
+    this.observe(guest, { checkedAt: undefined })
+    const sentence = `${by} ${result.clause} ${formatGuestName(guest)}.`
+    this.#vms.report(guest, { code: 'applications-changed', sentence })
+    return { ok: true, sentence }
+  }
+
+  /** Discards what is in memory about a guest whose ID may now belong to another. */
+  forget(id: string): void {
+    for (const byId of [this.#observations, this.#unsaved, this.#uncheckedIds]) byId.delete(id)
+  }
+
+  forgetAll(): void {
+    for (const byId of [this.#observations, this.#unsaved, this.#uncheckedIds]) byId.clear()
+  }
+
+  #getRecord(id: string): ApplicationRecord {
+    return (
+      this.#unsaved.get(id) ?? this.#deps.state().guestApplications[this.#vms.keyOf(id)] ?? EMPTY_APPLICATION_RECORD
+    )
+  }
+}
