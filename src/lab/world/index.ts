@@ -12,7 +12,13 @@ export { homeLab } from './home-lab.ts'
 export { canBeWoken, isHostPowered, isWebPortClosed } from './hosts.ts'
 export type { Host, HostState, Outlet, PowerChangeCause, Strip, Ups, UpsFault } from './machines.ts'
 export { hostWatts } from './meter.ts'
-export { type SimulatedProbeKind, type SimulatedProbeResult, simulateGatewayProbe, simulateProbe } from './probes.ts'
+export {
+  type SimulatedProbeKind,
+  type SimulatedProbeResult,
+  simulateGatewayProbe,
+  simulatePortProbe,
+  simulateProbe,
+} from './probes.ts'
 export { nextDueMs } from './queue.ts'
 export {
   DEFAULT_WATTS,

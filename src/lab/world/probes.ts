@@ -1,3 +1,6 @@
+import { findApplicationFailure } from './cluster/applications.ts'
+import { isGuestServing } from './cluster/serving.ts'
+import type { Cluster, Guest } from './cluster/types.ts'
 import { isWebPortClosed } from './hosts.ts'
 import type { Host, HostState } from './machines.ts'
 import type { World } from './types.ts'
@@ -6,6 +9,9 @@ export type SimulatedProbeKind = 'icmp' | 'tcp' | 'banner' | 'http'
 export type SimulatedProbeResult = {
   readonly says: 'life' | 'silence'
   readonly proves: 'kernel' | 'userland' | 'none'
+  /** Whether the TCP handshake with a guest's application succeeded. */
+  readonly isConnected?: true
+  readonly httpStatus?: number
 }
 
 const NO_REPLY: SimulatedProbeResult = { says: 'silence', proves: 'none' }
@@ -39,6 +45,24 @@ export function simulateProbe(world: World, host: Host, kind: SimulatedProbeKind
     default:
       return NO_REPLY
   }
+}
+
+/** Returns the result of probing a port of a guest, provided that the network reaches it. */
+export function simulatePortProbe(
+  world: World,
+  cluster: Cluster,
+  guest: Guest,
+  kind: 'http' | 'https' | 'tcp',
+  port: number,
+): SimulatedProbeResult {
+  const application = guest.applications.find((each) => each.port === port)
+  if (application === undefined) return isGuestServing(cluster, guest) ? KERNEL_REPLY : NO_REPLY
+  const { protocol = 'http', status = 200 } = application
+  const failure = findApplicationFailure(world, cluster, guest, application)
+  if (failure === 'drop') return NO_REPLY
+  if (failure === 'refuse') return KERNEL_REPLY
+  if (failure === 'timeout' || kind === 'tcp' || kind !== protocol) return { ...KERNEL_REPLY, isConnected: true }
+  return { ...USERLAND_REPLY, isConnected: true, httpStatus: failure ?? status }
 }
 
 /** Returns the result of probing the gateway, which the watchdog uses to check its own network. */

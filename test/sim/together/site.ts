@@ -39,6 +39,8 @@ export class Site {
   readonly strip: Strip
   readonly ups: Ups
   readonly api: PveApi
+  /** How often each target was probed, such as `http://192.0.2.20:8096/` or `tcp://192.0.2.20:1883`. Pings are left out. */
+  readonly probed = new Map<string, number>()
   readonly nodes: SimulatedNodes
   readonly network = new Network(this)
   readonly etcd = new EtcdModel(() => this.time.nowMs)

@@ -7,8 +7,10 @@ import { EtcdStore } from '../../../src/clients/etcd/etcd-store.ts'
 import { NutConnection } from '../../../src/clients/nut/connection.ts'
 import { UpsPoller } from '../../../src/clients/nut/ups-poller.ts'
 import { Endpoint } from '../../../src/clients/proxmox/api/endpoint.ts'
+import { http } from '../../../src/drivers/probes/http.ts'
 import { https } from '../../../src/drivers/probes/https.ts'
 import { icmp } from '../../../src/drivers/probes/icmp.ts'
+import { tcp } from '../../../src/drivers/probes/tcp.ts'
 import { systemDns } from '../../../src/io/dns/system.ts'
 import type { Wires } from './wires.ts'
 
@@ -44,6 +46,8 @@ export class Sockets {
       } as never)
     }
     this.replace(icmp, 'create', async () => this.current.probe('icmp'))
+    this.replace(tcp, 'create', async () => this.current.probe('tcp'))
+    this.replace(http, 'create', async () => this.current.probe('http'))
     this.replace(https, 'create', async () => this.current.probe('https'))
     this.replace(systemDns, 'servers', () => [])
     for (const ask of ['lookup', 'query'] as const) this.replace(systemDns, ask, async () => [PUBLIC_ADDRESS])

@@ -17,10 +17,10 @@ import {
   isWebPortClosed,
   type Outlet,
   readOutlet,
-  type SimulatedProbeKind,
   type SimulatedProbeResult,
   type Strip,
   sendRelayCommand,
+  simulatePortProbe,
   simulateProbe,
   type Ups,
 } from '../../../src/lab/world/index.ts'
@@ -34,6 +34,8 @@ import { type Home, macOf, STRIP } from './layout.ts'
 import type { Site } from './site.ts'
 
 type Process = ReturnType<Machine['process']>
+type ProbeKind = 'icmp' | 'tcp' | 'http' | 'https'
+type PortSettings = { readonly port?: number; readonly path?: string }
 type Reply = { status: number; reason: string; text: string }
 
 const WRITE_MS = 300
@@ -109,13 +111,13 @@ export class Wires {
   }
 
   /** The probe replies immediately, because the deadline of a round is a real timer. */
-  probe(kind: 'icmp' | 'https'): Probe<never> {
+  probe(kind: ProbeKind): Probe<never> {
     return {
       kind,
       round: async (targets) =>
-        targets.map(({ id, address }) => {
-          const { says, proves } = this.#probe(address, kind === 'icmp' ? kind : 'http')
-          return { id, outcome: says, proves, durationMs: 1, detail: says }
+        targets.map(({ id, address, settings }) => {
+          const { says, ...facts } = this.#probe(address, kind, settings)
+          return { id, outcome: says, ...facts, durationMs: 1, detail: says }
         }),
       close: async () => {},
     }
@@ -286,12 +288,17 @@ export class Wires {
     return reply
   }
 
-  #probe(address: string, kind: SimulatedProbeKind): SimulatedProbeResult {
-    const { world, cluster, network } = this.#site
+  #probe(address: string, kind: ProbeKind, { port = 0, path = '' }: PortSettings = {}): SimulatedProbeResult {
+    const { world, cluster, network, probed } = this.#site
+    const target = `${kind}://${address}:${port}${path}`
+    if (kind !== 'icmp') probed.set(target, (probed.get(target) ?? 0) + 1)
     const { node, guest } = findAddressOwner(cluster, address)
     if (!network.hasRoute(address) || network.drops(this.home, address)) return SILENCE
-    if (node !== undefined && guest === undefined) return simulateProbe(world, node.host, kind)
-    return network.reaches(address) && (guest !== undefined || address === this.#site.surroundings.gateway)
+    if (node !== undefined && guest === undefined)
+      return simulateProbe(world, node.host, kind === 'https' ? 'http' : kind)
+    if (!network.reaches(address)) return SILENCE
+    if (guest !== undefined && kind !== 'icmp') return simulatePortProbe(world, cluster, guest, kind, port)
+    return guest !== undefined || address === this.#site.surroundings.gateway
       ? { says: 'life', proves: 'kernel' }
       : SILENCE
   }

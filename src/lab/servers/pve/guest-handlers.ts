@@ -185,12 +185,16 @@ export function diskVolumeId({ storage, vmid }: Guest): string {
 export const guestConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { guest } = requireLocalGuest(call, type)
+    const { pending, pendingDevices, os } = getGuestSystem(guest)
+    // Without `current=1`, Proxmox shows pending values as if they were in effect.
+    const isCurrent = call.parameters.current === '1'
     const memoryMiB = Math.round(guest.memoryBytes / 1024 ** 2)
     const common = {
       digest: configDigest(guest),
       [type === 'lxc' ? 'rootfs' : 'scsi0']: `${diskVolumeId(guest)},size=8G`,
       ...(guest.hasPassthrough ? PASSTHROUGH_CONFIG[type] : {}),
       ...guest.devices,
+      ...(isCurrent ? {} : pendingDevices),
       ...(guest.mapping === undefined ? {} : { hostpci1: `mapping=${guest.mapping}` }),
       ...(guest.onboot ? { onboot: 1 } : {}),
       ...(guest.startup === undefined ? {} : { startup: guest.startup }),
@@ -203,9 +207,7 @@ export const guestConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
       const net0 = `name=eth0,bridge=${guest.bridge},hwaddr=${guestMacAddress(guest)},ip=${ip === undefined ? 'dhcp' : `${ip}/24`},type=veth`
       return { ...common, hostname: guest.name, arch: 'amd64', ostype: 'debian', memory: memoryMiB, net0, swap: 512 }
     }
-    const { pending, os } = getGuestSystem(guest)
-    // Without `current=1`, Proxmox shows pending values as if they were in effect.
-    const { watchdog } = pending === undefined || call.parameters.current === '1' ? guest : pending
+    const { watchdog } = pending === undefined || isCurrent ? guest : pending
     return {
       ...common,
       name: guest.name,
@@ -224,6 +226,31 @@ export const guestConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
   }
 }
 
+/** Lists every option with its pending change, if any (`config_with_pending_array` in PVE/GuestHelpers.pm). */
+export const pendingConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
+  return (call) => {
+    const readConfig = (current: string) =>
+      guestConfigHandler(type)({ ...call, parameters: { ...call.parameters, current } }) as Record<string, unknown>
+    const current = readConfig('1')
+    const next = readConfig('0')
+    return Object.keys({ ...current, ...next }).map((key) => {
+      const row = { key, value: current[key] }
+      if (next[key] === row.value) return row
+      return key in next ? { ...row, pending: next[key] } : { ...row, delete: 1 }
+    })
+  }
+}
+
+/** Lists the network cards inside a guest. The internal one comes first, because no order is guaranteed. */
+function listCards(guest: Guest) {
+  const { addresses, internalAddresses } = guest
+  return [
+    { name: 'lo', mac: '00:00:00:00:00:00', ips: ['127.0.0.1'], prefix: 8 },
+    ...(internalAddresses ? [{ name: 'docker0', mac: '02:42:5c:1e:7a:01', ips: internalAddresses, prefix: 16 }] : []),
+    { name: 'eth0', mac: guestMacAddress(guest).toLowerCase(), ips: addresses, prefix: 24 },
+  ]
+}
+
 /** Returns the VM if its agent is available, like `assert_agent_available` in PVE/QemuServer/Agent.pm. */
 export function requireGuestAgent(call: ApiCall): Guest {
   const view = requireLocalGuest(call, 'qemu')
@@ -236,28 +263,18 @@ export function requireGuestAgent(call: ApiCall): Guest {
 }
 
 /** Returns the network addresses that the guest agent reports. Throws if the agent is not available. */
-export const listAgentInterfaces: RouteHandler = (call) => {
-  const guest = requireGuestAgent(call)
-  const toAddressEntry = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': ipAddressFamily(ip), prefix: 24 })
-  return {
-    result: [
-      { name: 'lo', 'hardware-address': '00:00:00:00:00:00', 'ip-addresses': [toAddressEntry('127.0.0.1')] },
-      {
-        name: 'eth0',
-        'hardware-address': guestMacAddress(guest).toLowerCase(),
-        'ip-addresses': guest.addresses.map(toAddressEntry),
-      },
-    ],
-  }
-}
+export const listAgentInterfaces: RouteHandler = (call) => ({
+  result: listCards(requireGuestAgent(call)).map(({ name, mac, ips, prefix }) => ({
+    name,
+    'hardware-address': mac,
+    'ip-addresses': ips.map((ip) => ({ 'ip-address': ip, 'ip-address-type': ipAddressFamily(ip), prefix })),
+  })),
+})
 
 export const listContainerInterfaces: RouteHandler = (call) => {
   const view = requireLocalGuest(call, 'lxc')
   if (view.status !== 'running') return null
-  return [
-    describeContainerInterface('lo', '00:00:00:00:00:00', ['127.0.0.1'], 8),
-    describeContainerInterface('eth0', guestMacAddress(view.guest).toLowerCase(), view.guest.addresses, 24),
-  ]
+  return listCards(view.guest).map(({ name, mac, ips, prefix }) => describeContainerInterface(name, mac, ips, prefix))
 }
 
 /** Follows `get_interfaces` in PVE/LXC.pm, where `inet` and `inet6` have only the last address of their family. */

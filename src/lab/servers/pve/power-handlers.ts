@@ -10,7 +10,8 @@ import { noQuorumError, PveHttpError } from './http-error.ts'
 import { isTrue } from './parameters.ts'
 import { formatUpid } from './task-handlers.ts'
 
-const taskUser = ({ caller: { user, tokenId } }: ApiCall) => (tokenId === undefined ? user : `${user}!${tokenId}`)
+export const taskUser = ({ caller: { user, tokenId } }: ApiCall) =>
+  tokenId === undefined ? user : `${user}!${tokenId}`
 
 /** Rejects the options that no token may use, not even one of root. */
 export function rejectRootOptions({ parameters }: ApiCall): void {

@@ -23,6 +23,7 @@ import {
   listAgentInterfaces,
   listContainerInterfaces,
   listNodeGuests,
+  pendingConfigHandler,
 } from './guest-handlers.ts'
 import {
   getCurrentHaStatus,
@@ -67,6 +68,7 @@ import {
   stopGuest,
   wakeOnLan,
 } from './power-handlers.ts'
+import { rebootGuest, stopTask } from './reboot-handlers.ts'
 import { listResources } from './resource-handlers.ts'
 import {
   deleteSnapshot,
@@ -78,7 +80,7 @@ import {
 import { listStorages } from './storage-handlers.ts'
 import { getClusterLog, getTaskLog, getTaskStatus, listClusterTasks, listNodeTasks } from './task-handlers.ts'
 import { listCertificates, listPackageVersions, listPendingUpdates } from './update-handlers.ts'
-import { getPendingVmConfig, resetVm, resumeVm, setVmConfig } from './vm-handlers.ts'
+import { resetVm, resumeVm, setVmConfig } from './vm-handlers.ts'
 
 const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/version': getVersion,
@@ -125,7 +127,8 @@ const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/qemu/{vmid}/agent/get-osinfo': getAgentOsInfo,
   '/nodes/{node}/qemu/{vmid}/agent/file-read': readAgentFile,
   '/nodes/{node}/qemu/{vmid}/agent/exec-status': getAgentExecStatus,
-  '/nodes/{node}/qemu/{vmid}/pending': getPendingVmConfig,
+  '/nodes/{node}/qemu/{vmid}/pending': pendingConfigHandler('qemu'),
+  '/nodes/{node}/lxc/{vmid}/pending': pendingConfigHandler('lxc'),
   '/nodes/{node}/lxc/{vmid}/interfaces': listContainerInterfaces,
   '/nodes/{node}/qemu/{vmid}/migrate': migrationCheckHandler('qemu'),
   '/nodes/{node}/lxc/{vmid}/migrate': migrationCheckHandler('lxc'),
@@ -164,6 +167,8 @@ const POST_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/lxc/{vmid}/status/shutdown': stopGuest('lxc', 'shutdown'),
   '/nodes/{node}/qemu/{vmid}/status/stop': stopGuest('qemu', 'stop'),
   '/nodes/{node}/lxc/{vmid}/status/stop': stopGuest('lxc', 'stop'),
+  '/nodes/{node}/qemu/{vmid}/status/reboot': rebootGuest('qemu'),
+  '/nodes/{node}/lxc/{vmid}/status/reboot': rebootGuest('lxc'),
   '/nodes/{node}/qemu/{vmid}/migrate': migrateGuest('qemu'),
   '/nodes/{node}/lxc/{vmid}/migrate': migrateGuest('lxc'),
   '/nodes/{node}/qemu/{vmid}/status/reset': resetVm,
@@ -189,6 +194,7 @@ const PUT_ROUTES: Readonly<Record<string, RouteHandler>> = {
 const DELETE_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}': deleteSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}': deleteSnapshot('lxc'),
+  '/nodes/{node}/tasks/{upid}': stopTask,
 }
 
 export type Route = {

@@ -1,24 +1,14 @@
 import { resumeGuest } from '../../world/cluster/act-on-guest.ts'
-import { guestLockedMessage } from '../../world/cluster/guest-options.ts'
+import { configLockFailure, guestLockedMessage } from '../../world/cluster/guest-options.ts'
 import { getGuestSystem, resetGuest } from '../../world/cluster/guest-system.ts'
 import type { RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
-import { guestConfigHandler, requireLocalGuest } from './guest-handlers.ts'
+import { requireLocalGuest } from './guest-handlers.ts'
 import { noQuorumError, PveHttpError } from './http-error.ts'
 import { rejectRootOptions, startTask } from './power-handlers.ts'
 
 // These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. The emulated API can change only one VM option,
 // `watchdog`.
-
-export const getPendingVmConfig: RouteHandler = (call) => {
-  const { guest } = requireLocalGuest(call, 'qemu')
-  const { pending } = getGuestSystem(guest)
-  const { watchdog: _, ...otherOptions } = guestConfigHandler('qemu')(call) as Record<string, unknown>
-  const rows = Object.entries(otherOptions).map(([key, value]) => ({ key, value }))
-  if (guest.watchdog === undefined && pending === undefined) return rows
-  const change = pending && (pending.watchdog === undefined ? { delete: 1 } : { pending: pending.watchdog })
-  return [...rows, { key: 'watchdog', value: guest.watchdog, ...change }]
-}
 
 const WATCHDOG_OPTION_PATTERN =
   /^(?:(?:model=)?(?:i6300esb|ib700)|action=(?:reset|shutdown|poweroff|pause|debug|none))$/
@@ -50,6 +40,10 @@ export const setVmConfig: RouteHandler = (call) => {
 export const resetVm: RouteHandler = (call) => {
   const { guest, status } = requireLocalGuest(call, 'qemu')
   if (status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} not running`)
+  if (guest.reboot !== undefined) {
+    const { forMs, finalStatus } = configLockFailure(guest)
+    return startTask(call, 'qmreset', `${guest.vmid}`, forMs, finalStatus)
+  }
   if (guest.lock !== undefined) return startTask(call, 'qmreset', `${guest.vmid}`, 0, guestLockedMessage(guest))
   resetGuest(call.world, call.cluster, guest)
   return startTask(call, 'qmreset', `${guest.vmid}`, 0)

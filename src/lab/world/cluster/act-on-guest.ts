@@ -1,7 +1,9 @@
 import { actionRefused, actionSucceeded, type LabActionResult } from '../actions.ts'
 import type { World } from '../types.ts'
+import { actOnApplication } from './applications.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_LOOP_INTERVAL_MS } from './crm.ts'
+import { requestGuestReboot } from './guest-reboot.ts'
 import { haltGuest, requestGuestStop } from './guest-shutdown.ts'
 import { getGuestSystem, hangGuest } from './guest-system.ts'
 import { canRunGuests, completeGuestStart, findGuestStartError, GUEST_START_MS } from './guests.ts'
@@ -21,6 +23,19 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
   if (found === undefined) return actionRefused('no-such-guest', `there is no guest ${action.guest} in the lab`)
   const { cluster, guest } = found
   switch (action.kind) {
+    case 'application-install':
+    case 'application-die':
+    case 'application-revive':
+    case 'application-remove':
+      return actOnApplication(world, guest, action)
+    case 'guest-addresses':
+      guest.addresses = action.addresses
+      return actionSucceeded(`${guest.id} has the addresses ${action.addresses.join(', ') || 'none'}`)
+    case 'guest-pending':
+      getGuestSystem(guest).pendingDevices = action.devices
+      return actionSucceeded(`${guest.id} has pending changes`)
+    case 'guest-reboot':
+      return rebootThroughProxmox(world, cluster, guest)
     case 'guest-stop':
       return stopGuest(world, cluster, guest)
     case 'guest-shutdown':
@@ -90,6 +105,13 @@ function shutDownThroughProxmox(world: World, cluster: Cluster, guest: Guest, us
   return actionSucceeded(`${guest.id} is shutting down`)
 }
 
+function rebootThroughProxmox(world: World, cluster: Cluster, guest: Guest): LabActionResult {
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  if (!guest.running || !canRunGuests(node)) return actionRefused('not-possible-now', `${guest.id} is not running`)
+  requestGuestReboot(world, cluster, guest)
+  return actionSucceeded(`${guest.id} is asked to reboot`)
+}
+
 export function startGuest(world: World, cluster: Cluster, guest: Guest): LabActionResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node)) return actionRefused('not-possible-now', `${guest.node} is down or shutting down`)
@@ -141,6 +163,7 @@ function restoreCopy(
   const identity = { id: `${original.type}/${vmid}`, vmid, name, seed }
   const storage = cluster.storages[0]?.name ?? original.storage
   const copy = { ...original, ...identity, node: to, storage, lock: undefined, system: undefined, snapshots: [] }
+  copy.reboot = undefined
   haltGuest(world, copy)
   cluster.guests.push(copy)
   addTask(world, cluster, { ...guestTask(copy, 'restore'), forMs: 0 })

@@ -1,3 +1,6 @@
+import type { ApplicationSpec } from './spec.ts'
+import type { ApplicationFailure } from './types.ts'
+
 /** The run states in which the QEMU process still exists but the VM is not executing. */
 export const FROZEN_STATES = ['io-error', 'internal-error', 'guest-panicked', 'paused'] as const
 
@@ -13,7 +16,21 @@ type LinkAction =
   | { readonly kind: 'partition-from' | 'rejoin-from'; readonly host: string; readonly from: string }
   | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & ClusterSelector)
 
+/** Without `port`, an action applies to all applications of the guest. */
+export type ApplicationAction = { readonly guest: string; readonly port?: number } & (
+  | ({ readonly kind: 'application-install' } & ApplicationSpec)
+  /** By default, the application refuses connections until the next boot of its guest. */
+  | { readonly kind: 'application-die'; readonly how?: ApplicationFailure; readonly survivesRestart?: boolean }
+  | { readonly kind: 'application-revive' | 'application-remove' }
+)
+
 type GuestAction =
+  | ApplicationAction
+  | { readonly kind: 'guest-addresses'; readonly guest: string; readonly addresses: readonly string[] }
+  /** A person changes devices of a running guest, such as `{ usb0: 'host=1-2' }`. Its next start applies the change. */
+  | { readonly kind: 'guest-pending'; readonly guest: string; readonly devices: Readonly<Record<string, string>> }
+  /** A person reboots the guest through Proxmox. */
+  | { readonly kind: 'guest-reboot'; readonly guest: string }
   /** Stops or starts a guest. Stopping simulates a crashed process or a shutdown from inside the guest. */
   | { readonly kind: 'guest-stop' | 'guest-start'; readonly guest: string }
   /** A person shuts the guest down through Proxmox, which leaves a task. `user` may be a token, such as `a@pve!b`. */
@@ -131,6 +148,13 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'rejoin-from': true,
   'qdevice-down': true,
   'qdevice-up': true,
+  'application-install': true,
+  'application-die': true,
+  'application-revive': true,
+  'application-remove': true,
+  'guest-addresses': true,
+  'guest-pending': true,
+  'guest-reboot': true,
   'guest-stop': true,
   'guest-shutdown': true,
   'guest-start': true,

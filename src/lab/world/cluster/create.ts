@@ -216,6 +216,8 @@ function createGuest(world: World, spec: GuestSpec, defaultStorage: string, boot
     lock: spec.lock,
     watchdog: spec.watchdog,
     addresses: spec.addresses ?? [],
+    internalAddresses: spec.internalAddresses,
+    applications: spec.applications ?? [],
     snapshots: [],
     backups: spec.backups ?? [],
     cores: spec.cores ?? 1,

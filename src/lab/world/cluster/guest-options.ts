@@ -25,3 +25,9 @@ export const guestLabel = ({ type, vmid }: Guest) => `${type === 'lxc' ? 'CT' : 
 export function guestLockedMessage({ type, lock }: Guest): string {
   return `${type === 'qemu' ? 'VM' : 'CT'} is locked (${lock})`
 }
+
+/** Returns how a task ends while another one holds the lock on the guest's configuration file (`lock_config`). */
+export function configLockFailure({ type, vmid }: Guest) {
+  const file = type === 'qemu' ? `/var/lock/qemu-server/lock-${vmid}.conf` : `/run/lock/lxc/pve-config-${vmid}.lock`
+  return { forMs: 10_000, finalStatus: `can't lock file '${file}' - got timeout` }
+}

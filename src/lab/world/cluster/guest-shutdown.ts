@@ -1,5 +1,5 @@
 import type { World } from '../types.ts'
-import { guestLockedMessage, parseStartupOrder } from './guest-options.ts'
+import { configLockFailure, guestLockedMessage, parseStartupOrder } from './guest-options.ts'
 import { findManagingService, requestHaState } from './ha-requests.ts'
 import { scheduleStepAt } from './schedule.ts'
 import { addTask, guestTask } from './tasks.ts'
@@ -38,6 +38,7 @@ export function requestGuestStop(
   const request = { ...guestTask(guest, action), user }
   const fail = (finalStatus: string) => addTask(world, cluster, { ...request, forMs: 0, finalStatus })
   if (!guest.running) return fail(`VM ${guest.vmid} not running`)
+  if (guest.reboot !== undefined) return addTask(world, cluster, { ...request, ...configLockFailure(guest) })
   if (guest.lock !== undefined) return fail(guestLockedMessage(guest))
   shutDownGuest(world, cluster, guest, forMs)
   return addTask(world, cluster, { ...request, forMs })
@@ -50,9 +51,10 @@ export function stopAll(world: World, cluster: Cluster, node: Node, guests: read
   let waitMs = 0
   for (const [, group] of groups) {
     for (const guest of group) {
-      const request = { ...guestTask(guest, 'shutdown'), user, forMs: guest.shutdownMs }
+      const failure = guest.reboot && configLockFailure(guest)
+      const request = { ...guestTask(guest, 'shutdown'), user, forMs: guest.shutdownMs, ...failure }
       if (guest.running && !haGuests.includes(guest)) cluster.queuedTasks.set(request, world.nowMs + waitMs)
-      shutDownGuest(world, cluster, guest, waitMs + guest.shutdownMs)
+      if (failure === undefined) shutDownGuest(world, cluster, guest, waitMs + guest.shutdownMs)
     }
     waitMs = Math.max(waitMs, ...group.map(({ stopsAtMs = world.nowMs }) => stopsAtMs - world.nowMs))
   }

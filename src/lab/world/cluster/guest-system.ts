@@ -31,6 +31,8 @@ export function getGuestSystem(guest: Guest): GuestSystem {
   system.node = guest.node
   if (!restarted) return system
   if (system.pending !== undefined) guest.watchdog = system.pending.watchdog
+  if (system.pendingDevices !== undefined) guest.devices = { ...guest.devices, ...system.pendingDevices }
+  system.pendingDevices = undefined
   const boot = {
     bootCount: system.bootCount + 1,
     startedMs: guest.sinceMs,

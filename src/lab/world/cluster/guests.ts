@@ -1,6 +1,6 @@
 import type { World } from '../types.ts'
 import { failedMountLogLines, failedMountMessage, inspectBindMounts } from './bind-mounts.ts'
-import { guestLabel, guestLockedMessage, listPciDevices } from './guest-options.ts'
+import { configLockFailure, guestLabel, guestLockedMessage, listPciDevices } from './guest-options.ts'
 import { findMissingResourceError, handleFailedStart } from './ha-recovery.ts'
 import { findManagingService, requestHaState } from './ha-requests.ts'
 import { appendJournal } from './journal.ts'
@@ -27,6 +27,7 @@ export function requestGuestStart(world: World, cluster: Cluster, node: Node, gu
   const service = findManagingService(cluster, guest)
   if (service !== undefined) return requestHaState(world, cluster, service, 'started', user)
   const request = { ...guestTask(guest, 'start'), user }
+  if (guest.reboot !== undefined) return addTask(world, cluster, { ...request, ...configLockFailure(guest) })
   const error = guest.running
     ? `${guestLabel(guest)} already running`
     : findGuestStartError(world, cluster, node, guest)
@@ -66,10 +67,13 @@ export function completeGuestStart(world: World, cluster: Cluster, guest: Guest,
   guest.startsAtMs = undefined
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node) || guest.running) return
-  const startError = interruption ?? findGuestStartError(world, cluster, node, guest)
+  // The reboot of a container starts it in the same task, and ignores its lock.
+  const isReboot = startTask?.type === 'vzreboot'
+  const startError =
+    interruption ?? findGuestStartError(world, cluster, node, isReboot ? { ...guest, lock: undefined } : guest)
   const request = { ...guestTask(guest, 'start'), user: startTask?.user ?? 'root@pam', forMs: 0 }
   const result = { finalStatus: startError ?? 'OK', lines: startLogLines(guest, startError) }
-  if (startTask?.type === request.type) Object.assign(startTask, result, { endsAtMs: world.nowMs })
+  if (isReboot || startTask?.type === request.type) Object.assign(startTask, result, { endsAtMs: world.nowMs })
   else addTask(world, cluster, { ...request, ...result })
   if (startTask?.type === 'startall' && startError !== undefined)
     startTask.lines.push(`Starting ${guestLabel(guest)} failed: ${startError}`)

@@ -1,6 +1,16 @@
 /** The Proxmox VE release that the nodes run. The API differs between releases. */
 export type ProxmoxVersion = '7.4' | '8.4' | '9.1' | '9.2'
 
+export type ApplicationSpec = {
+  readonly port: number
+  /** The default is `http`. A `tcp` application accepts connections, but does not speak HTTP. */
+  readonly protocol?: 'http' | 'https' | 'tcp'
+  /** How long the port stays closed after each boot of the guest. By default, it opens immediately. */
+  readonly startMs?: number
+  /** The HTTP status with which the working application responds, by default 200. */
+  readonly status?: number
+}
+
 export type GuestSpec = {
   readonly vmid: number
   /** The guest type, by default `qemu`. */
@@ -19,6 +29,9 @@ export type GuestSpec = {
   /** The watchdog option in Proxmox's format, such as `model=i6300esb,action=reset`. */
   readonly watchdog?: string
   readonly addresses?: readonly string[]
+  /** The addresses of `docker0`, a card that the guest reports but that is not in its configuration. */
+  readonly internalAddresses?: readonly string[]
+  readonly applications?: readonly ApplicationSpec[]
   readonly backups?: readonly BackupSpec[]
   /** By default, a guest has one core and 512 MiB of memory. */
   readonly cores?: number

@@ -1,5 +1,6 @@
 import type { World } from '../types.ts'
 import { stepCrm } from './crm.ts'
+import { stepGuestReboots } from './guest-reboot.ts'
 import { stepGuestShutdowns } from './guest-shutdown.ts'
 import { stepGuestSystems } from './guest-system.ts'
 import { stepGuests } from './guests.ts'
@@ -33,6 +34,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
     updateMembership(world, cluster)
     updateQuorum(world, cluster)
     openWebPorts(world, cluster)
+    stepGuestReboots(world, cluster)
     stepLrms(world, cluster)
     stepCrm(world, cluster)
     stepMigrations(world, cluster)

@@ -8,7 +8,10 @@ const MAX_TASKS = 200
 export const INTERRUPT_MESSAGE = 'received interrupt'
 
 /** Returns the node, type and ID of a guest's task, such as `qmstart` or `vzshutdown`. */
-export function guestTask({ node, type, vmid }: Guest, action: 'start' | 'shutdown' | 'stop' | 'pause' | 'restore') {
+export function guestTask(
+  { node, type, vmid }: Guest,
+  action: 'start' | 'shutdown' | 'stop' | 'reboot' | 'pause' | 'restore',
+) {
   return { node, type: `${type === 'qemu' ? 'qm' : 'vz'}${action}`, id: `${vmid}` }
 }
 

@@ -1,6 +1,6 @@
 import type { HardwareTimerFacts } from '../../../core/state/features/hardware-timer.ts'
 import type { Host, HostState } from '../machines.ts'
-import type { BackupJobSpec, BackupSpec, HaRuleSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
+import type { ApplicationSpec, BackupJobSpec, BackupSpec, HaRuleSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
 
 /** What one cluster node knows about another node. */
 export type Peer = {
@@ -212,6 +212,18 @@ export type Node = {
   qdeviceStopped: boolean
 }
 
+/**
+ * With `refuse` the port is closed, with `timeout` it accepts connections but never responds, and with `drop` even the
+ * handshake times out. A number is an HTTP status.
+ */
+export type ApplicationFailure = 'refuse' | 'timeout' | 'drop' | 500 | 502 | 503
+
+export type Application = ApplicationSpec & {
+  readonly fault?: { readonly how: ApplicationFailure; readonly sinceMs: number; readonly survivesRestart: boolean }
+}
+
+export type GuestReboot = { readonly task: Task; readonly timeoutAtMs: number }
+
 export type Guest = {
   /** The resource ID, such as `qemu/100`. */
   readonly id: string
@@ -230,6 +242,8 @@ export type Guest = {
   readonly shutdownMs: number
   /** The task that requested the start under way: a `startall`, or the guest's own start task. */
   startTask?: Task
+  /** The reboot under way. Its task holds the lock on the guest's configuration file. */
+  reboot?: GuestReboot
   readonly createdMs: number
   /** Gives a guest that reuses an ID its own UUID and MAC address, as Proxmox does. A restored guest keeps it. */
   readonly seed?: string
@@ -245,7 +259,9 @@ export type Guest = {
    * to date.
    */
   system?: GuestSystem
-  readonly addresses: readonly string[]
+  addresses: readonly string[]
+  readonly internalAddresses?: readonly string[]
+  applications: readonly Application[]
   snapshots: { readonly name: string; readonly description: string; readonly atMs: number }[]
   readonly backups: readonly BackupSpec[]
   readonly cores: number
@@ -464,6 +480,8 @@ export type GuestSystem = GuestSoftware & {
   haltReason?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'prelaunch' | 'blocked'
   /** A change to the `watchdog` option that takes effect the next time the VM is started. */
   pending?: { readonly watchdog: string | undefined }
+  /** The devices and mount points that are added or changed the next time the guest is started. */
+  pendingDevices?: Readonly<Record<string, string>>
   /**
    * The results of the commands that the guest agent has run, keyed by PID. Each result is kept until a client fetches
    * it.
