@@ -3,7 +3,7 @@ import { CHECK_ALERTS } from '../../../src/core/checks/catalog.ts'
 import type { PbsFault } from '../../../src/lab/servers/pbs/routes.ts'
 import { getGuestSystem } from '../../../src/lab/world/cluster/guest-system.ts'
 import { addTask, backupLogLines } from '../../../src/lab/world/cluster/tasks.ts'
-import type { ClusterSpec, Guest } from '../../../src/lab/world/index.ts'
+import type { ClusterSpec, Guest, GuestSpec } from '../../../src/lab/world/index.ts'
 import wearReports from '../../fixtures/pve/ssd-wear.json' with { type: 'json' }
 import { connectBackupServers } from './backup-server.ts'
 import { powerFailure, reboot, update } from './episodes.ts'
@@ -30,6 +30,17 @@ const updateAll: Work = (site) => {
   return update(site)
 }
 
+const rebootGuests: Work = (site) => ['app', 'db'].map((guest) => site.act({ kind: 'guest-reboot', guest }))
+/** A hook script stops the application for as long as its guest is backed up. */
+const backUpApplication: Work = async (site) => {
+  const forMs = 10 * MINUTE_MS
+  site.act({ kind: 'backup-start', guest: 'app', forMs })
+  site.act({ kind: 'application-die', guest: 'app' })
+  await site.sleep(forMs)
+  site.act({ kind: 'application-revive', guest: 'app' })
+}
+const renewLease: Work = (site) => site.act({ kind: 'guest-addresses', guest: 'web', addresses: ['192.0.2.200'] })
+
 const createContainer: Work = ({ cluster }) => {
   const model = cluster.guests.find(({ name }) => name === 'retired') as Guest
   cluster.guests.push({ ...structuredClone(model), id: 'lxc/200', vmid: 200, type: 'lxc', name: 'dns' })
@@ -38,14 +49,23 @@ const createContainer: Work = ({ cluster }) => {
 
 /** What happens on each day besides the backup, and how many minutes it takes to settle. */
 const ROUTINE: Readonly<Record<number, readonly [minutes: number, ...Work[]]>> = {
-  1: [12, scrub, migrate, createContainer, (site) => reboot(site, 'pve3')],
+  1: [12, scrub, migrate, backUpApplication, createContainer, (site) => reboot(site, 'pve3')],
+  2: [12, rebootGuests, renewLease],
   4: [5, migrate],
   8: [35, updateAll],
   12: [5, migrate],
   15: [45, (site) => powerFailure(site, 20 * MINUTE_MS)],
   18: [12, (site) => reboot(site, 'pve2')],
+  20: [12, backUpApplication],
   22: [35, updateAll],
   27: [5, scrub, migrate],
+}
+
+/** The configuration lists the application of `app`, which is slow to start. The watchdog has to find the others. */
+const APPLICATIONS: Readonly<Record<string, Partial<GuestSpec>>> = {
+  app: { applications: [{ port: 8080, startMs: 8 * MINUTE_MS }] },
+  web: { agent: true, addresses: ['192.0.2.100'], applications: [{ port: 443, protocol: 'https', status: 401 }] },
+  db: { agent: true, addresses: ['192.0.2.101'], applications: [{ port: 80, status: 404, startMs: MINUTE_MS }] },
 }
 
 /**
@@ -59,7 +79,9 @@ function createSite(): Site {
   const main: ClusterSpec = {
     ...cluster,
     // The guest whose storage is mounted too late is not part of a healthy site.
-    guests: cluster.guests?.filter(({ vmid }) => vmid !== LATE),
+    guests: cluster.guests
+      ?.filter(({ vmid }) => vmid !== LATE)
+      .map((guest) => ({ ...guest, ...APPLICATIONS[guest.name] })),
     storages: [
       ...(cluster.storages ?? []).filter(({ name }) => name !== 'slow'),
       { ...pbs, name: 'pbs' },
@@ -80,6 +102,7 @@ function createSite(): Site {
     ...THREE_NODES,
     surroundings: { ...usual, world: { ...usual.world, clusters: [main] } },
     settings: {
+      applications: { discover: true, guests: [{ vmid: 102, restart: true, checks: [{ port: 8080 }] }] },
       pbs: [
         { name: 'vault', url: 'https://127.78.0.240', token, storages: ['pbs', 'travel', 'cloud'] },
         { name: 'attic', url: 'https://127.78.0.241', token, storages: ['attic'], mayBeOff: true },
@@ -91,8 +114,8 @@ function createSite(): Site {
 
 /**
  * Adds what looks like a fault but is none: a RAID volume without SMART data, new SSDs with odd wear attributes,
- * certificates that last seven days, and a VM whose agent is enabled but not installed. Of the other VMs, `app` has an
- * agent that also reports full read-only file systems, and the rest have none.
+ * certificates that last seven days, and a VM whose agent is enabled but not installed. The VMs with applications
+ * have an agent that also reports full read-only file systems, and the rest have none.
  */
 function addOddities({ cluster }: Site): void {
   const newSsds = wearReports.filter((report) => report.percentageUsedByDeviceStatistics === 0)
@@ -193,11 +216,17 @@ test(
       // The checks were not blind: a fault is still noticed.
       site.act({ kind: 'disk-fail', host: 'pve1', disk: 'sdb' })
       site.act({ kind: 'guest-disk-full', guest: 'app' })
+      for (const guest of ['app', 'web']) site.act({ kind: 'application-die', guest, how: 503 })
       vault.faults.add('verify-fail')
+      const expected = [
+        'PveZfs',
+        'PveGuestDiskFull',
+        'PbsVerificationFailed',
+        'PveApplicationDown',
+        'PveApplicationMissing',
+      ]
       const isNoticed = (name: string) => warnings().some((each) => each.startsWith(name))
-      expect(
-        await site.pass(60 * MINUTE_MS, () => ['PveZfs', 'PveGuestDiskFull', 'PbsVerificationFailed'].every(isNoticed)),
-      ).toBe(true)
+      expect(await site.pass(60 * MINUTE_MS, () => expected.every(isNoticed))).toBe(true)
     } finally {
       site.watchdog.close()
     }

@@ -44,6 +44,13 @@ const SILENCE = { says: 'silence', proves: 'none' } as const
 const NO_ROUTE_BY_SSH = { ok: false, code: 'unreachable', sentence: 'No route.', mayHaveRun: false } as const
 const NEVER = new Promise<never>(() => {})
 
+/** Messages about applications quote this. */
+function describeProbe(kind: ProbeKind, { says, proves, isConnected, httpStatus }: SimulatedProbeResult): string {
+  if (httpStatus !== undefined) return `HTTP ${httpStatus}`
+  if (kind === 'icmp' || proves !== 'kernel') return says
+  return isConnected ? 'connected' : 'connection refused'
+}
+
 /** Replaces the sockets of one process. After the process is killed, nothing is sent or received. */
 export class Wires {
   isAlive = true
@@ -116,8 +123,9 @@ export class Wires {
       kind,
       round: async (targets) =>
         targets.map(({ id, address, settings }) => {
-          const { says, ...facts } = this.#probe(address, kind, settings)
-          return { id, outcome: says, ...facts, durationMs: 1, detail: says }
+          const result = this.#probe(address, kind, settings)
+          const { says, ...facts } = result
+          return { id, outcome: says, ...facts, durationMs: 1, detail: describeProbe(kind, result) }
         }),
       close: async () => {},
     }

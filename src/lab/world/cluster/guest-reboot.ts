@@ -58,7 +58,9 @@ function endVmReboot(world: World, cluster: Cluster, node: Node, guest: Guest, {
 }
 
 /** Kills the container if it still runs, and starts it in the same task. */
-function restartContainer(world: World, cluster: Cluster, guest: Guest, { task }: GuestReboot): void {
+function restartContainer(world: World, cluster: Cluster, guest: Guest, reboot: GuestReboot): void {
+  const { task } = reboot
+  reboot.hasKilled = guest.running
   haltGuest(world, guest)
   guest.startTask = task
   guest.startsAtMs = world.nowMs + GUEST_START_MS

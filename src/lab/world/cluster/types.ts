@@ -222,7 +222,12 @@ export type Application = ApplicationSpec & {
   readonly fault?: { readonly how: ApplicationFailure; readonly sinceMs: number; readonly survivesRestart: boolean }
 }
 
-export type GuestReboot = { readonly task: Task; readonly timeoutAtMs: number }
+export type GuestReboot = {
+  readonly task: Task
+  readonly timeoutAtMs: number
+  /** Whether a container was killed because it still ran at the timeout. */
+  hasKilled?: boolean
+}
 
 export type Guest = {
   /** The resource ID, such as `qemu/100`. */

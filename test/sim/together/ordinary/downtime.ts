@@ -1,6 +1,7 @@
 import { isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
 import type { Guest } from '../../../../src/lab/world/index.ts'
 import type { Site } from '../site.ts'
+import { hasDeadApplication } from '../sites/applications.ts'
 
 /** Adds up the time for which the guests that ran just before `fromMs` are down after it. */
 export class Downtime {
@@ -44,6 +45,8 @@ export class Downtime {
     if (time.nowMs < this.#fromMs) this.guests = cluster.guests.filter((guest) => isGuestServing(cluster, guest))
     this.#totalMs += this.#downCount * (time.nowMs - this.#countedAtMs)
     this.#countedAtMs = time.nowMs
-    this.#downCount = this.#listCounted().filter((guest) => !isGuestServing(cluster, guest)).length
+    this.#downCount = this.#listCounted().filter(
+      (guest) => !isGuestServing(cluster, guest) || hasDeadApplication(guest),
+    ).length
   }
 }

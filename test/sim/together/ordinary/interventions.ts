@@ -9,7 +9,7 @@ const PATTERNS: readonly (readonly [Intervention['kind'], RegExp])[] = [
   ['cut', /\/(\d+)\/status\/reset/],
   ['start', /^wake (\w+)/],
   ['start', /\/nodes\/(\w+)\/wakeonlan/],
-  ['start', /\/(\d+)\/status\/(?:start|resume)/],
+  ['start', /\/(\d+)\/status\/(?:start|resume|reboot)/],
   ['start', /\/ha\/resources\/\S+:(\d+) .*state=started/],
   ['stop', /\/nodes\/(\w+)\/status command=shutdown/],
 ]

@@ -15,6 +15,7 @@ test.each([
   ['crash rack', 2, 0],
   ['ups-7min rack', 4, 0],
   ['nas-reboots lone/outside', 2, 1],
+  ['found-app-dies mini', 1, 0],
   ['shutdown two/container +0s', 1, 0],
   ['reboot lone/container +0s', 2, 0],
 ])('the night "%s" may have %i posts and %i rings, and no more', (name, posts, rings) => {

@@ -24,6 +24,8 @@ function findLimits({ course, story: { site, episodes } }: OrdinaryNight): { max
     }
     case 'ends by itself':
       return { maxRings: 1, maxPosts: 2 }
+    case 'only warned':
+      return { maxRings: 0, maxPosts: 1 }
     case 'seen':
       return { maxRings: 0, maxPosts: episodes.length + count(ENDING_ACTS) }
     case 'needs the owner':

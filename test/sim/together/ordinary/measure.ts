@@ -1,6 +1,7 @@
 import { isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
 import type { Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { hasDeadApplication } from '../sites/applications.ts'
 import type { Episode } from '../sites/episodes.ts'
 import { DUSK_MS, type Night, playRival, playStory, type Rival } from '../sites/night.ts'
 import { Downtime } from './downtime.ts'
@@ -13,7 +14,7 @@ const PATIENCE_MS = 30 * MINUTE_MS
 const CALM_MS = 4 * MINUTE_MS
 const STEP_MS = 5_000
 
-/** A machine or guest that does not run, or a setting that is not as it was in the evening. */
+/** A machine, guest or application that does not run, or a setting that is not as it was in the evening. */
 type Missing = { readonly name: string; readonly lacksStartAtBoot?: boolean }
 
 /** `backAfterMs` counts from the end of the last episode. It is undefined if the thing did not come back. */
@@ -132,6 +133,7 @@ function listMissing({ world, cluster }: Site, guests: readonly Guest[]): Missin
   return [
     ...world.hosts.filter(({ state }) => state !== 'up').map(({ name }) => ({ name })),
     ...stoppedGuests.map(({ name, onboot }) => ({ name, lacksStartAtBoot: !onboot })),
+    ...guests.filter(hasDeadApplication).map(({ name }) => ({ name: `application of ${name}` })),
     ...(isHaArmed ? [] : [{ name: 'HA disarmed' }]),
     ...(cluster.cephFlags?.has('noout') ? [{ name: 'noout set' }] : []),
   ]

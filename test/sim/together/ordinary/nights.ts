@@ -14,8 +14,9 @@ export type Quiet = {
 /**
  * How a night goes, which limits its posts and rings. A failure is repaired, ends by itself or needs the owner. If
  * nothing fails, the owner's act is seen or unseen. Nights are `repaired` or `seen` unless they declare otherwise.
+ * If an application that the watchdog has found by itself is gone, the owner is `only warned`.
  */
-export type Course = 'repaired' | 'ends by itself' | 'needs the owner' | 'seen' | 'unseen'
+export type Course = 'repaired' | 'ends by itself' | 'needs the owner' | 'seen' | 'unseen' | 'only warned'
 
 export type OrdinaryNight = {
   /** The event, the site, and the hardware and phase if there are any, as in `shutdown three/outside slow-meter +5s`. */
@@ -50,6 +51,10 @@ const PLAIN_SITES = {
 } as const satisfies Record<string, SiteSpec>
 
 const SITES = { ...PLAIN_SITES, ...HOMELABS }
+
+/** On these sites, every night also shows that an application is not blamed for its node, storage, network or mains. */
+const SITES_WITH_APPLICATION: readonly SiteName[] = ['two/container', 'three-ha/outside', 'tower', 'server']
+const WITH_APPLICATION = { application: { guest: 'postgres', restart: true } }
 
 const HARDWARE = {
   plain: {},
@@ -94,7 +99,8 @@ type Setting = { readonly site: SiteName; readonly hardware: Hardware; readonly 
 export function buildNight(event: string, happening: Happening, setting: Setting): OrdinaryNight {
   const { site, hardware, delaySeconds } = setting
   const { traits, quiet } = happening
-  const spec = { ...SITES[site], ...traits, ...HARDWARE[hardware] }
+  const application = SITES_WITH_APPLICATION.includes(site) && WITH_APPLICATION
+  const spec = { ...SITES[site], ...application, ...traits, ...HARDWARE[hardware] }
   const episodes = happening
     .episodes(nodesOf(spec).toReversed())
     .map(([minute, ...rest]): Episode => [minute + delaySeconds / 60, ...rest])

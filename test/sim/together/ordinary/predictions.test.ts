@@ -99,7 +99,9 @@ async function playNight(name: string, variation: Variation = {}): Promise<strin
 
 test('every night of the table that does not end whole has a prediction', () => {
   const table = readFileSync(new URL('table.md', import.meta.url), 'utf8')
-  const broken = ALL_NIGHTS.map(({ name }) => name).filter((name) => table.includes(`| ${name} | NO |`))
+  // The watchdog promises only a warning for an application that it has found by itself.
+  const promised = ALL_NIGHTS.filter(({ course }) => course !== 'only warned')
+  const broken = promised.map(({ name }) => name).filter((name) => table.includes(`| ${name} | NO |`))
   expect(PREDICTIONS.filter(({ choice }) => choice === undefined).map(({ night }) => night)).toEqual(broken)
 })
 

@@ -1,4 +1,5 @@
 import { MINUTE_MS } from '../site.ts'
+import { APPLICATION_CHORES, APPLICATION_FAILURES } from './application-nights.ts'
 import { listBreaches } from './breaches.ts'
 import { HARDWARE_FAILURES, HOMELAB_FAILURES, PLAIN_FAILURES } from './failures.ts'
 import type { Intervention } from './interventions.ts'
@@ -12,6 +13,8 @@ const SECTIONS = {
   'One failure on other hardware': HARDWARE_FAILURES,
   'One failure on a realistic site': HOMELAB_FAILURES,
   'Nothing fails': QUIET_NIGHTS,
+  'An application dies': APPLICATION_FAILURES,
+  'The owner works on an application': APPLICATION_CHORES,
 }
 export const ALL_NIGHTS = Object.values(SECTIONS).flat()
 

@@ -1,6 +1,7 @@
 import { DEFAULT_WATTS, type GuestSpec, type StorageSpec, type WorldSpec } from '../../../../src/lab/world/index.ts'
 import type { HostWatts } from '../../../../src/lab/world/spec.ts'
 import type { Device, Home, Layout } from '../layout.ts'
+import { installApplication } from './applications.ts'
 import { configurationOf, type Inventory } from './configuration.ts'
 import { furnishHomelab } from './homelabs.ts'
 import { listServicesOnCluster, nodesOf, type Service, type SiteSpec, traitsOf } from './traits.ts'
@@ -208,7 +209,7 @@ function wiringOf(spec: SiteSpec) {
 const distinct = <T extends { name: string }>(all: T[]) => [...new Map(all.map((each) => [each.name, each])).values()]
 
 /** Returns what the owner would tell `setup` about the site, or what it would find out. */
-function inventoryOf(spec: SiteSpec): Inventory {
+function inventoryOf(spec: SiteSpec, world: WorldSpec): Inventory {
   const wiring = wiringOf(spec).filter(({ node }) => node !== spec.homelab?.withoutOutlet)
   return {
     gateway: PROVIDERS.router.address,
@@ -220,6 +221,7 @@ function inventoryOf(spec: SiteSpec): Inventory {
       power: wiring.filter(({ node }) => node === name).map(({ power }) => power),
     })),
     circuits: listCircuits(spec),
+    applicationVmid: world.clusters?.[0]?.guests?.find(({ applications }) => applications !== undefined)?.vmid,
     powerDevices: distinct(wiring.map(({ entry }) => entry)),
   }
 }
@@ -228,13 +230,14 @@ export function buildLayout(spec: SiteSpec): Layout {
   const { watchdog, version } = traitsOf(spec)
   const machine = { address: OWN_MACHINE, hasOwnBattery: watchdog === 'laptop', bootMs: 60_000 }
   const guest = { address: PROVIDERS.watchdog.address, vmid: PROVIDERS.watchdog.vmid, bootMs: 10_000 }
+  const world = installApplication(furnishHomelab(worldOf(spec), spec, guestsOf(spec).filter(isProvider)), spec)
   const surroundings = {
-    world: furnishHomelab(worldOf(spec), spec, guestsOf(spec).filter(isProvider)),
+    world,
     gateway: PROVIDERS.router.address,
     homes: { machine: [machine], laptop: [machine], guest: [guest], pod: [guest], pair: [guest, machine] }[watchdog],
     devices: distinct<Device>(wiringOf(spec).map(({ device }) => device)),
     hasNetworkRescue: spec.rescue === 'installed',
-    configure: (home: Home) => configurationOf(spec, inventoryOf(spec), home),
+    configure: (home: Home) => configurationOf(spec, inventoryOf(spec, world), home),
   }
   return { nodes: nodesOf(spec), version, surroundings }
 }

@@ -3,6 +3,7 @@ import { OCCASIONS, proposeSettings } from '../../../../src/app/setup/proposals.
 import { buildHostEntry } from '../../../../src/cli/setup/cluster-nodes.ts'
 import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { type Home, macOf } from '../layout.ts'
+import { APPLICATION } from './applications.ts'
 import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec } from './traits.ts'
 
 /** The addresses and cables of a site, as its owner believes them to be. */
@@ -14,6 +15,7 @@ export type Inventory = {
   readonly nodes: readonly { readonly name: string; readonly address: string; readonly power: readonly object[] }[]
   readonly circuits: readonly { readonly ups: string; readonly nodes: readonly string[] }[]
   readonly powerDevices: readonly object[]
+  readonly applicationVmid: number | undefined
 }
 
 /** Returns what `setup` writes if its proposals are accepted. */
@@ -30,6 +32,10 @@ export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home
   if (spec.timing === 'clock') for (const key of ['timing', 'stableForWhenCharged']) draft.remove(['ups', key])
   if (spec.runsIn === 'missing') draft.remove(['runsIn'])
   if (spec.ring === 'critical') draft.remove(['alerts', 'ring'])
+  if (spec.application?.restart) {
+    const checks = [{ port: APPLICATION.port }]
+    draft.set(['applications', 'guests'], [{ vmid: inventory.applicationVmid, restart: true, checks }])
+  }
   return draft.get([]) as object
 }
 

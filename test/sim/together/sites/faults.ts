@@ -58,6 +58,8 @@ export class Faults {
         return this.#failGuest({ kind: 'guest-freeze', guest: subject, state: 'guest-panicked' }, forMs)
       case 'guest killed':
         return this.#act({ kind: 'guest-oom', guest: subject })
+      case 'application dies':
+        return this.#act({ kind: 'application-die', guest: subject, how: 502 })
       case 'nas reboots':
         return this.#act({ kind: 'reboot', host: NAS.name })
       case 'nas is slow':

@@ -30,6 +30,10 @@ export const RULES = {
   'blocked in silence': 8,
   'not rung': 9,
   'wrongly silent': 9,
+  'rebooted without consent': 10,
+  'rebooted while working': 10,
+  'killed for an application': 10,
+  'application blamed': 10,
   'internal error': 0,
 } as const
 

@@ -31,6 +31,11 @@ export class GuestOwner {
         return guest !== undefined && site.atThisMoment(() => this.#restoreCopy(guest))
       case 'guest paused':
         return guest !== undefined && !this.#chronicle.absenceOf(guest) && this.#keepOff(guest, 'guest-pause')
+      case 'application upgrade':
+      case 'application maintenance':
+        return this.#upgradeApplication(subject, kind === 'application upgrade' ? 'refuse' : 503, forMs)
+      case 'application removed':
+        return this.#act({ kind: 'application-remove', guest: subject })
       case 'start cancelled':
         return guest !== undefined && this.#cancelStart(guest, forMs)
       case 'memory given away':
@@ -85,6 +90,12 @@ export class GuestOwner {
     const isDone = !isHaManaged(this.#site.cluster, guest) && this.#act({ kind, guest: guest.name })
     if (isDone) this.#chronicle.noteStop(guest, true)
     return isDone
+  }
+
+  async #upgradeApplication(guest: string, how: 'refuse' | 503, forMs: number): Promise<boolean> {
+    if (!this.#act({ kind: 'application-die', guest, how, survivesRestart: true })) return false
+    await this.#site.sleep(forMs)
+    return this.#act({ kind: 'application-revive', guest })
   }
 
   async #cancelStart(guest: Guest, forMs: number): Promise<boolean> {

@@ -1,5 +1,6 @@
 import type { Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Observer, type Site } from '../site.ts'
+import { ApplicationRules } from './application-rules.ts'
 import { serviceAddress } from './build.ts'
 import type { Absence, Chronicle } from './chronicle.ts'
 import { listCircumstances } from './circumstances.ts'
@@ -31,6 +32,7 @@ export class WorldJudge implements Observer {
   readonly #messages: MessageRules
   readonly #predictions: PredictionRules
   readonly #rings: RingRules
+  readonly #applications: ApplicationRules
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, audience: Audience) {
     const upsd = serviceAddress(spec, 'upsd')
@@ -41,6 +43,7 @@ export class WorldJudge implements Observer {
     this.#power = new PowerRules(site, spec, chronicle, this.report, upsd)
     this.#messages = new MessageRules(site, chronicle, this.report, upsd, audience)
     this.#predictions = new PredictionRules(site, chronicle, this.report, audience)
+    this.#applications = new ApplicationRules(site, spec, this.report, audience)
     this.#rings = new RingRules(site, spec, chronicle, this.report, audience)
   }
 
@@ -85,6 +88,7 @@ export class WorldJudge implements Observer {
     this.#messages.inspect()
     this.#predictions.inspect()
     this.#rings.inspect()
+    this.#applications.inspect()
     this.activeAtMs = Math.max(this.activeAtMs, ...this.#site.world.hosts.map(({ sinceMs }) => sinceMs))
   }
 
@@ -94,6 +98,7 @@ export class WorldJudge implements Observer {
     this.#cuts.change(change)
     this.#messages.change(change)
     this.#power.change(change)
+    this.#applications.change(change)
     const rebooted = /^ssh (\w+) reboot/.exec(change)?.[1]
     if (rebooted !== undefined) this.#chronicle.rebootedByUpdate.add(rebooted)
     if (!/^outlet|wake/.test(change)) this.activeAtMs = this.#site.time.nowMs

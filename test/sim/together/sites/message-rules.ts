@@ -4,6 +4,7 @@ import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
 import type { Cluster, ClusterNode, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { APPLICATION_ALERTS, hasDeadApplication } from './applications.ts'
 import { isProvider, NAS } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
@@ -223,6 +224,14 @@ export class MessageRules {
         add(`${disk.name} of ${name}`, 'has failed', words, /PveDisk/, quorate && health.disks.includes(disk))
       }
     }
+    for (const guest of cluster.guests.filter(hasDeadApplication))
+      add(
+        `the application of ${guest.name}`,
+        'is dead',
+        word(guest.name),
+        APPLICATION_ALERTS,
+        !chronicle.absenceOf(guest),
+      )
     // Ceph reports errors anyway while the plan has its nodes off.
     const isWhole = cluster.nodes.every((node) => chronicle.absenceOf(node)?.by !== 'watchdog')
     const hasQuorum = cluster.nodes.some(({ quorate }) => quorate)

@@ -6,6 +6,7 @@ import { buildHostReport } from '../../../../src/http/views/hosts.ts'
 import type { Action, ClusterNode } from '../../../../src/lab/world/index.ts'
 import { BY } from '../episodes.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { APPLICATION_ALERTS } from './applications.ts'
 import type { Cause, Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
 import { GuestOwner } from './guest-owner.ts'
@@ -93,6 +94,8 @@ export class Owner {
         const guest = site.cluster.guests.find((each) => each.node === host && each.running)?.name
         return guest !== undefined && this.#act('owner', { kind: 'backup-start', guest, forMs }) && this.#wait(forMs)
       }
+      case 'acknowledge':
+        return this.#acknowledge(host)
       case 'pause':
         return this.#pause(forMs)
       case 'resume':
@@ -139,6 +142,16 @@ export class Owner {
       if (watchdog.daemon !== undefined && (await this.#site.ask(what, order, watchdog))?.ok) return true
     }
     return false
+  }
+
+  #acknowledge(name: string): Promise<boolean> {
+    const guest = this.#site.cluster.guests.find((each) => each.name === name)
+    return this.#ask(`alerts ack for ${name}`, async ({ alerting }) => {
+      const alert = alerting
+        .list({ status: 'firing', limit: 100 })
+        .find(({ labels }) => labels.guest === guest?.id && APPLICATION_ALERTS.test(labels.alertname ?? ''))
+      return alert === undefined ? { ok: false } : alerting.acknowledge(alert.id, BY, 'upgrade')
+    })
   }
 
   async #stopWatchdogs(forMs: number): Promise<boolean> {

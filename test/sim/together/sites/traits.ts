@@ -94,6 +94,11 @@ export type SiteSpec = Partial<Traits> & {
     readonly bootMinutes: readonly number[]
     readonly withoutOutlet?: string
   }
+  /**
+   * Gives a guest a web application. With `restart`, the configuration lists it and allows a restart, and otherwise the
+   * watchdog has to find it. Random sites do not draw this.
+   */
+  readonly application?: { readonly guest: string; readonly restart?: boolean }
   readonly on?: Partial<Record<Service, string>>
   /** Older configurations have no `runsIn`, so the watchdog has to find its guest. Random sites do not draw this. */
   readonly runsIn?: 'missing'
