@@ -64,6 +64,7 @@ const DRY_RUN = allBut(
   'disarm',
   'arm-ha',
   'ha-enable',
+  'reboot-stop',
   'order',
 )
 const POWER_FAILURE = {
@@ -86,6 +87,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
       'power-failure',
       'missed-start',
       'ha-enable',
+      'reboot-stop',
       'guest-order',
       'patching',
       'arm-ha',

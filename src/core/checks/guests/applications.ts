@@ -4,7 +4,7 @@ import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import type { Check, CheckAlert, ClusterContext, Finding } from '../frame/check.ts'
-import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
 
 type ReportedGuest = ApplicationReport & { readonly guest: GuestModel }
 
@@ -160,12 +160,20 @@ const applicationRestart: CheckAlert = {
     if (reported === undefined) return guest === undefined && isGuestListFresh(context)
     return listDown(reported).every((application) => findSuppression(reported, application) === undefined)
   },
-  describeResolution: (subject, context) =>
-    guestResolutionMessage((name, guest) => {
-      const states = withReport(guest, context)?.applications.map(({ state }) => state) ?? []
-      if (states.includes('down')) return `No further restart of ${name} is planned.`
-      return states.includes('up') ? `The watched applications in ${name} answer again.` : describeRetirement(guest)
-    })(subject, context),
+  describeResolution(subject, context) {
+    const reported = withReport(findGuestById(context.model, subject), context)
+    if (reported === undefined) return `Guest ${subject} was removed.`
+    const { guest, applications, lastRestartMs = 0 } = reported
+    const name = formatGuestName(guest)
+    const announcedAt = context.open('PveApplicationRestart').find((alert) => alert.subject === subject)?.since
+    const wasRestarted = announcedAt !== undefined && lastRestartMs > announcedAt.wallMs
+    if (listDown(reported).length > 0)
+      return wasRestarted
+        ? `The restart of ${name} did not cure its applications.`
+        : `The restart of ${name} was called off.`
+    if (!applications.some(({ state }) => state === 'up')) return describeRetirement(guest)
+    return `The watched applications in ${name} answer again, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
+  },
 }
 
 export const guestApplications: Check = {

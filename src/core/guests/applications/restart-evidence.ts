@@ -70,6 +70,8 @@ export function findLastingBlocker(
   const map = getDependencies(state)
   const [service] = listServicesAt(map, { cluster, guest: guest.id })
   if (service !== undefined) return { code: 'needed', sentence: `It runs ${describeService(service)}.` }
+  const tag = guest.tags.find((each) => /^provides-/i.test(each))
+  if (tag !== undefined) return { code: 'needed', sentence: `Its tag ${tag} says that others need it.` }
   if (listServices(map, 'watchdog').some(({ uncheckedGuests }) => uncheckedGuests?.[cluster]?.includes(guest.id)))
     return { code: 'needed', sentence: 'The watchdog may be running in it.' }
   if (privileges === undefined || getGrantedPrivileges(`/vms/${guest.vmid}`, privileges).includes('VM.PowerMgmt'))
