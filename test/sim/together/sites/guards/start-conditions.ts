@@ -103,7 +103,7 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
     ['the task log was read', 'reading.tasks === undefined', 'false', restarts('the reason says')],
   ],
   'guests/start/repair-holds.ts': [
-    ['the owner has consented', 'guests?.restart ?', 'true ?', restarts('without consent')],
+    ['the owner has consented', 'guests?.restart ||', 'true ||', restarts('without consent')],
     ['no copy has run', '!isOrder && wasReplaced(repair)', 'false', ready('nor once that one stops')],
     ['it ran within a day', 'if (loss.isOld)', 'if (false)', restarts('after a blackout of')],
     ['the cause has ended', '!loss.hadStorageFault', 'false', restarts('without a storage fault')],
