@@ -125,7 +125,7 @@ test.each([
   ['guest-hang', {}],
   ['hang', { host: 'pve1' }],
   ['isolate-watcher', {}],
-  ['nas-down', { storage: 'shared' }],
+  ['shutdown', { host: 'nas' }],
 ])('nothing is said about applications after %s', async (kind, fields) => {
   const { wait, act, posts } = await open(WATCH, { spec: { nodes: '1', storage: 'nas' }, guest: { storage: 'shared' } })
   act(kind, fields)
