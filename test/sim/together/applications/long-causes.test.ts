@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import type { Site } from './site.ts'
-import type { Episode } from './sites/episodes.ts'
-import { playStory } from './sites/night.ts'
-import type { SiteSpec } from './sites/traits.ts'
+import type { Site } from '../site.ts'
+import type { Episode } from '../sites/episodes.ts'
+import { playStory } from '../sites/night.ts'
+import type { SiteSpec } from '../sites/traits.ts'
 
 // In most ordinary nights, such a cause is over before an application would count as down.
 const CAUSES: readonly (readonly [cause: string, site: SiteSpec, ...episodes: Episode[]])[] = [
