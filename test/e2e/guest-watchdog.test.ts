@@ -90,7 +90,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
       .proxmox()
       .calls()
       .filter(({ path }) => path.endsWith(end)).length
-  await expect.poll(() => calls('/102/agent/ping')).toBeGreaterThan(0)
+  await expect.poll(() => running.daemon.state().guestRecords['main/qemu/102']?.run.answeredAt).toBeDefined()
   const patching = await running.daemon.patching()
   patching.report({ run: 'r1', guests: [{ name: 'nas', state: 'running' }] })
   await Promise.all([

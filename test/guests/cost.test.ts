@@ -36,8 +36,24 @@ test('every agent is queried eventually, and healthy guests cause no writes afte
   expect([site.calls(/ping$/).length, site.store.commits]).toEqual([40, commits])
 })
 
-test('no agent is queried if there is no watchdog device and recovery is off', async () => {
-  const site = await openGuestSite()
+test('with recovery off, healthy VMs cost one request per node and minute, and no probes, writes or metrics', async () => {
+  const site = await openGuestSite({ others: many(19, ['pve1']).map((vm) => ({ ...vm, watchdog: undefined })) })
+  const probe = vi.spyOn(site.parts, 'probe')
+  await site.pass(3)
+  const { commits } = site.store
+  await site.pass(17)
+  expect([site.calls(/qemu$/).length, site.calls(/ping$/).length, site.store.commits]).toEqual([20, 20, commits])
+  expect([probe.mock.calls, site.commands.resets()]).toEqual([[], []])
+})
+
+test('with recovery off, no VM is queried if the token may not use guest agents', async () => {
+  const site = await openGuestSite({ privileges: ['Sys.Audit', 'VM.Audit', 'Datastore.Audit'] })
+  await site.pass(2)
+  expect(site.calls(/qemu$|ping/)).toEqual([])
+})
+
+test('with recovery off, a VM that has neither an agent nor a watchdog device is not queried', async () => {
+  const site = await openGuestSite({ web: { agent: false } })
   await site.pass(1)
   expect(site.calls(/qemu$|ping|file-read|permissions/)).toEqual([])
 })

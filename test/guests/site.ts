@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { expect, onTestFinished } from 'vitest'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { buildClusterModel } from '../../src/core/cluster/model.ts'
+import { isStallExplainedBySite } from '../../src/core/guests/hang-report.ts'
 import { findGlobalResetBlocker } from '../../src/core/guests/recover.ts'
 import type { GuestRecoveryPolicy } from '../../src/core/state/features/guests.ts'
 import type { Input } from '../../src/core/state/types.ts'
@@ -86,6 +87,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     recovery: () => spec.recovery,
     toHoldTarget: ({ node }) => ({ host: node }),
     findGlobalHold: (target) => findGlobalResetBlocker(core.state, target, core.now),
+    isStallExplained: (target) => isStallExplainedBySite(core.state, target, core.now),
     probe: async ({ id }) =>
       getGuestSystem(guest(id)).frozen ? { responded: [], unresponsive: [id] } : { responded: [id], unresponsive: [] },
     runsWatchdog: () => false,

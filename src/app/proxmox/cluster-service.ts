@@ -229,6 +229,7 @@ export class ClusterService {
             listServices(getDependencies(state()), 'storage')
               .filter((service) => service.cluster === cluster && service.name === storage)
               .flatMap(({ providers }) => providers.flatMap(({ host }) => host ?? [])),
+          wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
           mayBeOff: (node) =>
             getPolicyIndex(state().policy).host(this.findHostName(cluster, node) ?? '')?.mayBeOff === true,
           ignoresJournals: this.#clusters.some(

@@ -5,6 +5,7 @@ import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { ReadinessFacts } from '../../core/cluster/readiness-facts.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
+import { isStallExplainedBySite } from '../../core/guests/hang-report.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
@@ -124,6 +125,7 @@ export class GuestService {
       probe: (guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal),
       toHoldTarget,
       findGlobalHold: (target) => findGlobalResetBlocker(state(), target, clock.now()),
+      isStallExplained: (target) => isStallExplainedBySite(state(), target, clock.now()),
       runAction(purpose, guest, change) {
         const request = { ...change, node: guest.node, vmid: guest.vmid }
         return clients.actions.perform({ purpose, cluster, request, target: toHoldTarget(guest) }, signal)

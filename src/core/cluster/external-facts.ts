@@ -49,6 +49,8 @@ export type ExternalFacts = {
   readonly readiness?: ReadinessFacts
   /** Predicts whether the watchdog would bring a guest back from such a loss. */
   readonly predictRepair?: (guest: GuestModel, cause: LossCause) => RepairOutlook
+  /** Reports whether `ProxmoxGuestHung` has been firing for a VM at any time since `since`. */
+  readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
   /** When this process began to watch the cluster. */
   readonly watchedSince?: Instant
   /** True if `journals` is turned off in the configuration. */

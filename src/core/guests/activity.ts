@@ -1,5 +1,5 @@
 import type { GuestMonitorState, GuestRecoveryPolicy, VmSample } from '../state/features/guests.ts'
-import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../time.ts'
 import {
   clearObservationsIfProcessChanged,
   type GuestMonitorUpdate,
@@ -12,6 +12,8 @@ import {
  * inside the guest.
  */
 const ROUTINE_AGENT_POLL_MS = 5 * MINUTE_MS
+/** The interval between calls to an agent that is not running, if they only serve to report hangs. Each takes 3 s. */
+const ABSENT_AGENT_POLL_MS = 15 * MINUTE_MS
 const MIN_MISSED_PINGS = 3
 /**
  * How long the guest agent of an active VM may be unresponsive before the agent is assumed to have stopped. The VM
@@ -88,7 +90,7 @@ function markAlive({ record, observations }: GuestMonitorState, now: Instant): G
 export function recordAgentPing(
   { record, observations }: GuestMonitorState,
   answered: boolean | undefined,
-  policy: GuestRecoveryPolicy,
+  policy: GuestRecoveryPolicy | undefined,
   now: Instant,
 ): GuestMonitorState {
   if (answered !== true) {
@@ -97,7 +99,8 @@ export function recordAgentPing(
     return { record, observations: { ...observations, misses, agentLostAt, healthySince: undefined } }
   }
   const healthySince = observations.healthySince ?? now
-  const outageResets = elapsedMs(healthySince, now) >= policy.clearAfterHealthyMs ? 0 : record.outageResets
+  const isOutageOver = policy !== undefined && elapsedMs(healthySince, now) >= policy.clearAfterHealthyMs
+  const outageResets = isOutageOver ? 0 : record.outageResets
   const run = { ...record.run, agentAnswered: true }
   return markAlive(
     {
@@ -133,6 +136,22 @@ export function inactiveMs({ observations }: GuestMonitorState, now: Instant): n
   return observations.inactiveSince === undefined ? 0 : elapsedMs(observations.inactiveSince, now)
 }
 
+/** Like `inactiveMs`, but page faults count as activity too. They tell an idle VM from a hung one without a probe. */
+export function stalledMs(monitor: GuestMonitorState, now: Instant): number {
+  const { faults } = monitor.observations
+  const idleMs = inactiveMs(monitor, now)
+  return faults === undefined ? idleMs : Math.min(idleMs, elapsedMs(faults.changedAt, now))
+}
+
+/** Reports whether to sample a VM that is monitored only to report hangs. Once a minute is enough while it is active. */
+export function isSampleDue(
+  { observations: { sampledAt, misses = 0 }, record }: GuestMonitorState,
+  now: Instant,
+): boolean {
+  const isSuspect = record.run.agentAnswered === true && misses > 0
+  return isSuspect || sampledAt === undefined || elapsedMs(sampledAt, now) >= MINUTE_MS
+}
+
 /**
  * Reports whether a VM has shown no activity for at least a minute and its guest agent has responded before. Such a VM
  * may be hung or merely idle.
@@ -150,7 +169,11 @@ export function mayNeedReset(monitor: GuestMonitorState, now: Instant): boolean 
   return hasPanicked(monitor) || isPossiblyHung(monitor, now)
 }
 
-export function isHung(monitor: GuestMonitorState, { afterMs }: GuestRecoveryPolicy, now: Instant): boolean {
+export function isHung(
+  monitor: GuestMonitorState,
+  { afterMs }: Pick<GuestRecoveryPolicy, 'afterMs'>,
+  now: Instant,
+): boolean {
   return (
     isPossiblyHung(monitor, now) &&
     inactiveMs(monitor, now) >= afterMs &&
@@ -158,7 +181,19 @@ export function isHung(monitor: GuestMonitorState, { afterMs }: GuestRecoveryPol
   )
 }
 
-type MonitoredGuest = { readonly monitorState: GuestMonitorState }
+type MonitoredGuest = {
+  readonly monitorState: GuestMonitorState
+  /** Set if the VM is monitored only to report hangs. It is then enough to know that its agent has responded once. */
+  readonly isReportOnly: boolean
+}
+
+function getRoutineIntervalMs({ monitorState: { record, observations }, isReportOnly }: MonitoredGuest): number {
+  const { agentAnswered } = record.run
+  if (isReportOnly && agentAnswered === true) return observations.agentLostAt === undefined ? HOUR_MS : MINUTE_MS
+  // Retry sooner after a VM starts, because the first call usually comes before the guest agent is running.
+  if ((observations.sample?.uptimeS ?? 0) * 1000 < ROUTINE_AGENT_POLL_MS) return MINUTE_MS
+  return isReportOnly ? ABSENT_AGENT_POLL_MS : ROUTINE_AGENT_POLL_MS
+}
 
 /**
  * Selects the VMs whose guest agents are called in this poll. VMs are taken round-robin from three queues, so that no
@@ -178,14 +213,16 @@ export function selectGuestsToPoll<T extends MonitoredGuest>(
   const waitedMs = ({ monitorState: { observations } }: T) =>
     observations.lastCheckedAt ? elapsedMs(observations.lastCheckedAt, now) : Number.MAX_VALUE
   const selectQueue = (guest: T) => {
-    const { restart, sample, misses = 0 } = guest.monitorState.observations
+    const { restart, sample, misses = 0, wasRecoveryEnabled } = guest.monitorState.observations
     if (sample?.state !== 'running') return 'none'
+    // A backup or a snapshot needs the agent to freeze the file systems.
+    if (guest.isReportOnly && sample.lock !== undefined) return 'none'
     if (restart !== undefined) return 'urgent'
-    if (isRecoveryEnabled && isPossiblyHung(guest.monitorState, now)) return misses > 0 ? 'urgent' : 'still'
-    // Retry sooner after a VM starts, because the first call usually comes before the guest agent is running.
-    return waitedMs(guest) >= (sample.uptimeS * 1000 < ROUTINE_AGENT_POLL_MS ? MINUTE_MS : ROUTINE_AGENT_POLL_MS)
-      ? 'routine'
-      : 'none'
+    const needsEvidence = isRecoveryEnabled || stalledMs(guest.monitorState, now) >= MINUTE_MS
+    if (needsEvidence && isPossiblyHung(guest.monitorState, now)) return misses > 0 ? 'urgent' : 'still'
+    // A reset requires an earlier reply to a probe, and healthy VMs were not probed while recovery was off.
+    if (isRecoveryEnabled && wasRecoveryEnabled === false) return 'routine'
+    return waitedMs(guest) >= getRoutineIntervalMs(guest) ? 'routine' : 'none'
   }
   const { urgent, still, routine } = Object.groupBy(
     guests.toSorted((a, b) => waitedMs(b) - waitedMs(a)),

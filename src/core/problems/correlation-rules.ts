@@ -1,5 +1,6 @@
 import type { Labels } from '../alert-catalog/types.ts'
 import type { ServiceKind } from '../state/features/dependencies.ts'
+import { MINUTE_MS } from '../time.ts'
 import { formatNameList } from './format.ts'
 import type { AlertRole, ProblemKind } from './types.ts'
 
@@ -71,6 +72,8 @@ export type CorrelationRule = {
    * first triggers a notification. The keys share a namespace with `Cause.milestones`.
    */
   readonly milestone?: string
+  /** Alerts that start within this time of the problem's first alert with their name share its notification. */
+  readonly burstMs?: number
   /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */
   readonly repeats?: string
   /**
@@ -175,7 +178,12 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   WatchdogSelfIsolated: { role: 'effect', by: ['provider', 'network'], service: 'reference', expected: true },
   PowerDeviceUnreachable: { role: 'effect', by: ['provider', 'network'], service: 'power-device', expected: true },
   UpsNotHeard: { role: 'effect', by: ['provider', 'network'], service: 'upsd', expected: true },
-  ProxmoxGuestHung: { role: 'effect', by: ['storage'] },
+  ProxmoxGuestHung: {
+    role: 'effect',
+    by: ['storage', { alert: 'PvePoolStopped', same: 'local-pool' }, { alert: 'PveCephError', same: 'ceph' }],
+    burstMs: 5 * MINUTE_MS,
+    together: { title: (amount) => `${amount} VMs are hung`, over: 'No VM is hung any more' },
+  },
 
   PveStorageInactive: {
     role: 'effect',

@@ -1,3 +1,4 @@
+import { findCorrelationRule } from './correlation-rules.ts'
 import type { Cause, ProblemMember } from './types.ts'
 
 /** Reports whether an alert in a problem requires an immediate notification. */
@@ -24,6 +25,14 @@ export function isCurrentlyUrgent(member: ProblemMember, cause: Cause, nowMs: nu
  */
 export function isPrimaryAlert({ role }: Pick<ProblemMember, 'role'>): boolean {
   return role === 'cause' || role === 'step'
+}
+
+/** Returns the key under which an urgent alert notifies the owner. A problem notifies once for each key. */
+export function getNotificationKey({ alert }: ProblemMember, members: readonly ProblemMember[]): string {
+  const { milestone, burstMs } = findCorrelationRule(alert.name) ?? {}
+  if (burstMs === undefined) return milestone ?? `#${alert.id}`
+  const first = members.find((member) => member.alert.name === alert.name)?.alert ?? alert
+  return `#${Math.abs(alert.startsMs - first.startsMs) < burstMs ? first.id : alert.id}`
 }
 
 export const isRepairNotice = ({ alert }: ProblemMember) => alert.name === 'ProxmoxGuestsBroughtBack'

@@ -1,10 +1,9 @@
 import { highestSeverity, isCriticalOrWorse, severityRank } from '../alert-catalog/severity.ts'
 import type { AlertEventKind } from '../alert-catalog/types.ts'
 import { DAY_MS } from '../time.ts'
-import { findCorrelationRule } from './correlation-rules.ts'
 import { isOverdue } from './downtime.ts'
 import { toProblem } from './list.ts'
-import { isLeftBehind, isOngoing, isUrgentRole } from './members.ts'
+import { getNotificationKey, isLeftBehind, isOngoing, isUrgentRole } from './members.ts'
 import { buildProblemText, isCauseHidden } from './message-text.ts'
 import type { NotificationContext, ProblemText } from './message-types.ts'
 import { isOutage } from './outages.ts'
@@ -141,7 +140,7 @@ export function listSignificantChangeKeys(context: NotificationContext): readonl
     ...(record.cause.action === undefined ? [] : ['person']),
     ...(record.failures === undefined ? [] : [`failure-${record.failures}`]),
     ...listMainsBackKeys(context),
-    ...notableMembers.map(({ alert }) => findCorrelationRule(alert.name)?.milestone ?? `#${alert.id}`),
+    ...notableMembers.map((member) => getNotificationKey(member, members)),
   ]
 }
 

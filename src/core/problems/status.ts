@@ -2,7 +2,7 @@ import { isCriticalOrWorse } from '../alert-catalog/severity.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import { isOverdue, isRepeated, PATIENCE_MS } from './downtime.ts'
 import { formatRoundedDuration } from './format.ts'
-import { isCurrentlyUrgent, isOngoing, isUrgentRole } from './members.ts'
+import { getNotificationKey, isCurrentlyUrgent, isOngoing, isUrgentRole } from './members.ts'
 import { SAME_OUTAGE_MS } from './outages.ts'
 import type { Cause, Downtime, ProblemAlert, ProblemMember, ProblemStatus } from './types.ts'
 
@@ -39,7 +39,7 @@ export function assessProblem(
     ...(keepsFailing && isLoud ? ['repeated'] : []),
     ...unhandled
       .filter(({ alert }) => isWorthRinging(alert))
-      .flatMap((member) => listRingKeys(member, cause, failureKey)),
+      .flatMap((member) => listRingKeys(member, cause, failureKey, getNotificationKey(member, members))),
   ]
   const action =
     unhandled.findLast(({ role }) => role === 'person')?.alert.description ||
@@ -94,18 +94,14 @@ function isSymptom(
 }
 
 /** A ring for a failure also covers its symptoms and its guests. Only further harm has a key of its own. */
-function listRingKeys(member: ProblemMember, cause: Cause, failureKey: string): readonly string[] {
+function listRingKeys(member: ProblemMember, cause: Cause, failureKey: string, ownKey: string): readonly string[] {
   const { isGroup, hosts } = cause
   const { id, labels, severity, downMs = 0 } = member.alert
   const isAboutGuest = labels.guest !== undefined
   if (isAboutGuest && hosts !== undefined) return [downMs - cause.sinceMs > LATER_LOSS_MS ? `#${id}` : GUESTS_KEY]
   const isCovered = isAboutGuest || isSymptom(member.alert, cause)
   const isFurtherHarm = severity === 'emergency' || (isUrgentRole(member) && (isGroup || !isCovered))
-  return [
-    failureKey,
-    GUESTS_KEY,
-    ...(isFurtherHarm ? [findCorrelationRule(member.alert.name)?.milestone ?? `#${id}`] : []),
-  ]
+  return [failureKey, GUESTS_KEY, ...(isFurtherHarm ? [ownKey] : [])]
 }
 
 /** A failure that has stopped a guest counts even if its alert is a warning. */

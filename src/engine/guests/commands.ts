@@ -33,13 +33,7 @@ export class GuestCommands implements GuestWatchdogs {
   resets(): readonly GuestResetCounts[] {
     return this.#monitors()
       .filter(({ isLeader: isLeading }) => isLeading)
-      .flatMap(({ deps, guestStates }) =>
-        [...guestStates.all].map(([guest, { record }]) => ({
-          cluster: deps.watch.cluster,
-          guest,
-          counts: record.counts,
-        })),
-      )
+      .flatMap(listResetCounts)
   }
 
   async status(name: GuestSelector): WatchdogStatusResultPromise {
@@ -190,4 +184,14 @@ function toGuestFailure({ code, sentence }: Omit<CodedFailure, 'ok'>): GuestWatc
   const remedy =
     'Set guests.watchdogPrivileges to manage, and run the commands printed by `proxmox-watchdog proxmox role`.'
   return failure('refused', `${sentence} ${remedy}`)
+}
+
+/** Leaves out the VMs that are monitored only to report hangs, because each would add three metrics that stay at zero. */
+function listResetCounts(monitor: GuestMonitor): readonly GuestResetCounts[] {
+  const { deps, guestStates } = monitor
+  if (guestStates.all.size === 0) return []
+  const resettableIds = new Set(deps.model().guests.flatMap((guest) => (monitor.canBeReset(guest) ? guest.id : [])))
+  return [...guestStates.all]
+    .map(([guest, { record }]) => ({ cluster: deps.watch.cluster, guest, counts: record.counts }))
+    .filter(({ guest, counts }) => resettableIds.has(guest) || Object.values(counts).some((count) => count > 0))
 }

@@ -32,6 +32,7 @@ export type GuestMonitorDeps = {
   readonly recovery: () => GuestRecoveryPolicy | undefined
   readonly toHoldTarget: (guest: GuestModel) => HoldTarget
   readonly findGlobalHold: (target: HoldTarget) => Hold | undefined
+  readonly isStallExplained: (target: HoldTarget) => boolean
   /** Performs an action on a VM, such as a reset. */
   readonly runAction: (
     purpose: 'guest-recovery' | 'order',

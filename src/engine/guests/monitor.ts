@@ -1,7 +1,8 @@
-import { oldestMajorVersion } from '../../core/audit/access/features.ts'
+import { oldestMajorVersion, type ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { hasPrivilegesOnGuest } from '../../core/audit/access/privileges.ts'
+import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { selectGuestsToPoll } from '../../core/guests/activity.ts'
+import { isSampleDue, selectGuestsToPoll } from '../../core/guests/activity.ts'
 import { wasResetInLastDay } from '../../core/guests/recover.ts'
 import {
   classifyUnexplainedRestart,
@@ -21,8 +22,8 @@ const MAX_AGENT_QUERIES_PER_NODE = 8
 const PERMISSIONS_REFRESH_MS = 600_000
 
 /**
- * Monitors the VMs of one cluster. Each poll makes one request per node that has a monitored VM, and queries a few
- * guest agents on that node.
+ * Monitors the VMs of one cluster. Each poll makes at most one request per node that has a monitored VM, and queries a
+ * few guest agents on that node.
  */
 export class GuestMonitor {
   readonly deps: GuestMonitorDeps
@@ -34,7 +35,9 @@ export class GuestMonitor {
    */
   readonly #vmsWithWatchdog = new Set<string>()
   readonly #unreadableNodes = new Set<string>()
-  #cachedPermissions: { readonly cachedAt: Instant; readonly canRead: (vmid: number) => boolean } | undefined
+  #cachedPermissions:
+    | { readonly cachedAt: Instant; readonly allows: (feature: ProxmoxFeature, vmid: number) => boolean }
+    | undefined
 
   constructor(deps: GuestMonitorDeps) {
     this.deps = deps
@@ -69,8 +72,11 @@ export class GuestMonitor {
     if (!this.isLeader) return
     const model = this.deps.model()
     this.#pruneRemovedGuests(model)
-    const watchedGuests = model.guests.filter((guest) => guest.running !== undefined && this.#isWatched(guest))
-    if (watchedGuests.length > 0) await this.#readPermissions(model)
+    const vms = model.guests.filter(
+      ({ type, template, running }) => type === 'qemu' && !template && running !== undefined,
+    )
+    if (vms.some((guest) => guest.agent === true || this.#isWatchedClosely(guest))) await this.#readPermissions(model)
+    const watchedGuests = vms.filter((guest) => this.#isWatchedClosely(guest) || this.#shouldPing(guest))
     const byNode = Map.groupBy(watchedGuests, ({ node }) => node)
     await Promise.all([...byNode].map(([node, guests]) => this.#pollNode(node, guests)))
     if (!this.deps.signal.aborted) await this.#recovery.step()
@@ -94,14 +100,34 @@ export class GuestMonitor {
     else this.#vmsWithWatchdog.delete(id)
   }
 
+  wasReportedHung(id: string, since: Instant): boolean {
+    const { hangEndedAt } = this.guestStates.getState(id).observations
+    return this.#isReportedHung(id) || (hangEndedAt !== undefined && elapsedMs(since, hangEndedAt) >= 0)
+  }
+
+  #isReportedHung(id: string): boolean {
+    return this.deps.alerts()[`ProxmoxGuestHung/${this.guestStates.keyOf(id)}`]?.raised?.holds === true
+  }
+
   #hasDevice({ id, watchdog }: GuestModel): boolean {
     return watchdog !== undefined || this.#vmsWithWatchdog.has(id)
   }
 
-  #isWatched(guest: GuestModel): boolean {
-    if (guest.type !== 'qemu' || guest.template) return false
+  /** Reports whether a VM is sampled at every poll. Other VMs with an agent are monitored only to report hangs. */
+  #isWatchedClosely(guest: GuestModel): boolean {
     const isPaused = this.guestStates.getState(guest.id).record.run.paused === true
-    return isPaused || this.#hasDevice(guest) || this.deps.recovery() !== undefined
+    return isPaused || this.canBeReset(guest) || this.#isReportedHung(guest.id)
+  }
+
+  /** Reports whether a VM has a watchdog device, or `guests.recover` is on. */
+  canBeReset(guest: GuestModel): boolean {
+    return this.#hasDevice(guest) || this.deps.recovery() !== undefined
+  }
+
+  #shouldPing(guest: GuestModel): boolean {
+    if (guest.agent !== true) return false
+    if (this.deps.recovery() !== undefined) return true
+    return !isSilenced(guest) && this.#cachedPermissions?.allows('agent', guest.vmid) === true
   }
 
   #pruneRemovedGuests({ guests, trusted, sections, at }: ClusterModel): void {
@@ -115,8 +141,8 @@ export class GuestMonitor {
   }
 
   /**
-   * Refreshes the cached permissions of the API token if they are stale. Reading files in a guest is optional, and is
-   * only attempted if the token has the required privilege.
+   * Refreshes the cached permissions of the API token if they are stale. Reading files in a guest, and pinging its
+   * agent while `guests.recover` is off, are attempted only if the token has the required privilege.
    */
   async #readPermissions({ nodes, at: cachedAt }: ClusterModel): Promise<void> {
     if (
@@ -129,16 +155,23 @@ export class GuestMonitor {
     if (permissions.ok)
       this.#cachedPermissions = {
         cachedAt,
-        canRead: (vmid) => hasPrivilegesOnGuest('guest-resets', vmid, permissions.value, major),
+        allows: (feature, vmid) => hasPrivilegesOnGuest(feature, vmid, permissions.value, major),
       }
   }
 
   async #pollNode(node: string, guests: readonly GuestModel[]): Promise<void> {
     const { clock, intervalMs, signal, recovery } = this.deps
+    const isDue = (guest: GuestModel) =>
+      this.#isWatchedClosely(guest) || isSampleDue(this.guestStates.getState(guest.id), clock.now())
+    if (!guests.some(isDue)) return
     const sampledGuests = await this.#sampleGuests(node, guests)
     const startedAt = clock.now()
     const agentCandidates = sampledGuests
-      .map((guest) => ({ guest, monitorState: this.guestStates.getState(guest.id) }))
+      .map((guest) => ({
+        guest,
+        monitorState: this.guestStates.getState(guest.id),
+        isReportOnly: !this.canBeReset(guest),
+      }))
       .filter(
         ({ guest, monitorState: guestState }) => guest.agent === true || guestState.observations.restart !== undefined,
       )
@@ -179,17 +212,17 @@ export class GuestMonitor {
   async #checkGuest(guest: GuestModel): Promise<void> {
     this.guestStates.update(guest, ({ record, observations }, now) => ({
       record,
-      observations: { ...observations, lastCheckedAt: now },
+      observations: { ...observations, lastCheckedAt: now, wasRecoveryEnabled: this.deps.recovery() !== undefined },
     }))
     if (guest.agent === true) {
-      const agentResponded = await this.#recovery.checkLiveness(guest)
+      const agentResponded = this.#shouldPing(guest) ? await this.#recovery.checkLiveness(guest) : undefined
       if (agentResponded !== false && this.#hasDevice(guest)) await this.#readBoot(guest)
     }
     await this.#classifyRestart(guest)
   }
 
   async #readBoot(guest: GuestModel): Promise<void> {
-    if (this.#cachedPermissions?.canRead(guest.vmid) !== true) return
+    if (this.#cachedPermissions?.allows('guest-resets', guest.vmid) !== true) return
     const { vms } = this.deps
     const { observations, record } = this.guestStates.getState(guest.id)
     const boot = await vms.readBootInfo(guest, observations.boot)

@@ -1,3 +1,4 @@
+import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { findGuestTask, isRunning } from '../../core/cluster/tasks.ts'
 import type { Hold } from '../../core/codes.ts'
@@ -11,6 +12,7 @@ import {
   recordProbeReplies,
 } from '../../core/guests/activity.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
+import { findReportOnlyReason, isStallExplainedByCluster, shouldReportHang } from '../../core/guests/hang-report.ts'
 import {
   collectResetEvidence,
   decideRecovery,
@@ -46,18 +48,27 @@ export class GuestRecovery {
 
   /**
    * Pings the agent and probes the guest. Returns whether the agent responded, or undefined if it could not be queried.
+   * A VM that may not be reset is probed only after its agent has missed a ping.
    */
   async checkLiveness(guest: GuestModel): Promise<boolean | undefined> {
     const { vms, probe, recovery } = this.#deps
     const policy = recovery()
-    if (policy === undefined) return undefined
-    const knownAddresses = this.#tracks.getState(guest.id).record.run.answeredAt ?? []
-    const [ping, replies] = await Promise.all([vms.ping(guest), probe(guest, knownAddresses)])
+    const { record, observations } = this.#tracks.getState(guest.id)
+    const probeGuest = () => probe(guest, record.run.answeredAt ?? [])
+    const usedToRespond = record.run.agentAnswered === true
+    const probesAtOnce = this.#hasResetConsent(guest) || (usedToRespond && (observations.misses ?? 0) > 0)
+    const [ping, earlyReplies] = await Promise.all([vms.ping(guest), probesAtOnce ? probeGuest() : undefined])
     const agentResponded = ping.ok || ping.code === 'agent-no-reply' ? ping.ok : undefined
-    this.#tracks.update(guest, (guestState, now) =>
-      recordProbeReplies(recordAgentPing(guestState, agentResponded, policy, now), replies, now),
-    )
+    const replies = earlyReplies ?? (usedToRespond && agentResponded === false ? await probeGuest() : undefined)
+    this.#tracks.update(guest, (guestState, now) => {
+      const pinged = recordAgentPing(guestState, agentResponded, policy, now)
+      return replies === undefined ? pinged : recordProbeReplies(pinged, replies, now)
+    })
     return agentResponded
+  }
+
+  #hasResetConsent(guest: GuestModel): boolean {
+    return this.#deps.recovery() !== undefined && !isExcludedFromRecovery(guest)
   }
 
   async step(): Promise<void> {
@@ -71,6 +82,7 @@ export class GuestRecovery {
         const decision = this.#decide(guest, model)
         if (decision?.action === 'reset') await this.#resetAfterFinalCheck(guest)
         else this.#skipReset(guest, decision)
+        if (decision === undefined || decision.action === 'nothing') this.#reportHangWithoutReset(guest, model)
       } else if (this.#shouldResume(guest)) {
         await this.#resume(guest)
       } else if (policy !== undefined && guestState.record.outageResets > 0) {
@@ -196,6 +208,27 @@ export class GuestRecovery {
     return `its guest agent is not responding and there has been no disk or network activity for ${inactiveText}`
   }
 
+  #reportHangWithoutReset(guest: GuestModel, model: ClusterModel): void {
+    const { recovery, toHoldTarget, isStallExplained } = this.#deps
+    const { sample, misses = 0 } = this.#tracks.getState(guest.id).observations
+    const reason = findReportOnlyReason(guest, recovery())
+    if (reason === undefined || (misses === 0 && sample?.lock === undefined)) return
+    if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest))) {
+      this.#recordTime(guest, 'reportDeferredAt')
+    } else if (shouldReportHang(this.#tracks.getState(guest.id))) {
+      const advice = `Check its storage and its console. If it stays hung, run \`qm reset ${guest.vmid}\` on ${guest.node}.`
+      const sentence = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence} ${advice}`
+      this.#raiseHungAlert(guest, reason.code, sentence)
+    }
+  }
+
+  #recordTime(guest: GuestModel, field: 'reportDeferredAt' | 'hangEndedAt'): void {
+    this.#tracks.update(guest, ({ record, observations }, now) => ({
+      record,
+      observations: { ...observations, [field]: now },
+    }))
+  }
+
   #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold, reset?: RecordedReset): void {
     const advice = hasPanicked(this.#tracks.getState(guest.id))
       ? ` To restart it, run \`qm reset ${guest.vmid} && qm resume ${guest.vmid}\`.`
@@ -229,6 +262,8 @@ export class GuestRecovery {
     for (const id of new Set([...alertedIds, ...this.#reportedReasons.keys()])) {
       if (!this.#isNoLongerHung(id, model)) continue
       this.#reportedReasons.delete(id)
+      const guest = model.guests.find((candidate) => candidate.id === id)
+      if (guest !== undefined) this.#recordTime(guest, 'hangEndedAt')
       this.#setHungAlert(id, false, '')
     }
   }
@@ -238,12 +273,8 @@ export class GuestRecovery {
     if (guest === undefined) return sections.resources?.fresh === true
     const { record, observations } = this.#tracks.getState(id)
     if (record.run.paused === true) return false
-    if (
-      this.#deps.recovery() === undefined ||
-      isExcludedFromRecovery(guest) ||
-      observations.sample?.state === 'stopped'
-    )
-      return true
+    if (observations.sample?.state === 'stopped') return true
+    if (isSilenced(guest) && !this.#hasResetConsent(guest)) return true
     const since = this.#reportedReasons.get(id)?.reportedAt
     return (
       observations.lastAliveAt !== undefined && (since === undefined || elapsedMs(since, observations.lastAliveAt) > 0)

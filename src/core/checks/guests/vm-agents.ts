@@ -134,6 +134,12 @@ export function describeRetirement(name: string, guest: GuestModel): string {
     : `The guest agent of ${name} is now disabled in its options.`
 }
 
+/** The misses of a hung VM stay on record after it continues, until its agent is asked again. */
+function isExplainedByHang(context: ClusterContext, guest: GuestModel): boolean {
+  const record = findAgentRecord(context, guest)
+  return record !== undefined && context.evidence.wasReportedHung?.(guest.id, record.askedAt) === true
+}
+
 const agentDown: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
@@ -149,6 +155,7 @@ const agentDown: CheckAlert = {
       .map((guest) => ({
         subject: guest.id,
         sentence: `The guest agent of ${formatGuestName(guest)} on ${guest.node} has stopped responding. The VM may be hung, or only its agent may have stopped.`,
+        suppressedBy: isExplainedByHang(context, guest) ? 'The VM has been reported as hung.' : undefined,
       })),
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)

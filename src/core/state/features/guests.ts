@@ -126,6 +126,8 @@ export type GuestObservations = {
   readonly loggedResetAt?: Instant
   readonly boot?: GuestBoot
   readonly lastCheckedAt?: Instant
+  /** Whether `guests.recover` was on at `lastCheckedAt`. */
+  readonly wasRecoveryEnabled?: boolean
   /** The time of the last disk or network activity, agent reply or probe reply. */
   readonly lastAliveAt?: Instant
   /** The start of the period in which the VM has been `running` without showing any sign of life. */
@@ -145,6 +147,10 @@ export type GuestObservations = {
    * The last time that the watchdog saw a condition that can stall a healthy VM, such as a lock or a storage problem.
    */
   readonly inactivityExplainedAt?: Instant
+  /** The last time that something explained the stall of a VM whose hang would only be reported. It delays no reset. */
+  readonly reportDeferredAt?: Instant
+  /** The time at which `ProxmoxGuestHung` was last resolved. */
+  readonly hangEndedAt?: Instant
 }
 
 export type GuestMonitorState = { readonly record: GuestRecord; readonly observations: GuestObservations }
