@@ -2,6 +2,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { SNAPSHOT_DESCRIPTION } from '../../src/core/patching/restore-point.ts'
+import { GuestProbes } from '../../src/engine/guests/probes.ts'
 import { openPatchingSite, type PatchingSite } from './site.ts'
 
 const HOUR_MS = 3_600_000
@@ -14,6 +15,8 @@ const backup = (hours: number, verification?: 'ok' | 'failed') => ({
 let lab: PatchingSite
 
 beforeAll(async () => {
+  // The guests' addresses are not on loopback, and would be pinged if an agent stopped responding.
+  vi.spyOn(GuestProbes.prototype, 'probe').mockResolvedValue({ responded: [], unresponsive: [] })
   // The watchdog runs in guest 100, beside a Docker bridge.
   const eth0 = ['192.0.2.9', '172.17.0.1'].map((address) => ({ address, internal: false }) as os.NetworkInterfaceInfo)
   vi.spyOn(os, 'networkInterfaces').mockReturnValue({ eth0 })
