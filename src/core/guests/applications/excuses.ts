@@ -65,6 +65,9 @@ function findSiteExcuse(guest: GuestModel, { state, model, facts, toHoldTarget }
   const target = toHoldTarget(guest)
   if (facts.nodesExpectedDown?.includes(guest.node) || state.liveHosts[target.host ?? '']?.verdict === 'down')
     return { code: 'node', sentence: `${guest.node} is down or in maintenance.` }
+  const { guestHost = '' } = target
+  if (facts.hostsExpectedAway?.includes(guestHost) || state.liveHosts[guestHost]?.verdict === 'down')
+    return { code: 'host', sentence: `The guest is the host ${guestHost}, which is down or in maintenance.` }
   if (isCutOff(state, state.guestApplications[`${cluster}/${guest.id}`]?.address))
     return { code: 'self-isolated', sentence: 'The watchdog’s own network or its router is down.' }
   return listActiveHolds(state, 'guest-recovery', { cluster, ...target }, model.at).find(
