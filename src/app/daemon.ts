@@ -23,6 +23,7 @@ import { HostHistories } from '../engine/host-histories.ts'
 import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/round-scheduler.ts'
 import { currentClusters, getCheckContext } from '../http/views/cluster-models.ts'
 import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
+import type { ApplicationChoices } from '../ports/applications.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
 import type {
@@ -420,6 +421,10 @@ export class RunningDaemon implements Daemon {
 
   guestWatchdogs(): GuestWatchdogs | undefined {
     return this.#services.proxmox.guestWatchdogs()
+  }
+
+  applicationChoices(): ApplicationChoices | undefined {
+    return this.#services.proxmox.applicationChoices()
   }
 
   guestOrderService(): GuestOrders | undefined {

@@ -27,7 +27,14 @@ type OptionalServicesDeps = Omit<ClusterServiceDeps, 'configuration' | 'patchRun
   Pick<ReportScheduleDeps, 'buildReport' | 'sendReport'>
 type ProxmoxServiceApi = Pick<
   ClusterService,
-  'findHostName' | 'nodeWatchdogs' | 'guestWatchdogs' | 'guestOrderService' | 'reboots' | 'lastReboot' | 'stop'
+  | 'findHostName'
+  | 'nodeWatchdogs'
+  | 'guestWatchdogs'
+  | 'guestOrderService'
+  | 'applicationChoices'
+  | 'reboots'
+  | 'lastReboot'
+  | 'stop'
 >
 type UpsServiceApi = Pick<UpsService, 'control' | 'configure' | 'close'>
 
@@ -35,6 +42,7 @@ const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
   findHostName: () => undefined,
   guestWatchdogs: () => undefined,
   guestOrderService: () => undefined,
+  applicationChoices: () => undefined,
   nodeWatchdogs: () => undefined,
   reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),
   lastReboot: () => undefined,

@@ -7,6 +7,7 @@ import type { Instant } from '../core/time.ts'
 import type { WhatIfResult } from '../core/what-if/types.ts'
 import type { WeeklyReport } from '../core/what-if/weekly-report.ts'
 import type { Alerting, ReportedHealth } from './alerting.ts'
+import type { ApplicationChoices } from './applications.ts'
 import type { CheckDataProvider } from './check-source.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { GuestOrders } from './guest-orders.ts'
@@ -83,6 +84,8 @@ export interface Daemon {
   guestWatchdogs?(): GuestWatchdogs | undefined
   /** Returns the service that starts and resumes guests, or undefined if no cluster is configured. */
   guestOrderService?(): GuestOrders | undefined
+  /** Returns the service that stores choices about applications, or undefined if no cluster is configured. */
+  applicationChoices?(): ApplicationChoices | undefined
   /** Returns the UPS controls, or undefined if no UPS is configured. */
   upsControl?(): UpsControl | undefined
   /** Returns the controls for rolling updates, or undefined if those are not configured. */

@@ -28,7 +28,7 @@ function isWorthRinging({ restart, restartHold }: ReportedGuest, { origin }: App
 }
 
 function findSuppression({ restart, excuse }: ReportedGuest, { down, isOverdue }: ApplicationStatus) {
-  if (restart?.stage === 'failed') return undefined
+  if (restart?.stage === 'failed' && excuse?.code !== 'shut-down') return undefined
   if (restart !== undefined && (down?.sinceMs ?? 0) < restart.announcedMs) return 'A restart has been announced.'
   return isOverdue ? undefined : (excuse?.sentence ?? 'The application is being given time to recover.')
 }
@@ -45,8 +45,9 @@ function describeFailures(
   return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${doubt}`
 }
 
-function explainNoRestart({ mayRestart, restart, restartHold }: ReportedGuest): string {
-  if (restart?.stage === 'failed') return ` ${restart.sentence}`
+function explainNoRestart({ guest, mayRestart, restart, restartHold, isRebootOutstanding }: ReportedGuest): string {
+  const progress = guest.running ? ' It has not finished shutting down.' : ' It is not running again yet.'
+  if (restart?.stage === 'failed') return ` ${restart.sentence}${isRebootOutstanding ? progress : ''}`
   return mayRestart && restartHold !== undefined ? ` The guest is not being restarted. ${restartHold.sentence}` : ''
 }
 
@@ -168,9 +169,7 @@ const applicationRestart: CheckAlert = {
     const announcedAt = context.open('PveApplicationRestart').find((alert) => alert.subject === subject)?.since
     const wasRestarted = announcedAt !== undefined && lastRestartMs > announcedAt.wallMs
     if (listDown(reported).length > 0)
-      return wasRestarted
-        ? `The restart of ${name} did not cure its applications.`
-        : `The restart of ${name} was called off.`
+      return wasRestarted ? `The restart of ${name} had not helped in time.` : `The restart of ${name} was called off.`
     if (!applications.some(({ state }) => state === 'up')) return describeRetirement(guest)
     return `The watched applications in ${name} answer again, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
   },

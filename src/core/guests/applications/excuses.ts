@@ -35,12 +35,13 @@ export function findExcuse(guest: GuestModel, surroundings: Surroundings): Hold 
   )
 }
 
-function findGuestExcuse(guest: GuestModel, { model, state }: Surroundings): Hold | undefined {
+function findGuestExcuse(guest: GuestModel, { model, state, facts }: Surroundings): Hold | undefined {
   const { id, running, frozen, lock, vmid } = guest
   if (!model.trusted || running === undefined)
     return { code: 'cluster-unknown', sentence: 'It is not known whether the guest is running.' }
   if (isSilenced(guest)) return { code: 'tag', sentence: 'The guest has the tag no-alert or maintenance.' }
-  if (!running) return { code: 'stopped', sentence: 'The guest is stopped.' }
+  if (!running)
+    return { code: isStoppedOnPurpose(guest, facts) ? 'shut-down' : 'stopped', sentence: 'The guest is stopped.' }
   if (frozen !== undefined || state.alerts[`ProxmoxGuestHung/${model.cluster}/${id}`]?.raised?.holds)
     return { code: 'frozen', sentence: 'The guest is paused or hung.' }
   if (lock !== undefined) return { code: 'locked', sentence: `The guest is locked (${lock}).` }
@@ -88,9 +89,13 @@ function isCutOff(state: State, address: string | undefined): boolean {
 
 /** Reports whether the owner no longer expects a guest's applications to answer, so that their outage ends. */
 export function isRetired(guest: GuestModel, { model, facts }: Surroundings): boolean {
-  const { stop, stoppedMs = Infinity } = facts.guestRuns?.[guest.id] ?? {}
-  const isStoppedOnPurpose = stop?.cause === 'person' || stop?.cause === 'unknown' || stop?.cause === 'node-stop'
-  return isSilenced(guest) || (isStoppedOnPurpose && model.at.wallMs - stoppedMs >= RETIRED_AFTER_MS)
+  const { stoppedMs = Infinity } = facts.guestRuns?.[guest.id] ?? {}
+  return isSilenced(guest) || (isStoppedOnPurpose(guest, facts) && model.at.wallMs - stoppedMs >= RETIRED_AFTER_MS)
+}
+
+function isStoppedOnPurpose({ id }: GuestModel, { guestRuns }: ExternalFacts): boolean {
+  const cause = guestRuns?.[id]?.stop?.cause
+  return cause === 'person' || cause === 'unknown' || cause === 'node-stop'
 }
 
 /** Returns the time since a guest's system booted. Proxmox's uptime of a VM runs on across a reset and a reboot from inside. */

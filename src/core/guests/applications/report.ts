@@ -21,6 +21,7 @@ export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Ho
     mayRestart: mayRestart(watched),
     isRestartConfigured: policy.mayRestart !== undefined,
     restart: record.restart,
+    isRebootOutstanding: record.rebootRequestedS !== undefined,
     lastRestartMs: record.restarts.at(-1)?.wallMs,
     restartHold: lastingBlocker ?? restartHold,
   }

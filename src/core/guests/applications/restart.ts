@@ -78,7 +78,10 @@ function findRestartHold(evidence: RestartEvidence): Hold | undefined {
   const inGuest = reasons.filter(({ isInGuest }) => isInGuest)
   if (inGuest.length === 0) return { code: 'elsewhere', sentence: 'The URL does not lead to the guest’s own address.' }
   if (!inGuest.some(({ hasAnsweredInThisRun }) => hasAnsweredInThisRun))
-    return { code: 'never-answered', sentence: 'The application has not been seen to answer since the guest started.' }
+    return {
+      code: 'never-answered',
+      sentence: 'The application has not been seen to answer since the guest or the watchdog started.',
+    }
   if (!reasons.every(({ isOverdue }) => isOverdue))
     return { code: 'settling', sentence: 'The application is being given time to recover.' }
   if (recentRestarts < MAX_DAILY_RESTARTS) return undefined

@@ -177,6 +177,7 @@ export type ApplicationReport = {
   readonly excuse?: Hold
   readonly mayRestart: boolean
   readonly isRestartConfigured: boolean
+  readonly isRebootOutstanding?: boolean
   readonly lastRestartMs?: number
   readonly restart?: ApplicationRestart
   readonly restartHold?: Hold
