@@ -6,6 +6,7 @@ import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
+import { isStallExplainedBySite } from '../../core/guests/hang-report.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { failure } from '../../core/result.ts'
@@ -161,6 +162,7 @@ export class GuestService {
       toHoldTarget,
       applications: this.#createApplicationDeps(cluster, signal),
       findGlobalHold: (target) => findGlobalResetBlocker(state(), target, clock.now()),
+      isStallExplained: (target) => isStallExplainedBySite(state(), target, clock.now()),
       runAction(purpose, guest, change) {
         const request = { ...change, node: guest.node, vmid: guest.vmid }
         return clients.actions.perform({ purpose, cluster, request, target: toHoldTarget(guest, model()) }, signal)

@@ -39,6 +39,7 @@ export type GuestMonitorDeps = {
   readonly recovery: () => GuestRecoveryPolicy | undefined
   readonly toHoldTarget: (guest: GuestModel, model: ClusterModel) => HoldTarget
   readonly findGlobalHold: (target: HoldTarget) => Hold | undefined
+  readonly isStallExplained: (target: HoldTarget) => boolean
   /** Performs an action on a VM, such as a reset. */
   readonly runAction: (
     purpose: 'guest-recovery' | 'reboot-stop' | 'order',
