@@ -106,7 +106,6 @@ test.each([
   ['have failed too', ({ act }) => act('application-die', { guest: 'postgres' })],
   ['not been seen to answer', ({ act }) => act('guest-reboot')],
   ['no-recover', ({ act }) => act('guest-tags', { tags: ['no-recover'] })],
-  ['the name server', ({ act }) => act('guest-tags', { tags: ['provides-name-server'] })],
   ['others need it', ({ act }) => act('guest-tags', { tags: ['provides-storage.media'] })],
   ['could not be confirmed', ({ act }) => act('guest-addresses', { addresses: [] })],
   ['vncproxy task', openConsole],
@@ -147,6 +146,13 @@ test.each([
   change(night)
   await night.wait(10)
   expect([night.levels(), night.requests()]).toEqual([['WARNING', level], []])
+})
+
+test('the guest that runs the name server is not restarted', async () => {
+  const { wait, act, posts, requests } = await open(RESTART, { guest: { addresses: ['192.0.2.53'] } })
+  act('application-die')
+  await wait(15)
+  expect([posts(), requests()]).toEqual([[expect.stringMatching(/CRITICAL.*It runs the name server/s)], []])
 })
 
 test('a restart that cannot be recorded is not made', async () => {

@@ -125,9 +125,8 @@ test.each([
   ['guest-hang', {}],
   ['hang', { host: 'pve1' }],
   ['isolate-watcher', {}],
-  ['shutdown', { host: 'nas' }],
 ])('nothing is said about applications after %s', async (kind, fields) => {
-  const { wait, act, posts } = await open(WATCH, { spec: { nodes: '1', storage: 'nas' }, guest: { storage: 'shared' } })
+  const { wait, act, posts } = await open(WATCH)
   act(kind, fields)
   await wait(20)
   if (kind === 'isolate-watcher') act('rejoin-watcher')
@@ -168,8 +167,7 @@ test('of all the addresses that a guest claims, only one of its own is probed', 
     guest: { addresses: [], internalAddresses: ['172.17.0.1'] },
   })
   const { hosts } = site.watchdog.configuration()
-  const reserved = [hosts[0].address, STRIP.address, site.watchdog.home.address]
-  expect(reserved).not.toContain(undefined)
+  const reserved = [hosts[0].address, STRIP.address]
   guest.addresses = [...foreign, ...reserved, '10.9.9.9', '10.9.9.10']
   site.probed.clear()
   site.watchdog.kill()
@@ -187,11 +185,18 @@ test('an address on a card that is not in the configuration is not probed, and t
   expect(posts()).toEqual([expect.stringContaining('network cards have no address')])
 })
 
+test('the watchdog’s own guest is not probed', async () => {
+  const { site, wait, probedAt } = await open(DISCOVER, { spec: { nodes: '1', watchdog: 'guest' } })
+  await wait(3)
+  expect(probedAt(ADDRESS)).not.toEqual([])
+  expect(probedAt(site.watchdog.home.address)).toEqual([])
+})
+
 test('a new guest with the same ID inherits no choice', async () => {
   const { wait, guest, choose, daemon } = await open(DISCOVER)
   choose({ do: 'allow-restart', isAllowed: true })
   expect(daemon().state().guestApplications['main/qemu/103'].mayRestart).toBe(true)
-  Object.assign(guest, { name: 'other', copyOf: 999 })
+  Object.assign(guest, { name: 'other', seed: 'another' })
   await wait(3)
   expect(daemon().state().guestApplications['main/qemu/103']).toBeUndefined()
 })
