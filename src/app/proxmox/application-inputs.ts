@@ -1,8 +1,8 @@
 import type { Configuration } from '../../config/configuration.ts'
+import type { AlertRecord } from '../../core/alert-catalog/built-in-types.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
-import { isApplicationAlert } from '../../core/problems/correlation-rules.ts'
-import type { RestartAnnouncement } from '../../core/state/features/applications.ts'
+import type { ApplicationRecord, RestartAnnouncement } from '../../core/state/features/applications.ts'
 import type { State } from '../../core/state/types.ts'
 import { toCanonicalAddress } from '../../io/addresses.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
@@ -35,27 +35,31 @@ export function listReservedAddresses(
 }
 
 /**
- * Reads what has become of the alert that announced a restart. `guestKey` has the form `CLUSTER/TYPE/VMID`. A message can
- * link to another alert about the guest's applications, so acknowledging any of them counts.
+ * Reads what has become of the alerts about a guest's latest outage, and of the one that announced its restart.
+ * `guestKey` has the form `CLUSTER/TYPE/VMID`.
  */
 export function readAnnouncement(
   store: Pick<AlertStore, 'transact'>,
   { alerts }: State,
   guestKey: string,
-  announcedMs: number,
+  { restart, down }: ApplicationRecord,
 ): RestartAnnouncement | undefined {
-  const { fired, raised } = alerts[`PveApplicationRestart/${guestKey}`] ?? {}
-  if (fired === undefined || raised?.facts?.occurrenceId !== String(announcedMs)) return undefined
-  const related = Object.values(alerts)
-    .flatMap((alert) => (isApplicationAlert(alert.name) ? (alert.fired ?? []) : []))
-    .filter(({ labels }) => `${labels.cluster}/${labels.guest}` === guestKey)
+  const [cluster, , vmid] = guestKey.split('/')
+  const announcement = alerts[`PveApplicationRestart/${guestKey}`]
+  const isCurrent = restart !== undefined && announcement?.raised?.facts?.occurrenceId === String(restart.announcedMs)
+  const outageMs = restart?.outageMs ?? Math.max(...down.map((each) => each.outageMs))
+  const related = down
+    .filter((each) => each.outageMs >= outageMs)
+    .flatMap(({ id }) =>
+      ['PveApplicationDown', 'PveApplicationMissing'].map((name) => alerts[`${name}/${cluster}/${vmid}/${id}`]),
+    )
   const result = store.transact((rows) => {
-    const incident = rows.findFiringIncident(fired.fingerprint)
+    const findIncident = (alert: AlertRecord | undefined) =>
+      alert?.fired && rows.findFiringIncident(alert.fired.fingerprint)
+    const incident = isCurrent ? findIncident(announcement) : undefined
     const sentMs =
       incident && rows.timeline(incident.id, MAX_TIMELINE_ENTRIES).find(({ kind }) => kind === 'sent')?.atMs
-    const isAcknowledged = related.some(
-      ({ fingerprint }) => (rows.findFiringIncident(fingerprint)?.acknowledged?.atMs ?? 0) >= announcedMs,
-    )
+    const isAcknowledged = [announcement, ...related].some((alert) => findIncident(alert)?.acknowledged !== undefined)
     return { sentMs, isAcknowledged: isAcknowledged || (sentMs !== undefined && incident?.muted !== undefined) }
   })
   return result.ok ? result.value : undefined

@@ -134,7 +134,7 @@ export class GuestService {
           otherClusters: new Set(otherGuests.flatMap(({ addresses }) => addresses)),
         }
       },
-      readAnnouncement: ({ id }, announcedMs) => readAnnouncement(store, state(), `${cluster}/${id}`, announcedMs),
+      readAnnouncement: ({ id }, record) => readAnnouncement(store, state(), `${cluster}/${id}`, record),
     }
   }
 

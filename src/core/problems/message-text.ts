@@ -1,7 +1,6 @@
 import { highestSeverity, severityRank } from '../alert-catalog/severity.ts'
 import { computeFingerprint } from '../alerts/fingerprint.ts'
 import { findAlertDefinition } from '../alerts/own/catalog.ts'
-import { ignoresQuietHours } from '../alerts/routing/routing.ts'
 import { isCheckAlert } from '../checks/catalog.ts'
 import { formatCount, limitLines } from '../format.ts'
 import { withoutAdvice } from './alerts.ts'
@@ -52,7 +51,8 @@ export function buildProblemText(context: NotificationContext): ProblemText {
   const { detail, doing, due, action, planned, acknowledgedBy } = problem
   const isHidden = isCauseHidden(context)
   const isInTitle = ({ alert }: ProblemMember) => cause.kind === 'storm' && alert.name === 'ProxmoxHostDown'
-  const urgent = members.filter(
+  const announcement = members.find(({ alert }) => alert.isAnnouncement)
+  const urgent = (announcement === undefined ? members : [announcement]).filter(
     (member) =>
       (isCurrentlyUrgent(member, cause, nowMs) && !isInTitle(member)) ||
       isLeftBehind(member, cause) ||
@@ -116,7 +116,7 @@ export function buildProblemText(context: NotificationContext): ProblemText {
     severity: isCapped ? maxSeverity : problem.severity,
     isReminder: false,
     primaryIncidentId: problem.alerts[0],
-    ...(urgent.some(({ alert }) => ignoresQuietHours(alert.labels)) && { ignoresQuietHours: true }),
+    ...(announcement && { ignoresQuietHours: true }),
   }
 }
 

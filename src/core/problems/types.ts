@@ -90,6 +90,8 @@ export type ProblemAlert = {
   readonly guestState?: GuestState
   /** True if the guest's start waits for something that the owner may be able to change, such as a share. */
   readonly isHeldUp?: boolean
+  /** Set while the alert announces an action that the owner can still cancel. */
+  readonly isAnnouncement?: true
   /** When a failure stopped the alert's guest. */
   readonly downMs?: number
   readonly startsMs: number

@@ -584,7 +584,16 @@ const RESET: Rule<RecordedReset> = {
   target: { ...keep('patching'), ...keys('node', 'host', 'guestHost') },
   evidence: {
     ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts'),
-    applications: keep('isDown', 'isOverdue', 'isEssential', 'isInGuest', 'hasAnsweredInThisRun', 'wasUnavailable'),
+    applications: keep(
+      'isDown',
+      'isOverdue',
+      'isCause',
+      'isAnswering',
+      'isEssential',
+      'isInGuest',
+      'hasAnsweredInThisRun',
+      'wasUnavailable',
+    ),
     restart: keep('stage', 'at'),
     announcement: keep('sentMs', 'isAcknowledged'),
     blocker: HOLD,

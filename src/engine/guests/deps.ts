@@ -4,6 +4,7 @@ import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts
 import type { Hold } from '../../core/codes.ts'
 import type { ProbeReplies } from '../../core/guests/activity.ts'
 import type {
+  ApplicationRecord,
   ApplicationReply,
   ClusterApplicationPolicy,
   RestartAnnouncement,
@@ -64,5 +65,5 @@ export type ApplicationDeps = {
   readonly probe: (targets: readonly ApplicationTarget[]) => Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>>
   /** Returns the addresses of nodes, power devices and the watchdog, and those of the guests in other clusters. */
   readonly listTakenAddresses: (model: ClusterModel) => Record<'reserved' | 'otherClusters', ReadonlySet<string>>
-  readonly readAnnouncement: (guest: GuestModel, announcedMs: number) => RestartAnnouncement | undefined
+  readonly readAnnouncement: (guest: GuestModel, record: ApplicationRecord) => RestartAnnouncement | undefined
 }

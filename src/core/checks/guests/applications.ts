@@ -40,7 +40,7 @@ function describeFailures(
   const failures = [...Map.groupBy(failed, ({ detail = 'no answer' }) => stripFinalPeriod(detail))].map(
     ([detail, some]) => `${formatShortList(some.map(({ title }) => title))}: ${detail}`,
   )
-  const place = address === undefined ? '' : ` at ${address}`
+  const place = address === undefined || failed.some(({ host }) => host !== undefined) ? '' : ` at ${address}`
   const doubt = isAddressConfirmed ? '' : ' The guest has not confirmed that it still has this address.'
   return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${doubt}`
 }
@@ -132,6 +132,15 @@ const applicationMissing: CheckAlert = {
     ),
 }
 
+const findAnnouncement = ({ guest }: ReportedGuest, context: ClusterContext) =>
+  context.open('PveApplicationRestart').find(({ subject }) => subject === guest.id)
+
+/** Lists the applications for which a restart was announced, and that are still down. */
+function listUncured(reported: ReportedGuest, context: ClusterContext): ApplicationStatus[] {
+  const outageMs = findAnnouncement(reported, context)?.facts?.outageMs
+  return listDown(reported).filter(({ down }) => down?.outageMs === outageMs)
+}
+
 const applicationRestart: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
@@ -159,19 +168,20 @@ const applicationRestart: CheckAlert = {
     const guest = findGuestById(context.model, subject)
     const reported = withReport(guest, context)
     if (reported === undefined) return guest === undefined && isGuestListFresh(context)
-    return listDown(reported).every((application) => findSuppression(reported, application) === undefined)
+    return listUncured(reported, context).every((application) => findSuppression(reported, application) === undefined)
   },
   describeResolution(subject, context) {
     const reported = withReport(findGuestById(context.model, subject), context)
     if (reported === undefined) return `Guest ${subject} was removed.`
     const { guest, applications, lastRestartMs = 0 } = reported
     const name = formatGuestName(guest)
-    const announcedAt = context.open('PveApplicationRestart').find((alert) => alert.subject === subject)?.since
+    const announcedAt = findAnnouncement(reported, context)?.since
     const wasRestarted = announcedAt !== undefined && lastRestartMs > announcedAt.wallMs
-    if (listDown(reported).length > 0)
+    if (listUncured(reported, context).length > 0)
       return wasRestarted ? `The restart of ${name} had not helped in time.` : `The restart of ${name} was called off.`
-    if (!applications.some(({ state }) => state === 'up')) return describeRetirement(guest)
-    return `The watched applications in ${name} answer again, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
+    const titles = applications.flatMap(({ state, title }) => (state === 'up' ? title : []))
+    if (titles.length === 0) return describeRetirement(guest)
+    return `${name} answers again on ${formatShortList(titles)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
   },
 }
 

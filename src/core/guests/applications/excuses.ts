@@ -87,6 +87,11 @@ function isCutOff(state: State, address: string | undefined): boolean {
   return isRouterDown && address !== undefined && findSubnet(map, [address]) === ROUTED
 }
 
+/** Reports whether a guest is being backed up, migrated or patched, so that the URLs that lead through it may fail. */
+export function isBeingWorkedOn(guest: GuestModel, surroundings: Surroundings): boolean {
+  return guest.lock !== undefined || ['task', 'guest-patching'].includes(findExcuse(guest, surroundings)?.code ?? '')
+}
+
 /** Reports whether the owner no longer expects a guest's applications to answer, so that their outage ends. */
 export function isRetired(guest: GuestModel, { model, facts }: Surroundings): boolean {
   const { stoppedMs = Infinity } = facts.guestRuns?.[guest.id] ?? {}
@@ -95,7 +100,7 @@ export function isRetired(guest: GuestModel, { model, facts }: Surroundings): bo
 
 function isStoppedOnPurpose({ id }: GuestModel, { guestRuns }: ExternalFacts): boolean {
   const cause = guestRuns?.[id]?.stop?.cause
-  return cause === 'person' || cause === 'unknown' || cause === 'node-stop'
+  return cause === 'person' || cause === 'node-stop'
 }
 
 /** Returns the time since a guest's system booted. Proxmox's uptime of a VM runs on across a reset and a reboot from inside. */

@@ -62,7 +62,7 @@ export function recordReplies(
   const health: Record<string, ApplicationHealth> = {}
   for (const [id, reply] of replies) {
     const before = observations.health[id]
-    const since = (before?.reply.outcome === reply.outcome ? before.since : undefined) ?? now
+    const since = (before?.reply.outcome === reply.outcome && !reply.isExcused ? before.since : undefined) ?? now
     const wasUnavailable = before?.wasUnavailable || reply.httpStatus === 503
     if (reply.outcome === 'answered') health[id] = { reply, since, answeredAt: now }
     else if (watchedIds.has(id)) health[id] = { ...before, reply, since, wasUnavailable }
@@ -84,8 +84,8 @@ export function getReplyWithoutAddress({
   record,
   observations: { addressProblem },
 }: GuestApplications): ApplicationReply {
-  if (addressProblem?.code === 'no-address' && record.address !== undefined)
-    return { outcome: 'failed', detail: 'the guest has lost its address' }
+  const hasNone = addressProblem?.code === 'no-address' || addressProblem?.code === 'not-private'
+  if (hasNone && record.address !== undefined) return { outcome: 'failed', detail: 'the guest has lost its address' }
   return { outcome: 'unknown', detail: addressProblem?.sentence ?? '' }
 }
 

@@ -5,7 +5,7 @@ import { getNodeTimes } from '../../cluster/node-times.ts'
 import { isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
 import type { Task } from '../../cluster/types.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
-import { MINUTE_S } from '../../time.ts'
+import { DAY_S, MINUTE_S } from '../../time.ts'
 import type { Surroundings } from './excuses.ts'
 import { RESTART_LIMIT_MS } from './restart.ts'
 import type { WatchedGuest } from './restart-evidence.ts'
@@ -16,9 +16,9 @@ const LIMIT_S = RESTART_LIMIT_MS / 1000
 /** The watchdog knows a node's clock only to within a few seconds. */
 const CLOCK_ERROR_S = 10
 
-/** Proxmox kills a container at the timeout, so the watchdog needs time to stop the task before that. */
+/** Proxmox kills a container at the timeout, which must not come while the watchdog is away and cannot stop the task. */
 export function getRebootTimeoutS({ type }: GuestModel): number {
-  return type === 'lxc' ? 2 * LIMIT_S : LIMIT_S
+  return type === 'lxc' ? DAY_S : LIMIT_S
 }
 
 /**
@@ -46,6 +46,7 @@ export function isRebootOutstanding({ guest, record, uptimeMs }: WatchedGuest, {
   if (guest.running === undefined) return true
   const waitedS = getNodeTimes(model, guest.node).nowS - record.rebootRequestedS
   if (waitedS >= REBOOT_WANTED_S) return false
-  const hasBooted = guest.running && uptimeMs / 1000 < waitedS + CLOCK_ERROR_S
+  // Proxmox lists a container that is about to stop as running, with an uptime of 0.
+  const hasBooted = guest.running && guest.row.uptimeS > 0 && uptimeMs / 1000 < waitedS + CLOCK_ERROR_S
   return !hasBooted
 }

@@ -1,9 +1,10 @@
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import { getGrantedPrivileges } from '../../cluster/granted-privileges.ts'
+import { findLoss } from '../../cluster/guest-runs.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import type { Hold } from '../../codes.ts'
 import { describeService, getDependencies, listServices, listServicesAt } from '../../dependencies/queries.ts'
-import { formatGuestName, formatShortList } from '../../format.ts'
+import { formatGuestName } from '../../format.ts'
 import type { GuestApplications, RestartAnnouncement, RestartEvidence } from '../../state/features/applications.ts'
 import type { State } from '../../state/types.ts'
 import { DAY_MS, elapsedMs, MINUTE_MS } from '../../time.ts'
@@ -19,9 +20,11 @@ const RELATED_FAILURE_MS = 15 * MINUTE_MS
 
 export type WatchedGuest = GuestApplications & { readonly guest: GuestModel }
 
+export type FailedGuest = { readonly guest: GuestModel; readonly sinceMs: number }
+
 export type RestartContext = Surroundings & {
-  /** The guests of the cluster that have a failing application. */
-  readonly failingGuests: readonly WatchedGuest[]
+  /** The result of `listFailedGuests`. */
+  readonly failedGuests: readonly FailedGuest[]
   readonly announcement?: RestartAnnouncement
 }
 
@@ -36,6 +39,8 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
   const applications = listWatched(watched).map(({ id, host, isEssential = false }) => ({
     isDown: findDown(watched, id) !== undefined,
     isOverdue: isOverdue(watched, id),
+    isCause: record.down.some((down) => down.id === id && down.outageMs === record.restart?.outageMs),
+    isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
     isEssential,
     isInGuest: host === undefined || observations.health[id]?.reply.address === observations.address,
     hasAnsweredInThisRun: hasAnsweredInThisRun(watched, id),
@@ -79,18 +84,29 @@ export function findLastingBlocker(
   return { code: 'privilege', sentence: 'The API token lacks VM.PowerMgmt. Add that privilege to its role in Proxmox.' }
 }
 
-function checkOtherGuests(watched: WatchedGuest, { failingGuests }: RestartContext): Hold | undefined {
+/** Lists the guests that have a failing application, are hung, or were stopped by a failure. */
+export function listFailedGuests(
+  guests: readonly WatchedGuest[],
+  { state, model, facts }: Surroundings,
+): FailedGuest[] {
+  return guests.flatMap((watched) => {
+    const { guest } = watched
+    const frozen = ['ProxmoxGuestHung', 'PveGuestFrozen']
+      .map((name) => state.alerts[`${name}/${model.cluster}/${guest.id}`])
+      .find((alert) => alert?.raised?.holds)
+    const lostMs = findLoss(facts.guestRuns, guest) && facts.guestRuns?.[guest.id]?.stoppedMs
+    const sinceMs = frozen?.since.wallMs ?? lostMs ?? findLatestFailureMs(watched)
+    return sinceMs === undefined ? [] : { guest, sinceMs }
+  })
+}
+
+function checkOtherGuests(watched: WatchedGuest, { failedGuests }: RestartContext): Hold | undefined {
   const earliestMs = (findLatestFailureMs(watched) ?? 0) - RELATED_FAILURE_MS
-  const others = failingGuests.filter(
-    (other) => other.guest.id !== watched.guest.id && (findLatestFailureMs(other) ?? 0) >= earliestMs,
-  )
-  if (others.length === 0) return undefined
+  const other = failedGuests.find(({ guest, sinceMs }) => guest.id !== watched.guest.id && sinceMs >= earliestMs)
+  if (other === undefined) return undefined
   return {
     code: 'several-fail',
-    sentence: `Applications in ${formatShortList(
-      others.map(({ guest }) => formatGuestName(guest)),
-      3,
-    )} have failed too, which suggests a common cause.`,
+    sentence: `${formatGuestName(other.guest)} has failed too, which suggests a common cause.`,
   }
 }
 

@@ -22,8 +22,10 @@ export type RestartDecision =
 
 /** `globalHold` is the result of `findGlobalResetBlocker`. */
 export function decideRestart(evidence: RestartEvidence, globalHold: Hold | undefined): RestartDecision {
-  const { restart, applications, mayRestart, now } = evidence
+  const { restart, applications, announcement, mayRestart, now } = evidence
   const isBroken = listReasons(evidence).length > 0
+  const causes = applications.filter(({ isCause }) => isCause)
+  const isOver = !isBroken && causes.length === 0
   switch (restart?.stage) {
     case undefined: {
       if (!isBroken || !mayRestart) return { action: 'nothing' }
@@ -33,17 +35,21 @@ export function decideRestart(evidence: RestartEvidence, globalHold: Hold | unde
     case 'announced':
       if (!isBroken || !mayRestart) return { action: 'end' }
       return followAnnouncement(evidence, Math.abs(elapsedMs(restart.at, now)), findRestartHold(evidence) ?? globalHold)
-    case 'sent':
-      if (!applications.some(({ isDown }) => isDown)) return { action: 'end' }
-      if (Math.abs(elapsedMs(restart.at, now)) < RESTART_LIMIT_MS) return { action: 'nothing' }
-      if (!isBroken) return { action: 'end' }
+    case 'sent': {
+      if (isOver) return { action: 'end' }
+      const isReturning = causes.length > 0 && causes.every(({ isAnswering }) => isAnswering)
+      if (isReturning || Math.abs(elapsedMs(restart.at, now)) < RESTART_LIMIT_MS) return { action: 'nothing' }
       return {
         action: 'fail',
         sentence: `A restart of the guest has not helped within ${formatDurationText(RESTART_LIMIT_MS)}.`,
       }
+    }
     case 'cancelled':
+      if (isOver) return { action: 'end' }
+      if (announcement?.isAcknowledged !== false) return { action: 'nothing' }
+      return { action: 'fail', sentence: 'The restart of the guest was cancelled.' }
     case 'failed':
-      return { action: isBroken ? 'nothing' : 'end' }
+      return { action: isOver ? 'end' : 'nothing' }
   }
 }
 
@@ -66,12 +72,14 @@ function followAnnouncement(
   const noticeMs = Math.min(announcedForMs, Math.abs(now.wallMs - announcement.sentMs))
   if (noticeMs < NOTICE_MS) return { action: 'nothing' }
   if (hold === undefined) return { action: 'restart' }
-  return { action: noticeMs < NOTICE_MS + HOLD_LIMIT_MS ? 'hold' : 'withdraw', hold }
+  if (noticeMs < NOTICE_MS + HOLD_LIMIT_MS) return { action: 'hold', hold }
+  return { action: 'withdraw', hold }
 }
 
 function findRestartHold(evidence: RestartEvidence): Hold | undefined {
-  const { applications, blocker, recentRestarts } = evidence
+  const { applications, announcement, blocker, recentRestarts } = evidence
   if (blocker !== undefined) return blocker
+  if (announcement?.isAcknowledged) return { code: 'acknowledged', sentence: 'The failure has been acknowledged.' }
   if (applications.some(({ wasUnavailable }) => wasUnavailable))
     return { code: 'unavailable', sentence: 'An application has answered with 503, as it does during an upgrade.' }
   const reasons = listReasons(evidence)

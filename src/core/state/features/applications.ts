@@ -92,6 +92,8 @@ export type ApplicationReply = {
   readonly address?: string
   /** Set if the address has replied at all, even with a refusal. */
   readonly isReachable?: boolean
+  /** Set if a URL has led to another guest, such as a proxy, that is expected to be away. */
+  readonly isExcused?: boolean
 }
 
 export type ApplicationHealth = {
@@ -128,7 +130,7 @@ export type GuestApplications = {
   readonly now: Instant
 }
 
-/** What has become of the message that announced a restart. */
+/** When the announcement of a restart was delivered, and whether the owner has acknowledged it or its outage. */
 export type RestartAnnouncement = { readonly sentMs?: number; readonly isAcknowledged: boolean }
 
 /** The facts from which a restart is decided. The holds of the site come from the state. */
@@ -138,6 +140,9 @@ export type RestartEvidence = {
     readonly isDown: boolean
     /** Whether the current probes prove that too. */
     readonly isOverdue: boolean
+    /** Whether it is down in the outage for which the restart was announced. */
+    readonly isCause: boolean
+    readonly isAnswering: boolean
     readonly isEssential: boolean
     readonly isInGuest: boolean
     readonly hasAnsweredInThisRun: boolean

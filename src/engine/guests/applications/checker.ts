@@ -1,7 +1,7 @@
 import type { GuestModel } from '../../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../../core/dependencies/queries.ts'
 import { chooseAddress } from '../../../core/guests/applications/addresses.ts'
-import { findExcuse, isRetired, type Surroundings } from '../../../core/guests/applications/excuses.ts'
+import { findExcuse, isBeingWorkedOn, isRetired, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import {
   getReplyWithoutAddress,
   listLearning,
@@ -58,7 +58,7 @@ export class ApplicationChecker {
     for (const { guest } of scanned) await this.#readNetwork(guest)
     const guests = [...probed, ...scanned].map(({ guest }) => guest)
     this.#chooseAddresses(guests, surroundings)
-    await this.#probe(guests, new Set(scanned.map(({ guest }) => guest)))
+    await this.#probe(guests, new Set(scanned.map(({ guest }) => guest)), surroundings)
     const outagesMs = new Set(all.flatMap(({ record }) => record.down.map(({ outageMs }) => outageMs)))
     for (const guest of guests) {
       const record = updateRecord(this.#tracker.get(guest), outagesMs)
@@ -72,8 +72,9 @@ export class ApplicationChecker {
   /** Reads a guest's address and configuration again, and probes its applications once more. */
   async recheck(guest: GuestModel): Promise<void> {
     await this.#readNetwork(guest)
-    this.#chooseAddresses([guest], this.#tracker.getSurroundings())
-    await this.#probe([guest], new Set())
+    const surroundings = this.#tracker.getSurroundings()
+    this.#chooseAddresses([guest], surroundings)
+    await this.#probe([guest], new Set(), surroundings)
   }
 
   #listGuests({ model }: Surroundings): WatchedGuest[] {
@@ -88,6 +89,13 @@ export class ApplicationChecker {
     this.#tracker.observe(guest, recordExcuse(observations, excuse))
     if (isRetired(guest, surroundings)) this.#tracker.update(guest, { down: [] })
     return true
+  }
+
+  #isAwayForWork(address: string, surroundings: Surroundings): boolean {
+    return this.#listGuests(surroundings).some(
+      ({ guest, record }) =>
+        (record.address === address || guest.addresses.includes(address)) && isBeingWorkedOn(guest, surroundings),
+    )
   }
 
   async #readNetwork(guest: GuestModel): Promise<void> {
@@ -116,7 +124,11 @@ export class ApplicationChecker {
     }
   }
 
-  async #probe(guests: readonly GuestModel[], scanned: ReadonlySet<GuestModel>): Promise<void> {
+  async #probe(
+    guests: readonly GuestModel[],
+    scanned: ReadonlySet<GuestModel>,
+    surroundings: Surroundings,
+  ): Promise<void> {
     const plans = guests.map((guest) => {
       const watched = this.#tracker.get(guest)
       const applications = [
@@ -137,6 +149,11 @@ export class ApplicationChecker {
       const replies = new Map(
         probes.map(({ id, target }) => [id, (target && results.get(target)) ?? getReplyWithoutAddress(watched)]),
       )
+      for (const [id, reply] of replies) {
+        const { outcome, address } = reply
+        if (outcome === 'failed' && address !== undefined && address !== watched.observations.address)
+          replies.set(id, { ...reply, isExcused: this.#isAwayForWork(address, surroundings) })
+      }
       this.#tracker.observe(guest, recordReplies(watched, replies))
       if (!scanned.has(guest)) continue
       const isReachable = [...replies.values()].some((reply) => reply.isReachable)

@@ -3,13 +3,14 @@ import { getNodeTimes } from '../../../core/cluster/node-times.ts'
 import type { Hold } from '../../../core/codes.ts'
 import { formatGuestName } from '../../../core/format.ts'
 import type { Surroundings } from '../../../core/guests/applications/excuses.ts'
-import { findLatestFailureMs } from '../../../core/guests/applications/health.ts'
 import { findRebootToStop, getRebootTimeoutS, isRebootOutstanding } from '../../../core/guests/applications/reboot.ts'
 import { decideRestart, type RestartDecision } from '../../../core/guests/applications/restart.ts'
 import {
   collectRestartEvidence,
+  listFailedGuests,
   listRecentRestarts,
   mayRestart,
+  type RestartContext,
 } from '../../../core/guests/applications/restart-evidence.ts'
 import { describeResetBasis } from '../../../core/guests/reset-basis.ts'
 import type { ApplicationRestart } from '../../../core/state/features/applications.ts'
@@ -39,13 +40,20 @@ export class ApplicationRestarts {
   /** All guests are decided before any request is sent, so that no alert rings for one whose restart is about to be announced. */
   async step(guests: readonly GuestModel[], surroundings: Surroundings): Promise<void> {
     const due: GuestModel[] = []
+    let context: RestartContext | undefined
     for (const guest of guests.filter((each) => this.#needsDecision(each))) {
-      const decision = this.#decide(guest, surroundings)
+      context ??= this.#createContext(surroundings)
+      const decision = this.#decide(guest, context)
       if (decision.action === 'restart') due.push(guest)
       else this.#record(guest, decision)
     }
     for (const guest of guests) await this.#followReboot(guest, surroundings)
     for (const guest of due) await this.#restartAfterFinalCheck(guest)
+  }
+
+  #createContext(surroundings: Surroundings): RestartContext {
+    const guests = surroundings.model.guests.map((guest) => this.#tracker.get(guest))
+    return { ...surroundings, failedGuests: listFailedGuests(guests, surroundings) }
   }
 
   #needsDecision(guest: GuestModel): boolean {
@@ -54,20 +62,13 @@ export class ApplicationRestarts {
     return (record.restart ?? observations.restartHold) !== undefined || (record.down.length > 0 && mayRestart(watched))
   }
 
-  #decide(guest: GuestModel, surroundings: Surroundings, finalCheckFailure?: Hold): DecisionWithRecord {
+  #decide(guest: GuestModel, context: RestartContext, finalCheckFailure?: Hold): DecisionWithRecord {
     const { applications, findGlobalHold } = this.#deps
     const watched = this.#tracker.get(guest)
-    const { restart } = watched.record
-    const collected = collectRestartEvidence(watched, {
-      ...surroundings,
-      failingGuests: surroundings.model.guests
-        .map((other) => this.#tracker.get(other, watched.now))
-        .filter((other) => findLatestFailureMs(other) !== undefined),
-      announcement:
-        restart?.stage === 'announced' ? applications.readAnnouncement(guest, restart.announcedMs) : undefined,
-    })
+    const announcement = applications.readAnnouncement(guest, watched.record)
+    const collected = collectRestartEvidence(watched, { ...context, announcement })
     const evidence = { ...collected, blocker: collected.blocker ?? finalCheckFailure }
-    const target = surroundings.toHoldTarget(guest)
+    const target = context.toHoldTarget(guest)
     const decision = decideRestart(evidence, findGlobalHold(target))
     return { ...decision, reset: { evidence, target, heldBy: 'hold' in decision ? decision.hold.code : undefined } }
   }
@@ -110,11 +111,13 @@ export class ApplicationRestarts {
   async #restartAfterFinalCheck(guest: GuestModel): Promise<void> {
     const check = await runFinalCheck(this.#deps, guest, { probe: () => this.#checker.recheck(guest) })
     if (check === undefined) return
-    const surroundings = this.#tracker.getSurroundings()
+    const context = this.#createContext(this.#tracker.getSurroundings())
     const decision = check.ok
-      ? this.#decide(check.guest, surroundings)
-      : this.#decide(guest, surroundings, { code: 'last-look', sentence: check.sentence })
-    if (decision.action === 'restart') await this.#restart(guest, decision.reset, surroundings)
+      ? this.#decide(check.guest, context)
+      : this.#decide(guest, context, { code: 'last-look', sentence: check.sentence })
+    if (decision.action === 'restart') await this.#restart(guest, decision.reset, context)
+    // Only the final check sees this hold, so the restart would be announced and withdrawn again and again.
+    else if (decision.action === 'withdraw') this.#fail(guest, `The guest was not restarted. ${decision.hold.sentence}`)
     else this.#record(guest, decision)
   }
 
@@ -137,16 +140,19 @@ export class ApplicationRestarts {
     const request = { do: 'reboot-guest', type: guest.type, timeoutS: getRebootTimeoutS(guest) } as const
     const result = await this.#deps.runAction('guest-recovery', guest, request)
     if (result.outcome !== 'failed') return
-    this.#tracker.update(guest, { rebootRequestedS: undefined })
+    const mayHaveBegun = result.code === 'server-error' || result.code === 'malformed-answer'
+    if (!mayHaveBegun) this.#tracker.update(guest, { rebootRequestedS: undefined })
     this.#fail(guest, `The guest could not be restarted. ${result.sentence}`)
   }
 
   async #followReboot(guest: GuestModel, surroundings: Surroundings): Promise<void> {
     const watched = this.#tracker.get(guest)
     if (watched.record.rebootRequestedS === undefined) return
-    if (!isRebootOutstanding(watched, surroundings)) return this.#tracker.update(guest, { rebootRequestedS: undefined })
     const task = findRebootToStop(watched, surroundings)
-    if (task === undefined) return
+    if (task === undefined) {
+      if (!isRebootOutstanding(watched, surroundings)) this.#tracker.update(guest, { rebootRequestedS: undefined })
+      return
+    }
     const result = await this.#deps.runAction('reboot-stop', guest, { do: 'stop-task', upid: task.upid })
     if (result.outcome !== 'done')
       this.#deps.log('warn', `Cannot stop the reboot task of ${formatGuestWithNode(guest)}: ${result.sentence}`)

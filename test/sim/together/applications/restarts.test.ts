@@ -103,7 +103,7 @@ const openConsole = ({ site }) =>
 test.each([
   ['answered with 503', ({ act }) => act('application-die', { how: 503 })],
   ['pending changes', ({ act }) => act('guest-pending', { devices: { usb0: 'host=1-2' } })],
-  ['have failed too', ({ act }) => act('application-die', { guest: 'postgres' })],
+  ['has failed too', ({ act }) => act('application-die', { guest: 'postgres' })],
   ['not been seen to answer', ({ act }) => act('guest-reboot')],
   ['no-recover', ({ act }) => act('guest-tags', { tags: ['no-recover'] })],
   ['others need it', ({ act }) => act('guest-tags', { tags: ['provides-storage.media'] })],
