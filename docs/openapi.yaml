@@ -212,6 +212,15 @@ paths:
                   hosts:
                     type: array
                     items: { $ref: "#/components/schemas/Host" }
+                  applications:
+                    description: the applications in the guests, if they are watched
+                    type: object
+                    properties:
+                      watched: { type: integer }
+                      down: { type: integer }
+                      unknown: { type: integer, description: the watched applications that are not being probed now }
+                      unwatchedGuests: { type: integer, description: the running guests in which no application is watched }
+                    required: [ watched, down, unknown, unwatchedGuests ]
                   references:
                     type: array
                     items: { $ref: "#/components/schemas/Reference" }
@@ -1899,6 +1908,162 @@ paths:
                 cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
                 guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
               required: [ by, cluster, guest ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused. The `ok` field in the response is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/applications:
+    get:
+      tags: [ applications ]
+      operationId: applications
+      description: Lists the applications of each guest, or why it is not watched. Clusters in which applications are neither discovered nor added are left out.
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  guests:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        cluster: { type: string }
+                        guest: { type: string, description: "the guest ID, such as `qemu/100`" }
+                        title: { type: string }
+                        address: { description: the address that is probed, type: string }
+                        isAddressConfirmed: { type: boolean }
+                        notWatched:
+                          description: why none of its applications is watched
+                          type: object
+                          properties:
+                            code: { type: string }
+                            sentence: { type: string }
+                          required: [ code, sentence ]
+                        applications:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              id: { type: string, description: "unique within the guest, such as `8096` or `80/health`; it never includes a query" }
+                              title: { type: string }
+                              protocol:
+                                type: string
+                                enum: [ http, https, tcp ]
+                              origin:
+                                type: string
+                                enum: [ found, confirmed, added, configured ]
+                              state:
+                                type: string
+                                enum: [ up, failing, down, unknown, learning, ignored ]
+                                description: "`failing` has not lasted long enough to be `down`, and `learning` has not answered for an hour yet"
+                              isEssential: { type: boolean, description: whether its failure alone justifies a restart of the guest }
+                              detail: { description: "the result of the last probe, or why there was none", type: string }
+                              downSince: { type: string, format: date-time, description: a timestamp in UTC }
+                            required: [ id, title, protocol, origin, state, isEssential ]
+                        restart:
+                          type: object
+                          properties:
+                            isAllowed: { type: boolean }
+                            isConfigured: { type: boolean, description: whether the configuration sets `isAllowed` }
+                            hold:
+                              description: why the guest would not be restarted
+                              type: object
+                              properties:
+                                code: { type: string }
+                                sentence: { type: string }
+                              required: [ code, sentence ]
+                            stage:
+                              description: how far the restart of the current outage is
+                              type: string
+                              enum: [ announced, cancelled, sent, failed ]
+                            since: { description: when that stage began, type: string, format: date-time }
+                            failure: { description: why the restart has failed, type: string }
+                          required: [ isAllowed, isConfigured ]
+                      required: [ cluster, guest, title, isAddressConfirmed, applications, restart ]
+                required: [ guests ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/applications/choices:
+    post:
+      tags: [ applications ]
+      operationId: chooseApplication
+      description: |-
+        Adds, confirms, marks or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
+                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
+                choice:
+                  oneOf:
+                    - type: object
+                      properties:
+                        do: { type: string, const: add }
+                        protocol:
+                          default: http
+                          type: string
+                          enum: [ http, https ]
+                        port: { type: integer, minimum: 1, maximum: 65535 }
+                        path: { default: /, type: string, pattern: "^\\/[\\x21-\\x7e]{0,200}$" }
+                        name: { type: string, pattern: "^[^\\p{C}\\p{Zl}\\p{Zp}]{1,60}$" }
+                      required: [ do, port ]
+                      additionalProperties: false
+                    - type: object
+                      properties:
+                        do:
+                          type: string
+                          enum: [ confirm, stop-watching ]
+                        id: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$", description: the ID of one of the guest’s applications }
+                      required: [ do, id ]
+                      additionalProperties: false
+                    - type: object
+                      properties:
+                        do: { type: string, const: mark-essential }
+                        id: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$", description: the ID of one of the guest’s applications }
+                        isEssential: { type: boolean }
+                      required: [ do, id, isEssential ]
+                      additionalProperties: false
+                    - type: object
+                      properties:
+                        do: { type: string, const: allow-restart }
+                        isAllowed: { type: boolean }
+                      required: [ do, isAllowed ]
+                      additionalProperties: false
+              required: [ by, cluster, guest, choice ]
               additionalProperties: false
       responses:
         "200":

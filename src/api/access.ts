@@ -51,6 +51,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   replay: { requiredAccess: 'operator' },
   startGuest: { requiredAccess: 'operator' },
   resumeGuest: { requiredAccess: 'operator' },
+  chooseApplication: { requiredAccess: 'operator' },
   enableGuestWatchdog: { requiredAccess: 'operator' },
   disableGuestWatchdog: { requiredAccess: 'operator' },
   testGuestWatchdog: { requiredAccess: 'operator' },

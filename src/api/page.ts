@@ -1,4 +1,5 @@
 import type { Alert } from './alerts.ts'
+import type { ApplicationChoiceRequest, GuestApplicationsView } from './applications.ts'
 import type { Cluster } from './cluster.ts'
 import type { Event } from './events.ts'
 import type { PatchRunResponse } from './patching.ts'
@@ -192,6 +193,8 @@ export type ProblemRow = Pick<
   readonly remedy?: Action
   /** The actions for the guests that are down, other than the problem's own subject. */
   readonly guestActions?: readonly GuestAction[]
+  /** The remedies of its alerts. */
+  readonly alertRemedies?: readonly AlertRemedy[]
 }
 
 export type TimelineRow = StatusMessage & {
@@ -332,6 +335,17 @@ export type GuestAction = {
   readonly name: string
 }
 
+/** `name` is the application or the guest, for the title of the confirmation dialog. */
+export type ApplicationAction = Omit<ApplicationChoiceRequest, 'by'> & {
+  readonly order: 'choose-application'
+  readonly name: string
+}
+
+type AlertRemedy =
+  | ApplicationAction
+  /** Acknowledges the alert `id`, which announces a restart. `name` has the form `CLUSTER/qemu/100`. */
+  | { readonly order: 'cancel-restart'; readonly id: number; readonly name: string }
+
 export type GuestRow = {
   /** An ID of the form `CLUSTER/qemu/100`. */
   readonly id: string
@@ -354,6 +368,7 @@ export type GuestRow = {
 export type GuestList = { readonly guests: readonly GuestRow[]; readonly outdated: readonly string[] }
 
 export type GuestDetails = GuestRow & {
+  readonly applications?: GuestApplicationsView
   readonly facts: readonly (readonly [name: string, value: string])[]
   /** The watchdog events and Proxmox tasks for this guest, newest first. */
   readonly events: readonly TimelineRow[]
@@ -390,6 +405,7 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary' | 'ign
   readonly host?: string
   readonly acknowledgedBy?: string
   readonly muted?: 'silence' | 'ignore' | 'inhibition'
+  readonly remedy?: AlertRemedy
   /** The matchers that would silence this alert. */
   readonly matchers: readonly string[]
 }
@@ -519,6 +535,7 @@ export type Action =
   | WithoutCaller<OrderRequest>
   | UpdateAction
   | GuestAction
+  | AlertRemedy
   | { readonly order: 'acknowledge'; readonly id: number; readonly comment?: string }
   | {
       readonly order: 'silence'

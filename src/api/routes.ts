@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { DAY_MS } from '../core/time.ts'
 import { ALERT_ROUTES } from './alerts.ts'
+import { APPLICATION_ROUTES } from './applications.ts'
 import { AUDIT_ROUTES } from './audit.ts'
 import { BACKUP_ROUTES } from './backups.ts'
 import { CHECK_ROUTES } from './checks.ts'
@@ -152,6 +153,7 @@ export const ROUTES = {
   ...REBOOT_ROUTES,
   ...AUDIT_ROUTES,
   ...GUEST_ORDER_ROUTES,
+  ...APPLICATION_ROUTES,
   ...WHAT_IF_ROUTES,
   ...GUEST_WATCHDOG_ROUTES,
   ...UPDATE_ROUTES,

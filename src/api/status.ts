@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { PROTECTION_GAP_CODES } from '../core/codes.ts'
 import { PRESENCE_STATES, RESPONSIBLE_PARTIES } from '../core/state/features/presence.ts'
 import { alertingSummarySchema, selfCheckSchema } from './alerts.ts'
+import { applicationCountsSchema } from './applications.ts'
 import { eventSchema } from './events.ts'
 import { instancePairSchema } from './pair.ts'
 import { deviceStatusSchema, outletSchema, powerOperationSchema, powerRequestSchema } from './power.ts'
@@ -182,6 +183,7 @@ export const statusResponse = z.object({
     .optional()
     .describe('the remaining setup steps, each with the command to run; superseded by `risks`'),
   hosts: z.array(hostStatusSchema),
+  applications: applicationCountsSchema.optional().describe('the applications in the guests, if they are watched'),
   references: z.array(referenceTargetSchema),
   devices: z.array(deviceStatusSchema),
   otherOutlets: z.array(outletSchema).describe('outlets that are not assigned to a host'),

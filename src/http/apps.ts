@@ -10,6 +10,7 @@ import { createBaseApp, lazyApp, limitBody, listGetPaths } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { errorResponse, parseJsonBody, routeResponse, validateInput } from './responses.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
+import { addApplicationChoiceRoute, addApplicationReadRoute } from './routes/applications.ts'
 import { addClusterRoutes, addPveExporterRoute, addRebootRoutes } from './routes/clusters.ts'
 import { addGuestOrderRoutes } from './routes/guest-orders.ts'
 import { addGuestWatchdogRoutes } from './routes/guest-watchdogs.ts'
@@ -19,6 +20,7 @@ import { addSupportRoute } from './routes/support.ts'
 import { addUpdateControlRoutes, addUpdateReadRoutes } from './routes/updates.ts'
 import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
 import { addWhatIfRoutes } from './routes/what-if.ts'
+import { countAllApplications } from './views/applications.ts'
 import { loadDryRunRecord } from './views/dry-run-record.ts'
 import { toEventQuery, toEventsView } from './views/events.ts'
 import { buildHostReport } from './views/hosts.ts'
@@ -40,6 +42,7 @@ function createReadOnlyApp({ daemon, metrics, onInternalError }: AppOptions): Ho
   addReadRoutes(app, daemon)
   addAlertReadRoutes(app, daemon)
   addClusterRoutes(app, daemon)
+  addApplicationReadRoute(app, daemon)
   addUpdateReadRoutes(app, daemon)
   addPatchingReadRoutes(app, daemon)
   addUpsReadRoutes(app, daemon)
@@ -64,7 +67,8 @@ function addMonitoringRoutes(app: Hono, daemon: Daemon, metrics: Metrics): void 
 
 function addReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.status.path, async (context) => {
-    return routeResponse(context, 'status', buildStatusView(daemon, await readRecentEvents(daemon)))
+    const status = buildStatusView(daemon, await readRecentEvents(daemon))
+    return routeResponse(context, 'status', { ...status, applications: countAllApplications(daemon) })
   })
   app.get(ROUTES.problems.path, (context) => routeResponse(context, 'problems', { problems: listProblemViews(daemon) }))
   app.get(ROUTES.host.path, (context) => {
@@ -138,6 +142,7 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
   addAlertWriteRoutes(app, daemon)
   addRebootRoutes(app, daemon)
   addGuestOrderRoutes(app, daemon)
+  addApplicationChoiceRoute(app, daemon)
   addGuestWatchdogRoutes(app, daemon)
   addNodeWatchdogRoutes(app, daemon)
   addWhatIfRoutes(app, daemon)
@@ -152,7 +157,14 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
  * reports success only after etcd has stored the change.
  */
 function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
-  for (const name of ['silence', 'ignore', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
+  for (const name of [
+    'silence',
+    'ignore',
+    'endSilence',
+    'chooseApplication',
+    'disarmNodeWatchdog',
+    'armNodeWatchdog',
+  ] as const) {
     const { path, refusalStatus } = ROUTES[name]
     app.post(path, async (context, next) => {
       // A watchdog instance that cannot find a leader sends notifications itself, so it is also allowed to manage its

@@ -189,6 +189,7 @@ describe.skipIf(reason)('the Debian package', () => {
       ...connect,
       ['Password for root@pam', LAB_ROOT.password + enter],
       ['Restart guests after', enter],
+      ['Find and watch', enter],
       ['Discord webhook', '\u0003'],
     ])
     expect(cancelled).toMatchObject({ code: 130, output: expect.stringContaining('The configuration was not changed') })
@@ -196,6 +197,7 @@ describe.skipIf(reason)('the Debian package', () => {
     const { code, output } = await converse(SETUP, [
       ...connect,
       ['Restart guests after', enter],
+      ['Find and watch', enter],
       ['Discord webhook', webhook + enter],
       ['Did it arrive', enter],
       ['Heartbeat ping URL', enter],

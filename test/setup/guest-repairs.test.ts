@@ -13,7 +13,7 @@ function openLoneNode(ha?: GuestSpec['ha']) {
 
 function answerFirstSetup(site: SetupSite, answer: Exchange[1]) {
   const options = { ...site.asRoot(), ...ONLY_PROXMOX, yes: undefined }
-  return site.setup(undefined, options, [['Restart guests', answer], WRITE])
+  return site.setup(undefined, options, [['Restart guests', answer], ['Find and watch', false], WRITE])
 }
 
 /** Returns those features of `guests.restart` that the token allows, and those that `proxmox check` demands. */

@@ -8,6 +8,7 @@ const AS_ROOT: Exchange[] = [['Password for root@pam', LAB_ROOT.password]]
 const WRITE: Exchange = ['Save these changes', ENTER]
 const AS_BEFORE: Exchange = ['Which of these apply', ENTER]
 const NO_RESTARTS: Exchange = ['Restart guests', false]
+const NO_APPLICATIONS: Exchange = ['Find and watch', false]
 const tokensOf = (site: SetupSite) => site.access.users.get('watchdog@pve')?.tokens ?? new Map()
 const names = (entries: { name: string }[]) => entries.map(({ name }) => name)
 
@@ -18,6 +19,7 @@ describe('connecting a cluster', () => {
       ...site.trusting(),
       ...AS_ROOT,
       NO_RESTARTS,
+      NO_APPLICATIONS,
       AS_BEFORE,
       WRITE,
     ])
@@ -53,6 +55,7 @@ describe('connecting a cluster', () => {
       ...login(LAB_ADMINISTRATOR.password),
       ['Second factor', '123 456'],
       NO_RESTARTS,
+      NO_APPLICATIONS,
       AS_BEFORE,
       WRITE,
     ])
@@ -98,6 +101,7 @@ describe('connecting a cluster', () => {
       ['your node’s certificate', true],
       ...AS_ROOT,
       NO_RESTARTS,
+      NO_APPLICATIONS,
       AS_BEFORE,
       WRITE,
     ])
@@ -118,6 +122,7 @@ describe('connecting a cluster', () => {
       ...site.trusting(),
       ...AS_ROOT,
       ['Restart guests', ENTER],
+      ['Find and watch', ENTER],
       ['Discord webhook', ENTER],
       ['Another channel', ENTER],
       ['Heartbeat ping URL', ENTER],
@@ -157,7 +162,14 @@ describe('connecting a cluster', () => {
     const site = await SetupSite.open()
     const spares = () => names(site.written().hosts.filter(({ mayBeOff }: { mayBeOff?: boolean }) => mayBeOff))
     const chosen: Exchange = ['Which of these apply', ['guests.startMissed', 'pve4']]
-    const { output } = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, NO_RESTARTS, chosen, WRITE])
+    const { output } = await site.setup('proxmox', {}, [
+      ...site.trusting(),
+      ...AS_ROOT,
+      NO_RESTARTS,
+      NO_APPLICATIONS,
+      chosen,
+      WRITE,
+    ])
     expect([spares(), site.written().guests]).toEqual([['pve4'], { restart: false, startMissed: true }])
     expect(output).toMatch(/Granted VM.PowerMgmt/)
     expect((await site.setup('proxmox', {}, [AS_BEFORE])).output).toContain('The configuration is unchanged')
@@ -211,12 +223,13 @@ describe('a second run', () => {
       ...site.trusting(),
       ...AS_ROOT,
       NO_RESTARTS,
+      NO_APPLICATIONS,
       AS_BEFORE,
       ['Save these changes', CANCEL],
     ])
     expect(first.exit).toBe('interrupted')
     expect(Object.keys(site.files())).toEqual(['unfinished-setup.json'])
-    const second = await site.setup('proxmox', {}, [...site.trusting(), NO_RESTARTS, AS_BEFORE, WRITE])
+    const second = await site.setup('proxmox', {}, [...site.trusting(), NO_RESTARTS, NO_APPLICATIONS, AS_BEFORE, WRITE])
     expect(second.exit).toBe('ok')
     expect([...tokensOf(site).keys()]).toEqual(['watchdog'])
     expect((await site.check()).ok).toBe(true)
@@ -381,6 +394,7 @@ describe('a second run', () => {
     const edit = () => appendFileSync(site.file, '# meanwhile\n') ?? true
     const { exit } = await site.setup('proxmox', { ...site.asRoot(), yes: undefined }, [
       NO_RESTARTS,
+      NO_APPLICATIONS,
       AS_BEFORE,
       ['Save these changes', edit],
     ])

@@ -159,8 +159,8 @@ export class ClusterService {
     return this.#clusters.length === 0 ? undefined : this.#guests.orders
   }
 
-  applicationChoices(): ApplicationChoices {
-    return this.#guests.applicationChoices
+  applicationChoices(): ApplicationChoices | undefined {
+    return this.#clusters.length === 0 ? undefined : this.#guests.applicationChoices
   }
 
   guestWatchdogs(): GuestWatchdogs | undefined {

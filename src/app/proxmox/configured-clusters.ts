@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
 import { type SshSettings, toForcedCommand } from '../../clients/ssh/settings.ts'
+import { toApplicationPolicy } from '../../config/applications.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ProxmoxConfiguration } from '../../config/proxmox.ts'
 import { type ProxmoxFeature, withHaFeature } from '../../core/audit/access/features.ts'
@@ -23,6 +24,7 @@ export function configuredClusters(configuration: Configuration): readonly Confi
     settings: toClusterSettings(entry),
     features: [
       ...withHaFeature(enabledFeatures(entry, usesApiShutdown(entry, configuration)), entry.endpoints.length > 1),
+      ...applicationFeatures(entry, configuration),
       ...hostUpdateFeatures(entry, configuration),
     ],
     ...(entry.ssh === undefined ? {} : { ssh: buildSshSettings(entry, entry.ssh, configuration) }),
@@ -63,6 +65,11 @@ function enabledFeatures(
     ...(ssh === undefined ? [] : (['node-watchdog'] as const)),
     ...(needsPowerControl ? (['power'] as const) : []),
   ]
+}
+
+function applicationFeatures({ cluster }: ProxmoxConfiguration, { applications }: Configuration): ProxmoxFeature[] {
+  const { guests } = toApplicationPolicy(applications, cluster)
+  return [...guests.values()].some(({ mayRestart }) => mayRestart) ? ['app-restart'] : []
 }
 
 function hostUpdateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates }: Configuration): ProxmoxFeature[] {

@@ -4,6 +4,7 @@ import { createIgnoreFilter } from '../../core/alerts/routing/ignoring.ts'
 import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
 import { buildCheckResult } from '../../core/checks/frame/results.ts'
+import { countApplications } from '../../core/checks/guests/application-results.ts'
 import { describeUncheckedHosts } from '../../core/images/containers.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { markAccepted } from '../../core/risks/acceptance.ts'
@@ -71,6 +72,7 @@ export async function gatherReport(
     problems: listProblemViews(daemon),
     backups: backups.flat(),
     nodes: models.flatMap(({ nodes }) => nodes),
+    applications: countApplications(contexts),
     containers: imageReport?.containers,
     silences: daemon.alerting?.silences(),
     disabledAlerts: configuration.alerting.alerts.disable,

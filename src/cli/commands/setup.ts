@@ -58,6 +58,8 @@ export function setupCommand(cli: Cli): Command {
     .option('--hosts <name=address,...>', 'the hosts to monitor if you skip the Proxmox step')
     .option('--may-be-off <hosts>', 'the hosts and Backup Servers that are often off on purpose, separated by commas')
     .option('--always-on <hosts>', 'the hosts for which to undo --may-be-off')
+    .option('--watch-applications', 'try the common web ports of each guest, and watch the applications that answer')
+    .option('--no-watch-applications', 'undo or decline --watch-applications')
     .option('--restart-guests', 'bring back guests that were running before a failure; includes --start-missed')
     .option('--no-restart-guests', 'undo or decline --restart-guests')
     .option('--reset-hung-vms', 'reset VMs that hang or panic, which loses their unsaved data')

@@ -16,6 +16,7 @@ import {
   listMonitoringProblems,
 } from '../../api/text/status.ts'
 import { SEVERITIES_BY_URGENCY } from '../../core/alert-catalog/severity.ts'
+import { summarizeApplications } from '../../core/checks/guests/application-results.ts'
 import { sanitizeLine } from '../../core/escape.ts'
 import { limitLines, stripFinalPeriod } from '../../core/format.ts'
 import { maxValue } from '../../core/large-arrays.ts'
@@ -39,7 +40,7 @@ const MAX_SHOWN_CONSEQUENCES = 5
 export function renderStatus(status: Status, canvas: Canvas, showsAllRisks = false): string {
   const { paint } = canvas
   const sections = [
-    [...siteProblemLines(status, canvas), ...watchdogHealthLines(status, canvas)],
+    [...siteProblemLines(status, canvas), ...watchdogHealthLines(status, canvas), ...applicationLines(status, canvas)],
     renderHostTable(status, canvas),
     status.operations.flatMap((operation) => operationLines(operation, canvas)),
     renderSection('Instances', instanceStatusLines(status, paint), canvas),
@@ -138,6 +139,11 @@ function watchdogHealthLines(status: Status, { paint, columns }: Canvas): string
     ...formatDryRunNotice(status).map((sentence) => paint('yellow', wrap(sentence, columns, '  '))),
     ...(health.alerting === undefined ? [] : [wrap(alertSummaryLine(health.alerting, paint), columns, '  ')]),
   ]
+}
+
+function applicationLines({ applications }: Status, { paint, columns }: Canvas): string[] {
+  if (applications === undefined) return []
+  return [paint(applications.down > 0 ? 'yellow' : undefined, wrap(summarizeApplications(applications), columns, '  '))]
 }
 
 function instanceStatusLines({ pair }: Status, paint: Paint): string[] {

@@ -40,6 +40,7 @@ export type SetupOptions = DeviceOptions & {
   readonly hosts?: string
   readonly mayBeOff?: string
   readonly alwaysOn?: string
+  readonly watchApplications?: boolean
   readonly restartGuests?: boolean
   readonly resetHungVms?: boolean
   readonly startMissed?: boolean

@@ -24,6 +24,7 @@ const GUEST_CHOICES = [
   { value: 'guests.restart', label: 'Restart guests after a failure', hint: 'includes the next choice' },
   { value: 'guests.startMissed', label: 'Start guests that failed to start with their node' },
   { value: 'guests.recover', label: 'Reset VMs that hang or panic', hint: 'their unsaved data is lost' },
+  { value: 'applications.discover', label: 'Find and watch applications', hint: 'tries the guests’ common web ports' },
 ]
 
 /** Connects to a new cluster, or updates the node lists of the clusters that are already configured. */
@@ -193,6 +194,7 @@ export async function chooseClusterOptions(session: SetupSession, mayAsk: boolea
     'mayBeOff',
     'alwaysOn',
     'startMissed',
+    'watchApplications',
     'restartGuests',
     'resetHungVms',
     'agentPrivileges',

@@ -10,6 +10,7 @@ import { type Cli, fail } from '../cli.ts'
 import { listLocalNetworks } from '../discover-network.ts'
 import { type ExitStatus, exitCode } from '../exit-codes.ts'
 import { turnOffDryRun } from './act-mode.ts'
+import { chooseApplicationDiscovery } from './applications.ts'
 import { listUnwatchedStorages, setUpBackupServer } from './backup-server.ts'
 import { Dialogue, type Prompts, SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { setUpDocker } from './docker.ts'
@@ -206,6 +207,7 @@ async function runWizard(
     if (isNew) proposeSettings(draft, 'first-hosts', { gateway: defaultGateway(), host: session.localHostName })
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
     await chooseGuestRepairs(session, previousConfiguration.proxmox.length > 0)
+    await chooseApplicationDiscovery(session, previousConfiguration.proxmox.length > 0)
     await chooseClusterOptions(session, onlyStep === 'proxmox')
   }
   await chooseOwnGuest(session, steps.includes('proxmox') || steps.includes('power'))

@@ -1,6 +1,11 @@
 import { z } from 'zod'
 import { explainForbiddenPort, getApplicationId } from '../../core/guests/applications/ports.ts'
-import { APPLICATION_PROTOCOLS, type ApplicationEndpoint } from '../../core/state/features/applications.ts'
+import {
+  APPLICATION_NAME,
+  APPLICATION_PATH,
+  APPLICATION_PROTOCOLS,
+  type ApplicationEndpoint,
+} from '../../core/state/features/applications.ts'
 import { entryName, port } from '../values.ts'
 import { section } from './section.ts'
 
@@ -35,7 +40,7 @@ function findCheckError(check: CheckTarget): string | undefined {
 const checkSchema = section({
   name: z
     .string()
-    .regex(/^\P{C}{1,60}$/u, 'expected one line of at most 60 characters')
+    .regex(APPLICATION_NAME.pattern, APPLICATION_NAME.message)
     .optional()
     .describe('The name in messages.'),
   port: port().optional().describe('A port at the guest’s own address.'),
@@ -45,7 +50,7 @@ const checkSchema = section({
     .describe('How to probe the port. `tcp` only opens a connection. Default: http.'),
   path: z
     .string()
-    .regex(/^\/[\x21-\x7e]{0,200}$/, 'the path must start with /, have no spaces and at most 200 characters')
+    .regex(APPLICATION_PATH.pattern, APPLICATION_PATH.message)
     .optional()
     .describe('The path to request. Default: /.'),
   url: z

@@ -7,7 +7,7 @@ export const SNAPSHOT_FORMAT_VERSION = 1
 
 /**
  * A snapshot of everything that a decision depends on. `state export` writes it and `plan FILE` reads it, so an
- * incident can be replayed as a test case. It contains no secrets, because the state has none.
+ * incident can be replayed as a test case. An exported snapshot contains no secrets.
  */
 export type StateSnapshot = {
   readonly format: typeof SNAPSHOT_FORMAT_NAME
@@ -22,8 +22,8 @@ export function createStateSnapshot(state: State, at: Instant): StateSnapshot {
 
 /**
  * Returns a snapshot in the format that `state export` writes. The state is converted to the field names used in
- * storage, so that every version can read it.
+ * storage, so that every version can read it. Applications are left out, because a path’s query may hold a secret.
  */
 export function toExportedSnapshot(state: State, at: Instant): object {
-  return { ...createStateSnapshot(state, at), state: toStoredState(state) }
+  return { ...createStateSnapshot(state, at), state: toStoredState({ ...state, guestApplications: {} }) }
 }

@@ -5,6 +5,7 @@ import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
 import type { buildBackupReport } from '../checks/backups/report.ts'
 import { checkAlertLabels } from '../checks/catalog.ts'
 import type { buildCheckResult } from '../checks/frame/results.ts'
+import { type ApplicationCounts, summarizeApplications } from '../checks/guests/application-results.ts'
 import type { NodeModel } from '../cluster/model-types.ts'
 import type { EventCode } from '../codes.ts'
 import { formatCount, formatDurationText, stripFinalPeriod } from '../format.ts'
@@ -31,6 +32,8 @@ export const REPORTED_EVENT_CODES = [
   'guest-recovering',
   'guest-watchdog-expired',
   'guest-started',
+  'guest-restarting',
+  'guest-restart-failed',
   'node-rebooted',
   'trouble-observed',
 ] as const satisfies readonly EventCode[]
@@ -49,6 +52,7 @@ export type WeeklyReportInput = {
   readonly checks: readonly ReturnType<typeof buildCheckResult>[]
   readonly backups: ReturnType<typeof buildBackupReport>['guests']
   readonly nodes: readonly NodeModel[]
+  readonly applications?: ApplicationCounts
   readonly containers?: readonly CheckedContainer[]
   readonly firing: readonly Incident[]
   /** The current problems, which say which of the firing alerts have one cause. */
@@ -71,8 +75,8 @@ type Concern = { readonly severity: string; readonly sentence: string }
 const MAX_LISTED_EVENTS = 3
 /** A reboot that is noticed this soon after a host's recovery belongs to the same failure. */
 const SAME_FAILURE_MS = 10 * 60_000
-/** These losses of a guest follow from an event of its host, and are not listed separately. */
-const HOST_LOSSES: readonly unknown[] = ['node-failure', 'power-failure', 'boot-start']
+/** These losses of a guest follow from an event of its host or from its restart, and are not listed separately. */
+const SECONDARY_LOSSES: readonly unknown[] = ['node-failure', 'power-failure', 'boot-start', 'restart']
 const MAX_MESSAGE_CONCERNS = 4
 const MAX_MESSAGE_CONCERN_LENGTH = 150
 
@@ -130,6 +134,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     [describeProofs(state), describeUnrecoverableHosts(input), describeTimers(input), ...describeBatteries(state)],
     outlook?.sentences.slice(0, outlook.byItself ? undefined : 1) ?? [],
     [describeBackups(input), describeUpdates(input.nodes), summarizeContainers(input.containers)],
+    [input.applications && summarizeApplications(input.applications)],
     [`This week: ${describeEvents(input.events)}.`],
   ].flatMap((sentences) => sentences.filter(Boolean).join(' ') || [])
   const verdict =
@@ -335,7 +340,9 @@ function describeEvents(events: WeeklyReportInput['events']): string {
   const otherClauses = events.flatMap(({ code, severity, host, at, day, facts }, index) => {
     if (code === 'ups-on-battery' || code === 'trouble-observed') return []
     if (code === 'guest-started')
-      return HOST_LOSSES.includes(facts?.loss) ? [] : `a failed guest was brought back on ${day}`
+      return SECONDARY_LOSSES.includes(facts?.loss) ? [] : `a failed guest was brought back on ${day}`
+    if (code === 'guest-restarting') return `a guest with a dead application was restarted on ${day}`
+    if (code === 'guest-restart-failed') return `a guest’s restart failed or did not help on ${day}`
     if (code === 'guest-recovering' || code === 'guest-watchdog-expired') return `a hung VM was reset on ${day}`
     if (code === 'host-recovered' && downHosts.delete(host)) recoveredAtMs.set(host, at.wallMs)
     // A host that is down on purpose is recorded with the severity `info`.

@@ -7,6 +7,7 @@ import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } fr
 import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
+import { buildApplicationsView } from '../views/applications.ts'
 import { buildBackupsView } from '../views/backups.ts'
 import { listCheckResults } from '../views/checks.ts'
 import { currentClusters, findClusterByName, getGuestRuns } from '../views/cluster-models.ts'
@@ -41,7 +42,8 @@ type GuestFindings = {
 const GUEST_FAILURE_ALERTS = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen']
 
 function collectGuestFindings(daemon: Daemon): GuestFindings {
-  const failing = listCheckResults(daemon).flatMap(({ source, findings }) =>
+  const results = listCheckResults(daemon, ({ alerts }) => GUEST_FAILURE_ALERTS.some((name) => name in alerts))
+  const failing = results.flatMap(({ source, findings }) =>
     findings
       .filter(({ alert, suppressedBy }) => GUEST_FAILURE_ALERTS.includes(alert) && suppressedBy === undefined)
       .map(({ subject }) => `${source}/${subject}`),
@@ -112,6 +114,7 @@ export async function loadGuestDetails(daemon: Daemon, id: string): Promise<Gues
   const events = listGuestEvents(daemon, id, await daemon.events({ limit: MAX_SEARCHED_EVENTS }))
   return {
     ...row,
+    applications: buildApplicationsView(found.model, found.guest),
     facts: listGuestFacts(found.guest),
     events: events.sort((a, b) => Date.parse(b.at) - Date.parse(a.at)).slice(0, MAX_SHOWN_EVENTS),
   }

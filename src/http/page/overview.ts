@@ -16,6 +16,7 @@ import { toEventsView } from '../views/events.ts'
 import { listOutletViews } from '../views/power.ts'
 import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
+import { findApplicationRemedy } from './applications.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
 import { buildHeadline, buildProblemRows, findProblemRequest, getReleaseAction } from './problems.ts'
@@ -183,7 +184,9 @@ function buildAlertingSections(daemon: Daemon, now: Instant): AlertingSections {
     const { alerting } = daemon
     if (alerting === undefined) return ALERTING_UNAVAILABLE
     const status = alerting.status()
-    const alerts = buildAlertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }))
+    const alerts = buildAlertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }), (incident) =>
+      findApplicationRemedy(daemon.state(), incident),
+    )
     const firingCount = Object.values(status.firing).reduce((sum, count) => sum + count, 0)
     return {
       undelivered: listDeliveryWarnings(toAlertingSummary(status, now)),

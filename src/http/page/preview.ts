@@ -7,6 +7,7 @@ import {
   MAX_ALERTS,
   silenceRequest,
 } from '../../api/alerts.ts'
+import { applicationChoiceRequest } from '../../api/applications.ts'
 import { armRequest, disarmRequest } from '../../api/audit.ts'
 import { guestOrderRequest } from '../../api/guest-orders.ts'
 import type { ActionPreview } from '../../api/page.ts'
@@ -32,6 +33,7 @@ import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { DisarmRequest, NodeSelector } from '../../ports/node-watchdog.ts'
 import { type InputValidationResult, validateInput } from '../responses.ts'
+import { previewApplicationChoice, previewRestartCancellation } from './applications.ts'
 import { previewGuestAction } from './guests.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
@@ -54,6 +56,8 @@ const actionSchema = z.discriminatedUnion('order', [
   drainRequest.omit({ forMs: true }).extend({ order: z.literal('drain') }),
   guestOrderRequest.extend({ order: z.enum(['start-guest', 'resume-guest']), name: z.string().optional() }),
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
+  acknowledgeRequest.extend({ order: z.literal('cancel-restart'), id: rowIdSchema, name: z.string().optional() }),
+  applicationChoiceRequest.extend({ order: z.literal('choose-application'), name: z.string().optional() }),
   silenceRequest.extend({ order: z.literal('silence') }),
   acknowledgeRequest.extend({
     order: z.literal('ignore'),
@@ -89,6 +93,7 @@ function buildApiRequest(route: RouteName, action: Readonly<Record<string, unkno
 async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[RouteName, PreviewDetails]> {
   switch (action.order) {
     case 'acknowledge':
+    case 'cancel-restart':
       return ['acknowledge', previewAcknowledge(daemon, action.id)]
     case 'silence':
       return ['silence', previewSilence(daemon, action.matchers, action.forMs)]
@@ -122,6 +127,8 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       return ['startGuest', await previewGuestAction(daemon, action)]
     case 'resume-guest':
       return ['resumeGuest', await previewGuestAction(daemon, action)]
+    case 'choose-application':
+      return ['chooseApplication', previewApplicationChoice(daemon, action)]
     case 'rehearse':
       return ['rehearseUps', previewPowerPlanCheck(daemon)]
     case 'force-shutdown':
@@ -135,16 +142,19 @@ function refusedPreview(code: string, sentence: string): PreviewDetails {
   return { will: [], refused: { code, sentence } }
 }
 
-function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
-  const incident = alerting?.getIncident(alert)?.incident
+function previewAcknowledge(daemon: Daemon, alert: number): PreviewDetails {
+  const incident = daemon.alerting?.getIncident(alert)?.incident
   if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert with ID ${alert}.`)
   const summary = stripFinalPeriod(getAlertSummary(incident))
   if (incident.status !== 'firing') return refusedPreview('not-firing', `“${summary}” has already been resolved.`)
   if (incident.acknowledged !== undefined) {
     return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged “${summary}”.`)
   }
+  const restart = previewRestartCancellation(daemon.state(), incident)
   return {
+    ...restart,
     will: [
+      ...restart.will,
       `There will be no more reminders or escalations for “${summary}”.`,
       'The alert will stay on this page until it is resolved.',
     ],
@@ -167,13 +177,18 @@ function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: n
 }
 
 function previewIgnore({ alerting }: Daemon, alertId: number): PreviewDetails {
-  const built = buildIgnoreRule(alerting?.getIncident(alertId)?.incident, alerting?.silences() ?? [])
+  const incident = alerting?.getIncident(alertId)?.incident
+  const built = buildIgnoreRule(incident, alerting?.silences() ?? [])
   if (!built.ok) return refusedPreview(built.code, built.sentence)
   return {
     will: [
       `${describeIgnoreRule(built.rule)} will be neither sent nor listed as a problem, until you undo this under Alerts.`,
       'Safety checks and updates still take it into account, and the weekly report counts it.',
     ],
+    against:
+      incident?.labels.alertname === 'PveApplicationRestart'
+        ? ['A guest is never restarted without this warning. Later failures of its applications will ring instead.']
+        : [],
   }
 }
 

@@ -50,6 +50,7 @@ export function buildProblemRows(
       alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
       remedy: advised?.remedy ?? findRemedy(problem, status, models),
       guestActions: listGuestActions(problem, models),
+      alertRemedies: listAlertRemedies(problem, alerts),
     }
   })
 }
@@ -75,6 +76,14 @@ function listGuestActions(problem: Problem, models: readonly ClusterModel[]): Pr
     return model && guest && guest.id !== problem.guest ? (getGuestAction(guest, model) ?? []) : []
   })
   return actions?.slice(0, MAX_GUEST_ACTIONS)
+}
+
+/** Any further alerts have their buttons under the problem's details. */
+const MAX_ALERT_REMEDIES = 5
+
+function listAlertRemedies(problem: Problem, alerts: readonly AlertRow[]): ProblemRow['alertRemedies'] {
+  const remedies = alerts.flatMap(({ id, remedy }) => (remedy && problem.alerts.includes(id) ? remedy : []))
+  return remedies.length === 0 ? undefined : remedies.slice(0, MAX_ALERT_REMEDIES)
 }
 
 /** If the advice for a failed host names a command, returns the equivalent button and advice that names the button. */

@@ -172,7 +172,10 @@ function buildStorageRows(storages: readonly ClusterStorage[]): ClusterRow['stor
 }
 
 /** Returns the alert rows. Alerts that are neither acknowledged nor muted come first, ordered by severity. */
-export function buildAlertRows(firing: readonly Incident[]): AlertRow[] {
+export function buildAlertRows(
+  firing: readonly Incident[],
+  findRemedy: (incident: Incident) => AlertRow['remedy'],
+): AlertRow[] {
   const handledRank = ({ acknowledged, muted }: Incident) => Number(acknowledged !== undefined || muted !== undefined)
   return firing
     .toSorted((a, b) => handledRank(a) - handledRank(b) || compareSeverity(a, b))
@@ -185,6 +188,7 @@ export function buildAlertRows(firing: readonly Incident[]): AlertRow[] {
       host: incident.labels.host,
       acknowledgedBy: incident.acknowledged?.by,
       muted: incident.muted?.ignored ? 'ignore' : incident.muted?.by,
+      remedy: findRemedy(incident),
       ignorable: findIgnorableSubject(incident),
       matchers: buildSilenceMatchers(incident.labels),
     }))

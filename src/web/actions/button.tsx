@@ -27,10 +27,12 @@ export function ActionButton({
   action,
   isLinkStyle,
   isNamed,
+  label,
 }: {
   action: Action
   isLinkStyle?: boolean
   isNamed?: boolean
+  label?: string
 }) {
   if (!shouldShowActionButtons()) return null
   return (
@@ -40,7 +42,7 @@ export function ActionButton({
       aria-haspopup="dialog"
       onClick={() => proposeAction(action)}
     >
-      {actionLabels(action)[isNamed ? 1 : 0]}
+      {label ?? actionLabels(action)[isNamed ? 1 : 0]}
     </button>
   )
 }

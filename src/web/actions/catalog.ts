@@ -1,4 +1,4 @@
-import type { Action } from '../../api/page.ts'
+import type { Action, ApplicationAction } from '../../api/page.ts'
 import { DEFAULT_REASON } from '../../api/text/power.ts'
 
 /** The default duration of a pause, maintenance period, silence, disarm or power-off that is started in the web UI. */
@@ -45,6 +45,10 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return ['Start', `Start ${action.name}`]
     case 'resume-guest':
       return ['Resume', `Resume ${action.name}`]
+    case 'choose-application':
+      return choiceLabels(action)
+    case 'cancel-restart':
+      return ['Acknowledge and cancel the restart', `Cancel the restart of guest ${action.name.split('/').at(-1)}`]
     case 'acknowledge':
       return ['Acknowledge', 'Acknowledge this alert']
     case 'silence':
@@ -78,6 +82,25 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return ['Postpone', 'Postpone the next shutdown stage']
     case 'force-shutdown':
       return [`Shut down ${action.ups}`, `Shut down everything on UPS ${action.ups}`]
+  }
+}
+
+function choiceLabels({ choice, name }: ApplicationAction): readonly [verb: string, title: string] {
+  switch (choice.do) {
+    case 'add':
+      return ['Add', `Add an application to ${name}`]
+    case 'confirm':
+      return ['Confirm', `Watch ${name}`]
+    case 'stop-watching':
+      return ['Stop watching', `Stop watching ${name}`]
+    case 'mark-essential': {
+      const mark = choice.isEssential ? 'essential' : 'not essential'
+      return [`Mark as ${mark}`, `Mark ${name} as ${mark}`]
+    }
+    case 'allow-restart': {
+      const verb = choice.isAllowed ? 'Allow restarts' : 'Turn off restarts'
+      return [verb, `${verb} of ${name}`]
+    }
   }
 }
 

@@ -10,6 +10,7 @@ import { OverviewScreen } from '../overview/overview.tsx'
 import { joinWithDots } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
 import { AlertsScreen } from '../screens/alerts.tsx'
+import { ApplicationsScreen } from '../screens/applications.tsx'
 import { AuditScreen } from '../screens/audit.tsx'
 import { BackupsScreen } from '../screens/backups.tsx'
 import { EventsScreen } from '../screens/events.tsx'
@@ -129,6 +130,8 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
       return <GuestsScreen cluster={id} overview={overview} />
     case 'guest':
       return <GuestScreen id={id} overview={overview} />
+    case 'applications':
+      return <ApplicationsScreen overview={overview} />
     case 'backups':
       return <BackupsScreen />
     case 'storage':

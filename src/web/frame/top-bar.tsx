@@ -13,7 +13,7 @@ const MODE_BADGES = {
 /** A navigation link. On a phone, a link with `isSecondary` is listed on the More screen instead of in the tab bar. */
 type ScreenLink = { screen: string; icon: IconName; label: string; isSecondary?: boolean }
 
-const PARENT_SCREENS: Readonly<Record<string, string>> = { hosts: '', guest: 'guests' }
+const PARENT_SCREENS: Readonly<Record<string, string>> = { hosts: '', guest: 'guests', applications: 'guests' }
 
 export function listScreenLinks({ clusters, ups }: Overview): ScreenLink[] {
   const hasCluster = clusters.length > 0

@@ -178,16 +178,21 @@ function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
   const { remedy, link, runbook, alert, alerts, planned, acknowledgedBy, silenced, isOpened } = problem
   const showsDetails = !isOpened && alerts.length > 0 && link?.screen !== 'ups'
   const isOpen = alert !== undefined && !planned && !silenced
+  const { alertRemedies = [] } = problem
+  const cancelsRestart = alertRemedies.some((action) => action.order === 'cancel-restart' && action.id === alert?.id)
   return (
     <div class="row actions">
       {remedy && <ActionButton action={remedy} />}
       {problem.guestActions?.map((action) => (
         <ActionButton key={action.guest} isNamed action={action} />
       ))}
+      {alertRemedies.map((action) => (
+        <ActionButton key={action.name} isNamed={alerts.length > 1} action={action} />
+      ))}
       {showsDetails && <a href={linkToProblem(problem)}>Details</a>}
       {!showsDetails && link && <SubjectLink {...link} />}
       {runbook && !planned && <a href={toRelativeUrl(`/runbook#${runbook}`)}>Runbook</a>}
-      {isOpen && acknowledgedBy === undefined && (
+      {isOpen && acknowledgedBy === undefined && !cancelsRestart && (
         <ActionButton isLinkStyle action={{ order: 'acknowledge', id: alert.id }} />
       )}
       {isOpen && (

@@ -82,6 +82,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
             acknowledgedBy={alert.acknowledged?.by}
             muted={muted?.ignored ? 'ignore' : muted?.by}
             ignorable={alert.ignorable}
+            remedy={overview.alerts.find((row) => row.id === id)?.remedy}
             matchers={buildSilenceMatchers(labels)}
           />
         )}

@@ -51,10 +51,14 @@ export function AlertButtons({
   muted,
   matchers,
   ignorable,
-}: Pick<AlertRow, 'id' | 'acknowledgedBy' | 'muted' | 'matchers' | 'ignorable'>) {
+  remedy,
+}: Pick<AlertRow, 'id' | 'acknowledgedBy' | 'muted' | 'matchers' | 'ignorable' | 'remedy'>) {
   return (
     <div class="row">
-      {acknowledgedBy === undefined && muted !== 'ignore' && <ActionButton action={{ order: 'acknowledge', id }} />}
+      {remedy && <ActionButton action={remedy} />}
+      {acknowledgedBy === undefined && muted !== 'ignore' && remedy?.order !== 'cancel-restart' && (
+        <ActionButton action={{ order: 'acknowledge', id }} />
+      )}
       {muted !== 'silence' && <ActionButton action={{ order: 'silence', matchers, forMs: DEFAULT_DURATION_MS }} />}
       {ignorable && muted !== 'ignore' && <ActionButton action={{ order: 'ignore', id, name: ignorable }} />}
     </div>

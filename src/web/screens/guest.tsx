@@ -9,6 +9,7 @@ import { Graphs } from '../parts/graphs.tsx'
 import { ProxmoxLink } from '../parts/proxmox-link.tsx'
 import { SentenceTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
+import { GuestApplications } from './guest-applications.tsx'
 
 /** The detail screen of a guest. `id` is its number, or has the form `CLUSTER/qemu/100`. */
 export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
@@ -55,7 +56,8 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
             )}
           </Card>
         </div>
-        <div class="first">
+        <div class="first stack">
+          {guest.applications && <GuestApplications view={guest.applications} overview={overview} />}
           <Card title="Details">
             <DefinitionList
               rows={[

@@ -1,7 +1,13 @@
 import { expect, test } from 'vitest'
 import type { Labels, Silence } from '../../alert-catalog/types.ts'
 import { checkAlertLabels } from '../../checks/catalog.ts'
-import { buildIgnoreRule, createIgnoreFilter, describeIgnoreRule, findIgnorableSubject } from './ignoring.ts'
+import {
+  buildIgnoreRule,
+  createIgnoreFilter,
+  describeIgnoreRule,
+  findIgnorableSubject,
+  listChangedRules,
+} from './ignoring.ts'
 import { parseMatcherList } from './routing.ts'
 
 const labelsOf = (alertname: string, subject: string, more: Labels = {}): Labels => ({
@@ -67,4 +73,14 @@ test('a version that knows only silences cannot parse a rule, so it lets no upda
   const labels = labelsOf('PveStorageFull', 'home/a"b\\c')
   expect(createIgnoreFilter([ignore(labels)])(labels)).toBe(true)
   expect(parseMatcherList(ignore(labels).matchers)).toBeUndefined()
+})
+
+test('an application stays ignored when its guest is restored under another ID', () => {
+  const inGuest = (vmid: number) => labelsOf('PveApplicationDown', `home/${vmid}/80/health`, { guest: `lxc/${vmid}` })
+  const rule = ignore(inGuest(104))
+  const [moved] = listChangedRules([rule], [{ from: { guest: 'lxc/104' }, to: { guest: 'lxc/204' }, sentence: '' }])
+  expect([104, 204].map(inGuest).map(createIgnoreFilter([{ ...rule, matchers: moved!.matchers! }]))).toEqual([
+    false,
+    true,
+  ])
 })

@@ -14,6 +14,7 @@ const IGNORABLE_POWER_ALERTS =
 
 /** Maps labels to the noun for an alert's subject. The first label that the alert has decides. */
 const SUBJECT_NOUNS = Object.entries({
+  application: 'application',
   ...{ guest: 'guest', vmid: 'guest', disk: 'disk', pool: 'pool', array: 'array', datastore: 'datastore' },
   ...{ storage: 'storage', job: 'job', backup_job: 'job', server_job: 'job', link: 'link', service: 'service' },
   ...{ outlet: 'outlet', ups: 'UPS', node: 'node', hosts: 'host' },
@@ -70,7 +71,10 @@ export function listChangedRules(silences: readonly Silence[], changes: readonly
     const change = changes.find(({ from }) => Object.entries(from).every(([name, value]) => labels[name] === value))
     if (change === undefined) return []
     const moves = change.to !== undefined && rule.startsMs < (change.movesRulesBeforeMs ?? NEVER_MS)
-    const matchers = moves ? toRuleMatchers({ ...labels, ...change.to }) : undefined
+    const moved: Record<string, string> = { ...labels, ...change.to }
+    // The alerts of an application name its guest twice.
+    if (moved.vmid && change.to?.guest) moved.vmid = change.to.guest.replace(/^\w+\//, '')
+    const matchers = moves ? toRuleMatchers(moved) : undefined
     const outcome = matchers
       ? `${describeIgnoreRule({ matchers })} is ignored instead.`
       : `${describeIgnoreRule(rule)} is no longer ignored.`

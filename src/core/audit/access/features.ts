@@ -13,6 +13,7 @@ export const PROXMOX_FEATURES = [
   'guest-resets',
   'guest-watchdog',
   'guest-recover',
+  'app-restart',
   'node-watchdog',
   'power',
   'ceph-flags',
@@ -81,6 +82,10 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
       { path: '/vms', anyOf: ['VM.GuestAgent.Audit', 'VM.GuestAgent.Unrestricted'], below: true, from: 9 },
       { path: '/vms', anyOf: ['VM.Monitor'], below: true, until: 9 },
     ],
+  },
+  'app-restart': {
+    means: 'rebooting guests whose applications are down',
+    needs: [{ path: '/vms', anyOf: ['VM.PowerMgmt'], below: true }],
   },
   'node-watchdog': {
     means: 'disarming and arming HA',

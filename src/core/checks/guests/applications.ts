@@ -5,6 +5,7 @@ import { capitalize, formatGuestName, formatShortList, stripFinalPeriod } from '
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import type { Check, CheckAlert, ClusterContext, Finding } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
+import { APPLICATION_METRICS, listApplicationRows } from './application-results.ts'
 
 type ReportedGuest = ApplicationReport & { readonly guest: GuestModel }
 
@@ -186,6 +187,8 @@ export const guestApplications: Check = {
     PveApplicationMissing: applicationMissing,
     PveApplicationRestart: applicationRestart,
   },
+  metrics: APPLICATION_METRICS,
+  rows: listApplicationRows,
   listUncheckedItems: (context) => [
     ...listTroubledGuests(context).flatMap(({ guest, applications }) =>
       applications

@@ -7,6 +7,16 @@ export type ApplicationProtocol = (typeof APPLICATION_PROTOCOLS)[number]
 /** `found` by the watchdog, `confirmed` or `added` on the guest's screen, or `configured` in the file. */
 export const APPLICATION_ORIGINS = ['found', 'confirmed', 'added', 'configured'] as const
 
+/** A path goes into a request line, so it may have only visible ASCII characters. */
+export const APPLICATION_PATH = {
+  pattern: /^\/[\x21-\x7e]{0,200}$/,
+  message: 'the path must start with /, have no spaces and at most 200 characters',
+}
+export const APPLICATION_NAME = {
+  pattern: /^[^\p{C}\p{Zl}\p{Zp}]{1,60}$/u,
+  message: 'expected one line of at most 60 characters',
+}
+
 export type ApplicationEndpoint = {
   readonly protocol: ApplicationProtocol
   /** The host of a configured URL. Without it, the guest's own address is probed. */

@@ -1,0 +1,102 @@
+import { z } from 'zod'
+import { explainForbiddenPort } from '../core/guests/applications/ports.ts'
+import {
+  APPLICATION_NAME,
+  APPLICATION_ORIGINS,
+  APPLICATION_PATH,
+  APPLICATION_PROTOCOLS,
+  APPLICATION_STATES,
+  RESTART_STAGES,
+} from '../core/state/features/applications.ts'
+import { guestOrderRequest } from './guest-orders.ts'
+import { orderResponse } from './power.ts'
+import type { Route } from './route.ts'
+import { isoTimestampSchema, singleLineString } from './values.ts'
+
+const reasonSchema = z.object({ code: z.string(), sentence: z.string() })
+
+const applicationSchema = z.object({
+  id: z.string().describe('unique within the guest, such as `8096` or `80/health`; it never includes a query'),
+  title: z.string(),
+  protocol: z.enum(APPLICATION_PROTOCOLS),
+  origin: z.enum(APPLICATION_ORIGINS),
+  state: z
+    .enum(APPLICATION_STATES)
+    .describe('`failing` has not lasted long enough to be `down`, and `learning` has not answered for an hour yet'),
+  isEssential: z.boolean().describe('whether its failure alone justifies a restart of the guest'),
+  detail: z.string().optional().describe('the result of the last probe, or why there was none'),
+  downSince: isoTimestampSchema.optional(),
+})
+export type ApplicationView = z.infer<typeof applicationSchema>
+
+const guestApplicationsSchema = z.object({
+  cluster: z.string(),
+  guest: z.string().describe('the guest ID, such as `qemu/100`'),
+  title: z.string(),
+  address: z.string().optional().describe('the address that is probed'),
+  isAddressConfirmed: z.boolean(),
+  notWatched: reasonSchema.optional().describe('why none of its applications is watched'),
+  applications: z.array(applicationSchema),
+  restart: z.object({
+    isAllowed: z.boolean(),
+    isConfigured: z.boolean().describe('whether the configuration sets `isAllowed`'),
+    hold: reasonSchema.optional().describe('why the guest would not be restarted'),
+    stage: z.enum(RESTART_STAGES).optional().describe('how far the restart of the current outage is'),
+    since: isoTimestampSchema.optional().describe('when that stage began'),
+    failure: z.string().optional().describe('why the restart has failed'),
+  }),
+})
+export type GuestApplicationsView = z.infer<typeof guestApplicationsSchema>
+
+export const applicationCountsSchema = z.object({
+  watched: z.int(),
+  down: z.int(),
+  unknown: z.int().describe('the watched applications that are not being probed now'),
+  unwatchedGuests: z.int().describe('the running guests in which no application is watched'),
+})
+
+const additionSchema = z
+  .strictObject({
+    do: z.literal('add'),
+    protocol: z.enum(['http', 'https']).default('http'),
+    port: z.int('expected a number from 1 to 65535').min(1).max(65_535),
+    path: z.string().regex(APPLICATION_PATH.pattern, APPLICATION_PATH.message).default('/'),
+    name: z.string().regex(APPLICATION_NAME.pattern, APPLICATION_NAME.message).optional(),
+  })
+  .superRefine((endpoint, context) => {
+    const message = explainForbiddenPort(endpoint)
+    if (message !== undefined) context.addIssue({ code: 'custom', path: ['port'], message })
+  })
+
+const applicationIdSchema = singleLineString(600).describe('the ID of one of the guest’s applications')
+
+export const applicationChoiceRequest = guestOrderRequest.extend({
+  choice: z.discriminatedUnion('do', [
+    additionSchema,
+    z.strictObject({ do: z.enum(['confirm', 'stop-watching']), id: applicationIdSchema }),
+    z.strictObject({ do: z.literal('mark-essential'), id: applicationIdSchema, isEssential: z.boolean() }),
+    z.strictObject({ do: z.literal('allow-restart'), isAllowed: z.boolean() }),
+  ]),
+})
+export type ApplicationChoiceRequest = z.infer<typeof applicationChoiceRequest>
+
+export const APPLICATION_ROUTES = {
+  applications: {
+    method: 'GET',
+    path: '/api/v1/applications',
+    on: 'both',
+    description:
+      'Lists the applications of each guest, or why it is not watched. Clusters in which applications are neither discovered nor added are left out.',
+    response: z.object({ guests: z.array(guestApplicationsSchema) }),
+  },
+  chooseApplication: {
+    method: 'POST',
+    path: '/api/v1/applications/choices',
+    on: 'socket',
+    description:
+      'Adds, confirms, marks or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.',
+    body: applicationChoiceRequest,
+    response: orderResponse,
+    refusalStatus: 409,
+  },
+} as const satisfies Record<string, Route>

@@ -1,0 +1,79 @@
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { formatCount, formatGuestName } from '../../format.ts'
+import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
+import type { CheckMetric, CheckRow, ClusterContext } from '../frame/check.ts'
+
+// This file turns the applications of all guests into rows, metrics and counts. It runs only on request.
+
+export type GuestReport = ApplicationReport & { readonly guest: GuestModel }
+export type ApplicationCounts = Readonly<Record<'watched' | 'down' | 'unknown' | 'unwatchedGuests', number>>
+
+export const listGuestReports = memoizeByIdentity(
+  ({ model, evidence: { applications } }: ClusterContext): readonly GuestReport[] => {
+    if (applications?.isInUse() !== true) return []
+    return model.guests.filter(({ template }) => !template).map((guest) => ({ ...applications.describe(guest), guest }))
+  },
+)
+
+const isWatched = ({ state }: ApplicationStatus) => state !== 'ignored' && state !== 'learning'
+
+const listUnwatchedGuests = (context: ClusterContext) =>
+  listGuestReports(context).flatMap(({ guest, notWatched }) =>
+    notWatched === undefined || guest.running === false ? [] : { guest, reason: notWatched.code },
+  )
+
+/** A finding marks the row of a dead application as failing. Until then, the row must not read as healthy. */
+export function listApplicationRows(context: ClusterContext): CheckRow[] {
+  return listGuestReports(context).flatMap(({ guest, applications, notWatched }): CheckRow[] => {
+    const name = formatGuestName(guest)
+    if (notWatched !== undefined) {
+      const values = [{ label: 'Not watched', text: notWatched.sentence }]
+      return [{ subject: String(guest.vmid), name, state: 'not-applicable', values }]
+    }
+    return applications.filter(isWatched).map(({ id, title, state, detail }) => ({
+      subject: `${guest.vmid}/${id}`,
+      name: `${title} in ${name}`,
+      state: state === 'up' ? undefined : 'unknown',
+      values: [{ label: 'State', text: detail === undefined ? state : `${state}: ${detail}` }],
+    }))
+  })
+}
+
+export const APPLICATION_METRICS: Readonly<Record<string, CheckMetric>> = {
+  proxmox_watchdog_application_up: {
+    help: '1 if a watched application answers, and 0 if it is failing or down. Absent while its state is unknown.',
+    labels: ['guest', 'application'],
+    samples: (context) =>
+      listGuestReports(context).flatMap(({ guest, applications }) =>
+        applications
+          .filter((application) => isWatched(application) && application.state !== 'unknown')
+          .map(({ id, state }) => ({ labels: { guest: guest.id, application: id }, value: Number(state === 'up') })),
+      ),
+  },
+  proxmox_watchdog_guest_applications_unwatched: {
+    help: 'Set to 1 for a running guest in which no application is watched, with the reason.',
+    labels: ['guest', 'reason'],
+    samples: (context) =>
+      listUnwatchedGuests(context).map(({ guest, reason }) => ({ labels: { guest: guest.id, reason }, value: 1 })),
+  },
+}
+
+/** Counts the applications of all clusters. Returns undefined if no cluster watches applications. */
+export function countApplications(contexts: readonly ClusterContext[]): ApplicationCounts | undefined {
+  const reports = contexts.flatMap((context) => listGuestReports(context))
+  if (reports.length === 0) return undefined
+  const watched = reports.flatMap(({ applications, notWatched }) => (notWatched ? [] : applications.filter(isWatched)))
+  return {
+    watched: watched.length,
+    down: watched.filter(({ state }) => state === 'down').length,
+    unknown: watched.filter(({ state }) => state === 'unknown').length,
+    unwatchedGuests: contexts.flatMap(listUnwatchedGuests).length,
+  }
+}
+
+export function summarizeApplications({ watched, down, unknown, unwatchedGuests }: ApplicationCounts): string {
+  const counts = [`${watched} watched`, down > 0 && `${down} down`, unknown > 0 && `${unknown} not checked now`]
+  const guests = formatCount(unwatchedGuests, 'running guest is', 'running guests are')
+  return `Applications: ${counts.filter(Boolean).join(', ')}${unwatchedGuests > 0 ? `; ${guests} not watched` : ''}.`
+}

@@ -1,0 +1,89 @@
+import type { ApplicationChoiceRequest, GuestApplicationsView } from '../../api/applications.ts'
+import type { AlertRow } from '../../api/page.ts'
+import type { Incident } from '../../core/alert-catalog/types.ts'
+import { formatApplication, getApplicationId } from '../../core/guests/applications/ports.ts'
+import { isApplicationAlert } from '../../core/problems/correlation-rules.ts'
+import { getEffectiveMode } from '../../core/state/initial.ts'
+import type { State } from '../../core/state/types.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { buildApplicationsView } from '../views/applications.ts'
+import { findGuests } from './guests.ts'
+import type { PreviewDetails } from './preview-order.ts'
+
+// This file offers and previews the page's actions on applications.
+
+const WILL_RING = 'If it fails for six minutes, you will get a critical alert.'
+
+function findRecord(state: State, { source, labels }: Incident) {
+  const isOwn = source === 'own' && isApplicationAlert(labels.alertname)
+  return isOwn ? state.guestApplications[`${labels.cluster}/${labels.guest}`] : undefined
+}
+
+/** Offers to stop watching an application that may have been removed, or to cancel an announced restart. */
+export function findApplicationRemedy(state: State, incident: Incident): AlertRow['remedy'] {
+  const { alertname, cluster = '', guest = '', vmid, application: id } = incident.labels
+  const record = findRecord(state, incident)
+  if (alertname === 'PveApplicationRestart') {
+    const isPending = record?.restart?.stage === 'announced' && incident.acknowledged === undefined
+    return isPending ? { order: 'cancel-restart', id: incident.id, name: `${cluster}/${guest}` } : undefined
+  }
+  const application = record?.applications.find((each) => each.id === id && !each.isIgnored)
+  if (alertname !== 'PveApplicationMissing' || application === undefined) return undefined
+  const name = `${formatApplication(application)} in guest ${vmid}`
+  return { order: 'choose-application', cluster, guest, name, choice: { do: 'stop-watching', id: application.id } }
+}
+
+/** Says what acknowledging an alert does to the restart of its guest. */
+export function previewRestartCancellation(state: State, incident: Incident): PreviewDetails {
+  const stage = findRecord(state, incident)?.restart?.stage
+  return {
+    will: stage === 'announced' ? ['The announced restart of the guest will be cancelled for this outage.'] : [],
+    against: stage === 'sent' ? ['The guest is already being restarted. It is too late to cancel that.'] : [],
+    facts: stage,
+  }
+}
+
+export function previewApplicationChoice(daemon: Daemon, request: ApplicationChoiceRequest): PreviewDetails {
+  const { cluster, guest, choice } = request
+  const [found] = findGuests(daemon, `${cluster}/${guest}`)
+  const view = found && buildApplicationsView(found.model, found.guest)
+  if (view === undefined) return { will: [], refused: { code: 'not-found', sentence: `There is no guest ${guest}.` } }
+  if (choice.do === 'allow-restart') return previewRestartConsent(daemon.state(), view, choice.isAllowed)
+  if (choice.do === 'add') {
+    const title = formatApplication({ ...choice, id: getApplicationId(choice), origin: 'added' })
+    return { will: [`The watchdog will probe ${title} in ${view.title} about once a minute.`, WILL_RING] }
+  }
+  const application = view.applications.find(({ id }) => id === choice.id)
+  if (application === undefined)
+    return { will: [], refused: { code: 'not-found', sentence: `${view.title} has no such application.` } }
+  const subject = `${application.title} in ${view.title}`
+  switch (choice.do) {
+    case 'confirm':
+      return { will: [`The watchdog will watch ${subject}.`, WILL_RING] }
+    case 'stop-watching':
+      return {
+        will: [`The watchdog will neither probe nor report ${subject}, until you undo this on the guest’s screen.`],
+      }
+    case 'mark-essential': {
+      const effect = choice.isEssential ? 'will be enough' : 'will no longer be enough'
+      return { will: [`A failure of ${subject} ${effect} to restart the guest, if restarts are allowed.`, WILL_RING] }
+    }
+  }
+}
+
+function previewRestartConsent(state: State, view: GuestApplicationsView, isAllowed: boolean): PreviewDetails {
+  const { hold } = view.restart
+  if (!isAllowed) return { will: [`${view.title} will no longer be restarted when its applications are down.`] }
+  return {
+    will: [
+      `${view.title} will be rebooted cleanly if all its watched applications are down, or an essential one is.`,
+      'You will be warned five minutes ahead, also in quiet hours. Acknowledging that warning cancels the restart.',
+      'It will be restarted once for each outage, and at most three times a day.',
+    ],
+    against: [
+      ...(hold === undefined ? [] : [`It would not be restarted now. ${hold.sentence}`]),
+      ...(getEffectiveMode(state) === 'act' ? [] : ['Nothing is restarted in dry-run mode.']),
+    ],
+    facts: [view.title, hold?.code],
+  }
+}

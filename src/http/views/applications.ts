@@ -1,0 +1,60 @@
+import type { ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
+import {
+  type ApplicationCounts,
+  countApplications,
+  type GuestReport,
+  listGuestReports,
+} from '../../core/checks/guests/application-results.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import type { Hold } from '../../core/codes.ts'
+import { formatGuestName } from '../../core/format.ts'
+import type { ApplicationStatus } from '../../core/state/features/applications.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { currentClusters, getCheckContext } from './cluster-models.ts'
+import { mapDefined, toIsoTimestamp } from './timestamps.ts'
+
+export function listApplicationViews(daemon: Daemon): GuestApplicationsView[] {
+  return currentClusters(daemon).flatMap(({ model }) =>
+    listGuestReports(getCheckContext(model)).map((report) => toGuestView(model.cluster, report)),
+  )
+}
+
+export function buildApplicationsView(model: ClusterModel, guest: GuestModel): GuestApplicationsView | undefined {
+  const report = guest.template ? undefined : getCheckContext(model).evidence.applications?.describe(guest)
+  return report && toGuestView(model.cluster, { ...report, guest })
+}
+
+/** This looks at every guest, so it is not a part of `buildStatusView`, which the page's feed calls all the time. */
+export function countAllApplications(daemon: Daemon): ApplicationCounts | undefined {
+  return countApplications(currentClusters(daemon).map(({ model }) => getCheckContext(model)))
+}
+
+const toReason = ({ code, sentence }: Hold) => ({ code, sentence })
+
+function toGuestView(cluster: string, report: GuestReport): GuestApplicationsView {
+  const { guest, address, isAddressConfirmed, restart } = report
+  return {
+    cluster,
+    guest: guest.id,
+    title: formatGuestName(guest),
+    address,
+    isAddressConfirmed,
+    notWatched: mapDefined(report.notWatched, toReason),
+    applications: report.applications.map(toApplicationView),
+    restart: {
+      isAllowed: report.mayRestart,
+      isConfigured: report.isRestartConfigured,
+      hold: mapDefined(report.restartHold, toReason),
+      stage: restart?.stage,
+      since: mapDefined(restart?.at.wallMs, toIsoTimestamp),
+      failure: restart?.sentence,
+    },
+  }
+}
+
+/** The path is left out, because its query may hold a secret. The ID has the rest of it. */
+function toApplicationView(application: ApplicationStatus): ApplicationView {
+  const { id, title, protocol, origin, state, isEssential = false, detail, down } = application
+  const downSince = mapDefined(down?.sinceMs, toIsoTimestamp)
+  return { id, title, protocol, origin, state, isEssential, detail, downSince }
+}

@@ -1,0 +1,177 @@
+import { useState } from 'preact/hooks'
+import type { ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
+import type { ApplicationAction, Overview } from '../../api/page.ts'
+import { ActionButton, proposeAction, shouldShowActionButtons } from '../actions/button.tsx'
+import { formatApproximateAge } from '../data/live.ts'
+import { Card } from '../parts/card.tsx'
+import { SelectField, TextField } from '../parts/fields.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
+import { Badge, Note } from '../parts/tone.tsx'
+
+type Props = { view: GuestApplicationsView }
+
+const STATE_BADGES = {
+  up: ['ok', 'up'],
+  failing: ['warning', 'failing'],
+  down: ['critical', 'down'],
+  unknown: ['unknown', 'unknown'],
+  learning: ['info', 'just found'],
+  ignored: ['unknown', 'not watched'],
+} as const
+
+const ORIGIN_LABELS = {
+  found: 'not confirmed',
+  confirmed: 'confirmed',
+  added: 'added',
+  configured: 'set in the configuration',
+} as const
+
+const STAGE_NOTES = {
+  announced: ['warning', 'A restart was announced', 'It comes five minutes after the warning was delivered.'],
+  cancelled: ['info', 'The restart was cancelled', 'There will be no other for this outage.'],
+  sent: ['info', 'The restart began', 'The applications have ten minutes to come back.'],
+  failed: ['critical', 'The restart failed', ''],
+} as const
+
+const PROTOCOL_OPTIONS = [
+  ['http', 'HTTP'],
+  ['https', 'HTTPS'],
+] as const
+
+function toAction(
+  view: GuestApplicationsView,
+  choice: ApplicationAction['choice'],
+  name = view.title,
+): ApplicationAction {
+  return { order: 'choose-application', cluster: view.cluster, guest: view.guest, name, choice }
+}
+
+/** Shows the applications of one guest, with the operator's choices. */
+export function GuestApplications({ view, overview }: Props & { overview: Overview }) {
+  const { address, isAddressConfirmed, notWatched, applications } = view
+  const place = joinWithDots(address, !isAddressConfirmed && 'unconfirmed')
+  return (
+    <Card title="Applications" aside={<span class="dim">{place}</span>}>
+      <RestartStage view={view} overview={overview} />
+      {notWatched && (
+        <p>
+          <b>Not watched.</b> <InlineText text={notWatched.sentence} />
+        </p>
+      )}
+      <ul class="items">
+        {applications.map((application) => (
+          <ApplicationLine key={application.id} view={view} application={application} />
+        ))}
+        {(applications.length > 0 || view.restart.isAllowed) && <RestartConsent view={view} />}
+        {/* The key empties and closes the form once the application has been added. */}
+        {shouldShowActionButtons() && (
+          <AddForm key={`add ${applications.filter(({ origin }) => origin === 'added').length}`} view={view} />
+        )}
+      </ul>
+    </Card>
+  )
+}
+
+export function ApplicationTitle({ title, state }: ApplicationView) {
+  const [tone, label] = STATE_BADGES[state]
+  return (
+    <p class="row spread">
+      <span>{title}</span> <Badge tone={tone}>{label}</Badge>
+    </p>
+  )
+}
+
+function ApplicationLine({ view, application }: Props & { application: ApplicationView }) {
+  const { id, title, state, origin, isEssential, detail, downSince } = application
+  const offer = (choice: ApplicationAction['choice'], label?: string) => (
+    <ActionButton isLinkStyle label={label} action={toAction(view, choice, title)} />
+  )
+  const isIgnored = state === 'ignored'
+  const age = downSince && `down for ${formatApproximateAge(Date.parse(downSince))}`
+  return (
+    <li>
+      <ApplicationTitle {...application} />
+      {!isIgnored && <p class="dim">{joinWithDots(ORIGIN_LABELS[origin], isEssential && 'essential', age, detail)}</p>}
+      {isIgnored && offer({ do: 'confirm', id }, 'Watch again')}
+      {!isIgnored && origin !== 'configured' && (
+        <div class="row actions">
+          {origin === 'found' && offer({ do: 'confirm', id })}
+          {offer({ do: 'mark-essential', id, isEssential: !isEssential })}
+          {offer({ do: 'stop-watching', id })}
+        </div>
+      )}
+    </li>
+  )
+}
+
+function RestartStage({ view, overview }: Props & { overview: Overview }) {
+  const { stage, since, failure } = view.restart
+  if (stage === undefined || since === undefined) return null
+  const [tone, event, outlook] = STAGE_NOTES[stage]
+  const cancellation = overview.alerts
+    .map(({ remedy }) => remedy)
+    .find((remedy) => remedy?.order === 'cancel-restart' && remedy.name === `${view.cluster}/${view.guest}`)
+  return (
+    <>
+      <Note tone={tone}>
+        {event} {formatApproximateAge(Date.parse(since))} ago. {failure ?? outlook}
+      </Note>
+      {cancellation && <ActionButton action={cancellation} />}
+    </>
+  )
+}
+
+function RestartConsent({ view }: Props) {
+  const { isAllowed, isConfigured, hold } = view.restart
+  return (
+    <li>
+      <p>
+        Restarts for dead applications are <b>{isAllowed ? 'allowed' : 'off'}</b>
+        {isConfigured && ' in the configuration'}.
+      </p>
+      {hold && (
+        <p class="dim">
+          The guest would not be restarted {isAllowed ? 'now' : 'anyway'}. {hold.sentence}
+        </p>
+      )}
+      {!isConfigured && (
+        <ActionButton isLinkStyle action={toAction(view, { do: 'allow-restart', isAllowed: !isAllowed })} />
+      )}
+    </li>
+  )
+}
+
+function AddForm({ view }: Props) {
+  const [protocol, setProtocol] = useState<'http' | 'https'>('http')
+  const [port, setPort] = useState('')
+  const [path, setPath] = useState('')
+  const [name, setName] = useState('')
+  const propose = (event: Event) => {
+    event.preventDefault()
+    const endpoint = { protocol, port: Number(port), path: path.trim() || '/' }
+    proposeAction(toAction(view, { do: 'add', ...endpoint, name: name.trim() || undefined }))
+  }
+  return (
+    <li>
+      <details>
+        <summary>Add a port or path</summary>
+        <form class="stack" onSubmit={propose}>
+          <div class="filters">
+            <SelectField<typeof protocol>
+              label="Protocol"
+              value={protocol}
+              options={PROTOCOL_OPTIONS}
+              onChange={setProtocol}
+            />
+            <TextField label="Port" required value={port} onChange={setPort} />
+            <TextField label="Path" placeholder="/" value={path} onChange={setPath} />
+            <TextField label="Name (optional)" value={name} onChange={setName} />
+          </div>
+          <button type="submit" aria-haspopup="dialog">
+            Add
+          </button>
+        </form>
+      </details>
+    </li>
+  )
+}
