@@ -15,7 +15,8 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   const stage = site.state.guestApplications[`${labels.cluster}/${labels.guest}`]?.restart?.stage
   const summary = `An application in ${guestTitle} is down`
   if (status !== 'firing') return { ...alert, summary }
-  if (stage === 'announced') return { ...alert, isAnnouncement: true }
+  if (stage === 'announced')
+    return { ...alert, summary: `${guestTitle} will be restarted in five minutes`, isAnnouncement: true }
   const description =
     stage === 'sent'
       ? 'The guest is being restarted. You are needed only if that does not help within ten minutes.'

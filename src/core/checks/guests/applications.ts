@@ -121,8 +121,7 @@ const applicationMissing: CheckAlert = {
   severity: 'warning',
   description:
     'An application that the watchdog has found by itself has failed for six minutes in a running guest. It may be dead, or it may have been removed.',
-  firstStep:
-    'Check it in the guest. If you have removed it, choose "Stop watching" on the guest’s screen in the watchdog’s web UI.',
+  firstStep: 'Check it in the guest. If you have removed it, choose "Stop watching" in the watchdog’s web UI.',
   isReportedOnce: true,
   summary: (subjectName) => `${subjectName} has stopped answering`,
   findProblems: (context) =>
@@ -147,12 +146,13 @@ const applicationRestart: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A guest will be restarted in five minutes, because its applications are down and you have allowed that. This alert ignores quiet hours.',
-  firstStep: 'If you are working in the guest, acknowledge this alert to cancel the restart.',
+  firstStep:
+    'If you are working in the guest, acknowledge this alert in the watchdog within five minutes to cancel the restart.',
   forMs: 0,
   keepFiringMs: 0,
   everyTime: true,
   isReportedOnce: true,
-  summary: (subjectName) => `${subjectName} will be restarted in five minutes`,
+  summary: (subjectName) => `A restart of ${subjectName} has been announced`,
   findProblems: (context) =>
     listTroubledGuests(context).flatMap((reported) => {
       const { guest, restart } = reported

@@ -46,7 +46,11 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
       return store(guest, { ...application, isIgnored: true }, 'stopped watching')
     case 'mark-essential': {
       const { isEssential } = choice
-      return store(guest, { ...application, origin, isEssential }, isEssential ? 'marked as essential' : 'unmarked')
+      return store(
+        guest,
+        { ...application, origin, isEssential },
+        isEssential ? 'set the mark "essential" on' : 'removed the mark "essential" from',
+      )
     }
   }
 }

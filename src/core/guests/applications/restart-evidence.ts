@@ -81,7 +81,10 @@ export function findLastingBlocker(
     return { code: 'needed', sentence: 'The watchdog may be running in it.' }
   if (privileges === undefined || getGrantedPrivileges(`/vms/${guest.vmid}`, privileges).includes('VM.PowerMgmt'))
     return undefined
-  return { code: 'privilege', sentence: 'The API token lacks VM.PowerMgmt. Add that privilege to its role in Proxmox.' }
+  return {
+    code: 'privilege',
+    sentence: 'The API token lacks VM.PowerMgmt. Add that privilege to its role for guests in Proxmox.',
+  }
 }
 
 /** Lists the guests that have a failing application, are hung, or were stopped by a failure. */
