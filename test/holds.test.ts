@@ -52,7 +52,7 @@ const all = (code: string, ...purposes: ActionPurpose[]): Expected =>
   Object.fromEntries(purposes.map((purpose) => [purpose, code]))
 const allBut = (code: string, ...free: ActionPurpose[]) => all(code, ...PURPOSES.filter((one) => !free.includes(one)))
 
-const GUESTS = ['guest-recovery', 'missed-start', 'guest-repair'] as const
+const GUESTS = ['guest-recovery', 'missed-start', 'guest-repair', 'service-repair'] as const
 const STEPS = ['update', 'update-take-out', 'load-test'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
 const PAUSED = all('paused', ...CYCLES, 'switch-ups', ...STEPS, 'proof-order', ...GUESTS, 'patching')

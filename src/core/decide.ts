@@ -21,6 +21,7 @@ import { recordBasis } from './recovery/basis.ts'
 import { recordClusterViews } from './recovery/cluster-views.ts'
 import { recoverHosts } from './recovery/recover.ts'
 import { handleLateBreadcrumbs, prepareToStop, resumeAfterRestart } from './restart.ts'
+import { stepServiceRepairs } from './services/repairs.ts'
 import { recordMacAddresses, startHosts } from './start/start.ts'
 import { Draft } from './state/draft.ts'
 import { getClusterFeeds, getRoundState } from './state/initial.ts'
@@ -55,6 +56,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   expireRequests(draft)
   if (!getRoundState(draft.state).stopping) {
     stepGuestRepairs(draft, input)
+    stepServiceRepairs(draft, input)
     recoverHosts(draft)
     arbitratePowerRequests(draft)
   }
@@ -128,9 +130,10 @@ export function recordInput(draft: Draft, input: Input): void {
       return prepareToStop(draft)
     // This input only produces alerts.
     case 'observed':
-    // These inputs are handled by the update plan, the power failure plan and the repair of guests.
+    // These inputs are handled by the update plan, the power failure plan and the repair of guests and services.
     case 'guests-lost':
     case 'guest-repair-order':
+    case 'services-failed':
     case 'update-order':
     case 'update-observation':
     case 'timer-read':

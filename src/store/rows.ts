@@ -379,6 +379,15 @@ const guestRepairRowSchema = z.looseObject({
   history: z.array(z.looseObject({ at: timestampSchema })).readonly(),
 })
 
+const serviceRepairRowSchema = z.looseObject({
+  cluster: z.string(),
+  node: z.string(),
+  service: z.string(),
+  attempt: z.looseObject({ attempts: z.number() }),
+  startTimes: z.array(timestampSchema).readonly(),
+  wouldStartAt: timestampSchema.optional(),
+})
+
 const metaRowSchema = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
@@ -409,6 +418,7 @@ export const ROW_SCHEMAS = {
   disarms: disarmRowSchema,
   guestRecords: guestRowSchema,
   guestRepairs: guestRepairRowSchema,
+  serviceRepairs: serviceRepairRowSchema,
   dependencies: dependencyMapRowSchema,
   meta: metaRowSchema,
 } as const

@@ -188,14 +188,14 @@ describe.skipIf(reason)('the Debian package', () => {
     const cancelled = await converse(SETUP, [
       ...connect,
       ['Password for root@pam', LAB_ROOT.password + enter],
-      ['Restart guests after', enter],
+      ['Restart guests', enter],
       ['Discord webhook', '\u0003'],
     ])
     expect(cancelled).toMatchObject({ code: 130, output: expect.stringContaining('The configuration was not changed') })
 
     const { code, output } = await converse(SETUP, [
       ...connect,
-      ['Restart guests after', enter],
+      ['Restart guests', enter],
       ['Discord webhook', webhook + enter],
       ['Did it arrive', enter],
       ['Heartbeat ping URL', enter],
@@ -239,7 +239,7 @@ describe.skipIf(reason)('the Debian package', () => {
     const quicker =
       'rounds: { interval: 6s, failureThreshold: 2 }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }'
     await debian.root(
-      "sed -i -E '/^recovery:|^ +(firstOffHold|wakeAfterBlackout):/d' /etc/proxmox-watchdog/config.yaml",
+      "sed -i -E '/^recovery:|^ +(firstOffHold|wakeAfterBlackout|startFailedServices):/d' /etc/proxmox-watchdog/config.yaml",
     )
     await debian.root(`echo '${quicker}' >> /etc/proxmox-watchdog/config.yaml`)
     const acting = await converse('sudo proxmox-watchdog setup act', [['action anyway', `y${enter}`]])

@@ -38,6 +38,7 @@ test.for([
   const { output } = await answerFirstSetup(site, ENTER)
   expect(output).toMatch(/VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? Restart guests/s)
   expect(site.written().guests).toEqual({ restart: true })
+  expect(site.written().recovery.startFailedServices).toBe(true)
   const both = ['guest-restart', 'ha-errors']
   expect(await checkRestartFeatures(site)).toEqual({ granted: both, wanted: both })
 })
@@ -51,6 +52,7 @@ test('a lone node without HA is neither granted Sys.Console nor asked for it', a
 test('an owner who declines restarts grants nothing, and the refusal is remembered', async () => {
   const site = await openLoneNode('started')
   await answerFirstSetup(site, false)
+  expect(site.written().recovery.startFailedServices).toBe(false)
   expect(await checkRestartFeatures(site)).toEqual({ granted: [], wanted: [] })
   expect(listUndecidedRepairs(site)).toEqual(['recover'])
 })

@@ -309,7 +309,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.service }} is not running on {{ $labels.node }}"
-            description: An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. Run systemctl status on the node to see why, then start the service.
+            description: An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. One of Proxmox’s own daemons is reported within three minutes if it has failed. Run systemctl status on the node to see why, then start the service.
             runbook_url: docs/runbook.md#pveservicedown
         - alert: PveNodeRebooted
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRebooted"})

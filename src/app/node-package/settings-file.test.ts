@@ -94,3 +94,10 @@ test('a boot gate takes 32 targets of a kind, and no more', () => {
   expect(load(gate(32)).nodes?.bootGate.nfs).toHaveLength(32)
   expect(() => load(gate(33))).toThrow('32')
 })
+
+test('the nodes retry failed services only with consent, and not in dry-run', () => {
+  const consent = 'nodes: {}\nrecovery: { startFailedServices: true }'
+  expect(settings('mode: act\nnodes: {}')).not.toContain('SERVICE_RETRY')
+  expect(settings(`mode: act\n${consent}`)).toContain("SERVICE_RETRY='yes'")
+  expect(settings(`mode: dry-run\n${consent}`)).toContain("SERVICE_RETRY='dry-run'")
+})

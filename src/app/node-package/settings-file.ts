@@ -12,7 +12,7 @@ const HEADER =
  * sees it.
  */
 export function renderSettingsFile(
-  { mode, netconsole }: Configuration,
+  { mode, netconsole, recovery }: Configuration,
   nodes: NodesConfiguration,
   node: string,
   watchdogAddress: string,
@@ -23,13 +23,14 @@ export function renderSettingsFile(
     NETWORK_RESCUE: networkRescue.enabled && mode === 'dry-run' ? mode : yesOrNo(networkRescue.enabled),
     RESCUE_IGNORE: networkRescue.ignore.join(' '),
     RESCUE_INTERVAL: formatSeconds(networkRescue.intervalMs),
-    // Older versions of the node package reject unknown settings, so the CARD_* settings are written only if network
-    // card resets are enabled.
+    // Older versions of the node package reject unknown settings, so CARD_* and SERVICE_RETRY are written only if their
+    // features are enabled.
     ...(networkCards.reset && {
       CARD_RESET: mode === 'dry-run' ? mode : 'yes',
       CARD_RESET_LIMIT: String(networkCards.maxResets),
       CARD_PEERS: [...new Set([...networkCards.peers, watchdogAddress])].filter(isSpecificAddress).join(' '),
     }),
+    ...(recovery.startFailedServices && { SERVICE_RETRY: mode === 'dry-run' ? mode : 'yes' }),
     OFFLOADS_OFF: networkCards.offloadsOff.join(' '),
     PIN_INTERFACES: yesOrNo(nodes.pinInterfaces),
     WITNESSES: yesOrNo(witnesses),

@@ -231,6 +231,7 @@ export class ClusterService {
               .flatMap(({ providers }) => providers.flatMap(({ host }) => host ?? [])),
           mayBeOff: (node) =>
             getPolicyIndex(state().policy).host(this.findHostName(cluster, node) ?? '')?.mayBeOff === true,
+          isBooting: (node) => state().liveHosts[this.findHostName(cluster, node) ?? '']?.bootingSince !== undefined,
           ignoresJournals: this.#clusters.some(
             ({ settings, features }) => settings.cluster === cluster && !features.includes('journals'),
           ),

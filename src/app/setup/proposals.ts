@@ -17,7 +17,7 @@ export type LocalMachine = {
  */
 const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
-  'restarts-offered': [proposeGuestRestarts],
+  'restarts-offered': [proposeGuestRestarts, proposeServiceStarts],
   'first-hosts': [proposeGateway, proposeWakingAfterBlackout, proposeShortFirstCut],
   'first-channel': [proposeWeeklyReport, proposeRingingWhenNeeded],
   'first-ups': [proposeStayingUp, proposeBatteryTiming],
@@ -41,6 +41,11 @@ function proposeOwnGuest(draft: ConfigurationDraft, { vmid }: LocalMachine): voi
 function proposeGuestRestarts(draft: ConfigurationDraft): void {
   if (draft.get(['proxmox']) !== undefined && draft.get(['guests', 'restart']) === undefined)
     draft.set(['guests', 'restart'], true)
+}
+
+function proposeServiceStarts(draft: ConfigurationDraft): void {
+  const path = ['recovery', 'startFailedServices']
+  if (draft.get(['proxmox']) !== undefined && draft.get(path) === undefined) draft.set(path, true)
 }
 
 /**

@@ -231,11 +231,11 @@ function cephCommand(cli: Cli): Command {
 
 function serviceCommand(cli: Cli): Command {
   return new Command('service')
-    .description('make a node report a service as failed, or as running again')
-    .addArgument(new Argument('<how>').choices(['stop', 'start']))
+    .description('make a service crash (stop) or fail at every start (break), shut it down on purpose, or start it')
+    .addArgument(new Argument('<how>').choices(['stop', 'break', 'shutdown', 'start']))
     .addArgument(nodeArgument())
     .argument('[service]', '', lowerCaseName, 'pvescheduler')
-    .action(async (action: 'stop' | 'start', host: string, service: string) =>
+    .action(async (action: 'stop' | 'break' | 'shutdown' | 'start', host: string, service: string) =>
       cli.setExitStatus(await sendToLab(cli, { kind: `service-${action}`, host, service })),
     )
 }

@@ -69,6 +69,7 @@ function describeActMode({ hosts, recovery, ups, proxmox, updates }: Configurati
     recovery.wakeAfterBlackout === true && hosts.length > 1 && 'wakes hosts after a blackout',
     proxmox.some(({ restart }) => restart) && 'restarts guests after a failure',
     proxmox.some(({ recover }) => recover) && 'resets hung VMs',
+    recovery.startFailedServices === true && 'starts failed Proxmox services',
     updates?.automatic === true && 'installs updates',
   ].filter((action) => action !== false)
   return `In act mode, the watchdog ${formatList(actions) || 'carries out the actions that it has only reported so far'}.`

@@ -20,10 +20,11 @@ import { type SetupSession, setupFailure } from './session.ts'
 
 const VERSION_REQUEST = { method: 'GET', path: '/version' } as const
 
-const GUEST_CHOICES = [
+const REPAIR_CHOICES = [
   { value: 'guests.restart', label: 'Restart guests after a failure', hint: 'includes the next choice' },
   { value: 'guests.startMissed', label: 'Start guests that failed to start with their node' },
   { value: 'guests.recover', label: 'Reset VMs that hang or panic', hint: 'their unsaved data is lost' },
+  { value: 'recovery.startFailedServices', label: 'Start Proxmox services that have failed' },
 ]
 
 /** Connects to a new cluster, or updates the node lists of the clusters that are already configured. */
@@ -199,7 +200,7 @@ export async function chooseClusterOptions(session: SetupSession, mayAsk: boolea
   )
   if (!mayAsk || isAnswered || !dialogue.canPrompt || session.visitedClusters.size === 0) return
   const choices = [
-    ...GUEST_CHOICES.map((choice) => ({ ...choice, path: choice.value.split('.') })),
+    ...REPAIR_CHOICES.map((choice) => ({ ...choice, path: choice.value.split('.') })),
     ...machines.map(({ name, path }) => ({
       value: path[0] === 'pbs' ? `pbs.${name}` : name,
       path,

@@ -123,6 +123,12 @@ export const recoverySchema = section({
     .describe(
       'Whether to start the hosts that were running until a blackout, by Wake-on-LAN or through their BMC. By default, a host is woken only if its MAC address is set in this file or in Proxmox. `setup` proposes `true`.',
     ),
+  startFailedServices: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether to start Proxmox’s own services if they have failed: pvestatd, pvescheduler and qmeventd through the API, and pveproxy, pvedaemon and pve-cluster through the node package (docs/proxmox-services.md). Default: `false`. `setup` proposes `true`.',
+    ),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')
     .describe('An alert fires if a safety guard blocks the power cycle of a dead host for longer than this.'),

@@ -207,6 +207,12 @@ export const HOLD_RULES_BY_PURPOSE = {
     ],
     battery: GUEST_HOLD_RULES.battery,
   },
+  'service-repair': {
+    description: 'Start a Proxmox service that has failed',
+    ...GUEST_HOLD_RULES,
+    store: [storeUnavailableRule()],
+    'dry-run': [dryRunRule('The service would be started now, but the watchdog is in dry-run mode.')],
+  },
   patching: {
     description: 'Take, roll back or remove a snapshot for guest patching',
     ...UPDATE_HOLD_RULES,

@@ -121,6 +121,10 @@ export type AlertFacts = {
   readonly guestTitle?: string
   /** The hosts that an alert about several hosts covers. */
   readonly hosts?: readonly string[]
+  /** Replaces the `forMs` of the alert, for a finding that is certain sooner. */
+  readonly forMs?: number
+  /** Replaces the `firstStep` of a check's alert, for a finding whose remedy is known. */
+  readonly firstStep?: string
   /** The serial number of the alert's disk. */
   readonly serial?: string
   /** The messages of smartd that raised the alert. */

@@ -44,6 +44,8 @@ export type ExternalFacts = {
   readonly listStorageHosts?: (storage: string) => readonly string[]
   /** Reports whether the host of a node is configured with `mayBeOff`. */
   readonly mayBeOff?: (node: string) => boolean
+  /** Reports whether the probes show that the host of a node is booting. */
+  readonly isBooting?: (node: string) => boolean
   /** Where each guest was last seen running, also before a restart of the watchdog. */
   readonly guestRuns?: GuestRuns
   readonly readiness?: ReadinessFacts

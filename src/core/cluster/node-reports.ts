@@ -13,6 +13,8 @@ const EVENT_CODES_BY_PREFIX: readonly (readonly [RegExp, EventCode])[] = [
   [/^boot gate: gave up /, 'boot-gate-timed-out'],
   [/^network rescue: failed to /, 'network-rescue-failed'],
   [/^network rescue: restored /, 'network-rescued'],
+  [/^service retry: started /, 'service-started'],
+  [/^service retry: failed to /, 'service-start-failed'],
   [/^network card: \S+ hung and works again /, 'network-card-reset'],
   [/^network card: \S+ still hangs/, 'network-card-reset-failed'],
 ]

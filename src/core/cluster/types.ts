@@ -35,12 +35,18 @@ export const API_FAILURES = [
 ] as const
 export type ApiFailure = (typeof API_FAILURES)[number]
 
+/** The services that every API request depends on. They cannot report their own failure. */
+export const API_SERVICES = ['pveproxy', 'pvedaemon', 'pve-cluster'] as const
+export type ApiService = (typeof API_SERVICES)[number]
+
 export type ReadError = {
   readonly at: Instant
   readonly code: ApiFailure
   readonly sentence: string
   /** True if the node refuses a check's request, and has never returned this data. */
   readonly isNeverRead?: boolean
+  /** The service whose absence causes this error, provided that the request was not for another node. */
+  readonly deadService?: ApiService
 }
 
 export type { Section }

@@ -77,19 +77,27 @@ const OUTLET_GUARDS: readonly GuardCode[] = [
   'power-device-unreachable',
 ]
 
+const isSeenByPeers = (refusals: readonly Hold<GuardCode>[]) => refusals.some(({ code }) => code === 'peers-see-it')
+
+function isProbedAtPveproxy({ policy }: State, host: string): boolean {
+  const { channels = [] } = getPolicyIndex(policy).host(host) ?? {}
+  return channels.some(({ name }) => name === 'https:8006')
+}
+
 /** The probes cannot tell a dead web service from a lost system disk, but a login can. */
-function adviseOnWedgedMember(host: string, refusals: readonly Hold<GuardCode>[]): string {
+function adviseOnWedgedNode(host: string, refusals: readonly Hold<GuardCode>[]): string {
   const reset = refusals.some(({ code }) => OUTLET_GUARDS.includes(code))
     ? 'use its reset or power button'
     : `run proxmox-watchdog outlets cycle ${host}`
-  return `It is still in its cluster, and its guests may be running. Log in over SSH or at its console, and run systemctl status pveproxy. If you cannot log in or get I/O errors, reset it, which stops its guests: ${reset}.`
+  const guests = isSeenByPeers(refusals) ? 'It is still in its cluster, and its guests' : 'Its guests'
+  return `${guests} may be running. Log in over SSH or at its console, and run systemctl start pveproxy. If you cannot log in or get I/O errors, reset it, which stops its guests: ${reset}.`
 }
 
 /** Tells a person what to do about a dead host whose recovery these guards block. */
 export function describeRemedy(state: State, host: string, codes: readonly GuardCode[]): string {
   const { wedgedRounds = 0, refusals = [] } = state.liveHosts[host] ?? {}
-  if (wedgedRounds > 0 && refusals.some(({ code }) => code === 'peers-see-it') && !codes.includes('cycle-limit'))
-    return adviseOnWedgedMember(host, refusals)
+  const mayLackPveproxy = isSeenByPeers(refusals) || (codes.includes('wedged') && isProbedAtPveproxy(state, host))
+  if (wedgedRounds > 0 && mayLackPveproxy && !codes.includes('cycle-limit')) return adviseOnWedgedNode(host, refusals)
   const remedy = Object.entries(REMEDIES).find(([code]) => codes.includes(code as GuardCode))?.[1]
   return remedy?.(host, state) ?? 'Check its console, and restart it by hand if it hangs.'
 }

@@ -81,6 +81,8 @@ function describeEffect(effect: Effect): string {
     case 'update-action':
       return `${effect.action.work.do} for the update of ${effect.action.host}`
     case 'repair-action':
+      if (effect.action.request.do === 'start-service')
+        return describeAction({ ...effect.action.request, cluster: effect.action.cluster })
       return `${effect.action.request.do} on ${effect.action.request.node}, to bring a lost guest back`
     case 'answer':
       return `answer: ${effect.sentence}`

@@ -286,6 +286,8 @@ function sharesSubject(site: ProblemContext, same: SharedSubject, alert: Labels,
       return true
     case 'node':
       return isOnNode
+    case 'api':
+      return isOnNode || alert.node === undefined
     case 'guest':
       return alert.guest === guest
     case 'pool':

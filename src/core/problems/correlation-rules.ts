@@ -1,4 +1,5 @@
 import type { Labels } from '../alert-catalog/types.ts'
+import { API_SERVICES } from '../cluster/types.ts'
 import type { ServiceKind } from '../state/features/dependencies.ts'
 import { formatNameList } from './format.ts'
 import type { AlertRole, ProblemKind } from './types.ts'
@@ -29,6 +30,7 @@ export type CauseSelector =
 
 /**
  * What an alert must have in common with its cause. The less obvious ones are:
+ * - `api`: the alert is about the cause's node, or about its whole cluster.
  * - `boot`: the alert's guest is one of those that the cause's node did not start.
  * - `ceph` and `local-pool`: the alert's guest has a disk on Ceph, or on that kind of pool of the cause's node.
  * - `disk`: the cause's disk is, or may be, the faulty member of the alert's pool.
@@ -41,6 +43,7 @@ export type SharedSubject =
   | 'storage'
   | 'pool'
   | 'disk'
+  | 'api'
   | 'boot'
   | 'ceph'
   | 'local-pool'
@@ -81,6 +84,9 @@ export type CorrelationRule = {
 }
 
 const SCHEDULER_DOWN: CauseSelector = { alert: 'PveServiceDown', same: 'node', where: { service: 'pvescheduler' } }
+const API_DOWN = API_SERVICES.map(
+  (service): CauseSelector => ({ alert: 'PveServiceDown', same: 'api', where: { service } }),
+)
 const QDEVICE_GUEST_DOWN: CauseSelector = { alert: 'PveGuestDown', same: 'service' }
 const MISSING_VOTES: CorrelationRule = {
   role: 'effect',
@@ -127,7 +133,8 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   PveMarginZero: MISSING_VOTES,
   PveVotesMissing: MISSING_VOTES,
   PveQDeviceDown: { role: 'effect', by: ['provider', QDEVICE_GUEST_DOWN], service: 'qdevice' },
-  PveViewStale: { role: 'effect', by: ['host', 'all-hosts', 'network'] },
+  PveViewStale: { role: 'effect', by: ['host', 'all-hosts', 'network', ...API_DOWN] },
+  PveServiceDown: { role: 'effect', by: ['host'] },
 
   PveGuestDown: {
     role: 'effect',

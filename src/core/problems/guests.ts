@@ -5,6 +5,7 @@ import { findOutlook, isLeftDown } from '../checks/guests/losses.ts'
 import { isSurelyRunning, recallGuest, wasRunningOn } from '../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
+import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
 import { formatGuestName, formatShortList, stripFinalPeriod } from '../format.ts'
 import { type Failover, isUnrecoverable, predictFailover } from '../placement/failover.ts'
 import { buildFailoverContext } from '../placement/failover-context.ts'
@@ -72,7 +73,11 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
       const isUnwanted = guest.template || (isDeliberate && shouldRun(guest) === false)
       if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
       const isDown = guest.running === false || isDead(guest.node)
-      const state = isDown ? 'down' : isSurelyRunning(guest, runs, context.now.wallMs) ? 'running' : 'unknown'
+      const isRunning =
+        guest.running === undefined
+          ? isWatchdogGuest(getDependencies(site.state), cluster, guest.id)
+          : isSurelyRunning(guest, runs, context.now.wallMs)
+      const state = isDown ? 'down' : isRunning ? 'running' : 'unknown'
       const outlook = isDown ? predictReturn(guest, context, outage, hasAnnouncedStop) : undefined
       return [{ guest: recallGuest(guest, run), key, state, outlook, context, isMoved, upMs: run?.upMs }]
     })

@@ -21,9 +21,11 @@ import { lastMeasuredMs } from '../queries/proofs.ts'
 import type { PowerOperation, PowerRequest } from '../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import { listOperations, listRequests } from '../state/rows.ts'
 import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { describeClosedPort } from './closed-port.ts'
 import { describeHeldCycle, formatUtcTime } from './dry-run.ts'
 import { formatNameList, formatNamesWithState } from './format.ts'
 import { describeGuestFates, listGuestFates } from './guests.ts'
@@ -63,7 +65,9 @@ export function listHostCauses(site: ProblemContext, excludedHosts: ReadonlySet<
   }
   return [
     ...mergeStormCauses(site, causes).map((cause) =>
-      cause.planned ? cause : { ...cause, effects: describeGuestFates(listGuestFates(site, cause)) },
+      cause.planned
+        ? cause
+        : { ...cause, ...describeClosedPort(site, cause), effects: describeGuestFates(listGuestFates(site, cause)) },
     ),
     ...listOutletCauses(site, requests),
     ...listUnknownStateCauses(unknownHosts),
@@ -410,8 +414,14 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
         hosts.some((host) => (findCondition(state, host) ?? 'down') !== 'down') ? 'not responding' : 'down',
       ),
       detail: 'They stopped responding at the same time, so there is probably a common cause.',
-      doing: 'Power cycles are suspended',
+      doing: hosts.some((host) => getPolicyIndex(state.policy).host(host)?.levels.length)
+        ? 'Power cycles are suspended'
+        : undefined,
       action: 'Check their shared network and power supply.',
+      ...(hosts.every((host) => (state.liveHosts[host]?.wedgedRounds ?? 0) > 0) && {
+        detail: 'Their kernels respond, but their services stopped at the same time.',
+        action: 'Log in, and check those services and what they share, such as a guest or a storage.',
+      }),
       ...(hosts.every((host) => isWakingAfterBlackout(state, host)) && {
         detail: 'They seem to have lost power.',
         doing: 'The watchdog is trying to wake them',

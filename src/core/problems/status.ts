@@ -33,13 +33,13 @@ export function assessProblem(
     return { status: isOver(cause, members) ? 'over' : 'handled', rings: [] }
 
   const failureKey = getFailureKey(cause, downtime)
-  const isLoud = members.some(({ alert }) => isWorthRinging(alert))
+  const mayRing = ({ alert }: ProblemMember) =>
+    isWorthRinging(alert) && !(cause.sparesGuests && findCorrelationRule(alert.name)?.isSymptom)
+  const isLoud = members.some(mayRing)
   const rings = [
     ...(isStuck && isLoud ? [failureKey, GUESTS_KEY, ...(cause.laterFailures ?? [])] : []),
     ...(keepsFailing && isLoud ? ['repeated'] : []),
-    ...unhandled
-      .filter(({ alert }) => isWorthRinging(alert))
-      .flatMap((member) => listRingKeys(member, cause, failureKey)),
+    ...unhandled.filter(mayRing).flatMap((member) => listRingKeys(member, cause, failureKey)),
   ]
   const action =
     unhandled.findLast(({ role }) => role === 'person')?.alert.description ||

@@ -151,6 +151,8 @@ type ProblemBase = {
 export type Cause = ProblemBase & {
   /** True if the watchdog or Proxmox will repair the failure unaided. */
   readonly isHandled?: boolean
+  /** True if only a node's web interface is gone, and its guests are known to run. That can wait until the morning. */
+  readonly sparesGuests?: boolean
   /** True if the owner may have caused the failure on purpose, although nothing proves that. */
   readonly mayBeIntended?: boolean
   /** True while a quiet post can wait, because nothing is known to have failed. */

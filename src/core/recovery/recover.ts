@@ -311,6 +311,9 @@ function recordRefusals(
  * there are none, it returns the reason why the last cycle was cancelled, or else an empty string.
  */
 export function describeRecoveryBlockers(refusals: readonly Hold<GuardCode>[], { abandoned }: LiveHostState): string {
+  // Without an outlet, neither `onWedged` nor the replies of the kernel make a difference.
+  const unmapped = refusals.find(({ code }) => code === 'unmapped')
+  if (unmapped !== undefined && refusals.some(({ code }) => code === 'wedged')) return unmapped.sentence
   if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')
   return abandoned === undefined ? '' : `The last power cycle was cancelled: ${abandoned.sentence}`
 }

@@ -28,6 +28,8 @@ export type Policy = {
   readonly acceptSelfCut?: boolean
   /** Whether to start the hosts that a blackout took down. If undefined, only those with a configured address are. */
   readonly wakeAfterBlackout?: boolean
+  /** Whether to start the daemons of Proxmox that have failed. */
+  readonly startFailedServices?: boolean
   /** An alert is raised if a safety guard blocks the recovery of a dead host for longer than this. */
   readonly heldAlertAfterMs: number
   /**

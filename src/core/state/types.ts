@@ -23,6 +23,7 @@ import type {
 } from './features/power.ts'
 import type { TimedBoot } from './features/presence.ts'
 import type { RecoveryProof } from './features/proofs.ts'
+import type { FailedService, ServiceRepair } from './features/service-repairs.ts'
 import type { MacAddresses, OffCause, SeenRunning, StartAttempt, StartResult, WakeOnLan } from './features/starts.ts'
 import type { UpdateObservation } from './features/update-observation.ts'
 import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
@@ -228,6 +229,8 @@ const DURABLE_COLLECTIONS = {
   guestRecords: emptyCollection<GuestRecord>(),
   /** The attempts to bring lost guests back, keyed by `CLUSTER/TYPE/VMID`. */
   guestRepairs: emptyCollection<GuestRepair>(),
+  /** The attempts to start failed services, keyed by `CLUSTER/NODE/SERVICE`. */
+  serviceRepairs: emptyCollection<ServiceRepair>(),
   dependencies: emptyCollection<DependencyMap>(),
   meta: emptyCollection<Meta>(),
 }
@@ -584,6 +587,7 @@ export type Input =
   | { readonly kind: 'guests-lost'; readonly lost: LostGuests }
   /** A person's order to start a guest that HA has given up on. */
   | ({ readonly kind: 'guest-repair-order' } & Pick<GuestRepair, 'cluster' | 'guest' | 'name' | 'node'>)
+  | { readonly kind: 'services-failed'; readonly cluster: string; readonly services: readonly FailedService[] }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
   | { readonly kind: 'macs-read'; readonly hosts: readonly { readonly host: string; readonly macs: MacAddresses }[] }
   | { readonly kind: 'rescue-read'; readonly host: string; readonly isMissing: boolean }

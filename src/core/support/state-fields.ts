@@ -38,6 +38,8 @@ const RECOVERY_TIMES = keep('noticeMs', 'bootMs', 'readyMs', 'downMs', 'drainMs'
 const ALERT_FACTS = {
   ...keys('hosts'),
   ...text('guestTitle', 'sharedSentence'),
+  ...keep('forMs'),
+  ...text('firstStep'),
   serial: 'serial',
   smartdMessages: 'omit',
   occurrenceId: 'omit',
@@ -158,7 +160,7 @@ const POLICY: Rule<Policy> = {
   ...keep('maxCyclesPerOutage', 'maxCyclesPerDay', 'clearAfterHealthyMs', 'cycleSpacingMs', 'onWedged'),
   ...keep('acceptSelfCut', 'heldAlertAfterMs', 'standbyWatts', 'stormCanaryAfterMs', 'deviceCheckMs'),
   guests: keep('restart', 'startMissed'),
-  ...keep('wakeAfterBlackout', 'offLeavesWithinMs'),
+  ...keep('wakeAfterBlackout', 'startFailedServices', 'offLeavesWithinMs'),
   disabledAlerts: 'alert',
   hosts: {
     ...keep('runsHere', 'mayBeOff', 'rescueWaitMs', 'offHoldMs', 'bootGraceMs', 'onWedged'),
@@ -458,6 +460,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     history: { ...keep('at', 'cause', 'lostS'), ...keys('node') },
     hold: HOLD,
   },
+  serviceRepairs: { ...keep('startTimes', 'wouldStartAt'), ...keys('cluster', 'node', 'service'), attempt: ATTEMPT },
   dependencies: {
     ...keep('key'),
     ...keys('unmatchedRunsIn'),
@@ -626,6 +629,11 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
   'logins-tested': { ...keep('kind'), failures: ['text'] },
   'power-site': { ...keep('kind'), site: ROWS.powerSites },
   'action-result': { ...keep('kind'), ...codes('action'), result: { ...CODED, ...keep('outcome') } },
+  'services-failed': {
+    ...keep('kind'),
+    ...keys('cluster'),
+    services: { ...keep('isInCluster'), ...keys('node', 'service') },
+  },
   'guests-lost': {
     ...keep('kind'),
     lost: {

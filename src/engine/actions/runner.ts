@@ -173,6 +173,10 @@ export class ActionRunner implements Actions {
     if (request.do === 'stop-guest') return this.#verifyStopped(watch, request.guest, outcome, signal)
     if (request.do === 'start-guest') return verifyStarted(watch, request.guest, outcome)
     if (!outcome.ok) return failureToActionResult(outcome)
+    if (request.do === 'start-service') {
+      await watch.refresh(['services'])
+      return outcome.value?.ok === true ? DONE : taskFailedResult('not-started', outcome.value)
+    }
     if (request.do === 'migrate-guest' && outcome.value?.ok !== true)
       return taskFailedResult('not-migrated', outcome.value)
     return 'method' in request && limitMs !== undefined ? this.#verifyHa(watch, request, signal) : DONE

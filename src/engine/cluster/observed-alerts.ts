@@ -36,7 +36,7 @@ export class AlertConditionReporter {
     const now = this.#deps.clock.now()
     for (const [key, { name, subject, since, sentence, labels, facts }] of this.#reported) {
       if (records[key]?.raised?.holds === true) continue
-      const firing = elapsedMs(since, now) >= (CHECK_ALERTS.get(name)?.forMs ?? 0)
+      const firing = elapsedMs(since, now) >= (facts?.forMs ?? CHECK_ALERTS.get(name)?.forMs ?? 0)
       open.push({ name, subject, since, firing, sentence, labels, facts })
     }
     return open

@@ -37,6 +37,7 @@ import type { ReadingStore } from '../../ports/check-source.ts'
 import type { ClusterMonitorDeps, MonitoredCluster } from './deps.ts'
 import { GuestRecorder } from './guest-recorder.ts'
 import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
+import { ServiceWatcher } from './service-watcher.ts'
 
 export type ClusterEvaluation = {
   readonly peers: ClusterPeerStatus | undefined
@@ -71,6 +72,7 @@ export class WatchedCluster {
   readonly #deps: ClusterMonitorDeps
   #cluster: MonitoredCluster
   readonly #guests: GuestRecorder
+  readonly #services: ServiceWatcher
   readonly #unsubscribe: () => void
   #model: ClusterModel | undefined
   #boots: BootsByNode = {}
@@ -95,6 +97,7 @@ export class WatchedCluster {
     this.#unsubscribe = cluster.watch.subscribe(onChange)
     this.#store = deps.createReadingStore?.(cluster.watch.cluster)
     this.#guests = new GuestRecorder(cluster.watch, deps, this.#store, onChange)
+    this.#services = new ServiceWatcher(cluster.watch, deps)
     this.#storedJournals = asRow(this.#store?.load(JOURNALS_KEY)) ?? {}
     this.#journals = new Map(Object.entries(this.#storedJournals))
     const ignored = deps.listIgnoredSubjects?.().filter((labels) => labels.cluster === this.name) ?? []
@@ -119,6 +122,7 @@ export class WatchedCluster {
   processJournalLines(node: string, lines: readonly string[], isBacklog: boolean): void {
     applyJournalLines(this.#journals, JOURNAL_READINGS, lines, { node, now: this.#deps.clock.now(), isBacklog })
     this.#saveJournalValues(node)
+    this.#services.processJournalLines(lines)
   }
 
   get name(): string {
@@ -221,7 +225,9 @@ export class WatchedCluster {
     const dueAt = this.#checksDueAt
     if (dueAt !== undefined && !isReached(dueAt, model.at)) return { peers, findings: [], wakeAt: dueAt }
     this.#checksDueAt = addMs(model.at, CHECK_INTERVAL_MS)
-    const checkResults = runChecks('cluster', CHECKS.cluster, createClusterContext(model, this.#inputs))
+    const context = createClusterContext(model, this.#inputs)
+    this.#services.update(context)
+    const checkResults = runChecks('cluster', CHECKS.cluster, context)
     const { findings, occurrenceIds } = toAlertObservations(checkResults, this.#occurrenceIds, coolingDown)
     this.#occurrenceIds = occurrenceIds
     return { peers, findings, wakeAt: undefined }

@@ -5,7 +5,7 @@ import { AS_CONTAINER, HA, INSIDE, LONE, NAS, open, removeLastEndpoint } from '.
 describe('a dead pvestatd', () => {
   test.each([1, 20])('a poweroff %i minutes after pvestatd has died is seen', async (minutes) => {
     const night = await open(INSIDE)
-    night.act('service-stop', { host: 'pve1', service: 'pvestatd' })
+    night.act('service-break', { host: 'pve1', service: 'pvestatd' })
     await night.wait(minutes)
     night.act('guest-stop', { guest: 'minecraft' })
     await night.wait(0.5)
@@ -15,7 +15,7 @@ describe('a dead pvestatd', () => {
 
   test('without pvestatd a killed container is brought back, and the owner is told about the service', async () => {
     const night = await open(LONE, { prepare: (_, guest) => Object.assign(guest('minecraft'), AS_CONTAINER) })
-    night.act('service-stop', { host: 'pve1', service: 'pvestatd' })
+    night.act('service-break', { host: 'pve1', service: 'pvestatd' })
     await night.wait(20)
     night.act('guest-oom', { guest: 'minecraft' })
     expect(await night.comesBack('minecraft', 2)).toBe(true)
@@ -28,7 +28,7 @@ describe('a dead pvestatd', () => {
       removeLastEndpoint(site)
     }
     const night = await open({}, { prepare })
-    night.act('service-stop', { host: 'pve3', service: 'pvestatd' })
+    night.act('service-break', { host: 'pve3', service: 'pvestatd' })
     await night.wait(7)
     night.act('guest-stop', { guest: 'minecraft' })
     await night.wait(1)

@@ -36,9 +36,19 @@ const createContainer: Work = ({ cluster }) => {
   cluster.backupJobs = [...cluster.backupJobs, { id: 'new', schedule: '04:00', storage: 'pbs', vmids: [200] }]
 }
 
+/** An upgrade by hand stops Proxmox's services for a while. */
+const restartServices: Work = (site) => {
+  for (const [service, minutes] of Object.entries({ pvedaemon: 1, pvestatd: 4, pvescheduler: 4 })) {
+    site.act({ kind: 'service-shutdown', host: 'pve2', service })
+    site.time.after(minutes * MINUTE_MS, () => site.act({ kind: 'service-start', host: 'pve2', service }))
+  }
+}
+const killPvestatd: Work = (site) => site.act({ kind: 'service-stop', host: 'pve1', service: 'pvestatd' })
+
 /** What happens on each day besides the backup, and how many minutes it takes to settle. */
 const ROUTINE: Readonly<Record<number, readonly [minutes: number, ...Work[]]>> = {
   1: [12, scrub, migrate, createContainer, (site) => reboot(site, 'pve3')],
+  2: [10, restartServices, killPvestatd],
   4: [5, migrate],
   8: [35, updateAll],
   12: [5, migrate],
@@ -80,6 +90,10 @@ function createSite(): Site {
     ...THREE_NODES,
     surroundings: { ...usual, world: { ...usual.world, clusters: [main] } },
     settings: {
+      recovery: {
+        ...(configurationOf(THREE_NODES, 'act', '') as { recovery?: object }).recovery,
+        startFailedServices: true,
+      },
       pbs: [
         { name: 'vault', url: 'https://127.78.0.240', token, storages: ['pbs', 'travel', 'cloud'] },
         { name: 'attic', url: 'https://127.78.0.241', token, storages: ['attic'], mayBeOff: true },

@@ -131,14 +131,14 @@ test('a node that was seen to stop its guests and then to leave is not taken to 
   expect(presence()).toMatchObject({ state: 'off', doubt: 'left-cluster' })
 })
 
-test('a node whose web service fails after a reboot is only called wedged, and is recovered if it hangs later', async () => {
+test('a node whose web service fails after a reboot is not called dead, and is recovered if it hangs later', async () => {
   const { site, wait, wasCut, machine, posts } = await watch()
   await wait(UNANNOUNCED)
   site.act({ kind: 'reboot', host: 'pve3' })
   await wait(2, () => machine() === 'booting')
   Object.defineProperty(site.world.hosts[2], 'webPortOpensAtMs', { get: () => Number.MAX_SAFE_INTEGER, set() {} })
   expect(await wait(28, wasCut)).toBe(false)
-  expect(posts().join()).toMatch(/CRITICAL pve3 is wedged.*systemctl status pveproxy/s)
+  expect(posts().join()).toMatch(/pveproxy is not running on pve3.*systemctl start pveproxy/s)
   expect(posts().join()).not.toMatch(/dead|shut down|power button/)
   site.act({ kind: 'hang', host: 'pve3' })
   expect(await wait(5, wasCut)).toBe(true)

@@ -75,6 +75,8 @@ export class Wires {
     const { node: _, vmid: __, ...params } = request.params ?? {}
     const what = [formatApiRequest(request), ...Object.entries(params).map((pair) => pair.join('='))].join(' ')
     const reply = await (isWrite && responds() ? this.#change(what, serve) : this.#readSlowly(serve))
+    if (reply === undefined && !isLost && host?.state === 'up' && !isListening() && network.hasRoute(address))
+      return { ...fail('unreachable', 'cannot be reached (ECONNREFUSED)'), deadService: 'pveproxy' }
     if (reply === undefined) {
       await clock.sleep(TIMEOUT_MS, signal)
       return fail(signal?.aborted ? 'aborted' : 'timeout', 'sent no reply')
@@ -82,8 +84,8 @@ export class Wires {
     const { status, text } = reply
     if (status !== 200) {
       const raw = { ...reply, ok: true, contentType: '', wireBytes: 0, droppedBytes: 0 } as const
-      const { code, sentence } = classifyErrorResponse(raw, request.method, (each) => each)
-      return fail(code, sentence, status === 500 && code !== 'no-quorum')
+      const { code, sentence, deadService } = classifyErrorResponse(raw, request.method, (each) => each)
+      return { ...fail(code, sentence, status === 500 && code !== 'no-quorum'), deadService }
     }
     const at = clock.now()
     return { ok: true, value: { text, droppedBytes: 0, at, clockS: at.wallMs / 1000, clockOursS: at.wallMs / 1000 } }

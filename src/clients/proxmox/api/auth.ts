@@ -1,5 +1,5 @@
 import { MissingSecretError, type Revealable } from '../../../config/secret.ts'
-import type { ApiFailure } from '../../../core/cluster/types.ts'
+import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../../../core/result.ts'
 import { HOUR_MS } from '../../../core/time.ts'
 import { redactSecretEncodings } from '../../../io/process/last-output-line.ts'
@@ -8,7 +8,7 @@ import type { ProxmoxAuth } from '../settings.ts'
 
 type Headers = Readonly<Record<string, string>>
 /** An authentication failure. Callers prefix its message with the endpoint's name. */
-export type AuthFailure = CodedFailure<ApiFailure>
+export type AuthFailure = CodedFailure<ApiFailure> & { readonly deadService?: ApiService }
 type HeadersOutcome = Result<{ headers: Headers }, AuthFailure>
 
 /** The dependencies for logging in. `post` sends an unauthenticated `POST /access/ticket` to the endpoint. */

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { Agent, type RequestOptions, request } from 'node:https'
 import type { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
-import type { ApiFailure } from '../../../core/cluster/types.ts'
+import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import type { Failure } from '../../../core/result.ts'
 import { lookup } from '../../../io/dns/address-book.ts'
 import { type ExchangeError, type ExchangeResponse, exchange as send } from '../../../io/http-client/exchange.ts'
@@ -45,6 +45,7 @@ export type ExchangeFailure = Failure<{
   code: ApiFailure
   /** Whether the request was sent before the failure. */
   mayHaveArrived: boolean
+  deadService?: ApiService
 }>
 
 /**
@@ -173,7 +174,8 @@ function toExchangeFailure(error: ExchangeError, limit: BodyLimit, tls: TlsSetti
   }
   if (detail.startsWith('HPE_'))
     return failure('malformed-answer', `returned an invalid HTTP response (${detail})`, true)
-  return failure('unreachable', `cannot be reached (${detail})`, wasSent)
+  const unreachable = failure('unreachable', `cannot be reached (${detail})`, wasSent)
+  return detail === 'ECONNREFUSED' ? { ...unreachable, deadService: 'pveproxy' } : unreachable
 }
 
 function failure(code: ApiFailure, sentence: string, mayHaveArrived: boolean): ExchangeFailure {

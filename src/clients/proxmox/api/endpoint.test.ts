@@ -278,6 +278,7 @@ describe('failed calls', () => {
       ok: false,
       code: 'unreachable',
       sentence: expect.stringMatching(/ECONNREFUSED/),
+      deadService: 'pveproxy',
       mayHaveArrived: false,
     })
   })

@@ -1,4 +1,4 @@
-import type { ApiFailure } from '../../../core/cluster/types.ts'
+import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import { isRecord, parseJson } from '../../../core/json.ts'
 import type { Failure, Result } from '../../../core/result.ts'
@@ -40,6 +40,7 @@ export type CallFailure = Failure<{
   at: Instant
   /** Whether a write may have taken effect despite the failure. */
   mayHaveArrived: boolean
+  deadService?: ApiService
 }>
 export type CallOutcome<T> = Result<{ value: T }, CallFailure>
 
@@ -157,7 +158,8 @@ export class Endpoint {
     for (let attempt = 1; ; attempt += 1) {
       const authResult = await this.#authenticator.headers(request.method, login)
       if (deadline.signal.aborted) return this.#ended(request, deadline, false)
-      if (!authResult.ok) return this.#callFailure(request, authResult.code, authResult.sentence, false)
+      if (!authResult.ok)
+        return this.#callFailure(request, authResult.code, authResult.sentence, false, authResult.deadService)
       const limit = { maxBytes: options.maxBytes ?? MAX_RESPONSE_BYTES, onOverflow }
       const sentAt = this.#deps.clock.now()
       const response = await this.#exchange(request, authResult.headers, limit, deadline)
@@ -170,7 +172,13 @@ export class Endpoint {
       this.#stats.recordCall(options.section, at.monoMs - sentAt.monoMs, response.ok ? response.wireBytes : 0, code)
       if (!response.ok) {
         if (deadline.signal.aborted) return this.#ended(request, deadline, response.mayHaveArrived)
-        return this.#callFailure(request, response.code, response.sentence, response.mayHaveArrived)
+        return this.#callFailure(
+          request,
+          response.code,
+          response.sentence,
+          response.mayHaveArrived,
+          response.deadService,
+        )
       }
       if (apiError === undefined) return { ok: true, value: withTimestamps(response, sentAt, at) }
       // After a 401 response, log in again and retry once. The ticket may have expired, or the cluster may have rotated
@@ -186,6 +194,7 @@ export class Endpoint {
         apiError.code,
         apiError.sentence,
         mayHaveTakenEffect(response.status, apiError.code),
+        apiError.deadService,
       )
     }
   }
@@ -218,7 +227,7 @@ export class Endpoint {
     headers: Readonly<Record<string, string>>,
     limit: { readonly maxBytes: number; readonly onOverflow: 'fail' | 'keep-end' },
     deadline: Deadline,
-  ) {
+  ): ReturnType<Connection['exchange']> {
     if (this.#connection === undefined) {
       const sentence = 'was not contacted: its address does not begin with https://'
       return { ok: false, code: 'tls', sentence, mayHaveArrived: false } as const
@@ -241,7 +250,13 @@ export class Endpoint {
     return this.#callFailure(request, 'timeout', sentence, mayHaveArrived)
   }
 
-  #callFailure(request: ApiRequest, code: ApiFailure, sentence: string, mayHaveArrived: boolean): CallFailure {
+  #callFailure(
+    request: ApiRequest,
+    code: ApiFailure,
+    sentence: string,
+    mayHaveArrived: boolean,
+    deadService?: ApiService,
+  ): CallFailure {
     const endpointLabel = this.#node === undefined ? this.name : `${this.#node} (${this.name})`
     return {
       ok: false,
@@ -249,6 +264,7 @@ export class Endpoint {
       sentence: `${endpointLabel} ${sentence} (${formatApiRequest(request)}).`,
       at: this.#deps.clock.now(),
       mayHaveArrived,
+      ...(deadService && { deadService }),
     }
   }
 }

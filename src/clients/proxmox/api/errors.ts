@@ -1,9 +1,9 @@
-import type { ApiFailure } from '../../../core/cluster/types.ts'
+import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import type { RawResponse } from './connection.ts'
 
 /** An error response from the API. Callers prefix its message with the endpoint's name. */
-export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string }
+export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string; readonly deadService?: ApiService }
 
 const MAX_MESSAGE_LENGTH = 300
 
@@ -25,7 +25,10 @@ export function classifyErrorResponse(
   if (status === 404 || status === 501) return errorResponse('not-supported', 'does not support this API call', detail)
   // pveproxy's HTTP client (AnyEvent::HTTP) returns 595 to 599 if it cannot forward the call to another node or to
   // pvedaemon.
-  if (status >= 595 && status <= 599) return errorResponse('peer-unreachable', 'could not forward the request', detail)
+  if (status >= 595 && status <= 599) {
+    const error = errorResponse('peer-unreachable', 'could not forward the request', detail)
+    return /Connection refused/.test(detail) ? { ...error, deadService: 'pvedaemon' } : error
+  }
   if (status >= 300 && status < 400) {
     return errorResponse(
       'malformed-answer',
@@ -65,7 +68,9 @@ function classifyServerError(status: number, detail: string, method: 'GET' | 'PO
   if (/hostname lookup .* failed|no such (?:cluster )?node|Configuration file .* does not exist/i.test(detail)) {
     return errorResponse('not-found', 'cannot find the node or guest', detail)
   }
-  return errorResponse('server-error', `returned status ${status}`, detail)
+  const error = errorResponse('server-error', `returned status ${status}`, detail)
+  // Every request begins by loading the access control list from pmxcfs (`init_request` in PVE/RPCEnvironment.pm).
+  return /Unable to load access control list/.test(detail) ? { ...error, deadService: 'pve-cluster' } : error
 }
 
 function errorResponse(code: ApiFailure, sentence: string, detail: string): ErrorResponse {

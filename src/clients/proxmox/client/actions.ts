@@ -1,3 +1,4 @@
+import { listStartableDaemons } from '../../../core/cluster/daemons.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import { failure } from '../../../core/result.ts'
 import type { ClusterAction, ClusterActionByKind } from '../../../core/state/features/cluster-actions.ts'
@@ -5,12 +6,15 @@ import { DAY_MS, elapsedMs } from '../../../core/time.ts'
 import type { ApiOutcome, TaskOutcome } from '../../../ports/cluster.ts'
 import type { ClusterActionOutcome } from '../../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
+import { readServices } from '../reading/services.ts'
 import { readTaskStatus } from '../reading/task-status.ts'
 import type { ClusterClient } from './cluster-client.ts'
 import { describeTaskFailure } from './queries.ts'
 
 /** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with a lot of memory. */
 const GUEST_START_TIMEOUT_MS = 600_000
+/** systemd gives a service 90 seconds to start. */
+const SERVICE_START_TIMEOUT_MS = 120_000
 /** Added to a guest's shutdown timeout when waiting for its shutdown task to finish. */
 const GUEST_STOP_MARGIN_MS = 60_000
 /**
@@ -52,6 +56,8 @@ export async function performAction(
     }
     case 'migrate-guest':
       return migrateGuest(cluster, action, signal)
+    case 'start-service':
+      return startFailedService(cluster, action, signal)
     // The shutdown request is sent to the node's own endpoint first, because that works without quorum.
     case 'shutdown-node':
       return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
@@ -148,6 +154,26 @@ async function migrateGuest(
   const request = post(`/nodes/{node}/${type}/{vmid}/migrate`, { node, vmid: Number(vmid), target, ...modeParams })
   const task = await sendWriteRequest(cluster, node, request, signal)
   return task.ok ? waitForTask(cluster, String(task.value), MIGRATION_TIMEOUT_MS, signal) : task
+}
+
+/** Reads the node's services once more before the start, because a person may have acted since the last poll. */
+async function startFailedService(
+  cluster: ClusterClient,
+  { node, service, isInCluster }: ClusterActionByKind<'start-service'>,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const list = await cluster.request('read', node, (endpoint) =>
+    endpoint.call({ method: 'GET', path: '/nodes/{node}/services', params: { node } }, { section: 'services', signal }),
+  )
+  if (!list.ok) return list
+  if (!listStartableDaemons(readServices(list.value.data) ?? [], isInCluster).includes(service))
+    return failure(
+      'rejected',
+      `The services of ${node} have changed since the last poll, so ${service} was left alone.`,
+    )
+  const request = post('/nodes/{node}/services/{service}/start', { node, service })
+  const task = await sendWriteRequest(cluster, node, request, signal)
+  return task.ok ? waitForTask(cluster, String(task.value), SERVICE_START_TIMEOUT_MS, signal) : task
 }
 
 type GuestCommandSender = (

@@ -295,8 +295,8 @@ export function localNodeName(status: ClusterStatus | undefined): string | undef
   return status?.members.find(({ local }) => local)?.name
 }
 
-function toReadError({ at, code, sentence }: ReadError): ReadError {
-  return { at, code, sentence }
+function toReadError({ at, code, sentence, deadService }: ReadError): ReadError {
+  return { at, code, sentence, ...(deadService && { deadService }) }
 }
 
 /** Provides `sleep` calls that `wakeAll` can interrupt all at once. */

@@ -86,7 +86,7 @@ for (const [name, { firstStep }] of CHECK_ALERTS) {
       'The problem is resolved.',
     ),
     describe: (_context, _subject, record) =>
-      `${ensureFullStop(withoutFirstStep(getRaisedAlertDescription(record), firstStep))} ${firstStep}`,
+      `${ensureFullStop(withoutFirstStep(getRaisedAlertDescription(record), firstStep))} ${record.raised?.facts?.firstStep ?? firstStep}`,
   })
 }
 

@@ -68,6 +68,13 @@ export const HOST_NOTICES = {
     events: ['timer-lost'],
     summary: (host) => `${host} no longer resets itself if it hangs`,
   }),
+  ProxmoxServiceStarted: notice({
+    severity: 'info',
+    about: 'host',
+    means: 'A Proxmox service had failed, and the watchdog or the node package started it.',
+    events: ['service-started'],
+    summary: (host) => `A failed service on ${host} was started again`,
+  }),
   ProxmoxNetworkRescued: notice({
     severity: 'warning',
     about: 'host',

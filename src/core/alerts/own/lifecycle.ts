@@ -84,7 +84,7 @@ export function clearAlert(context: AlertContext, name: ConditionAlertName, subj
 export function postponeObservedAlert(context: AlertContext, record: AlertRecord): void {
   const alert = findAlertCondition(record.name)?.alert
   if (alert?.kind !== 'observed' || record.state !== 'pending' || record.overSince !== undefined) return
-  const maxElapsedMs = Math.max(0, alert.forMs - FIRST_OBSERVATION_MS)
+  const maxElapsedMs = Math.max(0, (record.raised?.facts?.forMs ?? alert.forMs) - FIRST_OBSERVATION_MS)
   if (context.elapsedMs(record.since) > maxElapsedMs)
     saveAlertRecord(context, { ...record, since: addMs(context.now, -maxElapsedMs) })
 }
@@ -160,7 +160,7 @@ function fireAlertWhenDue(
   record: AlertRecord,
   transitions: AlertTransitions,
 ): void {
-  const remainingMs = registered.alert.forMs - context.elapsedMs(record.since)
+  const remainingMs = (record.raised?.facts?.forMs ?? registered.alert.forMs) - context.elapsedMs(record.since)
   if (remainingMs > 0) {
     if (context.state.alerts[record.key] !== record) saveAlertRecord(context, record)
     return context.draft.scheduleWakeIn(remainingMs)

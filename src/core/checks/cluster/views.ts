@@ -1,4 +1,5 @@
 import { viewsAgree } from '../../cluster/agreement.ts'
+import { adviseStart, describeDeadApiService, findStatusError } from '../../cluster/daemons.ts'
 import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type Finding, MINUTE, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, nodeResolutionMessage } from '../frame/subjects.ts'
@@ -73,7 +74,7 @@ const staleViewAlert: CheckAlert = {
       return [
         {
           subject: CLUSTER_SUBJECT,
-          sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on the cluster status are blocked.`,
+          sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on the cluster status are blocked.${describeDeadEndpoint(model)}`,
           suppressedBy: areAllAway ? 'All of its nodes are expected to be away.' : tokenNote,
         },
       ]
@@ -104,26 +105,21 @@ const staleViewAlert: CheckAlert = {
 /** Reports whether a node has an endpoint that is not responding. Nodes without an endpoint are not polled. */
 function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
   if (node.viewQuality === 'fresh' || node.viewQuality === 'no-quorum') return false
-  return node.hasResponded || findUnreachableEndpoint(node, model) !== undefined
+  return node.hasResponded || findStatusError(node, model) !== undefined
+}
+
+/** A node that has not responded since the watchdog started has no name yet, so PveServiceDown cannot report it. */
+function describeDeadEndpoint({ unreachableEndpointErrors }: ClusterModel): string {
+  for (const [endpoint, { deadService }] of Object.entries(unreachableEndpointErrors)) {
+    if (deadService !== undefined)
+      return ` ${describeDeadApiService(endpoint, deadService)} ${adviseStart(deadService)}`
+  }
+  return ''
 }
 
 function formatErrorSuffix(node: NodeModel, model: ClusterModel): string {
-  const error = node.errors.status ?? model.unreachableEndpointErrors[findUnreachableEndpoint(node, model) ?? '']
+  const error = findStatusError(node, model)
   return error === undefined ? '.' : `: ${error.sentence}`
-}
-
-/**
- * Finds a node's unreachable endpoint. Endpoints are matched by address, because an endpoint's node name is unknown
- * until it responds.
- */
-function findUnreachableEndpoint(
-  { name, ip }: NodeModel,
-  { unreachableEndpointErrors }: ClusterModel,
-): string | undefined {
-  return Object.keys(unreachableEndpointErrors).find((endpoint) => {
-    const host = /^(?:\w+:\/\/)?\[?([^\]/]+?)\]?(?::\d+)?(?:\/|$)/.exec(endpoint)?.[1]
-    return host !== undefined && (host === ip || host === name)
-  })
 }
 
 export const nodeViews: Check = {

@@ -1,3 +1,4 @@
+import { adviseStart, describeDeadApiService, findDeadApiService } from '../../cluster/daemons.ts'
 import type { NodeModel } from '../../cluster/model-types.ts'
 import { clusterWideMargin } from '../../cluster/quorum-margin.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
@@ -20,13 +21,23 @@ const nodeOffline: CheckAlert = {
       .map(
         (node): Finding => ({
           subject: node.name,
-          sentence: describeOfflineNode(node, context),
+          ...explainOfflineNode(node, context),
           suppressedBy: plannedAbsenceReason(node, context),
         }),
       )
   },
   isKnown: hasTrustedView,
   describeResolution: nodeResolutionMessage(({ name }) => `${name} is back online.`),
+}
+
+/** The other nodes list a node without pve-cluster as offline, although it runs and its network works. */
+function explainOfflineNode(node: NodeModel, context: ClusterContext): Pick<Finding, 'sentence' | 'facts'> {
+  const service = findDeadApiService(node, context.model)
+  if (service !== 'pve-cluster') return { sentence: describeOfflineNode(node, context) }
+  return {
+    sentence: `${describeDeadApiService(node.name, service)} The other nodes therefore list it as offline.`,
+    facts: { firstStep: adviseStart(service) },
+  }
 }
 
 function describeOfflineNode({ name, viewQuality }: NodeModel, { model, presence, evidence }: ClusterContext): string {

@@ -1,7 +1,14 @@
+import {
+  adviseStart,
+  DISABLED_UNIT_STATE,
+  describeDeadApiService,
+  findDeadApiService,
+  isFailedDaemon,
+} from '../../cluster/daemons.ts'
 import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
-import type { ServiceState } from '../../cluster/types.ts'
+import { API_SERVICES, type ServiceState } from '../../cluster/types.ts'
 import { elapsedMs } from '../../time.ts'
-import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, findNodeByName } from '../frame/subjects.ts'
 import { splitNodeSubject } from './persistent-faults.ts'
 
@@ -25,14 +32,17 @@ const IMPACT_BY_SERVICE: ReadonlyMap<string, string> = new Map([
   ['cron', 'its periodic tasks, such as ZFS scrubs, will not run'],
 ])
 
-/** Matches the states of a systemd unit that is not installed or was disabled on purpose. */
-const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/
 /**
  * How long services may take to start after a boot. The alert is suppressed if the node's uptime was below this value
  * when its service list was read.
  */
 const STARTUP_GRACE_MS = 3 * MINUTE
+/** A failed daemon is reported after this long, which leaves time to read it again and to start it once. */
+const FAILED_FOR_MS = 30 * SECOND
+/** Errors look the same during a restart, so they must last longer. The node package also needs time for its retry. */
+const API_ERROR_FOR_MS = 2 * MINUTE
 
+const isApiService = (name: string) => API_SERVICES.some((service) => service === name)
 const isRunning = ({ state }: ServiceState) => state === 'running' || state.startsWith('reload')
 
 function listEssentialServices({ services }: NodeModel, { nodes, ha }: ClusterModel): readonly ServiceState[] {
@@ -50,7 +60,8 @@ function listEssentialServices({ services }: NodeModel, { nodes, ha }: ClusterMo
   })
 }
 
-function suppressionReason(node: NodeModel, { presence }: ClusterContext): string | undefined {
+/** Returns the reason why a node's services may be stopped for now, if there is one. */
+export function explainStoppedServices(node: NodeModel, { presence }: ClusterContext): string | undefined {
   const { name, own, services } = node
   const { reason } = presence(name)
   if (reason !== undefined) return reason
@@ -60,10 +71,40 @@ function suppressionReason(node: NodeModel, { presence }: ClusterContext): strin
   return uptimeMs < STARTUP_GRACE_MS ? `${name} has just booted.` : undefined
 }
 
+function findByState(node: NodeModel, context: ClusterContext): readonly Finding[] {
+  const deadApiService = findDeadApiService(node, context.model)
+  return listEssentialServices(node, context.model)
+    .filter((service) => !isRunning(service) && service.name !== deadApiService)
+    .map((service) => {
+      const { name, state } = service
+      return {
+        subject: `${node.name}/${name}`,
+        sentence: `${name} is not running on ${node.name} (state: ${state || 'unknown'}), so ${IMPACT_BY_SERVICE.get(name)}.`,
+        facts: { firstStep: adviseStart(name), ...(isFailedDaemon(service) && { forMs: FAILED_FOR_MS }) },
+        suppressedBy: explainStoppedServices(node, context),
+      }
+    })
+}
+
+function findByApiError(node: NodeModel, { model, presence, evidence }: ClusterContext): readonly Finding[] {
+  const { name } = node
+  const service = findDeadApiService(node, model)
+  if (service === undefined) return []
+  return [
+    {
+      subject: `${name}/${service}`,
+      sentence: describeDeadApiService(name, service),
+      facts: { firstStep: adviseStart(service), forMs: API_ERROR_FOR_MS },
+      suppressedBy: presence(name).reason ?? (evidence.isBooting?.(name) ? `${name} is booting.` : undefined),
+    },
+  ]
+}
+
 const serviceDown: CheckAlert = {
   severity: 'warning',
   subjectKind: ['node', 'service'],
-  description: 'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running.',
+  description:
+    'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. One of Proxmox’s own daemons is reported within three minutes if it has failed.',
   firstStep: 'Run systemctl status on the node to see why, then start the service.',
   // Services are polled every five minutes. Wait longer than one interval, so that a brief restart during an update
   // does not trigger the alert.
@@ -72,25 +113,22 @@ const serviceDown: CheckAlert = {
   isExpectedInPowerFailure: true,
   summary: (_, { node, service }) => `${service} is not running on ${node}`,
   findProblems: (context) =>
-    context.model.nodes.flatMap((node) =>
-      listEssentialServices(node, context.model)
-        .filter((service) => !isRunning(service))
-        .map(({ name, state }) => ({
-          subject: `${node.name}/${name}`,
-          sentence: `${name} is not running on ${node.name} (state: ${state || 'unknown'}), so ${IMPACT_BY_SERVICE.get(name)}.`,
-          suppressedBy: suppressionReason(node, context),
-        })),
-    ),
-  isKnown({ model }, subject) {
-    const node = findNodeByName(model, splitNodeSubject(subject)[0])
-    return node === undefined ? model.trusted : node.services?.fresh === true
+    context.model.nodes.flatMap((node) => [...findByApiError(node, context), ...findByState(node, context)]),
+  isKnown({ model, open }, subject) {
+    const [nodeName, service] = splitNodeSubject(subject)
+    const node = findNodeByName(model, nodeName)
+    if (node === undefined) return model.trusted
+    if (!isApiService(service)) return node.services?.fresh === true
+    // A node that shuts down closes its port before it falls silent.
+    const isPending = open('PveServiceDown').some((alert) => alert.subject === subject && !alert.firing)
+    return isPending || (node.hasResponded && node.errors.status === undefined)
   },
   describeResolution(subject, { model }) {
     const [node, name] = splitNodeSubject(subject)
     const isServiceRunning = findNodeByName(model, node)?.services?.value.some(
       (service) => service.name === name && isRunning(service),
     )
-    return isServiceRunning === true
+    return isServiceRunning === true || (isApiService(name) && findNodeByName(model, node) !== undefined)
       ? `${name} is running again on ${node}.`
       : `${name} is no longer expected to run on ${node}.`
   },
@@ -110,7 +148,7 @@ export const essentialServices: Check = {
         model.nodes.flatMap((node) =>
           buildMetricSamples(listEssentialServices(node, model), (service) => [
             { node: node.name, service: service.name },
-            isRunning(service),
+            isRunning(service) && service.name !== findDeadApiService(node, model),
           ]),
         ),
     },

@@ -57,6 +57,8 @@ export type ClusterAction =
    * meters to detect when the node is off.
    */
   | { readonly do: 'shutdown-node'; readonly node: string; readonly host: string; readonly by: 'api' | 'ssh' }
+  /** Starts a daemon of Proxmox if a new reading shows that it is still failed. The action completes with its task. */
+  | { readonly do: 'start-service'; readonly node: string; readonly service: string; readonly isInCluster: boolean }
   /** Sends a Wake-on-LAN packet from another node. The action completes once the packet is sent. */
   | { readonly do: 'wake'; readonly node: string; readonly host: string }
   /** Requests an immediate run of a replication job. The action completes once Proxmox has queued the run. */
@@ -86,7 +88,7 @@ export type ClusterActionByKind<Kind extends ClusterAction['do']> = Extract<Clus
  */
 export type PowerPlanClusterAction = Exclude<
   ClusterAction,
-  ClusterActionByKind<'migrate-guest' | 'clear-backup-lock' | 'request-ha-state'>
+  ClusterActionByKind<'migrate-guest' | 'clear-backup-lock' | 'request-ha-state' | 'start-service'>
 > & {
   readonly cluster: string
 }
@@ -137,6 +139,8 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
       return `migrate ${action.guest} from ${action.node} to ${action.target}`
     case 'shutdown-node':
       return `shut down ${action.host} through ${action.by === 'api' ? 'the API' : 'SSH'}`
+    case 'start-service':
+      return `start ${action.service} on ${action.node}`
     case 'wake':
       return `wake ${action.host} over the network`
     case 'replicate':

@@ -116,8 +116,8 @@ export type RepairPurpose = 'missed-start' | 'guest-repair' | 'guest-order' | 'h
 
 export type RepairAction = {
   readonly id: string
-  readonly purpose: RepairPurpose
+  readonly purpose: RepairPurpose | 'service-repair'
   readonly cluster: string
-  readonly request: StartAction
+  readonly request: StartAction | ClusterActionByKind<'start-service'>
   readonly limitMs: number
 }

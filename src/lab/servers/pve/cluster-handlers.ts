@@ -40,7 +40,7 @@ export const getClusterStatus: RouteHandler = ({ world, cluster, node, faults })
     name: clusterNode.name,
     nodeid: clusterNode.id,
     ip: clusterNode.address,
-    online: toFlag(members.includes(clusterNode.name)),
+    online: toFlag(members.includes(clusterNode.name) && !clusterNode.health.stoppedServices.has('pve-cluster')),
     local: toFlag(clusterNode === node),
     level: '',
   }))
@@ -95,7 +95,7 @@ export function buildNodeRow(call: ApiCall, name: string): Record<string, unknow
   const { world, cluster, node: viewer, wallClock } = call
   const found = findNode(world, name)
   const view = buildNodeView(world, cluster, viewer)
-  const online = view.members.includes(name)
+  const online = view.members.includes(name) && !found?.node.health.stoppedServices.has('pve-cluster')
   const memory = found?.node.memoryBytes ?? 0
   const identity = {
     type: 'node',

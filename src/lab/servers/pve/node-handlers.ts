@@ -1,8 +1,6 @@
 import { memoryUsedBytes } from '../../world/cluster/memory.ts'
-import { NODE_SERVICES } from '../../world/cluster/node-health.ts'
 import { replicationRunStatus } from '../../world/cluster/replications.ts'
 import { isStorageActive, isStorageEnabled, storageUsedBytes } from '../../world/cluster/storage.ts'
-import type { Cluster, ClusterNode } from '../../world/index.ts'
 import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { nextBackupRunMs } from './backup-jobs.ts'
@@ -76,23 +74,6 @@ function localStorageStatus({ world, cluster, node }: ApiCall, name: string) {
   const { type, content, shared } = storage
   const enabled = toFlag(isStorageEnabled(storage, node.name))
   return { type, content, shared: toFlag(shared), enabled, active: toFlag(active), ...sizes }
-}
-
-/** These services are masked or not installed on a typical node. */
-const INACTIVE_SERVICES = ['ksmtuned', 'syslog', 'systemd-timesyncd']
-
-export const listServices: RouteHandler = ({ node, cluster }) => {
-  return NODE_SERVICES.map((name) => {
-    const [state, active, unit] = serviceState(node, cluster, name)
-    return { service: name, name, desc: name, state, 'active-state': active, 'unit-state': unit }
-  })
-}
-
-function serviceState({ health }: ClusterNode, { standalone }: Cluster, name: string): readonly string[] {
-  if (INACTIVE_SERVICES.includes(name)) return ['dead', 'inactive', 'not-found']
-  if (health.stoppedServices.has(name)) return ['failed', 'failed', 'enabled']
-  // corosync is enabled on every node, but starts only if there is a corosync.conf.
-  return name === 'corosync' && standalone ? ['dead', 'inactive', 'enabled'] : ['running', 'active', 'enabled']
 }
 
 /** Lists the node's replication jobs. This needs a cluster lock, so it fails without quorum. */

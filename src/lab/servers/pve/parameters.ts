@@ -18,6 +18,8 @@ export type ApiMethodSchema = {
   readonly parameters: Readonly<Record<string, ParameterSchema>>
   readonly permissions?: Permission
   readonly proxyto?: string
+  /** Set if pveproxy passes the call on to pvedaemon. */
+  readonly protected?: number
 }
 
 /** The recorded API schema of Proxmox VE 9.2, limited to the paths that the lab serves. */

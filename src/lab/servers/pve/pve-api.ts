@@ -14,6 +14,7 @@ import type { NodeWallClock } from './node-wall-clock.ts'
 import { DEFAULT_PVE_DELAYS, type PveDelays, type PveOptions } from './options.ts'
 import { API_SCHEMA, type ApiParameters, checkParameters } from './parameters.ts'
 import { findRoute, type Route } from './routes.ts'
+import { requireClusterFileSystem, requirePvedaemon } from './service-handlers.ts'
 
 const API_PATH_PREFIX = '/api2/json'
 const MAX_RECORDED_CALLS = 2_000
@@ -128,6 +129,7 @@ export class PveApi {
       const found = findNode(this.#environment.world, host)
       if (found === undefined) throw new PveHttpError(401, 'No ticket')
       const requestParameters = await readParameters(request, url)
+      requireClusterFileSystem(found.node)
       const isWrite = request.method !== 'GET'
       if (faults.responseMode === 'unauthorized') throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
       if (path === '/access/ticket')
@@ -159,6 +161,7 @@ export class PveApi {
       const parameters = { ...requestParameters, ...decodePathParameters(route.pathParameters) }
       checkPermission(getRequiredPermission(route, version), parameters, caller)
       const node = this.#resolveTargetNode(found.node, route, parameters)
+      if (route.method.protected) requirePvedaemon(route.method.proxyto === 'node' ? node : found.node)
       checkParameters(route.path, route.method, parameters, version)
       const { world, wallClock } = this.#environment
       const { cluster } = found
@@ -241,6 +244,7 @@ export class PveApi {
       throw new PveHttpError(595, 'No route to host', { afterMs: this.#delays.unreachableNodeDelayMs })
     }
     if (found.node.host.isWebServiceBroken) throw new PveHttpError(595, 'Connection refused')
+    requireClusterFileSystem(found.node)
     return found.node
   }
 

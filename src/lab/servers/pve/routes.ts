@@ -46,7 +46,6 @@ import {
   listClusterReplications,
   listGuestsWithoutBackup,
   listNodeReplications,
-  listServices,
   listStorageStatuses,
   scheduleReplicationNow,
 } from './node-handlers.ts'
@@ -68,6 +67,7 @@ import {
   wakeOnLan,
 } from './power-handlers.ts'
 import { listResources } from './resource-handlers.ts'
+import { handleServiceStart, listServices } from './service-handlers.ts'
 import {
   deleteSnapshot,
   listSnapshots,
@@ -176,6 +176,7 @@ const POST_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/lxc/{vmid}/snapshot': takeSnapshot('lxc'),
   '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback': rollBackSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}/rollback': rollBackSnapshot('lxc'),
+  '/nodes/{node}/services/{service}/start': handleServiceStart,
   '/nodes/{node}/wakeonlan': wakeOnLan,
   '/nodes/{node}/replication/{id}/schedule_now': scheduleReplicationNow,
 }

@@ -99,7 +99,8 @@ export const POOL_ACTIONS = [
   'pool-stop',
   'pool-repair',
 ] as const
-export const SERVICE_ACTIONS = ['service-stop', 'service-start'] as const
+/** `service-stop` is a crash, `service-break` also fails every start, and `service-shutdown` is a person's stop. */
+export const SERVICE_ACTIONS = ['service-stop', 'service-break', 'service-shutdown', 'service-start'] as const
 export const RESOURCE_ACTIONS = ['memory-full', 'memory-freed', 'root-full', 'root-freed'] as const
 /** These actions affect only corosync's second link, so the node stays in the cluster. */
 export const LINK_ACTIONS = ['link-down', 'link-flap', 'link-up'] as const
@@ -167,6 +168,8 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'pool-stop': true,
   'pool-repair': true,
   'service-stop': true,
+  'service-break': true,
+  'service-shutdown': true,
   'service-start': true,
   'memory-full': true,
   'memory-tight': true,

@@ -3,40 +3,13 @@ import type { World } from '../types.ts'
 import type { NodeHealthAction } from './cluster-actions.ts'
 import { appendJournal } from './journal.ts'
 import { guestMemoryUsedBytes } from './memory.ts'
-import { takeStatusReport } from './pvestatd.ts'
 import { scheduleStepAt } from './schedule.ts'
+import { actOnService } from './services.ts'
 import type { Cluster, Disk, Node, NodeHealth } from './types.ts'
 
 /** Every node has one ZFS mirror of its two spinning disks, and one LVM thin pool on its SSD. */
 export const ZFS_POOL = 'tank'
 export const THIN_POOL = 'data'
-
-/** The services that the API lists (PVE/API2/Services.pm). As in Proxmox, watchdog-mux is not among them. */
-export const NODE_SERVICES = [
-  'chrony',
-  'corosync',
-  'cron',
-  'ksmtuned',
-  'lxcfs',
-  'postfix',
-  'proxmox-firewall',
-  'pve-cluster',
-  'pve-firewall',
-  'pve-ha-crm',
-  'pve-ha-lrm',
-  'pve-lxc-syscalld',
-  'pvedaemon',
-  'pvefw-logger',
-  'pveproxy',
-  'pvescheduler',
-  'pvestatd',
-  'qmeventd',
-  'spiceproxy',
-  'sshd',
-  'syslog',
-  'systemd-journald',
-  'systemd-timesyncd',
-]
 
 /** The interval at which smartd repeats its warnings about faulty disks. */
 const SMARTD_INTERVAL_MS = 1_800_000
@@ -53,7 +26,7 @@ export function createNodeHealth(): NodeHealth {
     wokenDisks: [],
     scrubErrors: 0,
     stoppedPools: new Set(),
-    stoppedServices: new Set(),
+    stoppedServices: new Map(),
     secondLinkUp: true,
   }
 }
@@ -63,6 +36,7 @@ export function clearFaultsAtBoot({ health, host }: Node): void {
   if (health.nextNicHangLogAtMs !== undefined) host.isNetworkDown = false
   health.nextNicHangLogAtMs = undefined
   health.stoppedPools.clear()
+  if (health.stoppedServices.has('pveproxy')) host.isWebServiceBroken = false
   health.stoppedServices.clear()
   health.memoryFull = false
   health.guestMemoryLimitBytes = undefined
@@ -71,20 +45,10 @@ export function clearFaultsAtBoot({ health, host }: Node): void {
 export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, action: NodeHealthAction): LabActionResult {
   if (!node.running) return actionRefused('not-possible-now', `${node.name} is not running`)
   if ('disk' in action) return actOnDisk(world, cluster, node, action)
+  if ('service' in action) return actOnService(world, cluster, node, action)
   if ('pool' in action) return actOnPool(world, cluster, node, action)
   const { health, name } = node
   switch (action.kind) {
-    case 'service-stop':
-    case 'service-start':
-      if (!NODE_SERVICES.includes(action.service))
-        return actionRefused('not-possible-now', `${name} has no service ${action.service}; try pvescheduler`)
-      if (action.service === 'pvestatd' && !health.stoppedServices.has('pvestatd'))
-        health.lastStatusReport = takeStatusReport(world, cluster, node)
-      if (action.kind === 'service-stop') health.stoppedServices.add(action.service)
-      else health.stoppedServices.delete(action.service)
-      return actionSucceeded(
-        `${action.service} on ${name} ${action.kind === 'service-stop' ? 'has failed' : 'is running'}`,
-      )
     case 'memory-full':
     case 'memory-freed':
       health.memoryFull = action.kind === 'memory-full'

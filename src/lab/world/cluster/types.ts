@@ -119,7 +119,7 @@ export type NodeHealth = {
   scrubErrors: number
   thinMetadataFull?: boolean
   readonly stoppedPools: Set<string>
-  readonly stoppedServices: Set<string>
+  readonly stoppedServices: Map<string, 'crashed' | 'broken' | 'on-purpose'>
   /** What pvestatd had reported when it last died. */
   lastStatusReport?: StatusReport
   memoryFull?: boolean

@@ -41,6 +41,7 @@ const FAILURES = {
       [0, 'blackout', '', 1 / 6],
     ],
   },
+  'pvestatd-killed': { episodes: ([last]) => [[0, 'pvestatd killed', last]] },
   'brown-out': { episodes: ([last]) => [[0, 'brown-out', last]] },
   // The owner's reboot shows the watchdog how long the node needs to boot.
   'brown-out-after-reboot': {
@@ -112,6 +113,8 @@ export const HOMELAB_FAILURES = [
   fail('blackout-late-nas', 'server'),
   fail('brown-out', 'server'),
   fail('brown-out-after-reboot', 'duo'),
+  fail('pvestatd-killed', 'mini'),
+  fail('pvestatd-killed', 'ha-nas'),
   fail('crash', 'rack'),
   fail('crash', 'trio'),
   fail('hang', 'server'),

@@ -3,7 +3,7 @@ import type { Site } from '../site.ts'
 /** A change that the watchdog has sent. The subject is a node or a guest, or the whole request if its kind is `other`. */
 export type Intervention = { readonly kind: 'cut' | 'start' | 'stop' | 'other'; readonly subject: string }
 
-/** The first group of each pattern is the name of a node or the ID of a guest. */
+/** The first group of each pattern is the name of a node or a service, or the ID of a guest. */
 const PATTERNS: readonly (readonly [Intervention['kind'], RegExp])[] = [
   ['cut', /^outlet (\w+) off/],
   ['cut', /\/(\d+)\/status\/reset/],
@@ -11,6 +11,7 @@ const PATTERNS: readonly (readonly [Intervention['kind'], RegExp])[] = [
   ['start', /\/nodes\/(\w+)\/wakeonlan/],
   ['start', /\/(\d+)\/status\/(?:start|resume)/],
   ['start', /\/ha\/resources\/\S+:(\d+) .*state=started/],
+  ['start', /\/services\/(\w+)\/start/],
   ['stop', /\/nodes\/(\w+)\/status command=shutdown/],
 ]
 

@@ -132,6 +132,7 @@ function listMissing({ world, cluster }: Site, guests: readonly Guest[]): Missin
   return [
     ...world.hosts.filter(({ state }) => state !== 'up').map(({ name }) => ({ name })),
     ...stoppedGuests.map(({ name, onboot }) => ({ name, lacksStartAtBoot: !onboot })),
+    ...cluster.nodes.flatMap(({ health }) => [...health.stoppedServices.keys()].map((name) => ({ name }))),
     ...(isHaArmed ? [] : [{ name: 'HA disarmed' }]),
     ...(cluster.cephFlags?.has('noout') ? [{ name: 'noout set' }] : []),
   ]

@@ -5,6 +5,7 @@ export const SENTENCES = {
   panic: 'the kernel of $ panics, and reboots by itself',
   'pveproxy fails': 'pveproxy does not run on $ for # min, while the node and its guests work',
   'pvestatd dies': 'pvestatd crashes on $, and stays dead until the next boot',
+  'pvestatd killed': 'pvestatd is killed on $, and stays dead until something starts it',
   wedge: 'the services of $ hang, while its kernel still responds',
   'card dies': 'the network card of $ hangs',
   'address lost': '$ loses its address for # min, but keeps its guests and its corosync link',

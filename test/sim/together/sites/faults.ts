@@ -41,6 +41,8 @@ export class Faults {
       case 'pveproxy fails':
         return node !== undefined && this.#disturb(forMs, (isOn) => (node.host.isWebServiceBroken = isOn))
       case 'pvestatd dies':
+        return this.#act({ kind: 'service-break', host, service: 'pvestatd' })
+      case 'pvestatd killed':
         return this.#act({ kind: 'service-stop', host, service: 'pvestatd' })
       case 'card dies':
         return node?.host.state === 'up' && this.#act({ kind: 'hang-card', host })

@@ -1,0 +1,200 @@
+import { describe, expect, test } from 'vitest'
+import { addTask } from '../../../src/lab/world/cluster/tasks.ts'
+import { Audience } from '../problems/audience.ts'
+import { openSite } from './open-faults/known-failure.ts'
+import { isRing } from './sites/arrivals.ts'
+import type { SiteSpec } from './sites/traits.ts'
+
+const LONE: SiteSpec = { nodes: '1' }
+const withoutConsent = ({ recovery }) => delete recovery.startFailedServices
+
+async function open(spec: SiteSpec, edit = undefined) {
+  const audience = new Audience()
+  const prepare = ({ surroundings }) => {
+    const { configure } = surroundings
+    surroundings.configure = (home) => {
+      const configuration = structuredClone(configure(home))
+      edit?.(configuration)
+      return configuration
+    }
+  }
+  const { site, wait } = await openSite(spec, prepare, audience)
+  await wait(2)
+  const posts = () => audience.on('slack')
+  return {
+    site,
+    wait,
+    posts,
+    act: (how, service) => expect(site.act({ kind: `service-${how}`, host: 'pve1', service })).toBe(true),
+    text: () =>
+      posts()
+        .map(({ text }) => text)
+        .join('\n'),
+    hasRung: () => posts().some(isRing),
+    countStarts: () => site.diary.filter((line) => /SENT .*\/services\//.test(line)).length,
+    alert: (service) => site.watchdog.daemon.state().alerts[`PveServiceDown/main/pve1/${service}`]?.state,
+    order: (request) => site.ask('an order', (daemon) => daemon.order({ by: 'anna', reason: '', ...request })),
+  }
+}
+
+describe.each(['1', '3'] as const)('a site of %s', (nodes) => {
+  test.each(['pvestatd', 'pvescheduler', 'qmeventd', 'pveproxy', 'pvedaemon', 'pve-cluster'])(
+    'a failed %s is named with its command within three minutes, and is not started without consent',
+    async (service) => {
+      const night = await open({ nodes }, withoutConsent)
+      night.act('stop', service)
+      await night.wait(3)
+      expect(night.text()).toContain(`systemctl start ${service}`)
+      await night.wait(5)
+      expect(night.text()).not.toMatch(/power and network|restart it by hand/)
+      expect([night.alert(service), night.countStarts()]).toEqual(['firing', 0])
+      night.act('start', service)
+      await night.wait(3)
+      expect(night.alert(service)).toBe('quiet')
+    },
+  )
+})
+
+test.each([0, 1.5, 3])(
+  'without journals, a failure after %s minutes is also reported within three',
+  async (minutes) => {
+    const night = await open(LONE, ({ proxmox }) => Object.assign(proxmox[0], { journals: false }))
+    await night.wait(minutes)
+    night.act('break', 'pvescheduler')
+    await night.wait(3)
+    expect(night.text()).toContain('systemctl start pvescheduler')
+  },
+)
+
+test('a dead pvedaemon gets no all-clear when its node falls silent', async () => {
+  const night = await open({ ...LONE, outlets: 'none' })
+  night.act('stop', 'pvedaemon')
+  await night.wait(3)
+  night.site.act({ kind: 'hang', host: 'pve1' })
+  await night.wait(3)
+  expect(night.alert('pvedaemon')).toBe('firing')
+})
+
+describe('a closed port 8006', () => {
+  test('a closed port rings on a lone node, where only the watchdog’s own guest is known to run', async () => {
+    const night = await open({ ...LONE, watchdog: 'guest' })
+    night.act('stop', 'pveproxy')
+    await night.wait(3)
+    expect(night.hasRung()).toBe(true)
+    expect(night.text()).not.toMatch(/dogbox.* may be down/)
+  })
+
+  test.each([20, 20.1, 20.2, 20.3])(
+    'a port that is closed for %s minutes never rings while the other nodes see the guests run',
+    async (minutes) => {
+      const night = await open({})
+      night.act('stop', 'pveproxy')
+      await night.wait(minutes)
+      night.act('start', 'pveproxy')
+      await night.wait(5)
+      expect(night.text()).toContain('The web interface of pve1 is down')
+      expect(night.hasRung(), night.text()).toBe(false)
+    },
+  )
+
+  test('a closed port rings once the node no longer reports on its guests', async () => {
+    const night = await open({})
+    night.act('stop', 'pveproxy')
+    await night.wait(4)
+    night.act('stop', 'pvestatd')
+    await night.wait(6)
+    expect(night.hasRung()).toBe(true)
+  })
+
+  test('two wedged hosts without an outlet send the owner neither to onWedged nor to the power supply', async () => {
+    const night = await open({ outlets: 'none' })
+    for (const host of ['pve1', 'pve2']) night.site.act({ kind: 'wedge', host })
+    await night.wait(5)
+    expect(night.text()).toContain('their services stopped at the same time')
+    expect(night.text()).not.toMatch(/onWedged|power supply|responded .* ago/)
+  })
+})
+
+describe('starting a failed service', () => {
+  test.each(['pvestatd', 'pvescheduler', 'qmeventd'])(
+    'a killed %s is started once, with only a notice',
+    async (service) => {
+      const night = await open(LONE)
+      night.act('stop', service)
+      await night.wait(10)
+      expect([night.countStarts(), night.alert(service)]).toEqual([1, undefined])
+      expect(night.text()).toContain(`${service} had failed on pve1, and the watchdog has started it`)
+      expect(night.posts().map(({ message }) => message.severity)).toEqual(['info'])
+    },
+  )
+
+  test('a service that stays failed is reported, and gets three starts even if the watchdog is killed', async () => {
+    const night = await open(LONE)
+    night.act('break', 'pvestatd')
+    await night.wait(3)
+    expect(night.text()).toContain('systemctl start pvestatd')
+    await night.wait(3)
+    expect(night.countStarts()).toBe(2)
+    night.site.kill(0)
+    await night.wait(30)
+    expect(night.countStarts()).toBe(3)
+    expect(night.text()).not.toContain('has started it')
+  })
+
+  test('a service that a person has stopped is reported after seven minutes, and is left alone', async () => {
+    const night = await open(LONE)
+    night.act('shutdown', 'pvescheduler')
+    await night.wait(6.5)
+    expect(night.alert('pvescheduler')).toBe('pending')
+    await night.wait(6)
+    expect([night.alert('pvescheduler'), night.countStarts()]).toEqual(['firing', 0])
+  })
+
+  test.each([
+    ['corosync is stopped', (night) => night.act('shutdown', 'corosync')],
+    [
+      'a person has stopped it in Proxmox',
+      ({ site }) =>
+        site.atThisMoment(() =>
+          addTask(site.world, site.cluster, { node: 'pve1', type: 'srvstop', id: 'pvestatd', forMs: 0 }),
+        ),
+    ],
+    ['its node is in maintenance', (night) => night.order({ order: 'maintenance', host: 'pve1', forMs: 3_600_000 })],
+  ])('a failed pvestatd is not started if %s', async (_, change) => {
+    const night = await open({})
+    void change(night)
+    await night.wait(1)
+    night.act('stop', 'pvestatd')
+    await night.wait(4)
+    expect(night.countStarts()).toBe(0)
+  })
+
+  test('corosync and the daemons of HA are never started', async () => {
+    const night = await open(LONE)
+    for (const service of ['corosync', 'pve-ha-lrm', 'pve-ha-crm']) night.act('stop', service)
+    await night.wait(4)
+    expect(night.countStarts()).toBe(0)
+  })
+
+  test('a service that a person stops after the last poll is left alone', async () => {
+    const night = await open(LONE)
+    void night.order({ order: 'pause', target: '*' })
+    night.act('stop', 'pvestatd')
+    await night.wait(3, () => night.alert('pvestatd') === 'pending')
+    night.act('shutdown', 'pvestatd')
+    void night.order({ order: 'resume', target: '*' })
+    await night.wait(3)
+    expect(night.site.diary.join('\n')).toContain('pvestatd was left alone')
+    expect(night.countStarts()).toBe(0)
+  })
+
+  test('dry-run mode records the start once, and reports the failed service', async () => {
+    const night = await open(LONE)
+    night.site.watchdog.configuredMode = 'dry-run'
+    night.site.kill(0)
+    night.act('stop', 'pvestatd')
+    await night.wait(5)
+    expect(night.site.diary.filter((line) => line.includes('service-would-start'))).toHaveLength(1)
+    expect([night.alert('pvestatd'), night.countStarts()]).toEqual(['firing', 0])
+  })
+})
