@@ -90,10 +90,6 @@ function createSite(): Site {
     ...THREE_NODES,
     surroundings: { ...usual, world: { ...usual.world, clusters: [main] } },
     settings: {
-      recovery: {
-        ...(configurationOf(THREE_NODES, 'act', '') as { recovery?: object }).recovery,
-        startFailedServices: true,
-      },
       pbs: [
         { name: 'vault', url: 'https://127.78.0.240', token, storages: ['pbs', 'travel', 'cloud'] },
         { name: 'attic', url: 'https://127.78.0.241', token, storages: ['attic'], mayBeOff: true },
@@ -149,7 +145,7 @@ function scheduleNights(site: Site, atticFaults: Set<PbsFault>): void {
  */
 function paceControlOf(site: Site): (isQuiet: boolean) => void {
   const { watchdog } = site
-  const { proxmox } = configurationOf(THREE_NODES, 'act', '') as { proxmox: object[] }
+  const { proxmox, recovery } = configurationOf(THREE_NODES, 'act', '') as { proxmox: object[]; recovery: object }
   const quietSections = {
     ...{ hosts: [], powerDevices: [], references: [], guests: {}, ups: undefined, updates: undefined },
     rounds: { interval: '1h' },
@@ -163,7 +159,7 @@ function paceControlOf(site: Site): (isQuiet: boolean) => void {
     return { ...clock, sleep: (ms, signal) => clock.sleep(ms > 1_000 ? coarse(ms) : ms, signal) }
   })
   return (isQuiet) => {
-    watchdog.sections = isQuiet ? quietSections : {}
+    watchdog.sections = isQuiet ? quietSections : { recovery: { ...recovery, startFailedServices: true } }
     site.kill(0)
   }
 }

@@ -117,14 +117,14 @@ describe('a closed port 8006', () => {
 
 describe('starting a failed service', () => {
   test.each(['pvestatd', 'pvescheduler', 'qmeventd'])(
-    'a killed %s is started once, with only a notice',
+    'a killed %s is started once, with only a silent notice',
     async (service) => {
       const night = await open(LONE)
       night.act('stop', service)
       await night.wait(10)
       expect([night.countStarts(), night.alert(service)]).toEqual([1, undefined])
       expect(night.text()).toContain(`${service} had failed on pve1, and the watchdog has started it`)
-      expect(night.posts().map(({ message }) => message.severity)).toEqual(['info'])
+      expect(night.posts().map(({ message }) => message.isSilent)).toEqual([true])
     },
   )
 

@@ -255,7 +255,10 @@ function prepareMessage(
     { thread, delayNotice },
     setup.senderInfo,
   )
-  const isOver = notified.every(({ incident }) => incident.source === 'own' && incident.status === 'resolved')
+  const isOver = notified.every(
+    ({ incident: { source, status, labels } }) =>
+      source === 'own' && (status === 'resolved' || labels.alertname === 'ProxmoxServiceStarted'),
+  )
   return markSending(tx, delivery, {
     message: isOver && setup.policy.ringsWhenNeeded ? { ...message, isSilent: true } : message,
     incidents: notified.map(({ incident }) => incident.id),
