@@ -219,7 +219,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.service }} is not running on {{ $labels.node }}'
-          description: An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. Run systemctl status on the node to see why, then start the service.
+          description: An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. One of Proxmox’s own daemons is reported within three minutes if it has failed. Run systemctl status on the node to see why, then start the service.
           runbook_url: docs/runbook.md#pveservicedown
       - alert: PveNodeRebooted
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRebooted"})
@@ -261,15 +261,15 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering'
-          description: An application that the watchdog has found by itself has failed for six minutes in a running guest. It may be dead, or it may have been removed. Check it in the guest. If you have removed it, choose "Stop watching" on the guest’s screen in the watchdog’s web UI.
+          description: An application that the watchdog has found by itself has failed for six minutes in a running guest. It may be dead, or it may have been removed. Check it in the guest. If you have removed it, choose "Stop watching" in the watchdog’s web UI.
           runbook_url: docs/runbook.md#pveapplicationmissing
       - alert: PveApplicationRestart
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationRestart"})
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} will be restarted in five minutes'
-          description: A guest will be restarted in five minutes, because its applications are down and you have allowed that. This alert ignores quiet hours. If you are working in the guest, acknowledge this alert to cancel the restart.
+          summary: A restart of {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has been announced
+          description: A guest will be restarted in five minutes, because its applications are down and you have allowed that. This alert ignores quiet hours. If you are working in the guest, acknowledge this alert in the watchdog within five minutes to cancel the restart.
           runbook_url: docs/runbook.md#pveapplicationrestart
       - alert: PveGuestDiskFull
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})

@@ -396,6 +396,15 @@ const guestApplicationsRowSchema = z.looseObject({
   restarts: z.array(timestampSchema).readonly(),
 })
 
+const serviceRepairRowSchema = z.looseObject({
+  cluster: z.string(),
+  node: z.string(),
+  service: z.string(),
+  attempt: z.looseObject({ attempts: z.number() }),
+  startTimes: z.array(timestampSchema).readonly(),
+  wouldStartAt: timestampSchema.optional(),
+})
+
 const metaRowSchema = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
@@ -427,6 +436,7 @@ export const ROW_SCHEMAS = {
   guestRecords: guestRowSchema,
   guestRepairs: guestRepairRowSchema,
   guestApplications: guestApplicationsRowSchema,
+  serviceRepairs: serviceRepairRowSchema,
   dependencies: dependencyMapRowSchema,
   meta: metaRowSchema,
 } as const

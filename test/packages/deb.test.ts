@@ -188,7 +188,7 @@ describe.skipIf(reason)('the Debian package', () => {
     const cancelled = await converse(SETUP, [
       ...connect,
       ['Password for root@pam', LAB_ROOT.password + enter],
-      ['Restart guests after', enter],
+      ['Restart guests', enter],
       ['Find and watch', enter],
       ['Discord webhook', '\u0003'],
     ])
@@ -196,7 +196,7 @@ describe.skipIf(reason)('the Debian package', () => {
 
     const { code, output } = await converse(SETUP, [
       ...connect,
-      ['Restart guests after', enter],
+      ['Restart guests', enter],
       ['Find and watch', enter],
       ['Discord webhook', webhook + enter],
       ['Did it arrive', enter],
@@ -241,7 +241,7 @@ describe.skipIf(reason)('the Debian package', () => {
     const quicker =
       'rounds: { interval: 6s, failureThreshold: 2 }\nrecovery: { offHold: 2s, bootGrace: 5m, startupGrace: 0s }'
     await debian.root(
-      "sed -i -E '/^recovery:|^ +(firstOffHold|wakeAfterBlackout):/d' /etc/proxmox-watchdog/config.yaml",
+      "sed -i -E '/^recovery:|^ +(firstOffHold|wakeAfterBlackout|startFailedServices):/d' /etc/proxmox-watchdog/config.yaml",
     )
     await debian.root(`echo '${quicker}' >> /etc/proxmox-watchdog/config.yaml`)
     const acting = await converse('sudo proxmox-watchdog setup act', [['action anyway', `y${enter}`]])

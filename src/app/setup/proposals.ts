@@ -17,7 +17,7 @@ export type LocalMachine = {
  */
 const PROPOSALS = {
   'cluster-connected': [proposeOwnGuest],
-  'restarts-offered': [proposeGuestRestarts],
+  'restarts-offered': [proposeGuestRestarts, proposeServiceStarts],
   'applications-offered': [proposeApplicationDiscovery],
   'first-hosts': [proposeGateway, proposeWakingAfterBlackout, proposeShortFirstCut],
   'first-channel': [proposeWeeklyReport, proposeRingingWhenNeeded],
@@ -46,6 +46,11 @@ function proposeGuestRestarts(draft: ConfigurationDraft): void {
 
 function proposeApplicationDiscovery(draft: ConfigurationDraft): void {
   const path = ['applications', 'discover']
+  if (draft.get(['proxmox']) !== undefined && draft.get(path) === undefined) draft.set(path, true)
+}
+
+function proposeServiceStarts(draft: ConfigurationDraft): void {
+  const path = ['recovery', 'startFailedServices']
   if (draft.get(['proxmox']) !== undefined && draft.get(path) === undefined) draft.set(path, true)
 }
 

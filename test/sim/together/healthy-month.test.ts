@@ -47,10 +47,19 @@ const createContainer: Work = ({ cluster }) => {
   cluster.backupJobs = [...cluster.backupJobs, { id: 'new', schedule: '04:00', storage: 'pbs', vmids: [200] }]
 }
 
+/** An upgrade by hand stops Proxmox's services for a while. */
+const restartServices: Work = (site) => {
+  for (const [service, minutes] of Object.entries({ pvedaemon: 1, pvestatd: 4, pvescheduler: 4 })) {
+    site.act({ kind: 'service-shutdown', host: 'pve2', service })
+    site.time.after(minutes * MINUTE_MS, () => site.act({ kind: 'service-start', host: 'pve2', service }))
+  }
+}
+const killPvestatd: Work = (site) => site.act({ kind: 'service-stop', host: 'pve1', service: 'pvestatd' })
+
 /** What happens on each day besides the backup, and how many minutes it takes to settle. */
 const ROUTINE: Readonly<Record<number, readonly [minutes: number, ...Work[]]>> = {
   1: [12, scrub, migrate, backUpApplication, createContainer, (site) => reboot(site, 'pve3')],
-  2: [12, rebootGuests, renewLease],
+  2: [12, rebootGuests, renewLease, restartServices, killPvestatd],
   4: [5, migrate],
   8: [35, updateAll],
   12: [5, migrate],
@@ -158,7 +167,7 @@ function scheduleNights(site: Site, atticFaults: Set<PbsFault>): void {
  */
 function paceControlOf(site: Site): (isQuiet: boolean) => void {
   const { watchdog } = site
-  const { proxmox } = configurationOf(THREE_NODES, 'act', '') as { proxmox: object[] }
+  const { proxmox, recovery } = configurationOf(THREE_NODES, 'act', '') as { proxmox: object[]; recovery: object }
   const quietSections = {
     ...{ hosts: [], powerDevices: [], references: [], guests: {}, ups: undefined, updates: undefined },
     rounds: { interval: '1h' },
@@ -172,7 +181,7 @@ function paceControlOf(site: Site): (isQuiet: boolean) => void {
     return { ...clock, sleep: (ms, signal) => clock.sleep(ms > 1_000 ? coarse(ms) : ms, signal) }
   })
   return (isQuiet) => {
-    watchdog.sections = isQuiet ? quietSections : {}
+    watchdog.sections = isQuiet ? quietSections : { recovery: { ...recovery, startFailedServices: true } }
     site.kill(0)
   }
 }

@@ -47,7 +47,6 @@ import {
   listClusterReplications,
   listGuestsWithoutBackup,
   listNodeReplications,
-  listServices,
   listStorageStatuses,
   scheduleReplicationNow,
 } from './node-handlers.ts'
@@ -70,6 +69,7 @@ import {
 } from './power-handlers.ts'
 import { rebootGuest, stopTask } from './reboot-handlers.ts'
 import { listResources } from './resource-handlers.ts'
+import { handleServiceStart, listServices } from './service-handlers.ts'
 import {
   deleteSnapshot,
   listSnapshots,
@@ -181,6 +181,7 @@ const POST_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/lxc/{vmid}/snapshot': takeSnapshot('lxc'),
   '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback': rollBackSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}/rollback': rollBackSnapshot('lxc'),
+  '/nodes/{node}/services/{service}/start': handleServiceStart,
   '/nodes/{node}/wakeonlan': wakeOnLan,
   '/nodes/{node}/replication/{id}/schedule_now': scheduleReplicationNow,
 }

@@ -134,6 +134,7 @@ function listMissing({ world, cluster }: Site, guests: readonly Guest[]): Missin
     ...world.hosts.filter(({ state }) => state !== 'up').map(({ name }) => ({ name })),
     ...stoppedGuests.map(({ name, onboot }) => ({ name, lacksStartAtBoot: !onboot })),
     ...guests.filter(hasDeadApplication).map(({ name }) => ({ name: `application of ${name}` })),
+    ...cluster.nodes.flatMap(({ health }) => [...health.stoppedServices.keys()].map((name) => ({ name }))),
     ...(isHaArmed ? [] : [{ name: 'HA disarmed' }]),
     ...(cluster.cephFlags?.has('noout') ? [{ name: 'noout set' }] : []),
   ]
