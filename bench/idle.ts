@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { LAB_API_TOKEN, type Lab, startLab } from '../src/lab/servers/index.ts'
-import type { WorldSpec } from '../src/lab/world/index.ts'
+import type { GuestSpec, WorldSpec } from '../src/lab/world/index.ts'
 import { EPHEMERAL_PORTS, reserveSubnet } from '../test/support/lab/network.ts'
 import { rowWithCalibratedLimit } from './calibration.ts'
 import { type BenchModule, rowWithAbsoluteLimit, rowWithMaxRatio } from './row.ts'
@@ -20,14 +20,23 @@ const MINUTES = 2
 /** Each node is polled about four times a minute. A lower rate means that the machine could not keep up. */
 const MIN_POLLS_PER_MINUTE = 3.6
 
-const LARGE = { nodes: 50, guests: 1_000 }
+export const LARGE = { nodes: 50, guests: 1_000 }
 const EXPENSIVE_PATHS = [
   ...['what-if', 'what-if?fresh=true', 'report', 'page/overview', 'page/guests'].map((path) => `/api/v1/${path}`),
   '/metrics',
   '/pve',
 ]
 
-type ClusterSize = { readonly nodes: number; readonly guests: number; readonly hasHa?: true }
+type IdleSite = {
+  readonly nodes: number
+  readonly guests: number
+  readonly hasHa?: true
+  readonly pace?: number
+  readonly getGuestOptions?: (vmid: number) => Partial<GuestSpec>
+  /** Further sections of the configuration. */
+  readonly sections?: object
+  readonly nodeFlags?: readonly string[]
+}
 type LabHosts = ReturnType<Lab['state']>['hosts']
 type Cost = Readonly<Record<'calls' | 'polls' | 'cpuMs' | 'peakMb', number> & { stallsMs: readonly number[] }>
 
@@ -65,13 +74,18 @@ export const benchIdleDay: BenchModule = async () => {
   return JSON.parse((await promisify(execFile)(process.execPath, [program])).stdout)
 }
 
-async function measureSite(size: ClusterSize, minutes = MINUTES, paths: readonly string[] = []): Promise<Cost> {
+export async function measureSite(site: IdleSite, minutes = MINUTES, paths: readonly string[] = []): Promise<Cost> {
   const network = await reserveSubnet()
-  const lab = await startLab({ spec: buildWorldSpec(size), timeScale: PACE, ports: EPHEMERAL_PORTS, network })
+  const lab = await startLab({
+    spec: buildWorldSpec(site),
+    timeScale: site.pace ?? PACE,
+    ports: EPHEMERAL_PORTS,
+    network,
+  })
   const stateDirectory = mkdtempSync(join(tmpdir(), 'bench-idle-'))
   try {
-    const cost = await measureDaemonCost(lab.state().hosts, stateDirectory, minutes, paths)
-    const polls = cost.polls / size.nodes
+    const cost = await measureDaemonCost(site, lab.state().hosts, stateDirectory, minutes, paths)
+    const polls = cost.polls / site.nodes
     if (polls < MIN_POLLS_PER_MINUTE) throw new Error(`Each node was polled only ${polls} times a minute.`)
     return cost
   } finally {
@@ -81,6 +95,7 @@ async function measureSite(size: ClusterSize, minutes = MINUTES, paths: readonly
 }
 
 async function measureDaemonCost(
+  { pace = PACE, sections, nodeFlags = [] }: IdleSite,
   labHosts: LabHosts,
   stateDirectory: string,
   minutes: number,
@@ -97,17 +112,17 @@ async function measureDaemonCost(
   }))
   const proxmox = [{ cluster: 'main', endpoints, token, tls: { verify: false } }]
   const listen = `${await reserveSubnet()}.2`
-  writeFileSync(file, JSON.stringify({ stateDirectory, http: { listen }, proxmox, hosts }))
+  writeFileSync(file, JSON.stringify({ stateDirectory, http: { listen }, proxmox, hosts, ...sections }))
   const urls = paths.map((path) => `http://${listen}:8000${path}`)
   const program = fileURLToPath(new URL('./paced-daemon.ts', import.meta.url))
-  const args = [...NODE_FLAGS, program, file, ...[PACE, WARM_UP_MINUTES, minutes].map(String), ...urls]
+  const args = [...NODE_FLAGS, ...nodeFlags, program, file, ...[pace, WARM_UP_MINUTES, minutes].map(String), ...urls]
   const { stdout } = await promisify(execFile)(process.execPath, args, {
     env: { ...MALLOC, TOKEN: LAB_API_TOKEN.secret },
   })
   return JSON.parse(stdout)
 }
 
-function buildWorldSpec({ nodes, guests, hasHa }: ClusterSize): WorldSpec {
+function buildWorldSpec({ nodes, guests, hasHa, getGuestOptions }: IdleSite): WorldSpec {
   const names = Array.from({ length: nodes }, (_, index) => `pve${index + 1}`)
   return {
     strips: [{ name: 'strip', deviceId: 'ID', outletCount: nodes }],
@@ -121,6 +136,7 @@ function buildWorldSpec({ nodes, guests, hasHa }: ClusterSize): WorldSpec {
           ...{ vmid: 100 + index, name: `guest${index}`, node: names[index % nodes] ?? '', onboot: true },
           type: index % 3 === 0 ? 'lxc' : 'qemu',
           ...(hasHa && index >= guests / 2 && { ha: 'started', storage: 'nas' }),
+          ...getGuestOptions?.(100 + index),
         })),
       },
     ],

@@ -8,6 +8,7 @@ import { benchAlertAcks } from './alert-acks.ts'
 import { benchAlertDelivery } from './alert-chain.ts'
 import { benchAlertOutbox } from './alert-outbox.ts'
 import { benchAlertStore } from './alert-store.ts'
+import { benchApplications } from './applications/compare.ts'
 import { benchClusterScrapes } from './cluster-scrapes.ts'
 import { benchDaemonMemory } from './daemon-memory.ts'
 import { benchTimeToFirstByte } from './first-byte.ts'
@@ -40,6 +41,7 @@ const BENCHMARKS: Record<string, BenchModule> = {
   'proxmox-memory': benchProxmoxMemory,
   idle: benchIdle,
   'idle-day': benchIdleDay,
+  applications: benchApplications,
   requests: benchRequestStalls,
   'cluster-faces': benchClusterScrapes,
   ups: benchUps,

@@ -6,7 +6,8 @@ import { FRESH_ADDRESS_MS, findDown, isOverdue, listWatched, measureOutcomeMs } 
 
 export const ROUND_INTERVAL_MS = 30_000
 const ROUTINE_INTERVAL_MS = MINUTE_MS
-const MAX_ROUTINE_PROBES = 60
+/** `npm run bench -- applications` measures what this costs. Each of 1,000 applications gets its turn within five rounds. */
+const MAX_ROUTINE_PROBES = 200
 /** A failure is followed in every round for this long. An application that was removed then costs no more than others. */
 const URGENT_MS = HOUR_MS
 
