@@ -29,7 +29,15 @@ function findCheckError(check: CheckTarget): string | undefined {
   if (protocol === 'tcp' && path !== undefined) return 'a tcp check has no path'
   const { username, password } = URL.parse(url ?? '') ?? {}
   if (username || password) return 'remove the login from the url; a login page counts as an answer'
-  return explainForbiddenPort(toEndpoint(check))
+  const endpoint = toEndpoint(check)
+  if (url !== undefined && endpoint.port === 0) return 'the port must be between 1 and 65535'
+  return explainForbiddenPort(endpoint)
+}
+
+/** A check without a port or a valid URL has an error of its own, and must not be taken for one of port 80. */
+function areDistinct(checks: readonly CheckTarget[]): boolean {
+  const complete = checks.filter(({ port, url = '' }) => port !== undefined || URL.canParse(url))
+  return new Set(complete.map((check) => getApplicationId(toEndpoint(check)))).size === complete.length
 }
 
 const checkSchema = section({
@@ -72,10 +80,7 @@ const guestSchema = section({
   checks: z
     .array(checkSchema)
     .max(MAX_CHECKS)
-    .refine(
-      (checks) => new Set(checks.map((check) => getApplicationId(toEndpoint(check)))).size === checks.length,
-      'two checks have the same port and path',
-    )
+    .refine(areDistinct, 'two checks have the same port and path')
     .prefault([])
     .describe('Applications to watch in addition to those that are found. Their failure is critical.'),
 })
