@@ -52,6 +52,7 @@ export const CAPPED = [
   'test/e2e/too-much.test.ts',
   'test/guests/cost.test.ts',
   'test/images/containers.test.ts',
+  'test/limits/applications.test.ts',
   'test/limits/files.test.ts',
   'test/limits/http.test.ts',
   'test/limits/messages.test.ts',

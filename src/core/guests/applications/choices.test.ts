@@ -1,0 +1,76 @@
+import { expect, test } from 'vitest'
+import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
+import { applyChoice, followIdentity } from './choices.ts'
+import { listUndiscovered, listWatched } from './health.ts'
+
+const { id } = JELLYFIN
+const DOWN = { ...GUEST, record: { ...GUEST.record, down: [{ id, sinceMs: 1, outageMs: 1 }] } }
+
+test.each([22, 515, 3306, 5432, 9100, 9107])('an operator cannot add port %i', (port) => {
+  expect(applyChoice(GUEST, addPort(port))).toMatchObject({ code: 'forbidden-port' })
+})
+
+test('added ports and paths are watched once each, beside the application that was found', () => {
+  const guest = [addPort(9099), addPort(9108), addPort(9108), addPort(8096, '/health')].reduce(choose, GUEST)
+  expect(listWatched(guest).map((each) => each.id)).toEqual([id, '9099', '9108', '8096/health'])
+  expect(guest.record.chosenMs).toBe(GUEST.now.wallMs)
+})
+
+test.each([
+  addPort(8096),
+  { do: 'confirm', id },
+  { do: 'stop-watching', id },
+  { do: 'mark-essential', id, isEssential: true },
+  { do: 'allow-restart', isAllowed: true },
+])('the choice $do cannot change what the configuration sets', (choice) => {
+  const policy = { discovers: true, mayRestart: false, checks: [{ ...JELLYFIN, origin: 'configured' }] }
+  expect(applyChoice({ ...GUEST, policy }, choice)).toMatchObject({ code: 'configured' })
+  expect(applyChoice(GUEST, choice).ok).toBe(true)
+})
+
+test('an application that the guest does not have cannot be confirmed', () => {
+  expect(applyChoice(GUEST, { do: 'confirm', id: '80' })).toMatchObject({ code: 'not-found' })
+})
+
+test('"stop watching" ends the outage of an application, and its port is left alone until it is confirmed', () => {
+  const stopped = choose(DOWN, { do: 'stop-watching', id })
+  expect(stopped.record.down).toEqual([])
+  expect([...listWatched(stopped), ...listUndiscovered(stopped)].map(({ port }) => port)).not.toContain(8096)
+  expect(listWatched(choose(stopped, { do: 'confirm', id }))).toMatchObject([{ id, origin: 'confirmed' }])
+})
+
+test('marking an application as essential confirms it, and does not end its outage', () => {
+  expect(choose(DOWN, { do: 'mark-essential', id, isEssential: true }).record).toMatchObject({
+    applications: [{ origin: 'confirmed', isEssential: true }],
+    down: [{ id }],
+  })
+})
+
+const LASTING = { applications: [JELLYFIN], mayRestart: true, chosenMs: 500, restarts: [GUEST.now] }
+const REMOVAL = { collection: 'guestApplications', key: 'main/lxc/100', value: undefined }
+const to = { cluster: 'main', guest: 'lxc/200' }
+
+function follow(change: object, otherRecords = {}) {
+  const record = { ...DOWN.record, ...LASTING, address: '192.0.2.5', restart: { stage: 'sent' }, rebootRequestedS: 1 }
+  const state = { guestApplications: { [REMOVAL.key]: record, ...otherRecords } }
+  return followIdentity(state, { from: { cluster: 'main', guest: 'lxc/100' }, ...change })
+}
+
+test('a guest restored under another ID keeps its choices and past restarts, but not its address, outage or reboot', () => {
+  const changes = [REMOVAL, { ...REMOVAL, key: 'main/lxc/200', value: { ...LASTING, down: [] } }]
+  expect(follow({ to })).toEqual(changes)
+  expect(follow({ to, movesRulesBeforeMs: 501 }, { 'main/lxc/200': GUEST.record })).toEqual(changes)
+})
+
+test.each([
+  ['it was removed', {}, {}],
+  ['they are too recent to move', { to, movesRulesBeforeMs: 500 }, {}],
+  ['its new ID has choices of its own', { to }, { 'main/lxc/200': { ...GUEST.record, chosenMs: 1 } }],
+])('the choices for a guest end if %s', (_, change, otherRecords) => {
+  expect(follow(change, otherRecords)).toEqual([REMOVAL])
+})
+
+test('the removal of a node, or of the same ID in another cluster, leaves the choices for a guest alone', () => {
+  expect(follow({ from: { cluster: 'main', node: 'pve1' } })).toEqual([])
+  expect(follow({ from: { cluster: 'other', guest: 'lxc/100' } })).toEqual([])
+})

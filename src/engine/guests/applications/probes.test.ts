@@ -1,0 +1,95 @@
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { selfSigned } from '../../../../test/sockets/certificate.ts'
+import { closedPort, listener, tlsListener } from '../../../../test/sockets/listeners.ts'
+import { toEndpoint } from '../../../config/schema/applications.ts'
+import { http } from '../../../drivers/probes/http.ts'
+import { https } from '../../../drivers/probes/https.ts'
+import { tcp } from '../../../drivers/probes/tcp.ts'
+import { ApplicationProbes, type ApplicationTarget } from './probes.ts'
+
+const LOOPBACK = '127.0.0.1'
+const resolve = async (name: string) =>
+  name === 'photos.test' ? { ok: true, address: LOOPBACK } : { ok: false, sentence: `${name} does not resolve` }
+const probes = new ApplicationProbes({ http, tcp, https: { ...https, create: () => https.create({ resolve }) } })
+afterAll(() => probes.close())
+
+const respondWith = (status: number) => (socket: Socket) => socket.end(`HTTP/1.1 ${status} Status\r\n\r\n`)
+
+async function serve(respond: (socket: Socket) => void, protocol = 'http') {
+  const requests: string[] = []
+  const accept = (socket: Socket) =>
+    socket.on('data', (bytes) => {
+      requests.push(String(bytes))
+      respond(socket)
+    })
+  const { port, close } = await (protocol === 'https' ? tlsListener(accept, selfSigned('other')) : listener(accept))
+  onTestFinished(close)
+  return { requests, target: { protocol, host: LOOPBACK, port, path: '/' } }
+}
+
+async function probe(target: ApplicationTarget, signal = new AbortController().signal) {
+  return (await probes.probe([target], signal)).get(target)
+}
+
+test('an application gets one GET, and its redirect is an answer that is not followed', async () => {
+  const { target, requests } = await serve((socket) => socket.end('HTTP/1.1 302 Found\r\nLocation: /login\r\n\r\n'))
+  expect(await probe({ ...target, path: '/ping' })).toMatchObject({ outcome: 'answered', httpStatus: 302 })
+  expect(requests).toEqual([expect.stringMatching(/^GET \/ping HTTP\/1\.1\r\n(.+\r\n)+\r\n$/)])
+})
+
+test('a probe hangs up on a body that never ends', async () => {
+  const closed = Promise.withResolvers()
+  const { target } = await serve((socket) => {
+    const sendMore = (error?: Error | null) => error || socket.write(Buffer.alloc(65_536), sendMore)
+    socket.on('close', closed.resolve).write('HTTP/1.1 200 OK\r\n\r\n', sendMore)
+  })
+  expect(await probe(target)).toMatchObject({ outcome: 'answered', detail: 'HTTP 200' })
+  await closed.promise
+})
+
+test('only a 5xx status is a failure, over HTTP and with a self-signed certificate in the same round', async () => {
+  const outcomes = { 200: 'answered', 401: 'answered', 404: 'answered', 500: 'failed', 502: 'failed', 503: 'failed' }
+  const expected = new Map<ApplicationTarget, object>()
+  for (const [status, outcome] of Object.entries(outcomes))
+    for (const protocol of ['http', 'https']) {
+      const { target } = await serve(respondWith(Number(status)), protocol)
+      expected.set(target, { outcome, httpStatus: Number(status), address: LOOPBACK })
+    }
+  const replies = await probes.probe([...expected.keys()], new AbortController().signal)
+  for (const [target, reply] of expected) expect(replies.get(target)).toMatchObject(reply)
+})
+
+test.each(['http', 'https', 'tcp'])('a refused %s connection is a failure at a reachable address', async (protocol) => {
+  const reply = await probe({ protocol, host: LOOPBACK, port: await closedPort(), path: '/' })
+  expect(reply).toMatchObject({ outcome: 'failed', detail: 'connection refused', isReachable: true })
+})
+
+test('a port that only accepts connections passes a TCP check, which sends nothing, and fails an HTTP check', async () => {
+  const { target, requests } = await serve((socket) => socket.end())
+  expect(await probe({ ...target, protocol: 'tcp' })).toMatchObject({ outcome: 'answered' })
+  expect(await probe(target)).toMatchObject({ outcome: 'failed' })
+  expect(requests).toHaveLength(1)
+})
+
+test('the name in a URL is sent as SNI and as the Host header, and its address is reported', async () => {
+  const serverNames: unknown[] = []
+  const { target, requests } = await serve((socket) => {
+    serverNames.push((socket as TLSSocket).servername)
+    respondWith(200)(socket)
+  }, 'https')
+  const reply = await probe(toEndpoint({ url: `https://photos.test:${target.port}/ping?full=1#top` }))
+  expect(reply).toMatchObject({ outcome: 'answered', address: LOOPBACK })
+  expect(serverNames).toEqual(['photos.test'])
+  expect(requests[0]).toContain(`GET /ping?full=1 HTTP/1.1\r\nHost: photos.test:${target.port}\r\n`)
+})
+
+test('a name that does not resolve and a cancelled probe say nothing about the application', async () => {
+  const { target } = await serve(respondWith(200), 'https')
+  expect(await probe({ ...target, host: 'gone.test' })).toEqual({
+    outcome: 'unknown',
+    detail: 'gone.test does not resolve',
+  })
+  expect(await probe(target, AbortSignal.abort())).toMatchObject({ outcome: 'unknown' })
+})

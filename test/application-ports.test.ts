@@ -1,0 +1,15 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { COMMON_APPLICATIONS, explainForbiddenPort } from '../src/core/guests/applications/ports.ts'
+
+test('the manual lists exactly the ports that a scan tries', () => {
+  const manual = readFileSync(new URL('../docs/applications.md', import.meta.url), 'utf8')
+  const listed = [...manual.matchAll(/^- (HTTPS?): ([\d,\s]+)/gm)].flatMap(([, protocol, ports]) =>
+    ports.split(',').map((port) => `${protocol.toLowerCase()} ${port.trim()}`),
+  )
+  expect(listed.sort()).toEqual(COMMON_APPLICATIONS.map(({ protocol, port }) => `${protocol} ${port}`).sort())
+})
+
+test('a scan tries no port of SSH, a database or a printer', () => {
+  expect(COMMON_APPLICATIONS.filter(explainForbiddenPort)).toEqual([])
+})
