@@ -103,3 +103,9 @@ test('no value under `applications.guests` makes the loader throw', () => {
     { numRuns: 60 },
   )
 })
+
+test('the error about a URL without a scheme does not print its login', () => {
+  expect(listErrors(withChecks('{ url: "admin:hunter2@photos.test/" }'))).toEqual([
+    expect.stringContaining('(found ***@photos.test/)'),
+  ])
+})

@@ -49,8 +49,8 @@ test('a round probes the 200 applications that have waited longest, and all that
   expect(selectGuestsToCheck([...waiting.toReversed(), ...failing])).toEqual([...failing, ...waiting.slice(0, 200)])
 })
 
-test('a round scans 5 of 1,000 new guests, and reads the addresses of 10', () => {
+test('a round scans 5 of 1,000 new guests, and reads the addresses of 200', () => {
   const guests = listOf(1_000, () => GUEST)
   expect(selectGuestsToScan(guests, () => false)).toHaveLength(5)
-  expect(selectNetworksToRead(guests)).toHaveLength(10)
+  expect(selectNetworksToRead(guests)).toHaveLength(200)
 })

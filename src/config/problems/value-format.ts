@@ -19,6 +19,7 @@ export function formatValueForMessage(value: unknown): string | undefined {
   if (typeof value === 'string' && SECRET_WORD_PATTERN.test(value)) return undefined
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')
+    .replace(/^[^/@\s:]+:[^/@\s]+@/, '***@')
     .replaceAll(/[\p{Cc}\p{Cf}]/gu, ' ')
   const truncatedText = text.length > MAX_SHOWN_LENGTH ? `${text.slice(0, MAX_SHOWN_LENGTH)}…` : text
   const needsQuotes =

@@ -13,6 +13,7 @@ import type { ProbeDeps } from './deps.ts'
 import { http } from './http.ts'
 import { https } from './https.ts'
 import type { Canary } from './socket/canary.ts'
+import { buildHttpRequest } from './socket/response-checks.ts'
 import { tcp } from './tcp.ts'
 
 const never = new AbortController().signal
@@ -384,4 +385,9 @@ describe('a round with many targets', () => {
     expect((await answering)[0]).toMatchObject({ outcome: 'life' })
     await probe.close()
   })
+})
+
+test('the Host header of a probe has a port only if that is not a default one', () => {
+  expect(buildHttpRequest('photos.example.com', 443, '/')).toContain('Host: photos.example.com\r\n')
+  expect(buildHttpRequest('photos.example.com', 8443, '/')).toContain('Host: photos.example.com:8443\r\n')
 })

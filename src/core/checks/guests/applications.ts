@@ -74,8 +74,13 @@ function listFindings(
   })
 }
 
+function findGuestByVmid(vmid: number, { model }: ClusterContext): GuestModel | undefined {
+  const guests = indexGuestsById(model.guests)
+  return guests.get(`qemu/${vmid}`) ?? guests.get(`lxc/${vmid}`)
+}
+
 function findSubject(subject: string, context: ClusterContext) {
-  const guest = context.model.guests.find(({ vmid }) => subject.startsWith(`${vmid}/`))
+  const guest = findGuestByVmid(Number.parseInt(subject, 10), context)
   const reported = withReport(guest, context)
   return { guest, reported, application: reported?.applications.find((each) => toSubject(reported, each) === subject) }
 }
@@ -210,7 +215,7 @@ export const guestApplications: Check = {
         })),
     ),
     ...(isGuestListFresh(context) ? (context.evidence.applications?.listConfiguredVmids() ?? []) : [])
-      .filter((vmid) => !context.model.guests.some((guest) => guest.vmid === vmid))
+      .filter((vmid) => findGuestByVmid(vmid, context) === undefined)
       .map((vmid) => ({
         description: `the applications of guest ${vmid}`,
         why: 'There is no such guest. Correct or remove its entry under `applications.guests`.',

@@ -17,7 +17,7 @@ const MIN_RESCAN_GAP_MS = 2 * MINUTE_MS
 /** A guest that has just booted has opened few of its ports. */
 const MIN_SCAN_UPTIME_MS = 3 * MINUTE_MS
 
-const MAX_NETWORK_READS = 10
+const MAX_NETWORK_READS = 200
 const ROUTINE_READ_MS = 6 * HOUR_MS
 const RETRY_READ_MS = 10 * MINUTE_MS
 

@@ -30,7 +30,9 @@ export const requestPathSchema = () =>
 /** Builds the smallest HTTP/1.1 request that makes a server respond and then close the connection. */
 export function buildHttpRequest(address: string, port: number, requestPath: string): string {
   const host = isIPv6(address) ? `[${address}]` : address
-  return `GET ${requestPath} HTTP/1.1\r\nHost: ${host}:${port}\r\nUser-Agent: proxmox-watchdog\r\nConnection: close\r\n\r\n`
+  // Browsers leave out the default ports, and some proxies match the header exactly.
+  const authority = port === 80 || port === 443 ? host : `${host}:${port}`
+  return `GET ${requestPath} HTTP/1.1\r\nHost: ${authority}\r\nUser-Agent: proxmox-watchdog\r\nConnection: close\r\n\r\n`
 }
 
 /**
