@@ -79,6 +79,14 @@ test.for<[string, Happening]>([
   expect(site.messages('guest-hung')).toEqual([])
 })
 
+test('with recovery off, the agent of a locked VM is not pinged', async () => {
+  const site = await openHungSite()
+  await site.lab.applyAction({ kind: 'guest-lock', guest: WEB, lock: 'snapshot' })
+  const pings = site.calls(/ping$/).length
+  await site.pass(5)
+  expect(site.calls(/ping$/)).toHaveLength(pings)
+})
+
 test('a VM that stays hung after a task is reported two minutes later', async () => {
   const site = await openHungSite()
   task('qmmove', '100', 360_000)(site)

@@ -4,7 +4,7 @@ import type { ApiService, ReadError, ServiceState } from './types.ts'
 // This file recognizes the failures of Proxmox's own daemons, by their state or by the errors of the API.
 
 /** systemd does not restart these daemons, and the API can start them. Version 8 does not list qmeventd. */
-const STARTABLE_DAEMONS: readonly string[] = ['pvestatd', 'pvescheduler', 'qmeventd']
+export const STARTABLE_DAEMONS: readonly string[] = ['pvestatd', 'pvescheduler', 'qmeventd']
 
 /** Matches the states of a systemd unit that is not installed or was disabled on purpose. */
 export const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/

@@ -1,4 +1,5 @@
 import { describeDeadApiService, findDeadApiService } from '../cluster/daemons.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import { elapsedMs } from '../time.ts'
 import { listGuestFates } from './guests.ts'
 import { findClusterModel, hostToNodeName } from './subjects.ts'
@@ -21,6 +22,7 @@ export function describeClosedPort(site: ProblemContext, cause: Cause): Partial<
   const sparesGuests =
     (isClosed || hasReopened) &&
     isReportedByPeers &&
+    isOnlyWebInterfaceProbed(site, host) &&
     listGuestFates(site, cause).every(({ state, guest }) => state === 'running' && guest.frozen === undefined)
   if (!isClosed) return { sparesGuests }
   const detail = describeDeadApiService(host, 'pveproxy')
@@ -30,4 +32,11 @@ export function describeClosedPort(site: ProblemContext, cause: Cause): Partial<
     title: `The web interface of ${host} is down`,
     detail: `${detail} The other nodes report that its guests are running.`,
   }
+}
+
+/** A wedged host fails the probes of all its services. If SSH is among them, for example, more than pveproxy is broken. */
+function isOnlyWebInterfaceProbed({ state }: ProblemContext, host: string): boolean {
+  const { channels = [] } = getPolicyIndex(state.policy).host(host) ?? {}
+  const [first, ...others] = channels.filter(({ proves }) => proves === 'userland')
+  return first?.name.startsWith('https') === true && others.length === 0
 }

@@ -1,4 +1,5 @@
 import type { ClusterContext } from '../checks/frame/check.ts'
+import { serviceStopsReading } from '../checks/nodes/service-stops.ts'
 import { explainStoppedServices } from '../checks/nodes/services.ts'
 import { isFailedDaemon, listStartableDaemons } from '../cluster/daemons.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
@@ -32,13 +33,14 @@ export function listFailedServices(context: ClusterContext): readonly FailedServ
     const { name, services, errors, inMaintenance } = node
     if (!services?.fresh || errors.services !== undefined) return []
     if (inMaintenance || explainStoppedServices(node, context) !== undefined) return []
+    const stops = context.journal(serviceStopsReading, name)
     return listStartableDaemons(services.value, isInCluster)
-      .filter((service) => !wasStoppedInProxmox(model, name, service))
+      .filter((service) => stops?.[service] === undefined && !wasStoppedInProxmox(model, name, service))
       .map((service) => ({ node: name, service, isInCluster }))
   })
 }
 
-/** A stop leaves a unit failed if systemd has to kill it. Only its task then shows that a person wanted it. */
+/** A stop leaves a unit failed if systemd has to kill it. Its task shows that even without the journal. */
 function wasStoppedInProxmox(model: ClusterModel, node: string, service: string): boolean {
   const { bootedS = 0 } = getNodeTimes(model, node)
   const tasks = model.tasks.filter((task) => task.node === node && task.id === service && task.startS >= bootedS)

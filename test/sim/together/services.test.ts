@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { appendJournal } from '../../../src/lab/world/cluster/journal.ts'
 import { addTask } from '../../../src/lab/world/cluster/tasks.ts'
 import { Audience } from '../problems/audience.ts'
 import { openSite } from './open-faults/known-failure.ts'
@@ -6,6 +7,7 @@ import { isRing } from './sites/arrivals.ts'
 import type { SiteSpec } from './sites/traits.ts'
 
 const LONE: SiteSpec = { nodes: '1' }
+const PVESTATD = 'pvestatd.service - PVE Status Daemon'
 const withoutConsent = ({ recovery }) => delete recovery.startFailedServices
 
 async function open(spec: SiteSpec, edit = undefined) {
@@ -26,6 +28,8 @@ async function open(spec: SiteSpec, edit = undefined) {
     wait,
     posts,
     act: (how, service) => expect(site.act({ kind: `service-${how}`, host: 'pve1', service })).toBe(true),
+    log: (message) =>
+      site.atThisMoment(() => appendJournal(site.world, site.cluster, site.cluster.nodes[0], 'systemd', message)),
     text: () =>
       posts()
         .map(({ text }) => text)
@@ -75,6 +79,14 @@ test('a dead pvedaemon gets no all-clear when its node falls silent', async () =
   expect(night.alert('pvedaemon')).toBe('firing')
 })
 
+test('a pvedaemon that is stopped during maintenance is not reported', async () => {
+  const night = await open(LONE)
+  void night.order({ order: 'maintenance', host: 'pve1', forMs: 3_600_000 })
+  night.act('shutdown', 'pvedaemon')
+  await night.wait(4)
+  expect(night.alert('pvedaemon')).not.toBe('firing')
+})
+
 describe('a closed port 8006', () => {
   test('a closed port rings on a lone node, where only the watchdog’s own guest is known to run', async () => {
     const night = await open({ ...LONE, watchdog: 'guest' })
@@ -104,6 +116,24 @@ describe('a closed port 8006', () => {
     night.act('stop', 'pvestatd')
     await night.wait(6)
     expect(night.hasRung()).toBe(true)
+  })
+
+  test('a closed port rings if another service fails its probe too, as without a system disk', async () => {
+    // The lab closes all HTTP ports of a node together.
+    const probes = ['icmp', 'https', { http: { port: 9100 } }]
+    const night = await open({}, ({ hosts }) => Object.assign(hosts[0], { probes }))
+    night.act('stop', 'pveproxy')
+    await night.wait(3)
+    expect(night.hasRung(), night.text()).toBe(true)
+  })
+
+  test('a closed port rings once a guest of its node has stopped', async () => {
+    const night = await open({})
+    night.act('stop', 'pveproxy')
+    await night.wait(3)
+    expect(night.site.act({ kind: 'guest-stop', guest: 'webshop' })).toBe(true)
+    await night.wait(4)
+    expect(night.posts().find(isRing)?.text).toContain('pve1 is wedged')
   })
 
   test('two wedged hosts without an outlet send the owner neither to onWedged nor to the power supply', async () => {
@@ -159,6 +189,7 @@ describe('starting a failed service', () => {
           addTask(site.world, site.cluster, { node: 'pve1', type: 'srvstop', id: 'pvestatd', forMs: 0 }),
         ),
     ],
+    ['its node is in HA’s maintenance mode', ({ site }) => site.act({ kind: 'node-maintenance', host: 'pve1' })],
     ['its node is in maintenance', (night) => night.order({ order: 'maintenance', host: 'pve1', forMs: 3_600_000 })],
   ])('a failed pvestatd is not started if %s', async (_, change) => {
     const night = await open({})
@@ -167,6 +198,30 @@ describe('starting a failed service', () => {
     night.act('stop', 'pvestatd')
     await night.wait(4)
     expect(night.countStarts()).toBe(0)
+  })
+
+  test('a service that systemctl stop had to kill stays off, even if the watchdog restarts', async () => {
+    const night = await open(LONE)
+    night.log(`Stopping ${PVESTATD}...`)
+    night.act('stop', 'pvestatd')
+    night.log(`Stopped ${PVESTATD}.`)
+    await night.wait(3)
+    night.site.kill(0)
+    await night.wait(3)
+    expect([night.alert('pvestatd'), night.countStarts()]).toEqual(['firing', 0])
+    night.act('start', 'pvestatd')
+    night.act('stop', 'pvestatd')
+    await night.wait(2)
+    expect(night.countStarts()).toBe(1)
+  })
+
+  test('a service that fails after an earlier clean stop is started', async () => {
+    const night = await open(LONE)
+    night.log(`Stopping ${PVESTATD}...`)
+    night.log(`Stopped ${PVESTATD}.`)
+    night.act('stop', 'pvestatd')
+    await night.wait(2)
+    expect(night.countStarts()).toBe(1)
   })
 
   test('corosync and the daemons of HA are never started', async () => {

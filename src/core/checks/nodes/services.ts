@@ -11,6 +11,7 @@ import { elapsedMs } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, findNodeByName } from '../frame/subjects.ts'
 import { splitNodeSubject } from './persistent-faults.ts'
+import { serviceStopsReading } from './service-stops.ts'
 
 const CLOCK_DRIFT_IMPACT = 'its clock will drift'
 
@@ -139,6 +140,7 @@ export const essentialServices: Check = {
   title: 'Essential services',
   area: 'nodes',
   sections: ['services'],
+  quotedJournals: [serviceStopsReading],
   alerts: { PveServiceDown: serviceDown },
   metrics: {
     proxmox_watchdog_cluster_node_service_running: {
