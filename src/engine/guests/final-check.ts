@@ -20,10 +20,11 @@ type FinalCheckSteps = {
  * undefined if it has left its node or the monitor is stopping.
  */
 export async function runFinalCheck(
-  { watch, clock, signal, model }: GuestMonitorDeps,
+  deps: GuestMonitorDeps,
   { id, node, vmid }: GuestModel,
   steps: FinalCheckSteps,
 ): Promise<Result<{ guest: GuestModel }> | undefined> {
+  const { watch, clock, signal } = deps
   await watch.refresh(['status', 'resources', 'tasks', 'storage', 'ha'])
   const startedAt = clock.now()
   await steps.probe()
@@ -36,7 +37,7 @@ export async function runFinalCheck(
   if (tasks === undefined) return failure('no-tasks', `Could not fetch the task list from ${node}.`)
   if (elapsedMs(startedAt, clock.now()) > FINAL_CHECK_LIMIT_MS)
     return failure('slow', `${node} is responding too slowly.`)
-  const guest = model().guests.find((each) => each.id === id && each.node === node)
+  const guest = deps.model().guests.find((each) => each.id === id && each.node === node)
   if (guest === undefined) return undefined
   const task = guest.task ?? findGuestTask(tasks.filter(isRunning), vmid, node)
   return { ok: true, guest: { ...guest, task, lock: guest.lock ?? config.lock, needs: config.storages } }

@@ -256,7 +256,7 @@ const PLAN_MUTANTS: readonly SiteMutant[] = [
     mayMatter: onBattery({ firmware: 'powers on' }),
     mask: {
       name: '`guests.restart`',
-      edits: edit('guests/start/repair-holds.ts', "guests?.restart ? 'guest-repair' : undefined", 'undefined'),
+      edits: edit('guests/start/repair-holds.ts', 'guests?.restart ||', 'false ||'),
     },
   },
   {
