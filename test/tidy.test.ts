@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { DURABLE_COLLECTION_NAMES } from '../src/core/state/types.ts'
+import { RULES } from './sim/together/sites/findings.ts'
 import { circlesIn } from './tidy/circles.ts'
 import { forbidden, importsOf } from './tidy/directions.ts'
 import { ownFiles, places, root, text } from './tidy/files.ts'
@@ -219,6 +221,58 @@ describe.skipIf(reason)('documentation', () => {
         .map((target) => `${path} -> ${target}`),
     )
     expect(broken).toEqual([])
+  })
+})
+
+describe.skipIf(reason)('the lists in docs/internals', () => {
+  const [, adapters = '', , layers = ''] = text('docs/internals/structure.md').split('```')
+  const listFolders = (pattern: RegExp) => [...new Set(files.flatMap((path) => pattern.exec(path)?.[1] ?? []))].sort()
+
+  test('structure.md lists the folders of the engine and the adapters', () => {
+    const named = adapters.split(/\n(?=\S)/).flatMap((entry) => {
+      const [parent] = entry.split('/')
+      return [...entry.matchAll(/^ {2}([\w-]+\/)/gm)].map(([, folder]) => `${parent}/${folder}`)
+    })
+    expect(named.sort()).toEqual(listFolders(/^src\/((?:engine|clients|io|store|http)\/[^/]+\/)/))
+  })
+
+  test('structure.md lists every folder of the core, above those that it imports', () => {
+    const order: string[] = layers.match(/^\S+/gm) ?? []
+    expect(order.filter((name) => name.endsWith('/')).sort()).toEqual(listFolders(/^src\/core\/([^/]+\/)/))
+    const findLayer = (path: string) => order.findIndex((name) => path.startsWith(`src/core/${name}`))
+    const upwards = sources.flatMap((path) =>
+      importsOf(text(path))
+        .map((specifier) => posix.join(posix.dirname(path), specifier))
+        .filter((target) => findLayer(target) >= 0 && findLayer(target) < findLayer(path))
+        .map((target) => `${path} imports ${target}`),
+    )
+    expect(upwards).toEqual([])
+  })
+
+  test('state.md lists every durable collection', () => {
+    const page = text('docs/internals/state.md')
+    expect(DURABLE_COLLECTION_NAMES.filter((name) => !new RegExp(`^\\|[^|]*\`${name}\``, 'm').test(page))).toEqual([])
+  })
+
+  test('judge.md lists every kind of finding under its rule', () => {
+    const page = text('docs/internals/judge.md')
+    const missing = Object.entries(RULES).filter(
+      ([kind, rule]) => rule > 0 && !new RegExp(`^\\| ${rule} \\|.*\`${kind}\``, 'm').test(page),
+    )
+    expect(missing).toEqual([])
+  })
+
+  test('every source file and folder that the pages for developers name exists', () => {
+    const pages = prose.filter((path) => /^(?:docs\/internals\/|ARCHITECTURE|CONTRIBUTING)/.test(path))
+    const allPaths = files.map((path) => `/${path}\n`).join('')
+    // A name in capitals is a placeholder, and dist/ is made by the build.
+    const isTracked = (name: string) => !/[A-Z]|^dist\//.test(name)
+    const missing = pages.flatMap((page) =>
+      [...text(page).matchAll(/`(\w[\w./-]*(?:\.tsx?|\/))`/g)]
+        .filter(([, name = '']) => isTracked(name) && !allPaths.includes(`/${name}`))
+        .map(([, name]) => `${page}: ${name}`),
+    )
+    expect(missing).toEqual([])
   })
 })
 

@@ -18,7 +18,7 @@ type Leftover = { readonly subject: string; readonly state: string; readonly wor
 
 /**
  * Judges a night by what happened to machines and guests, by the owner's orders, and by the posts on the channels. It
- * never reads the state or the events of a daemon. CONTRIBUTING.md lists the rules.
+ * never reads the state or the events of a daemon. docs/internals/judge.md lists the rules.
  */
 export class WorldJudge implements Observer {
   readonly findings: Finding[] = []
