@@ -4,6 +4,7 @@ on:
   schedule:
     - cron: '23 2 * * 6'
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
@@ -35,6 +36,21 @@ jobs:
           path: .cache/python-kasa
           persist-credentials: false
       - run: npm run test:deep
+        if: github.ref_type == 'tag'
+      # A release must be repeatable, so only the other runs look for new faults.
+      - run: npm run test:deep
+        if: github.ref_type != 'tag'
         env:
           PAIR_FAULTS: '1000'
           SITE_SEEDS: random
+
+  guards:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: node:24-bookworm
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: npm run test:guards

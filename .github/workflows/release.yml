@@ -1,4 +1,4 @@
-# A tag such as v1.2.3 releases all packages of that version once the tests have passed.
+# A tag such as v1.2.3 releases all packages of that version once all tests have passed, including the deep ones.
 name: Release
 
 on:
@@ -15,8 +15,11 @@ jobs:
   tests:
     uses: ./.github/workflows/tests.yml
 
+  deep-tests:
+    uses: ./.github/workflows/deep-tests.yml
+
   packages:
-    needs: tests
+    needs: [tests, deep-tests]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -51,15 +54,15 @@ jobs:
           runbook="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/runbook.md"
           sed -i "s#docs/runbook.md#$runbook#" deploy/grafana/dashboards/*.json deploy/prometheus/*.yml
           tar -czf packages/monitoring.tar.gz deploy/grafana deploy/prometheus
+      - name: Write the checksums
+        run: cd packages && sha256sum -- * > SHA256SUMS
       - name: Publish
         env:
           GH_TOKEN: ${{ secrets.GITHUB_TOKEN }}
-        run: |
-          (cd packages && sha256sum -- * > SHA256SUMS)
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" packages/*
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" packages/*
 
   image:
-    needs: tests
+    needs: [tests, deep-tests]
     permissions:
       contents: read
       packages: write

@@ -1,12 +1,17 @@
 #!/bin/bash
 # Installs proxmox-watchdog in a small container. Review this script, then run it as root on a Proxmox VE 7.4 to 9 node.
-# It creates one unprivileged container with one Debian package in it, and one API token. It installs nothing on the node.
+# It creates one unprivileged container with one Debian package in it, and one API token. It installs the node
+# package on the node only if you agree to that.
 set -u -o pipefail
 
-# The HTTPS URL of the .deb to use if no file is given. SHA256SUMS must be in the same directory.
+# A release sets this to the HTTPS URL of its .deb for amd64. The other packages and SHA256SUMS are in the same directory.
 PACKAGE_URL=''
 BUILD_MEMORY_MIB=1536
 API_USER=watchdog@pve
+NODE_PACKAGE=proxmox-watchdog-node
+NODE_SETTINGS=/etc/default/$NODE_PACKAGE
+# `setup --repairs-on` records the same repairs in the watchdog's configuration.
+NODE_REPAIRS='NETWORK_RESCUE|CARD_RESET|SERVICE_RETRY|PANIC_REBOOT'
 
 usage() {
   cat <<'END'
@@ -14,10 +19,12 @@ Usage: install.sh [options]
 
 Creates a container on this Proxmox VE node, installs proxmox-watchdog in it,
 creates its API token and continues with `proxmox-watchdog setup`.
+It also offers a package that lets this node repair itself.
 Run it again to upgrade that container. It prompts for missing options.
 
-  --package FILE     the .deb file or its HTTPS URL (default: the newest one
-                     next to this script, or else one that is built in the
+  --package FILE     the .deb file or its HTTPS URL (default: that of this
+                     script's release; without a release, the newest one next
+                     to this script, or else one that is built in the
                      container from this copy of the repository)
   --node NAME        the node that will host the container
   --id ID            the container ID (default: the next free one)
@@ -29,8 +36,8 @@ Run it again to upgrade that container. It prompts for missing options.
   --gateway IP       the gateway (default: the node's gateway)
   --memory MIB       the memory size (default: 512)
   --disk GIB         the disk size (default: 4)
-  --yes              use the defaults instead of prompting, and print the
-                     setup command instead of running it
+  --yes              use the defaults instead of prompting, install nothing on
+                     the node, and print the setup command instead of running it
   --dry-run          print the commands instead of running them
   --help             show this help
 
@@ -119,39 +126,71 @@ nodes=$(api /nodes | field node | sort) ||
 scratch=$(mktemp -d) || die 'Cannot create a temporary directory.'
 trap 'rm -rf "$scratch"' EXIT
 
-beside=$(cd "$(dirname "$0")" && printf '%s\n' "$PWD"/proxmox-watchdog_*_"$arch".deb | sort -V | tail -n 1)
-[[ -f $beside ]] || beside=$PACKAGE_URL
-package=${package:-$beside}
-repository=$(cd "$(dirname "$0")/../.." 2>/dev/null && pwd)
+here=$(cd "$(dirname "$0")" && pwd)
+# Prints where the file $1 of this script's release is. A copy next to the script saves the download.
+locate_released() { [[ -f $here/$1 ]] && echo "$here/$1" || echo "${PACKAGE_URL%/*}/$1"; }
 
-verify_package() {
-  if [[ $package == https://* ]]; then
-    wget -nv -P "$scratch" "$package" "${package%/*}/SHA256SUMS" || die "Could not download $package or its SHA256SUMS."
-    package=$scratch/${package##*/}
-  fi
-  [[ -f $package ]] || die "The file $package does not exist."
-  package=$(realpath "$package")
+origin=$package is_release=''
+if [[ ! $origin && $PACKAGE_URL ]]; then
+  is_release=1
+  origin=$(locate_released "$(basename "$PACKAGE_URL" _amd64.deb)_$arch.deb")
+elif [[ ! $origin ]]; then
+  origin=$(printf '%s\n' "$here"/proxmox-watchdog_*_"$arch".deb | sort -V | tail -n 1)
+  [[ -f $origin ]] || origin=''
+fi
+repository=${here%/deploy/lxc}
+[[ -f $repository/deploy/lxc/build.sh ]] || repository=''
 
-  sums=$(dirname "$package")/SHA256SUMS
-  if [[ -f $sums ]]; then
-    expected=$(awk -v file="${package##*/}" '{ sub(/^[*]?(\.\/)?/, "", $2) } $2 == file { print $1 }' "$sums")
-    [[ $(sha256sum <"$package") == "$expected  -" ]] ||
-      die "$package does not match its checksum in $sums. It is damaged or a different version. Download both files again."
-  fi
-  # shellcheck disable=SC2016
-  read -r is version made_for < <(dpkg-deb --show --showformat '${Package} ${Version} ${Architecture}\n' "$package")
-  [[ ${is:-} == proxmox-watchdog ]] || die "$package is not a proxmox-watchdog package."
-  [[ $made_for == "$arch" ]] || die "$package is for $made_for, but this node is $arch. Use the package for $arch."
+# Saves the URL $1 in the scratch directory. wget's output is shown only if it fails, because it has long redirect addresses.
+download() {
+  local output
+  output=$(wget -nv -O "$scratch/${1##*/}" "$1" 2>&1) && return
+  echo "$output" >&2
+  return 1
 }
 
-if [[ $package ]]; then
-  verify_package
-elif [[ -f $repository/deploy/lxc/build.sh ]]; then
+# Downloads $1 if it is a URL, checks that it is the package $2 for the architecture $3, and sets `verified` to the file
+# and `verified_version` to its version. It fails if the package cannot be had, and exits if it is the wrong one.
+verify_package() {
+  local file=$1 sums expected is made_for
+  if [[ $file == https://* ]]; then
+    say "Downloading ${file##*/}."
+    download "$file" && download "${file%/*}/SHA256SUMS" || return
+    file=$scratch/${file##*/}
+  fi
+  [[ -f $file ]] || return
+  verified=$(realpath "$file")
+
+  sums=$(dirname "$verified")/SHA256SUMS
+  if [[ -f $sums ]]; then
+    expected=$(awk -v file="${verified##*/}" '{ sub(/^[*]?(\.\/)?/, "", $2) } $2 == file { print $1 }' "$sums")
+    [[ $(sha256sum <"$verified") == "$expected  -" ]] ||
+      die "$1 does not match its checksum in ${1%"${1##*/}"}SHA256SUMS. It is damaged or a different version. Download both files again."
+  fi
+  # shellcheck disable=SC2016
+  read -r is verified_version made_for < <(dpkg-deb --show --showformat '${Package} ${Version} ${Architecture}\n' "$verified")
+  [[ ${is:-} == "$2" ]] || die "$1 is not a $2 package."
+  [[ $made_for == "$3" ]] || die "$1 is for $made_for, but this node is $arch. Use the package for $3."
+}
+
+if [[ $origin ]]; then
+  if ! verify_package "$origin" proxmox-watchdog "$arch"; then
+    [[ $origin == https://* ]] || die "The file $origin does not exist."
+    die "Could not download $origin or its SHA256SUMS."
+  fi
+  package=$verified version=$verified_version
+elif [[ $repository ]]; then
   # The suffix makes each build an upgrade of the one before.
   version=$(sed -n 's/^  "version": "\(.*\)",/\1/p' "$repository/package.json")+local$(date -u +%Y%m%d%H%M)
 else
-  die "There is no proxmox-watchdog_*_$arch.deb next to this script. Pass one with --package, or run the script in a copy of the repository."
+  die "There is no proxmox-watchdog_*_$arch.deb next to this script. Use the install.sh of a release, pass a package with --package, or run the script in a copy of the repository."
 fi
+
+# Prints the version of the node package on this node, if it is installed.
+installed_node_version() {
+  # shellcheck disable=SC2016
+  dpkg-query --show --showformat '${db:Status-Status} ${Version}\n' $NODE_PACKAGE 2>/dev/null | sed -n 's/^installed //p'
+}
 
 # Runs a command in the container, non-interactively and with a locale that every Debian system has.
 inside() { run pct exec "$id" -- env LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@" </dev/null; }
@@ -223,6 +262,10 @@ if [[ $found ]]; then
   install_package || die "Version $version was not installed (see the error above). Container $id still exists, so you can run this script again."
   say "Container $id now has version $version. Check its status with:
   pct exec $id -- proxmox-watchdog status"
+  node_version=$(installed_node_version)
+  [[ ! $node_version || ${node_version%%+*} == "${version%%+*}" ]] ||
+    say "The node package still has version $node_version. To upgrade it and keep its settings, get its new file (see docs/node-package.md) and run:
+  apt install ./${NODE_PACKAGE}_*_all.deb"
   exit
 fi
 
@@ -324,12 +367,72 @@ wrong_memory() {
   wrong_size "$1"
   [[ ! $1 =~ ^[0-9]{1,2}$|^1[0-9][0-9]$ ]] || echo "$1 MiB is too little memory. Use at least 200."
 }
-ask memory 'Memory in MiB' 512 wrong_memory
-disk=${disk:-4}
+memory=${memory:-512} disk=${disk:-4}
+[[ ! $(wrong_memory "$memory") ]] || die "$(wrong_memory "$memory")"
 [[ ! $(wrong_size "$disk") ]] || die "$(wrong_size "$disk")"
 [[ ! $vlan || $vlan =~ ^[1-9][0-9]{0,3}$ && $vlan -le 4094 ]] || die "$vlan is not a valid VLAN tag. Use a number from 1 to 4094."
 
-say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version. It will get an API token for $API_USER."
+# --- Offer the node package ---
+
+# Sets `node_package` to a file from the same place as the watchdog's package. It must never come out of the container,
+# because its scripts run as root on the node.
+find_node_package() {
+  local file=${NODE_PACKAGE}_${version}_all.deb
+  if [[ $is_release ]]; then
+    verify_package "$(locate_released "$file")" $NODE_PACKAGE all && node_package=$verified
+  elif [[ $origin ]]; then
+    verify_package "${origin%"${origin##*/}"}$file" $NODE_PACKAGE all && node_package=$verified
+  else
+    sh "$repository/deploy/lxc/build-node.sh" "$version" "$scratch/$file" && node_package=$scratch/$file
+  fi
+}
+
+offer_node_package() {
+  local answer
+  if ! find_node_package; then
+    say "The package that lets $node repair itself is not offered, because ${NODE_PACKAGE}_${version}_all.deb is not available beside the watchdog's package. You can add it later with \`proxmox-watchdog setup updates\`."
+    return
+  fi
+  cat <<END
+
+The container goes down with $node, so it cannot repair it. With the package
+$NODE_PACKAGE, the node itself would
+  - reboot 30 seconds after a kernel panic, by setting kernel.panic;
+  - reset a network card that hangs (not yet tested on hardware);
+  - restore the lost address of a bridge, with ifreload if necessary;
+  - start pve-cluster, pvedaemon and pveproxy after they have failed.
+These repairs act at once. The watchdog's dry-run and pause do not stop them.
+A freeze without a panic still needs the hardware timer, which stays off.
+
+The package adds shell scripts, systemd timers, drop-ins for pve-guests and
+qmeventd, and $NODE_SETTINGS. It restarts qmeventd, and the
+guests keep running. To undo all of it: apt purge $NODE_PACKAGE
+END
+  while true; do
+    read -r -p "Install it on $node? [Y/n] " answer || die 'No answer. Nothing was changed.'
+    case ${answer,,} in
+      '' | y | yes) return ;;
+      n | no) node_package='' && return ;;
+      *) say 'Answer y or n.' ;;
+    esac
+  done
+}
+
+# Succeeds if the node package is installed and makes all four repairs.
+has_repairs() {
+  [[ $(installed_node_version) && $(grep -csxE "($NODE_REPAIRS)='yes'" $NODE_SETTINGS) == 4 ]]
+}
+
+node_package=''
+if [[ $(installed_node_version) ]]; then
+  say "$node already has the node package, which is left as it is."
+elif [[ -e $NODE_SETTINGS ]]; then
+  say "The node package is not offered, because $node has settings from an earlier installation. To delete them, run: apt purge $NODE_PACKAGE"
+elif [[ ! $yes ]] && dpkg --compare-versions "$version" ge 0.6.0; then
+  offer_node_package
+fi
+
+say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version. It will get an API token for $API_USER.${node_package:+ $node will get the node package.}"
 confirm
 
 # --- Use an existing Debian template, or download the newest one ---
@@ -395,6 +498,26 @@ done
   die "The container has no IPv4 address after 30 s. Check that there is a DHCP server on $bridge, or pass --address."
 install_package || die "The package was not installed (see the error above)."
 unfinished=''
+
+# --- Install the node package ---
+
+# This comes after the container, so that a failed installation leaves nothing on the node.
+install_node_package() {
+  run dpkg --install "$node_package" &&
+    run sed -i -E "s/^($NODE_REPAIRS)=.*/\\1='yes'/" $NODE_SETTINGS &&
+    run $NODE_PACKAGE apply
+}
+
+if [[ $node_package ]]; then
+  # An interruption would leave the package half installed.
+  trap '' INT TERM HUP
+  if install_node_package; then
+    [[ $dry_run ]] || $NODE_PACKAGE status | grep -v '^off ' | fold -s -w 80
+  else
+    dpkg --purge $NODE_PACKAGE &>/dev/null
+    say "The node package was not installed (see the error above). The watchdog works without it, and you can add it later with \`proxmox-watchdog setup updates\`."
+  fi
+fi
 if [[ $dry_run ]]; then
   say "It would then create the user $API_USER, its roles and a token with pveum, and run \`proxmox-watchdog setup\` in the container."
   exit 0
@@ -439,9 +562,11 @@ create_token() {
 }
 
 token_file=/etc/proxmox-watchdog/new-token
+repairs=()
+! has_repairs || repairs=(--repairs-on "$node")
 create_token || die "The API token was not created (see the error above). The container is ready, so you can continue with:
   pct enter $id
-  proxmox-watchdog setup"
+  proxmox-watchdog setup ${repairs[*]}"
 
 # --- Continue with the guided set-up ---
 
@@ -451,6 +576,7 @@ fingerprint=$({ grep '"pveproxy-ssl.pem"' <<<"$certificates" || grep '"pve-ssl.p
 own_address=$(api /cluster/status | grep -E '"local":"?1' | field ip)
 setup=(proxmox-watchdog setup --address "${own_address:-$node}" --token-file "$token_file")
 [[ ! $fingerprint ]] || setup+=(--fingerprint "$fingerprint")
+setup+=("${repairs[@]}")
 
 if [[ ! $yes ]] && pct exec "$id" -- env LC_ALL=C.UTF-8 "${setup[@]}" --grant-later; then
   inside rm -f $token_file

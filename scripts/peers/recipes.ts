@@ -155,6 +155,7 @@ export const RECIPES: readonly Recipe[] = [
     check: { args: ['--version'], expectedOutput: /ansible-playbook \[core/ },
   },
   { name: 'shellcheck', packages: [['shellcheck']], check: { args: ['--version'], expectedOutput: /ShellCheck/ } },
+  { name: 'wget', packages: [['wget']], check: { args: ['--version'], expectedOutput: /GNU Wget/ } },
   // These tools build, store and run container images.
   {
     name: 'podman',

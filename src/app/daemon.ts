@@ -372,7 +372,7 @@ export class RunningDaemon implements Daemon {
       clusters: currentClusters(this).map(({ model }) => model),
       getCheckContext,
       wedgedHosts: this.#listWedgedHosts(),
-      resetsCards: configuration.nodes?.networkCards.reset,
+      cardResetHosts: configuration.nodes?.networkCards.reset ? configuration.nodes.hosts : [],
       found: [...(this.#services.unprotectedHosts?.risks ?? []), ...findSettingRisks(configuration)],
     })
     return markAccepted(risks, this.alerting.silences())

@@ -5,6 +5,7 @@ import {
   type NodeStatus,
   type PackageCommand,
 } from '../app/node-package/managed-node.ts'
+import { isNodeActing } from '../app/node-package/settings-file.ts'
 import type { Configuration } from '../config/configuration.ts'
 import { listClusterHosts } from '../config/nodes.ts'
 import { findName } from '../core/find-name.ts'
@@ -150,16 +151,17 @@ function nodeFailureToExitStatus({ code }: NodeFailure): ExitStatus {
 }
 
 function formatNextStepHint(
-  { nodes, mode }: Configuration,
+  configuration: Configuration,
   subcommand: PackageCommand,
   changedNodes: readonly string[],
 ): string | undefined {
+  const { nodes } = configuration
   if (!nodes?.networkRescue.enabled && !nodes?.networkCards.reset) return undefined
   const configuredHosts = changedNodes.filter((name) => nodes.hosts.includes(name))
   if (subcommand === 'remove' && configuredHosts.length > 0) {
     return `A power cycle of ${formatList(configuredHosts)} may be delayed for up to another hour to give the node time to repair its network. To remove the delay now, change \`nodes.hosts\` or remove \`nodes\`.`
   }
-  if (subcommand === 'remove' || mode === 'act') return undefined
+  if (subcommand === 'remove' || changedNodes.every((name) => isNodeActing(configuration, name))) return undefined
   return 'With `mode: dry-run` the nodes only log network repairs instead of making them. After changing the mode, run `proxmox-watchdog nodes configure --all`.'
 }
 

@@ -46,3 +46,10 @@ test.skipIf(spawnSync('ssh-keygen', ['-?']).error)('the printed command removes 
   execFileSync('sh', ['-c', command.replace('/etc/pve/priv/authorized_keys', authorized)])
   expect(readFileSync(authorized, 'utf8')).toBe(other)
 })
+
+test('without SSH, uninstall-check says how to remove the node package on the node', async () => {
+  const { folder, check } = configure()
+  const file = join(folder, 'config.yaml')
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/ +ssh: .*\n/, ''))
+  expect((await check()).out).toMatch(/As root on pve1:\s+apt purge proxmox-watchdog-node/)
+})

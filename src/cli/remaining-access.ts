@@ -2,6 +2,7 @@ import { readPublicKey } from '../app/setup/ssh-access.ts'
 import type { Configuration } from '../config/configuration.ts'
 import { formatTokenRemoval } from '../core/audit/access/role-commands.ts'
 import { shellQuote } from '../core/escape.ts'
+import { formatList } from '../core/format.ts'
 
 /** Lists the tokens and keys that still work after the watchdog is removed, each with the command that revokes it. */
 export async function listRemainingAccess({ proxmox, pbs, ups, nodes }: Configuration): Promise<string[]> {
@@ -12,10 +13,14 @@ export async function listRemainingAccess({ proxmox, pbs, ups, nodes }: Configur
       ? `sed -i '\\#${key.output.split(' ')[1]}#d' ${file}`
       : `# ${keyFile} could not be read. Delete the line with its public key from ${file}.`
   }
-  const items =
-    nodes === undefined
-      ? []
-      : [['The node package. Remove it first, from here:', 'proxmox-watchdog nodes remove --all']]
+  const items: string[][] = []
+  if (nodes !== undefined) {
+    items.push(
+      proxmox.some(({ ssh }) => ssh !== undefined)
+        ? ['The node package. Remove it first, from here:', 'proxmox-watchdog nodes remove --all']
+        : [`The node package. As root on ${formatList(nodes.hosts)}:`, 'apt purge proxmox-watchdog-node'],
+    )
+  }
   for (const { cluster, auth, ssh } of proxmox) {
     const where = `As root on one node of ${cluster}:`
     items.push(

@@ -40,6 +40,7 @@ export function validateNodesSection(parsed: ParsedFile): ConfigFinding[] {
     )
   return [
     ...findUnknownHosts(nodes.hosts ?? [], 'hosts'),
+    ...findUnknownHosts(nodes.actInDryRun ?? [], 'actInDryRun'),
     ...findUnknownHosts(nodes.bootGate.except, 'bootGate', 'except'),
   ]
 }

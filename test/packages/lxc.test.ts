@@ -1,119 +1,25 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { afterAll, beforeEach, describe, expect, test } from 'vitest'
-import { buildRoleCommands } from '../../src/core/audit/access/role-commands.ts'
+import { describe, expect, test } from 'vitest'
 import { missingPeers, peer } from '../peers/find-peer.ts'
-
-const here = fileURLToPath(new URL('.', import.meta.url))
-const script = join(here, '../../deploy/lxc/install.sh')
-const folder = mkdtempSync(join(tmpdir(), 'watchdog-lxc-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
-
-const has = (program) => spawnSync(program, ['--version']).error === undefined
-const why = has('dpkg-deb') && has('script') ? '' : ': dpkg-deb or script of util-linux is missing'
-const arch = spawnSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).stdout?.trim()
-
-/** Builds an empty package. The installation of the real one is tested in deb.test.ts. */
-function build({ name = 'proxmox-watchdog', version = '0.2.0', made = arch } = {}) {
-  const content = join(folder, 'content/DEBIAN')
-  mkdirSync(content, { recursive: true })
-  const control = {
-    Package: name,
-    Version: version,
-    Architecture: made,
-    Maintainer: 'a <a@example.com>',
-    Description: 'a',
-  }
-  writeFileSync(
-    join(content, 'control'),
-    Object.entries(control)
-      .map((pair) => `${pair.join(': ')}\n`)
-      .join(''),
-  )
-  const file = join(folder, `${name}_${version}_${made}.deb`)
-  spawnSync('dpkg-deb', ['--build', '-Znone', join(folder, 'content'), file])
-  return file
-}
-const file = why === '' ? build() : ''
-
-/** The fake node on which the stand-ins for Proxmox's commands operate. See lxc/node/proxmox.sh. */
-let node = ''
-beforeEach(() => {
-  node = mkdtempSync(join(folder, 'node-'))
-  mkdirSync(join(node, 'guests'))
-  const templates = ['12.12-1', '13.6-1'].map(
-    (version) => `debian-${version.slice(0, 2)}-standard_${version}_${arch}.tar.zst`,
-  )
-  have({
-    nodes: ['pve1', 'pve2'],
-    storages: [
-      'ceph rbd rootdir,images active',
-      'local dir vztmpl,iso,backup active',
-      'local-lvm lvmthin rootdir,images active',
-    ],
-    bridges: ['vmbr0', 'vmbr1'],
-    templates: [],
-    offered: [],
-    published: ['alpine-3.22-default_20250617_amd64.tar.xz', ...templates],
-    faults: [],
-    log: [],
-    'role-commands': rolesOf('views'),
-    'role-commands-after': rolesOf('views', 'journals'),
-  })
-})
-const rolesOf = (...features) => buildRoleCommands({ features, user: 'watchdog@pve', token: 'watchdog', major: 9 })
-const read = (name) => readFileSync(join(node, name), 'utf8')
-function have(files) {
-  for (const [name, lines] of Object.entries(files))
-    writeFileSync(join(node, name), lines.map((line) => `${line}\n`).join(''))
-}
-const guest = (id) =>
-  existsSync(join(node, 'guests', id)) ? readFileSync(join(node, 'guests', id), 'utf8') : undefined
-const ours = 'type: lxc\nhostname: dog\ntags: a;proxmox-watchdog\n'
-const changes = () =>
-  readFileSync(join(node, 'log'), 'utf8').match(/^(?:pct (?!status|config)|pveam (?:update|download)).*/gm) ?? []
-
-const environment = (more = {}) => ({ NODE: node, PATH: `${here}lxc/node:/usr/bin:/bin`, TERM: 'dumb', ...more })
-const joined = (text) => text.replace(/\s*\n\s*/g, ' ')
-
-function install(args, env = {}, from = script) {
-  const { status, stdout, stderr } = spawnSync('bash', [from, ...args], { env: environment(env), encoding: 'utf8' })
-  const wide = `${stdout}${stderr}`.split('\n').filter((line) => line.length > 80 && !/^\+|\S{60}/.test(line))
-  expect(wide).toEqual([])
-  return { status, out: joined(stdout), err: joined(stderr) }
-}
-
-/** Runs the installer on an 80-column terminal, and types the next of `answers` whenever its output matches `until`. */
-function converse(args, answers, until = /: $|\[Y\/n\] $/) {
-  const command = ['stty cols 80 && exec bash', script, '--package', file, ...args].join(' ')
-  const child = spawn('script', ['-qec', command, '/dev/null'], { env: environment({ SHELL: '/bin/sh' }) })
-  let [out, seen] = ['', 0]
-  child.stdout.on('data', (data) => {
-    out += data
-    if (!until.test(out.slice(seen))) return
-    seen = out.length
-    child.stdin.write(answers.shift() ?? '\x04')
-  })
-  return new Promise((resolve) => {
-    child.on('close', (status) =>
-      resolve({ status, out: out.replaceAll('\r', '').replace(/ +$/gm, ''), left: answers }),
-    )
-  })
-}
+import {
+  arch,
+  build,
+  changes,
+  converse,
+  file,
+  folder,
+  guest,
+  have,
+  install,
+  node,
+  ours,
+  read,
+  script,
+  why,
+} from './lxc/fake-node.ts'
 
 describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
   test('with --yes the installer creates a container, installs the package and prints the next steps, and a second run upgrades it', () => {
@@ -190,8 +96,6 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       '192.168.1.50/24',
       '192.168.2.1',
       '192.168.1.1',
-      '64',
-      '',
       'y',
     ]
     const { status, out, left } = await converse(
@@ -226,9 +130,6 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       The gateway 192.168.2.1 must be a different address in the subnet of
       192.168.1.50/24.
       Gateway [192.168.1.1]: 192.168.1.1
-      Memory in MiB [512]: 64
-      64 MiB is too little memory. Use at least 200.
-      Memory in MiB [512]:
       Container 101 (watchdog) on pve1: 4 GiB on local-lvm, 512 MiB, 192.168.1.50/24
       on vmbr1, proxmox-watchdog 0.2.0. It will get an API token for watchdog@pve.
       Continue? [Y/n] y
@@ -276,7 +177,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
 
   test('the installer hands a new token to setup, and then grants what the chosen features need', async () => {
     have({ faults: ['acme'] })
-    const { status, out } = await converse([], Array(9).fill('\n'))
+    const { status, out } = await converse([], Array(7).fill('\n'))
     expect(status, out).toBe(0)
     expect(read('root-100/configured')).toBe(
       'proxmox-watchdog setup --address 192.168.1.11 --token-file /etc/proxmox-watchdog/new-token --fingerprint 2B:FF --grant-later\n',
@@ -301,7 +202,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     ['the token cannot be created', 'access', /no quorum!\n.*The API token was not created/],
   ])('if %s, the installer keeps the container and says how to continue', async (_, fault, says) => {
     have({ faults: [fault] })
-    const { status, out } = await converse([], Array(9).fill('\n'))
+    const { status, out } = await converse([], Array(7).fill('\n'))
     expect(out).toMatch(says)
     expect(status).toBe(1)
     expect(guest('100')).toMatch(/^status: running$/m)
@@ -310,7 +211,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
   test('on Ctrl-C the installer removes the container that it created, and no other', async () => {
     have({ faults: ['hangs'], templates: [`local:vztmpl/debian-12-standard_12.7-1_${arch}.tar.zst`] })
     writeFileSync(join(node, 'guests/100'), 'node: pve1\ntype: lxc\nhostname: web\nstatus: running\n')
-    const { status, out } = await converse(['--yes'], ['\x03'], /waiting for a mirror/)
+    const { status, out } = await converse(['--yes'], ['\x03'], { until: /waiting for a mirror/ })
     expect(out).toContain('Removing the unfinished container 101.')
     expect(status).toBe(130)
     expect(readdirSync(join(node, 'guests'))).toEqual(['100'])
@@ -354,6 +255,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     ['an unknown option', ['--ip', 'dhcp'], /Unknown option --ip\. See install\.sh --help/],
     ['an option without its value', ['--storage', '--yes'], /--storage needs a value/],
     ['a node elsewhere', ['--yes', '--node', 'pve2', '--package', file], /This is pve1, .* to pve2 and run it there/],
+    ['too little memory', ['--yes', '--memory', '64', '--package', file], /64 MiB is too little memory/],
     ['a wrong value', ['--yes', '--address', '10.1.1.0/24', '--package', file], /is a network or broadcast address/],
     [
       'a cluster that does not answer',
@@ -387,10 +289,6 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
 
     writeFileSync(join(beside, 'SHA256SUMS'), `${sum.replace(/^./, 'x')}  ${basename(file)}\n`)
     expect(install(['--yes'], {}, copy).err).toMatch(/does not match its checksum in .*SHA256SUMS/)
-    const page = `https://example.com/${basename(file)}`
-    expect(install(['--yes', '--package', page]).err).toMatch(/404: Not Found.*Could not download .* or its SHA256SUMS/)
-    cpSync(beside, join(node, 'site'), { recursive: true })
-    expect(install(['--yes', '--package', page]).err).toMatch(/does not match its checksum in .*SHA256SUMS/)
     const foreign = build({ made: arch === 'arm64' ? 'amd64' : 'arm64' })
     expect(install(['--yes', '--package', foreign]).err).toMatch(/\.deb is for .*, but this node is /)
     expect(install(['--yes', '--package', build({ name: 'hello' })]).err).toMatch(/is not a proxmox-watchdog package/)
@@ -407,7 +305,9 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
 
 const unchecked = missingPeers('shellcheck')
 test.skipIf(unchecked)(`shellcheck finds nothing in the installer${unchecked ? `: ${unchecked}` : ''}`, () => {
-  expect(spawnSync(peer('shellcheck').path, [script, join(script, '../build.sh')], { encoding: 'utf8' })).toMatchObject(
-    { stdout: '', status: 0 },
-  )
+  expect(
+    spawnSync(peer('shellcheck').path, [script, join(script, '../build.sh'), join(script, '../build-node.sh')], {
+      encoding: 'utf8',
+    }),
+  ).toMatchObject({ stdout: '', status: 0 })
 })

@@ -53,6 +53,13 @@ test.each(['tests.yml', 'deep-tests.yml'])('%s lets git read the older releases 
   expect(steps.some(({ run }) => run?.includes('safe.directory'))).toBe(true)
 })
 
+test('a release publishes nothing before the deep tests and the guards have passed', () => {
+  const { tests, 'deep-tests': deep, ...publishers } = parse(read(`${FOLDER}/release.yml`)).jobs
+  expect(Object.values(publishers).map(({ needs }) => needs)).toEqual(Array(2).fill(['tests', 'deep-tests']))
+  const onTag = stepsOf(parse(read(deep.uses)).jobs).filter((step) => step.if !== "github.ref_type != 'tag'")
+  expect(onTag.map(({ run }) => run)).toEqual(expect.arrayContaining(['npm run test:deep', 'npm run test:guards']))
+})
+
 describe.each(parts)('%s', (_, text, steps) => {
   const commands = steps.flatMap(({ run }) => (run === undefined ? [] : [run]))
 

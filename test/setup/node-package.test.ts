@@ -92,3 +92,25 @@ test('card resets are turned on and off by an option, and only a person at a ter
   expect([site.written().nodes, hasInspectedNodes()]).toEqual([{ networkCards: { reset: false } }, true])
   expect(off.output).toMatch(/Nothing was changed.*nodes configure --all/s)
 })
+
+const INSTALLED_REPAIRS = {
+  actInDryRun: ['pve1'],
+  networkCards: { reset: true },
+  retryServices: true,
+  rebootOnPanic: true,
+}
+
+test('the repairs that install.sh has turned on are recorded for its node only, until SSH reaches the others', async () => {
+  const site = await openSite()
+  for (const _ of ['first', 'repeated']) await site.setup('proxmox', { ...UNATTENDED, repairsOn: 'pve1' })
+  expect(site.written().nodes).toEqual({ hosts: ['pve1'], ...INSTALLED_REPAIRS })
+  const { output } = await site.setup('updates', { ...UNATTENDED, sshFor: 'node-package' })
+  expect(output).toContain('The other nodes will get the same repairs as pve1')
+  expect(site.written().nodes).toEqual(INSTALLED_REPAIRS)
+})
+
+test('repairs on a node that is not a host are not recorded', async () => {
+  const site = await openSite()
+  const { output } = await site.setup('proxmox', { ...UNATTENDED, repairsOn: 'pve7' })
+  expect([output, site.written().nodes]).toEqual([expect.stringContaining('pve7 are not recorded'), undefined])
+})

@@ -117,6 +117,7 @@ check_settings() (
   case $NETWORK_RESCUE in yes | no | dry-run) ;; *) expected NETWORK_RESCUE 'yes, no or dry-run' ;; esac
   case $CARD_RESET in yes | no | dry-run) ;; *) expected CARD_RESET 'yes, no or dry-run' ;; esac
   case $SERVICE_RETRY in yes | no | dry-run) ;; *) expected SERVICE_RETRY 'yes, no or dry-run' ;; esac
+  case $PANIC_REBOOT in yes | no | dry-run) ;; *) expected PANIC_REBOOT 'yes, no or dry-run' ;; esac
   case $PIN_INTERFACES in yes | no) ;; *) expected PIN_INTERFACES 'yes or no' ;; esac
   case $WITNESSES in yes | no) ;; *) expected WITNESSES 'yes or no' ;; esac
   case $NETCONSOLE_ADDRESS in *[!0-9a-fA-F.:]*) expected NETCONSOLE_ADDRESS 'an IP address' ;; esac

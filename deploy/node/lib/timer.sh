@@ -3,9 +3,6 @@
 
 # The timer is enabled while $TIMER/driver exists.
 TIMER=$STATE/timer
-PANIC=/proc/sys/kernel/panic
-# This is longer than a timer takes. A BMC's timer must expire before the reboot, or it would interrupt the next boot.
-PANIC_SECONDS=30
 BRAKE_BOOTS=3
 STABLE_SECONDS=3600
 
@@ -105,14 +102,10 @@ turn_timer_on() {
 
 # The driver stays loaded, because watchdog-mux must never be restarted on a running node.
 turn_timer_off() {
-  if [ -e "$RUN/timer-panic" ] && grep -qx "$PANIC_SECONDS" "$PANIC"; then echo 0 >"$PANIC"; fi
   systemctl --quiet --no-reload disable "$NAME-timer.service"
-  rm -f "$TIMER/driver" "$TIMER/proof" "$TIMER/crashes" "$TIMER/braked" "$RUN/timer-panic" "$RUN/timer-problem" &&
-    { [ ! -d "$TIMER" ] || sync "$TIMER"; }
-}
-
-reboot_on_panic() {
-  if grep -qx 0 "$PANIC"; then touch "$RUN/timer-panic" && echo "$PANIC_SECONDS" >"$PANIC"; fi
+  rm -f "$TIMER/driver" "$TIMER/proof" "$TIMER/crashes" "$TIMER/braked" "$RUN/timer-problem" || return
+  restore_panic
+  [ ! -d "$TIMER" ] || sync "$TIMER"
 }
 
 timer_enable() {
@@ -197,5 +190,5 @@ fall_back() {
 
 # The brake counts unclean boots until the node has stayed up for a while. It needs no clock, which a reset may upset.
 release_brake() {
-  [ "$(now)" -lt "$STABLE_SECONDS" ] || rm -f "$TIMER/crashes"
+  [ "$(now)" -lt "$STABLE_SECONDS" ] || rm -f "$TIMER/crashes" "$RECENT_CRASHES"
 }

@@ -11,6 +11,7 @@ note_boot() {
   [ "$WITNESSES" = no ] || set_up_pstore
   if [ -e "$BOOT_MARKER" ] && ! grep -qx "$boot" "$BOOT_MARKER"; then
     count "$STATE/unclean-boots"
+    count "$RECENT_CRASHES"
     touch "$RUN/unclean"
     log warning 'the previous boot did not end with a clean shutdown'
     report_pstore

@@ -30,6 +30,13 @@ export type NodeStatus = { readonly version?: string; readonly parts: readonly C
 
 const SUPPORTED_PVE_VERSIONS = [7, 8, 9]
 
+/** The settings that older versions of the package reject, each with the script that came with it. */
+const SCRIPTS_BY_NEWER_SETTING = {
+  CARD_RESET: 'network-cards.sh',
+  SERVICE_RETRY: 'service-retry.sh',
+  PANIC_REBOOT: 'panic.sh',
+}
+
 /** Compares the package installed on a node with what the configuration requires. */
 export class ManagedNode {
   readonly name: string
@@ -50,6 +57,10 @@ export class ManagedNode {
     if (settings === undefined) return { ok: false, sentence: `${this.name} is not listed in \`nodes.hosts\`.` }
     if (command === 'configure' && installed.state !== 'installed') {
       return { ok: false, sentence: `The package is not installed on ${this.name}: ${this.#commandHint('install')}.` }
+    }
+    if (command === 'configure' && wouldReject(installed, settings)) {
+      const sentence = `The package on ${this.name} is too old for the new settings: ${this.#commandHint('install')}.`
+      return { ok: false, sentence }
     }
     if (!SUPPORTED_PVE_VERSIONS.includes(installed.pveMajorVersion ?? 0)) {
       const platformText =
@@ -130,6 +141,15 @@ export class ManagedNode {
   #commandHint(command: PackageCommand): string {
     return `run \`proxmox-watchdog nodes ${command} ${this.name}\``
   }
+}
+
+/** Reports whether the installed package lacks one of the settings, which would stop all of its features. */
+function wouldReject({ checksums }: InstalledPackage, settings: string): boolean {
+  const has = (file: string) => checksums.has(`/usr/lib/${NODE_PACKAGE_NAME}/${file}`)
+  return (
+    has('defaults') &&
+    Object.entries(SCRIPTS_BY_NEWER_SETTING).some(([name, script]) => settings.includes(`\n${name}=`) && !has(script))
+  )
 }
 
 function packageDiff({ state, version, checksums }: InstalledPackage): string[] {

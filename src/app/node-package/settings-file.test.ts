@@ -65,6 +65,7 @@ test.each([
 
 test.each([
   ['hosts: [pve7]', 'no host named pve7'],
+  ['actInDryRun: [pve7]', 'no host named pve7'],
   ['bootGate: { except: [pve7] }', 'no host named pve7'],
   ['bootGate: { urls: ["https://nas/a b"] }', 'without spaces'],
   ['bootGate: { truenas: ["https://nas/ui/"] }', 'without a path'],
@@ -100,4 +101,24 @@ test('the nodes retry failed services only with consent, and not in dry-run', ()
   expect(settings('mode: act\nnodes: {}')).not.toContain('SERVICE_RETRY')
   expect(settings(`mode: act\n${consent}`)).toContain("SERVICE_RETRY='yes'")
   expect(settings(`mode: dry-run\n${consent}`)).toContain("SERVICE_RETRY='dry-run'")
+})
+
+test('a node reboots after a panic only with consent, and not in dry-run', () => {
+  expect(settings('mode: act\nnodes: {}')).not.toContain('PANIC_REBOOT')
+  expect(settings('mode: act\nnodes: { rebootOnPanic: true }')).toContain("PANIC_REBOOT='yes'")
+  expect(settings('mode: dry-run\nnodes: { rebootOnPanic: true }')).toContain("PANIC_REBOOT='dry-run'")
+})
+
+test('`nodes.retryServices` overrides `recovery.startFailedServices`', () => {
+  const both = (retry: boolean) => `nodes: { retryServices: ${retry} }\nrecovery: { startFailedServices: ${!retry} }`
+  expect(settings(`mode: act\n${both(true)}`)).toContain("SERVICE_RETRY='yes'")
+  expect(settings(`mode: act\n${both(false)}`)).not.toContain('SERVICE_RETRY')
+})
+
+test('in dry-run, only the nodes under `actInDryRun` make their repairs', () => {
+  const text =
+    'mode: dry-run\nnodes: { actInDryRun: [pve1], rebootOnPanic: true, retryServices: true, networkCards: { reset: true } }'
+  const listWith = (value: string, node: string) => settings(text, node)?.match(new RegExp(`\\w+(?=='${value}')`, 'g'))
+  const repairs = ['NETWORK_RESCUE', 'CARD_RESET', 'SERVICE_RETRY', 'PANIC_REBOOT']
+  expect([listWith('yes', 'pve1'), listWith('dry-run', 'pve2')]).toEqual([repairs, repairs])
 })

@@ -7,30 +7,38 @@ type NodesConfiguration = NonNullable<Configuration['nodes']>
 const HEADER =
   '# Generated from the watchdog configuration. `proxmox-watchdog nodes configure` will overwrite any edits.'
 
+/** Reports whether a node makes its repairs. Otherwise it only logs them. */
+export function isNodeActing({ mode, nodes }: Configuration, node: string): boolean {
+  return mode === 'act' || nodes?.actInDryRun?.includes(node) === true
+}
+
 /**
  * Renders /etc/default/proxmox-watchdog-node for one node. `watchdogAddress` is the watchdog's address as that node
  * sees it.
  */
 export function renderSettingsFile(
-  { mode, netconsole, recovery }: Configuration,
+  configuration: Configuration,
   nodes: NodesConfiguration,
   node: string,
   watchdogAddress: string,
 ): string {
-  const { bootGate, networkRescue, networkCards, witnesses } = nodes
+  const { netconsole, recovery } = configuration
+  const { bootGate, networkRescue, networkCards, witnesses, retryServices = recovery.startFailedServices } = nodes
+  const enabled = isNodeActing(configuration, node) ? 'yes' : 'dry-run'
   const values = {
     ...(bootGate.except.includes(node) ? {} : bootGateVariables(bootGate)),
-    NETWORK_RESCUE: networkRescue.enabled && mode === 'dry-run' ? mode : yesOrNo(networkRescue.enabled),
+    NETWORK_RESCUE: networkRescue.enabled ? enabled : 'no',
     RESCUE_IGNORE: networkRescue.ignore.join(' '),
     RESCUE_INTERVAL: formatSeconds(networkRescue.intervalMs),
-    // Older versions of the node package reject unknown settings, so CARD_* and SERVICE_RETRY are written only if their
+    // Older versions of the node package reject unknown settings, so those of newer features are written only if the
     // features are enabled.
     ...(networkCards.reset && {
-      CARD_RESET: mode === 'dry-run' ? mode : 'yes',
+      CARD_RESET: enabled,
       CARD_RESET_LIMIT: String(networkCards.maxResets),
       CARD_PEERS: [...new Set([...networkCards.peers, watchdogAddress])].filter(isSpecificAddress).join(' '),
     }),
-    ...(recovery.startFailedServices && { SERVICE_RETRY: mode === 'dry-run' ? mode : 'yes' }),
+    ...(retryServices && { SERVICE_RETRY: enabled }),
+    ...(nodes.rebootOnPanic && { PANIC_REBOOT: enabled }),
     OFFLOADS_OFF: networkCards.offloadsOff.join(' '),
     PIN_INTERFACES: yesOrNo(nodes.pinInterfaces),
     WITNESSES: yesOrNo(witnesses),

@@ -50,6 +50,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--remove-nodes', 'remove the nodes that have left the cluster')
     .option('--runs-on <host>', 'the host that the watchdog runs on; it will never be power-cycled')
     .option('--runs-in <id>', 'the guest that the watchdog runs in, or none if that is on none of the hosts')
+    .option('--repairs-on <node>', 'record that install.sh has turned on the repairs of the node package there')
     .option(
       '--accept-self-cut',
       'power-cycle hosts that may carry the watchdog, if their outlets turn on by themselves',

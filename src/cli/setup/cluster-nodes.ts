@@ -323,6 +323,7 @@ export function removeHost(draft: ConfigurationDraft, name: string): void {
   draft.removeListEntries(['hosts'], (entry) => isRecord(entry) && entry.name === name)
   removeFromPlan(draft, name)
   draft.removeListEntries(['nodes', 'bootGate', 'except'], isHost)
+  draft.removeListEntries(['nodes', 'actInDryRun'], isHost)
   if (draft.get(['updates', 'canary', 'host']) === name) draft.remove(['updates', 'canary'])
   for (const section of ['updates', 'nodes']) {
     // When the last listed host is removed, remove the whole section, because a section without a host list would apply

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { readDependencySources } from '../../app/dependencies/sources.ts'
 import { renderSettingsFile } from '../../app/node-package/settings-file.ts'
 import { planBootGate } from '../../app/setup/boot-gate.ts'
@@ -8,10 +9,45 @@ import type { SetupSession } from './session.ts'
 
 const INSTALL_COMMAND = 'nodes install --all'
 
+/**
+ * Records the repairs that install.sh has turned on for `node`, so that `nodes configure` keeps them. Only that node is
+ * listed, because a power cycle of any other would wait for a repair that never comes.
+ */
+export function recordInstalledRepairs(session: SetupSession, node: string): void {
+  const { dialogue, draft } = session
+  const { hosts, nodes } = session.configuration()
+  const host = hosts.find((entry) => (entry.node ?? entry.name).toLowerCase() === node.toLowerCase())?.name
+  if (host === undefined) {
+    const command = session.command(`setup proxmox --repairs-on ${node}`)
+    dialogue.print(
+      'warning',
+      `The repairs on ${node} are not recorded, because it is not one of the hosts. Add it with: ${command}`,
+    )
+    return
+  }
+  if (!nodes?.hosts.includes(host)) draft.set(['nodes', 'hosts'], [...(nodes?.hosts ?? []), host])
+  if (!nodes?.actInDryRun?.includes(host)) draft.append(['nodes', 'actInDryRun'], host)
+  draft.set(['nodes', 'networkCards', 'reset'], true)
+  draft.set(['nodes', 'retryServices'], true)
+  draft.set(['nodes', 'rebootOnPanic'], true)
+  dialogue.print('good', `The node package repairs ${host} from now on, also while the watchdog is in dry-run.`)
+}
+
+/** With SSH, the package is no longer limited to the node on which install.sh has put it. */
+function extendToAllNodes(session: SetupSession): void {
+  const { dialogue, draft } = session
+  const hosts = draft.get(['nodes', 'hosts'])
+  if (!Array.isArray(hosts) || !isDeepStrictEqual(hosts, draft.get(['nodes', 'actInDryRun']))) return
+  draft.remove(['nodes', 'hosts'])
+  if (session.configuration().nodes?.hosts.length !== hosts.length)
+    dialogue.print('plain', `The other nodes will get the same repairs as ${formatList(hosts)}, but follow dry-run.`)
+}
+
 /** Adds the node package to the draft. With `waitsForStorage`, it also chooses the targets of the boot gate. */
 export async function addNodePackage(session: SetupSession, waitsForStorage: boolean): Promise<void> {
   const { dialogue, draft } = session
   draft.set(['nodes'], draft.get(['nodes']) ?? {})
+  extendToAllNodes(session)
   session.suggestedCommands.set(INSTALL_COMMAND, 'installs the node package and its settings on every node')
   const { storages, urls, truenas, nfs, iscsi, ports } = session.configuration().nodes?.bootGate ?? {}
   const targets = [storages, urls, truenas, nfs, iscsi, ports].flatMap((list) => list ?? [])

@@ -36,6 +36,7 @@ export type SetupOptions = DeviceOptions & {
   readonly removeNodes?: boolean
   readonly runsOn?: string
   readonly runsIn?: string
+  readonly repairsOn?: string
   readonly acceptSelfCut?: boolean
   readonly hosts?: string
   readonly mayBeOff?: string

@@ -16,6 +16,7 @@ import { Dialogue, type Prompts, SetupAbortedError, StepSkippedError, splitList 
 import { setUpDocker } from './docker.ts'
 import { type FinishOptions, finishSetup } from './finish.ts'
 import { chooseGuestRepairs } from './guest-repairs.ts'
+import { recordInstalledRepairs } from './node-package.ts'
 import { removeChannel, setUpNotifications } from './notifications.ts'
 import { OPTIONS_BY_OPTIONAL_STEP, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
 import { chooseOwnGuest } from './own-guest.ts'
@@ -206,6 +207,7 @@ async function runWizard(
     if (isNew && draft.entries(['hosts']).length === 0) await askForHosts(session)
     if (isNew) proposeSettings(draft, 'first-hosts', { gateway: defaultGateway(), host: session.localHostName })
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
+    if (options.repairsOn !== undefined) recordInstalledRepairs(session, options.repairsOn)
     await chooseGuestRepairs(session, previousConfiguration.proxmox.length > 0)
     await chooseApplicationDiscovery(session, previousConfiguration.proxmox.length > 0)
     await chooseClusterOptions(session, onlyStep === 'proxmox')

@@ -109,6 +109,12 @@ export const nodesSchema = section({
     .min(1, 'expected at least one host')
     .optional()
     .describe('The hosts on which the node package is installed. By default, every host of a cluster under `proxmox`.'),
+  actInDryRun: z
+    .array(entryName())
+    .optional()
+    .describe(
+      'The nodes that make their repairs even with `mode: dry-run`. `install.sh` lists its node here, because `setup act` cannot reach it without SSH.',
+    ),
   bootGate: bootGateSchema
     .prefault({})
     .describe('Storage and services that must be ready before a node starts its guests at boot.'),
@@ -116,6 +122,18 @@ export const nodesSchema = section({
   networkCards: networkCardsSchema
     .prefault({})
     .describe('Prevents network cards such as the e1000e from hanging, and resets them if they do.'),
+  retryServices: z
+    .boolean()
+    .optional()
+    .describe(
+      'Lets the nodes start pve-cluster, pvedaemon and pveproxy after systemd has given up on them. By default, this follows `recovery.startFailedServices`.',
+    ),
+  rebootOnPanic: z
+    .boolean()
+    .optional()
+    .describe(
+      'Lets the nodes reboot 30 seconds after a kernel panic, unless `kernel.panic` is set already. It is off by default, and with `mode: dry-run`.',
+    ),
   pinInterfaces: z.boolean().default(false).describe('Pin the current network interface names to their MAC addresses.'),
   witnesses: z
     .boolean()

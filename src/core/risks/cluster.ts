@@ -10,6 +10,7 @@ import { isExcludedFromRecovery } from '../guests/recover.ts'
 import { getRebootAdvice } from '../reboots/advice.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { RepairOutlook } from '../state/features/guest-repairs.ts'
+import { getClusterFeeds } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
 const UNREADY_REMEDY =
@@ -46,10 +47,20 @@ export function listUnstartedGuestRisks(state: State, context: ClusterContext, i
 }
 
 /** Lists the nodes whose last reboot followed a hang of a network card. */
-export function listHungCardRisks({ model, evidence }: ClusterContext): Risk[] {
+export function listHungCardRisks(
+  state: State,
+  { model, evidence }: ClusterContext,
+  cardResetHosts: readonly string[],
+): Risk[] {
+  const nodeNames = getClusterFeeds(state).peers[model.cluster]?.nodeNames
+  const resetsCard = (node: string) =>
+    state.policy.hosts.some(
+      ({ name, cluster }) =>
+        cluster === model.cluster && (nodeNames?.[name] ?? name) === node && cardResetHosts.includes(name),
+    )
   return model.nodes.flatMap(({ name: node }) => {
     const verdict = evidence.reboots?.[node]?.verdict
-    if (verdict === undefined || getRebootAdvice(verdict).about !== 'network-card-hang') return []
+    if (verdict === undefined || getRebootAdvice(verdict).about !== 'network-card-hang' || resetsCard(node)) return []
     const sentence = `The network card of ${node} hung before its last reboot. If it hangs again, the node and its guests are cut off until it is restarted.`
     return createRisk('no-card-reset', sentence, { cluster: model.cluster, node })
   })

@@ -26,8 +26,8 @@ export type RiskFacts = AlertingTargets & {
   readonly getCheckContext?: (model: ClusterModel) => ClusterContext
   /** The hosts that were wedged within `WEDGED_OFFER_MS`. */
   readonly wedgedHosts?: readonly string[]
-  /** The value of `nodes.networkCards.reset`. */
-  readonly resetsCards?: boolean
+  /** The hosts that are set up to reset a hung network card. */
+  readonly cardResetHosts?: readonly string[]
   /** The risks that were found beforehand, in the configuration and by predicting the failure of each host. */
   readonly found?: readonly Risk[]
 }
@@ -55,7 +55,7 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     ...listRepairRisks(state, clusters, undecidedRepairs),
     ...guestRisks,
     ...listHostRisks(state, facts.wedgedHosts ?? []),
-    ...(facts.resetsCards ? [] : contexts.flatMap(listHungCardRisks)),
+    ...contexts.flatMap((context) => listHungCardRisks(state, context, facts.cardResetHosts ?? [])),
     ...listUnprovenOutletRisks(state),
     ...clusters.flatMap((model) => {
       const nodes = model.nodes.map(({ name, online, lrm }) => ({ node: name, online, lrm, master: false }))

@@ -134,6 +134,14 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
     expect(plan?.ok && (await plan.apply())).toMatchObject({ sentence: expect.stringContaining('has changed since') })
   })
 
+  test('configure writes no setting that an older package would reject', async () => {
+    const list = `/var/lib/dpkg/info/${NAME}.list`
+    await node.must(`sed -i.old '/panic.sh$/d' ${list}`)
+    const result = await nodes('configure pve1 --yes', { nodes: { ...NODES, rebootOnPanic: true } })
+    await node.must(`mv ${list}.old ${list}`)
+    expect(result).toEqual(ends('no', 'too old for the new settings: run `proxmox-watchdog nodes install pve1`'))
+  })
+
   test('install replaces a file that differs, and remove leaves no trace', async () => {
     await node.must(`echo >>/usr/lib/${NAME}/gauges.sh`)
     expect(await nodes('install pve1 --yes')).toEqual(ends('ok', `\n~ /usr/lib/${NAME}/gauges.sh\n`))

@@ -102,6 +102,14 @@ test.each([
   expect(find(code)).toBeUndefined()
 })
 
+test('a hung card stays listed if only another node would reset its card', async () => {
+  const { site, wait, find, reconfigure } = await open({ nodes: '3' })
+  site.act({ kind: 'hang-card', host: 'pve2' })
+  await wait(12)
+  await reconfigure({ nodes: { hosts: ['pve1'], networkCards: { reset: true } } })
+  expect(find('no-card-reset')?.subjects).toEqual(['pve2'])
+})
+
 test('a node package that would not repair the network is listed in act mode', async () => {
   const { find, wait, reconfigure } = await open({ nodes: '1' })
   await reconfigure({ nodes: {} })
