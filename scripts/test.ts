@@ -45,7 +45,7 @@ function runTool(name: string, args: readonly string[], { env, isBackground }: T
   const child = spawn(join(root, 'node_modules/.bin', name), args, {
     cwd: root,
     stdio: 'inherit',
-    env: { ...process.env, PATH: path, ...env },
+    env: { ...process.env, ...env, PATH: path },
   })
   if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL)
   const forward = (signal: NodeJS.Signals) => {
