@@ -151,7 +151,7 @@ export const guestStatusHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
  * not respond, `qmpstatus` has the same value as `status`.
  */
 function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
-  const { haltReason, frozen, bootedMs } = getGuestSystem(guest)
+  const { haltReason, frozen, bootedMs, lacksBalloon } = getGuestSystem(guest)
   if (status !== 'running' || haltReason === 'blocked') return { qmpstatus: status }
   const freeBytes = guest.memoryBytes - memoryUsedInsideBytes(guest)
   const totalBytes = guest.memoryBytes
@@ -166,9 +166,7 @@ function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
   }
   return {
     qmpstatus: haltReason ?? status,
-    balloon: totalBytes,
-    ballooninfo,
-    freemem: freeBytes,
+    ...(lacksBalloon ? {} : { balloon: totalBytes, ballooninfo, freemem: freeBytes }),
     'running-machine': 'pc-i440fx-11.0+pve0',
     'running-qemu': '11.0.1',
     'proxmox-support': {},

@@ -479,6 +479,8 @@ export type GuestSystem = GuestSoftware & {
   bootCount: number
   bootedMs: number
   bootedByWatchdog: boolean
+  /** True for a VM with `balloon: 0`, whose status shows nothing of its memory from inside. */
+  lacksBalloon?: boolean
   /** Set while the guest's operating system is unresponsive after a hang or a reset. Cleared when it has rebooted. */
   frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsAtMs?: number; upMs?: number }
   /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
