@@ -1,5 +1,10 @@
+import type { Instant } from '../time.ts'
+import type { State } from './types.ts'
+
 /** The cached results, keyed by collection and then by the `compute` function. */
 const derivedValueCache = new WeakMap<object, Map<unknown, unknown>>()
+/** Counts the edits in place, which change a state without changing its identity. */
+let editCount = 0
 
 /**
  * Returns a memoized version of `compute`, which takes a state collection such as the outlets. The result is cached
@@ -18,9 +23,28 @@ export function memoizeByCollection<Rows extends object, Result>(
   }
 }
 
-/** Drops the cached results for a collection that was edited in place. */
+/**
+ * Caches what `compute` derives for a subject, such as a host, from the whole state and the time. All results are
+ * dropped when it is called with another state or time, and when any row has changed, so none can be stale.
+ */
+export function memoizeByState<Subject extends object, Result extends object>(
+  compute: (state: State, subject: Subject, now: Instant) => Result,
+): (state: State, subject: Subject, now: Instant) => Result {
+  let cache: { state: State; now: Instant; editCount: number; results: Map<Subject, Result> } | undefined
+  return (state, subject, now) => {
+    if (cache?.state !== state || cache.now !== now || cache.editCount !== editCount)
+      cache = { state, now, editCount, results: new Map() }
+    const { results } = cache
+    const result = results.get(subject) ?? compute(state, subject, now)
+    results.set(subject, result)
+    return result
+  }
+}
+
+/** Drops the cached results that depend on a collection that was edited in place. */
 export function invalidateCollectionCache(rows: object): void {
   derivedValueCache.delete(rows)
+  editCount += 1
 }
 
 /**

@@ -55,7 +55,13 @@ export const TRIGGERS = {
       }),
   },
   round: { liveRound: ({ state }) => (state.liveRound.now === undefined ? NONE : WATCHDOG) },
-  storm: { liveRound: ({ state }) => Object.keys(state.liveRound.now?.storms ?? {}) },
+  // The condition of a storm looks at every host of the cluster, so it is skipped once the alert is open.
+  storm: {
+    liveRound: (context) =>
+      Object.keys(context.state.liveRound.now?.storms ?? {}).filter(
+        (cluster) => !isAlertOpen(context, `ProxmoxStorm/${cluster}`),
+      ),
+  },
   brokenProbe: { liveRound: ({ state }) => state.liveRound.now?.brokenProbes ?? NONE },
   meta: { meta: () => WATCHDOG },
   hostRecord: { hosts: changedHost },
@@ -116,6 +122,10 @@ function hasActiveAlertForVerdict(context: AlertContext, host: string, current: 
   )
     return false
   const key = context.verdictAlertKey(host, current.verdict)
-  const record = key === undefined ? undefined : context.state.alerts[key]
+  return key !== undefined && isAlertOpen(context, key)
+}
+
+function isAlertOpen({ state }: AlertContext, key: string): boolean {
+  const record = state.alerts[key]
   return record !== undefined && record.state !== 'quiet'
 }

@@ -1,7 +1,9 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../../test/faces/situation.ts'
+import { decide } from '../../decide.ts'
 import { listPowerCutHolds } from '../../guards/evaluate.ts'
+import { Draft } from '../../state/draft.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { HostRecord, LiveHostState, State } from '../../state/types.ts'
@@ -197,6 +199,51 @@ describe('a gap in the readings of a UPS', () => {
     expect(findSign({ ...steady, healthySince: ago(1) })).toBe('UPS rack came back')
     expect(findSign({ ...steady, lastLifeAt: ago(3.5) })).toBe('UPS rack came back')
     expect(findSign(steady, ['rack', 'other'])).toBe('UPS rack came back')
+  })
+})
+
+describe('the cache of presence', () => {
+  test('lets a round derive the presence of each host once during a mass failure', () => {
+    let state = healthySiteState({ feeds: {} })
+    const { hosts, intervalMs } = state.policy
+    const playSilentRound = (round: number) => {
+      const now = addMs(NOON, round * intervalMs)
+      const silence = { vantage: 'here', round, says: 'silence', proves: 'none', sentAt: now, receivedAt: now } as const
+      const evidence = hosts.flatMap(({ name, channels }) =>
+        channels.map((channel) => ({ ...silence, host: name, channel: channel.name, detail: 'no reply' })),
+      )
+      state = decide(state, { kind: 'round', round, evidence }, now).state
+    }
+    for (let round = 1; round <= 6; round += 1) playSilentRound(round)
+    expect(Object.values(state.alerts)).toContainEqual(expect.objectContaining({ name: 'ProxmoxStorm' }))
+
+    // Every derivation begins with the first row of the table.
+    const firstSign = vi.spyOn(SIGNS[TRANSITIONS[0]!.on], 'find')
+    onTestFinished(() => firstSign.mockRestore())
+    playSilentRound(7)
+    expect(firstSign.mock.calls.map(([{ host }]) => host.name).sort()).toEqual(hosts.map(({ name }) => name).sort())
+  })
+
+  test('does not hide a shutdown from the guards if the same decision records it', () => {
+    const { state, host } = build({})
+    const draft = new Draft(state, NOON)
+    // From the first change on, a draft edits the same objects in place.
+    draft.updateHostRecord('pve2', {})
+    for (const each of [draft.state, { ...draft.state }]) {
+      const listHolds = () => listPowerCutHolds(each, host, 'recovery', NOON).map(({ code }) => code)
+      draft.updateHostRecord('pve2', { stop: undefined })
+      expect(listHolds()).not.toContain('shut-down')
+      draft.updateHostRecord('pve2', { stop: shutdown })
+      expect(listHolds()).toContain('shut-down')
+    }
+  })
+
+  test('does not answer for another time or another state', () => {
+    const { state, host } = build({ record: { stop: { ...shutdown, kind: 'rebooting', at: ago(2) } } })
+    expect(getPresence(state, host, NOON).state).toBe('starting')
+    expect(getPresence({ ...state, hosts: {} }, host, NOON).state).toBe('failed')
+    expect(getPresence(state, host, NOON).state).toBe('starting')
+    expect(getPresence(state, host, addMs(NOON, host.bootGraceMs)).state).toBe('failed')
   })
 })
 

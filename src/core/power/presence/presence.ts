@@ -3,6 +3,7 @@ import type { HostStop } from '../../state/features/evidence.ts'
 import type { RequestPurpose } from '../../state/features/power.ts'
 import type { PresenceState, Responsible } from '../../state/features/presence.ts'
 import { getHostRecord, getRoundState } from '../../state/initial.ts'
+import { memoizeByState } from '../../state/memoize.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { State } from '../../state/types.ts'
@@ -72,6 +73,10 @@ export type Presence = {
  * another instance and a prediction all reach the same conclusion.
  */
 export function getPresence(state: State, host: HostPolicy, now = getRoundState(state).lastTickAt): Presence {
+  return derivePresence(state, host, now)
+}
+
+const derivePresence = memoizeByState((state, host: HostPolicy, now): Presence => {
   const observation = observe(state, host, now)
   const { to, on, sign } = findTransition(observation)
   return {
@@ -87,7 +92,7 @@ export function getPresence(state: State, host: HostPolicy, now = getRoundState(
     stop: observation.stop,
     excuse: findExcuse(observation, to),
   }
-}
+})
 
 /** Returns the presence of the host with this name, or undefined if no such host is configured. */
 export function findPresence(state: State, name: string, now?: Instant): Presence | undefined {
