@@ -114,9 +114,11 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
   const verdict = probeVerdict === 'down' && hasPeerConflictTimedOut(draft, contradictedSince) ? 'wedged' : probeVerdict
   const latest: Record<string, Evidence> = {}
   for (const result of results) latest[result.channel] = result
+  const { lastLifeAt, lastUserlandLifeAt } = lastReplyTimes(results, before)
   const after: LiveHostState = {
     ...before,
-    ...lastReplyTimes(results, before),
+    lastLifeAt,
+    lastUserlandLifeAt,
     latest,
     verdict,
     verdictSince: verdict === before.verdict ? before.verdictSince : draft.now,

@@ -173,8 +173,13 @@ function outletConflictMessage(
   const usableLevels = listReachableOutletLevels(state, host, 0)
   const levels =
     ownOperation !== undefined ? [ownOperation.level] : usableLevels.length > 0 ? usableLevels : [...host.levels.keys()]
-  const conflicts = levels.map((level) => findOutletConflictAtLevel(state, host, level, purpose))
-  return conflicts.includes(undefined) ? undefined : conflicts.find((conflict) => conflict?.code === code)?.sentence
+  let sentence: string | undefined
+  for (const level of levels) {
+    const conflict = findOutletConflictAtLevel(state, host, level, purpose)
+    if (conflict === undefined) return undefined
+    if (conflict.code === code) sentence ??= conflict.sentence
+  }
+  return sentence
 }
 
 function checkSwitchedOff({ state, host }: GuardContext): string | undefined {

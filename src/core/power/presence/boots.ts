@@ -4,11 +4,11 @@ import type { Draft } from '../../state/draft.ts'
 import type { TimedBoot } from '../../state/features/presence.ts'
 import { getHostRecord, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import type { State } from '../../state/types.ts'
+import type { LiveHostState, State } from '../../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../time.ts'
 import { findTargetOperation } from '../arbiter.ts'
 import { hasRequest } from '../requests.ts'
-import { getLearnedDraw, isSameDraw, readMeter } from './meter.ts'
+import { getLearnedDraw, isSameDraw, readDraw } from './meter.ts'
 
 // This file measures how long a host's boots take and what they draw, and recognizes a restart by that draw. A rise alone
 // shows nothing, because a hung CPU often draws more than an idle one.
@@ -25,17 +25,17 @@ export function followBoot(draft: Draft, host: HostPolicy, before: State): void 
   const live = draft.state.liveHosts[name]
   if (live === undefined) return
   const hasReplied = live.lastLifeAt !== before.liveHosts[name]?.lastLifeAt
-  const isBeforeCut = findTargetOperation(draft.state, name)?.phase === 'checking'
   if (live.failures > 0) detectRestart(draft, host)
   else if (live.healthySince && draft.state.hosts[name]?.restartSeenAt)
     draft.updateHostRecord(name, { restartSeenAt: undefined })
 
-  const newBoot = findBootOfCycle(draft, host, before) ?? findNewReboot(draft, host, before)
+  const newBoot = findBootOfCycle(draft, host, before) ?? findNewReboot(draft, live, before)
   const boot = newBoot ?? (live.timedBoot && continueBoot(draft, host, live.timedBoot))
   const upAt = boot && findBootEnd(draft.state, host, boot)
   if (boot !== undefined && upAt !== undefined) recordBoot(draft, host, boot, elapsedMs(boot.since, upAt))
   const timedBoot = upAt === undefined ? boot : undefined
-  const earlierWatts = hasReplied || isBeforeCut ? readMeter(draft.state, host).watts : live.earlierWatts
+  const isDrawDue = hasReplied || findTargetOperation(draft.state, name)?.phase === 'checking'
+  const earlierWatts = isDrawDue ? readDraw(draft.state, host).watts : live.earlierWatts
   if (timedBoot !== live.timedBoot || earlierWatts !== live.earlierWatts)
     draft.put('liveHosts', name, { ...live, timedBoot, earlierWatts })
 }
@@ -47,10 +47,11 @@ function findBootOfCycle({ now }: Draft, { name }: HostPolicy, before: State): T
 }
 
 /** The boot of a reboot begins when the host falls silent, so it includes the firmware but not the shutdown of the guests. */
-function findNewReboot({ state }: Draft, { name }: HostPolicy, before: State): TimedBoot | undefined {
-  const { failures, verdict, silentAfter } = state.liveHosts[name] ?? {}
+function findNewReboot({ state }: Draft, live: LiveHostState, before: State): TimedBoot | undefined {
+  const { host: name, failures, verdict, silentAfter } = live
+  if (failures === 0 || verdict === 'unknown' || silentAfter === undefined) return undefined
   const { stop, bootGraceUntil } = state.hosts[name] ?? {}
-  if (stop === undefined || !failures || verdict === 'unknown' || silentAfter === undefined) return undefined
+  if (stop === undefined) return undefined
   // The stop may become known only after the first missed round.
   const isNews = before.liveHosts[name]?.failures === 0 || stop !== before.hosts[name]?.stop
   if (!isNews || before.liveHosts[name]?.verdict === 'down' || bootGraceUntil !== undefined) return undefined
@@ -120,7 +121,7 @@ function detectRestart(draft: Draft, host: HostPolicy): void {
  */
 function findRaisedDraw(state: State, host: HostPolicy): number | undefined {
   const { failures, earlierWatts } = state.liveHosts[host.name] ?? {}
-  const { watts } = readMeter(state, host)
+  const { watts } = readDraw(state, host)
   if (!failures || watts === undefined || earlierWatts === undefined || isSameDraw(watts, earlierWatts))
     return undefined
   const usualWatts = getLearnedDraw(state, host)?.running.watts ?? Infinity

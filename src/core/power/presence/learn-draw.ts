@@ -12,8 +12,9 @@ import {
   isClearlyAbove,
   isUsualDraw,
   MAX_STANDBY_WATTS,
-  readMeter,
+  readDraw,
 } from './meter.ts'
+import { isAlive } from './replies.ts'
 import { METER_SETTLE_MS } from './signs.ts'
 
 /** A learned draw is lowered only by a reading under this share of it, so that noise causes no writes. */
@@ -26,8 +27,10 @@ const UNPLUGGED_WATTS = 0.3
 /** Records what each metered host draws while it runs, and while it is verifiably off. */
 export function learnPowerDraws(draft: Draft): void {
   for (const host of draft.state.policy.hosts) {
-    const { watts, at, isPowered } = readMeter(draft.state, host)
+    const { watts, at, isPowered } = readDraw(draft.state, host)
     if (watts === undefined || at === undefined || !isPowered) continue
+    // In most rounds, a host runs at its usual draw, and there is nothing to learn.
+    if (isAlive(draft.state.liveHosts[host.name]) && !isNewRunningDraw(draft, host, watts)) continue
     const { mappingSuspect } = getHostRecord(draft.state, host.name)
     if (mappingSuspect !== undefined || findTargetOperation(draft.state, host.name) !== undefined) continue
     if (wasRunningAt(draft, host, at)) learnRunningDraw(draft, host, watts)
@@ -42,11 +45,16 @@ function wasRunningAt(draft: Draft, host: HostPolicy, at: Instant): boolean {
 }
 
 /** Keeps the lowest draw, and starts afresh every day, because hardware and load change. */
+function isNewRunningDraw({ state, now }: Draft, host: HostPolicy, watts: number): boolean {
+  if (watts < NO_LOAD_WATTS) return false
+  const draw = getLearnedDraw(state, host)
+  const isOutdated = draw === undefined || elapsedSinceMs(state, draw.running.at, now) >= DAY_MS
+  return isOutdated || watts < draw.running.watts * LOWER_DRAW_RATIO
+}
+
 function learnRunningDraw(draft: Draft, host: HostPolicy, watts: number): void {
-  if (watts < NO_LOAD_WATTS) return
+  if (!isNewRunningDraw(draft, host, watts)) return
   const draw = getLearnedDraw(draft.state, host)
-  const isOutdated = draw === undefined || elapsedSinceMs(draft.state, draw.running.at, draft.now) >= DAY_MS
-  if (!isOutdated && watts >= draw.running.watts * LOWER_DRAW_RATIO) return
   const running = { watts, at: draft.now }
   draft.updateHostRecord(host.name, { draw: { ...draw, mappingHash: host.mappingHash, running } })
 }

@@ -65,6 +65,13 @@ export function readMeter(state: State, host: HostPolicy, outlets: readonly Devi
   }
 }
 
+/** Returns the total draw and its time, if it is known. This costs less than `readMeter`, which also judges it. */
+export function readDraw(state: State, host: HostPolicy): Pick<Meter, 'watts' | 'at' | 'isPowered'> {
+  const { watts, at, isComplete, isCurrent, isPowered, isCut } = sumReadings(state, host.levels[0] ?? [])
+  const isKnown = isComplete && isCurrent && (isCut || state.policy.standbyWatts !== 0)
+  return { watts: isKnown ? watts : undefined, at: isKnown ? at : undefined, isPowered }
+}
+
 /** Returns what was learned about the host's draw, unless its outlets have changed since. */
 export function getLearnedDraw(state: State, { name, mappingHash }: HostPolicy): LearnedDraw | undefined {
   const draw = state.hosts[name]?.draw

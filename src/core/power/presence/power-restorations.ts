@@ -70,8 +70,10 @@ function hasHostRunThrough(state: State, unit: string, gap: NonNullable<StoredUp
  * and came back without a power cycle. A blackout can be too short for the power devices to be missed.
  */
 function listCompanionBoots({ policy, liveHosts, hosts, feeds }: State, host: HostPolicy): readonly PowerRestoration[] {
+  const boots = feeds.feeds?.peers[host.cluster]?.boots
+  if (boots === undefined) return []
   const { lastLifeAt, silentAfter } = liveHosts[host.name] ?? {}
-  return Object.entries(feeds.feeds?.peers[host.cluster]?.boots ?? {}).flatMap(([name, { at }]) => {
+  return Object.entries(boots).flatMap(([name, { at }]) => {
     const other = liveHosts[name]?.silentAfter
     const wentSilentTogether =
       lastLifeAt === undefined ||
