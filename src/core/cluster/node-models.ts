@@ -5,7 +5,7 @@ import { maintenanceFactKey } from './change-times.ts'
 import type { NodeModel } from './model-types.ts'
 import { SECTIONS } from './sections.ts'
 import { getNodeReading, type TrustedReading, type TrustedViewContext, type ViewField } from './trusted-readings.ts'
-import type { ClusterStatus, CorosyncMember, HaStatus, NodeUpdates, NodeView, Resources } from './types.ts'
+import type { ClusterStatus, CorosyncMember, HaStatus, NodeUpdates, NodeView, Resources, Section } from './types.ts'
 
 export type NodeModelInputs = {
   readonly viewContext: TrustedViewContext
@@ -180,9 +180,10 @@ function lastKnownMember(context: TrustedViewContext, name: string): CorosyncMem
 }
 
 function computeSectionAges({ now }: TrustedViewContext, view: NodeView): NodeModel['sectionAgesMs'] {
-  const ages = SECTIONS.flatMap((section) => {
+  const ages: Partial<Record<Section, number>> = {}
+  for (const section of SECTIONS) {
     const reading = view[section === 'node' ? 'own' : section]
-    return reading === undefined ? [] : [[section, elapsedMs(reading.at, now)] as const]
-  })
-  return Object.fromEntries(ages)
+    if (reading !== undefined) ages[section] = elapsedMs(reading.at, now)
+  }
+  return ages
 }

@@ -33,13 +33,14 @@ export function newestTrustedReading<F extends ViewField>(
   context: TrustedViewContext,
   field: F,
 ): TrustedReading<ViewFieldValue<F>> | undefined {
-  let best: TrustedReading<ViewFieldValue<F>> | undefined
+  let best: { readonly view: NodeView; readonly ageMs: number } | undefined
   for (const view of Object.values(context.views.views)) {
-    if (context.viewComparison.views[view.node]?.quorate !== true) continue
-    const reading = getNodeReading(context, view, field)
-    if (reading !== undefined && (best === undefined || reading.ageMs < best.ageMs)) best = reading
+    const at = view[field]?.at
+    if (at === undefined || context.viewComparison.views[view.node]?.quorate !== true) continue
+    const ageMs = elapsedMs(at, context.now)
+    if (best === undefined || ageMs < best.ageMs) best = { view, ageMs }
   }
-  return best
+  return best && getNodeReading(context, best.view, field)
 }
 
 /** Returns the latest value that one particular node reported for a field. */
@@ -52,5 +53,6 @@ export function getNodeReading<F extends ViewField>(
   if (timedReading === undefined) return undefined
   const { now, pollMs = DEFAULT_POLL_MS } = context
   const fresh = isFresh(field === 'own' ? 'node' : field, timedReading, now, pollMs)
-  return { node: view.node, ...timedReading, ageMs: elapsedMs(timedReading.at, now), fresh }
+  const { at, value, since } = timedReading
+  return { node: view.node, at, value, since, ageMs: elapsedMs(at, now), fresh }
 }

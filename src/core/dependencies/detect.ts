@@ -314,7 +314,9 @@ class MachineIndex {
   /** The guests of each cluster whose guests have been listed. */
   readonly guestsByCluster = new Map<string, readonly Machine[]>()
   readonly #unlistedClusters = new Set<string | undefined>()
-  readonly #machines = new Map<string, Machine[]>()
+  readonly #machines: Machine[] = []
+  /** Each table is built on first use, because most searches need only one or two. */
+  readonly #tables = new Map<Provider['knownBy'], ReadonlyMap<string, readonly Machine[]>>()
 
   constructor({ hosts, clusters }: DependencySite) {
     for (const { name: cluster, model } of clusters) {
@@ -325,7 +327,7 @@ class MachineIndex {
       )
       const placeOf = (node: string) => ({ host: hostByNode.get(node), cluster, node })
       for (const { name, ip } of nodes)
-        this.#add({ place: placeOf(name), name, addresses: ip === undefined ? [] : [ip] })
+        this.#machines.push({ place: placeOf(name), name, addresses: ip === undefined ? [] : [ip] })
       if (model === undefined || (model.guests.length === 0 && model.sections.resources?.fresh !== true)) {
         this.#unlistedClusters.add(cluster)
         continue
@@ -337,12 +339,12 @@ class MachineIndex {
       )
     }
     for (const { name, address, resolved = [] } of hosts) {
-      this.#add({ place: { host: name }, name, addresses: [address, ...resolved] })
+      this.#machines.push({ place: { host: name }, name, addresses: [address, ...resolved] })
     }
   }
 
   find(knownBy: Provider['knownBy'], values: readonly string[]): Provider[] {
-    const machines = values.flatMap((value) => this.#machines.get(`${knownBy} ${value}`) ?? [])
+    const machines = values.flatMap((value) => this.#getTable(knownBy).get(value) ?? [])
     return machines.map(({ place, guest }): Provider => {
       if (knownBy !== 'address' || !place.guest || !overlap(guest?.configuredAddresses, values))
         return { ...place, knownBy }
@@ -356,7 +358,7 @@ class MachineIndex {
     if (this.#unlistedClusters.has(cluster)) return [provider]
     // Everything else is in the list of guests, which any node serves. Addresses come only from the guest's own node.
     if (before === undefined || !['address', 'mac', 'uuid'].includes(knownBy)) return []
-    const { guest, place } = this.#machines.get(`key ${cluster}/${before.vmid}`)?.[0] ?? {}
+    const { guest, place } = this.#getTable('key').get(`${cluster}/${before.vmid}`)?.[0] ?? {}
     if (guest === undefined || place?.guest === undefined || guest.replacedS !== before.replacedS) return []
     const recalled = { ...place.guest, isAddressConfigured: before.isAddressConfigured }
     if (guest.configAgeMs === undefined)
@@ -373,7 +375,7 @@ class MachineIndex {
   }
 
   #addGuest(guest: GuestModel, node: Machine['place']): Machine {
-    const { id, vmid, name, addresses, macs = [], uuid, tags, needs = [] } = guest
+    const { id, vmid, name, addresses, needs = [] } = guest
     const facts = {
       id,
       vmid,
@@ -385,24 +387,35 @@ class MachineIndex {
       storages: needs,
     }
     const machine = { place: { ...node, guest: facts }, name, addresses, guest }
-    const keys = [`key ${vmid}`, `key ${node.cluster}/${vmid}`, ...macs.map((mac) => `mac ${mac}`)]
-    if (uuid !== undefined) keys.push(`uuid ${uuid}`)
-    this.#add(machine, [...keys, ...tags.map((tag) => `tag ${tag.toLowerCase()}`)])
+    this.#machines.push(machine)
     return machine
   }
 
-  #add(machine: Machine, keys: readonly string[] = []): void {
-    const addresses = machine.addresses
-      .map((address) => address.toLowerCase().replace(/[/%].*$/, ''))
-      .filter((address) => !/^127\.0\.|^::1$/.test(address) && !(machine.guest && DOCKER_BRIDGE_ADDRESS.test(address)))
-    for (const key of [
-      ...keys,
-      `name ${machine.name.toLowerCase()}`,
-      ...addresses.map((address) => `address ${address}`),
-    ]) {
-      const machines = this.#machines.get(key)
-      if (machines === undefined) this.#machines.set(key, [machine])
-      else machines.push(machine)
+  #getTable(knownBy: Provider['knownBy']): ReadonlyMap<string, readonly Machine[]> {
+    const known = this.#tables.get(knownBy)
+    if (known !== undefined) return known
+    const table = new Map<string, Machine[]>()
+    for (const machine of this.#machines) {
+      for (const value of IDENTIFIERS[knownBy](machine)) {
+        const machines = table.get(value)
+        if (machines === undefined) table.set(value, [machine])
+        else machines.push(machine)
+      }
     }
+    this.#tables.set(knownBy, table)
+    return table
   }
+}
+
+/** The values by which a machine can be found. */
+const IDENTIFIERS: Readonly<Record<Provider['knownBy'], (machine: Machine) => readonly string[]>> = {
+  key: ({ guest, place }) => (guest === undefined ? [] : [`${guest.vmid}`, `${place.cluster}/${guest.vmid}`]),
+  mac: ({ guest }) => guest?.macs ?? [],
+  uuid: ({ guest }) => (guest?.uuid === undefined ? [] : [guest.uuid]),
+  tag: ({ guest }) => guest?.tags.map((tag) => tag.toLowerCase()) ?? [],
+  name: ({ name }) => [name.toLowerCase()],
+  address: ({ addresses, guest }) =>
+    addresses
+      .map((address) => address.toLowerCase().replace(/[/%].*$/, ''))
+      .filter((address) => !/^127\.0\.|^::1$/.test(address) && !(guest && DOCKER_BRIDGE_ADDRESS.test(address))),
 }

@@ -58,7 +58,9 @@ async function renderAllMetrics(daemon: Daemon, counters: EventCounters): Promis
   await setImmediate()
   for (const cluster of clusters) collectCluster(cluster, state, put)
   await setImmediate()
-  for (const source of listCheckResultsBySource(daemon, clusters)) collectChecks(source, put)
+  const checkResults = listCheckResultsBySource(daemon, clusters)
+  await setImmediate()
+  for (const source of checkResults) collectChecks(source, put)
   await setImmediate()
   return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }

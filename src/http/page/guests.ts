@@ -8,7 +8,7 @@ import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { buildApplicationsView } from '../views/applications.ts'
-import { buildBackupsView } from '../views/backups.ts'
+import { listBackupReports } from '../views/backups.ts'
 import { listCheckResults } from '../views/checks.ts'
 import { currentClusters, findClusterByName, getGuestRuns } from '../views/cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
@@ -48,8 +48,11 @@ function collectGuestFindings(daemon: Daemon): GuestFindings {
       .filter(({ alert, suppressedBy }) => GUEST_FAILURE_ALERTS.includes(alert) && suppressedBy === undefined)
       .map(({ subject }) => `${source}/${subject}`),
   )
-  const lastBackups = buildBackupsView(daemon).guests.map(
-    ({ cluster, id, lastGood }) => [`${cluster}/${id}`, lastGood && Date.parse(lastGood.at)] as const,
+  const lastBackups = listBackupReports(daemon).flatMap(({ cluster, guests }) =>
+    guests.map(({ guest, backups }) => {
+      const endS = backups.find(({ ok }) => ok)?.endS
+      return [`${cluster}/${guest.id}`, mapDefined(endS, (atS) => Date.parse(toIsoTimestamp(atS * 1000)))] as const
+    }),
   )
   return { failingGuestKeys: new Set(failing), lastBackupTimes: new Map(lastBackups) }
 }

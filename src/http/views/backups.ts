@@ -8,6 +8,13 @@ import { futureTimeFromWallMs, pastTimeFromWallMs } from './timestamps.ts'
 
 const MAX_LISTED_RUNS = 7
 
+export function listBackupReports(daemon: Daemon) {
+  return currentClusters(daemon).flatMap(({ model }) => {
+    const context = asClusterContext(runClusterChecks(model).context)
+    return context === undefined ? [] : { cluster: model.cluster, ...buildBackupReport(context) }
+  })
+}
+
 /** Returns the backups of every guest and job. It uses the last poll and sends no requests. */
 export function buildBackupsView(daemon: Daemon): Backups {
   const now = daemon.now()
@@ -17,10 +24,7 @@ export function buildBackupsView(daemon: Daemon): Backups {
     const nextS = Math.min(...jobs.flatMap(({ enabled, nextRunS }) => (enabled && nextRunS) || []))
     return Number.isFinite(nextS) ? futureTimeFromWallMs(nextS * 1000, now) : undefined
   }
-  const reports = currentClusters(daemon).flatMap(({ model }) => {
-    const context = asClusterContext(runClusterChecks(model).context)
-    return context === undefined ? [] : { cluster: model.cluster, ...buildBackupReport(context) }
-  })
+  const reports = listBackupReports(daemon)
   return {
     guests: reports.flatMap(({ cluster, guests }) =>
       guests.map(({ guest: { id, vmid, name, node }, state, sentences, duties, backups }) => ({
