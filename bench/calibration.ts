@@ -18,7 +18,7 @@ export function rowWithCalibratedLimit(name: string, ms: number, maxRatio: numbe
   })
 }
 
-function measureWorkloadMs(): number {
+export function measureWorkloadMs(): number {
   const before = process.threadCpuUsage()
   for (let run = 0; run < RUNS; run += 1) runWorkload()
   const { user, system } = process.threadCpuUsage(before)

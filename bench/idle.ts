@@ -19,6 +19,8 @@ const WARM_UP_MINUTES = 1.5
 const MINUTES = 2
 /** Each node is polled about four times a minute. A lower rate means that the machine could not keep up. */
 const MIN_POLLS_PER_MINUTE = 3.6
+/** This is just under 100 ms at the slowest calibration that docs/benchmarks.md gives, and less at a faster one. */
+const MAX_STALL_RATIO = 2.7
 
 export const LARGE = { nodes: 50, guests: 1_000 }
 const EXPENSIVE_PATHS = [
@@ -60,11 +62,12 @@ export const benchIdle: BenchModule = async () => {
 export const benchRequestStalls: BenchModule = async () => {
   const { stallsMs } = await measureSite({ ...LARGE, hasHa: true }, 0.5, EXPENSIVE_PATHS)
   return EXPENSIVE_PATHS.map((path, index) =>
-    rowWithAbsoluteLimit(100, {
-      name: `longest stall for ${path}, 50 nodes and 1,000 guests, median of 5`,
-      measured: stallsMs[index] ?? Number.NaN,
-      unit: 'CPU ms',
-    }),
+    rowWithCalibratedLimit(
+      `longest stall for ${path}, 50 nodes and 1,000 guests, median of 5`,
+      stallsMs[index] ?? Number.NaN,
+      MAX_STALL_RATIO,
+      'CPU ms',
+    ),
   )
 }
 

@@ -10,9 +10,8 @@ import { toExportedSnapshot } from '../../src/core/plan/snapshot.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { buildStatusView } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
-import { rowWithCalibratedLimit } from '../calibration.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
-import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
+import { measureAgainstCalibration, measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
 import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from './site.ts'
 
 const HOST_SCALE = { itemName: 'hosts', typicalCount: 500 }
@@ -82,7 +81,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   },
   {
     name: 'a round, all dead',
-    maxRatio: 12,
+    maxRatio: 6.3,
     prepare: (size, index) =>
       prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsDown(size, index)).copy()
@@ -140,10 +139,9 @@ async function prepareRunWithStore(setup: () => SiteAndRun | Promise<SiteAndRun>
 export const benchHostScaling: BenchModule = async () => {
   const rows: BenchRow[] = []
   for (const { maxRatio, ...benchmark } of BENCHMARKS) {
-    const row = await measureGrowth({ ...HOST_SCALE, ...benchmark })
-    rows.push(row)
-    if (maxRatio !== undefined)
-      rows.push(rowWithCalibratedLimit(`${benchmark.name}, 5,000 hosts`, row.measured, maxRatio, row.unit))
+    const scaled = { ...HOST_SCALE, ...benchmark }
+    rows.push(await measureGrowth(scaled))
+    if (maxRatio !== undefined) rows.push(await measureAgainstCalibration(scaled, maxRatio))
   }
   return rows
 }

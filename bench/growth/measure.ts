@@ -1,3 +1,4 @@
+import { measureWorkloadMs } from '../calibration.ts'
 import { collectGarbage } from '../gc.ts'
 import { type MeasurementPair, selectMedianByRatio } from '../median.ts'
 import { type BenchRow, rowWithMaxRatio } from '../row.ts'
@@ -18,6 +19,7 @@ const MIN_ATTEMPTS_BEFORE_FAILING = 5
  */
 const MIN_MEASUREMENT_MS = 40
 const REPEATS = 4
+const CALIBRATED_PAIRS = 5
 
 /** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
 export type ScalingBenchmark = {
@@ -52,6 +54,22 @@ export async function measureGrowth({ name, itemName, typicalCount, prepare }: S
     const row = rowWithMaxRatio(MAX_GROWTH_RATIO, { name: title, ...selectMedianByRatio(pairs), unit: 'CPU ms' })
     if (performance.now() >= endMs && (row.ok || pairs.length >= MIN_ATTEMPTS_BEFORE_FAILING)) return row
   }
+}
+
+/**
+ * Compares the CPU time of the large size with the calibration workload. The two alternate, and the pair with the median
+ * ratio is reported, however long that takes. A single run may meet a full garbage collection or the compiler.
+ */
+export async function measureAgainstCalibration(
+  { name, itemName, typicalCount, prepare }: ScalingBenchmark,
+  maxRatio: number,
+): Promise<BenchRow> {
+  const size = typicalCount * SCALE_FACTOR
+  const pairs: MeasurementPair[] = []
+  while (pairs.length < CALIBRATED_PAIRS)
+    pairs.push({ measured: await measureBatch(prepare, size, 1), baseline: measureWorkloadMs() })
+  const title = `${name}, ${size.toLocaleString('en')} ${itemName}, median of ${CALIBRATED_PAIRS} (peer: calibration)`
+  return rowWithMaxRatio(maxRatio, { name: title, ...selectMedianByRatio(pairs), unit: 'CPU ms' })
 }
 
 /**
