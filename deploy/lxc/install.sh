@@ -390,7 +390,7 @@ find_node_package() {
 offer_node_package() {
   local answer
   if ! find_node_package; then
-    say "The package that lets $node repair itself is not offered, because ${NODE_PACKAGE}_${version}_all.deb is not available beside the watchdog's package. You can add it later with \`proxmox-watchdog setup updates\`."
+    say "The package that lets $node repair itself is not offered, because ${NODE_PACKAGE}_${version}_all.deb is not available beside the watchdog's package. docs/one-node.md says how to add it later."
     return
   fi
   cat <<END
@@ -515,7 +515,7 @@ if [[ $node_package ]]; then
     [[ $dry_run ]] || $NODE_PACKAGE status | grep -v '^off ' | fold -s -w 80
   else
     dpkg --purge $NODE_PACKAGE &>/dev/null
-    say "The node package was not installed (see the error above). The watchdog works without it, and you can add it later with \`proxmox-watchdog setup updates\`."
+    say "The node package was not installed (see the error above). The watchdog works without it, and docs/one-node.md says how to add it later."
   fi
 fi
 if [[ $dry_run ]]; then

@@ -56,6 +56,7 @@ import { findReplacement, IgnoreRuleKeeper } from './alerting/ignore-rules.ts'
 import type { DaemonComponents } from './assemble.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 import { NameService } from './name-service.ts'
+import { listCardResets } from './node-package/reach.ts'
 import { OptionalServices } from './optional-services.ts'
 import type { PairService } from './pair/pair-service.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
@@ -372,7 +373,7 @@ export class RunningDaemon implements Daemon {
       clusters: currentClusters(this).map(({ model }) => model),
       getCheckContext,
       wedgedHosts: this.#listWedgedHosts(),
-      cardResetHosts: configuration.nodes?.networkCards.reset ? configuration.nodes.hosts : [],
+      cardResets: listCardResets(configuration),
       found: [...(this.#services.unprotectedHosts?.risks ?? []), ...findSettingRisks(configuration)],
     })
     return markAccepted(risks, this.alerting.silences())

@@ -123,6 +123,7 @@ describe.skipIf(skipReason)(`the installer of a release${skipReason}`, () => {
   test('if apt is running, the installer says that the node package is missing, and finishes the watchdog', async () => {
     const { status, out } = await (await publish()).run([], [...DEFAULTS, '\n', '\n'])
     expect([status, out]).toEqual([0, expect.stringMatching(/locked by another.*node package was not installed/s)])
+    expect(read('log')).toMatch(/^dpkg --install .*\ndpkg --purge proxmox-watchdog-node$/m)
     expect(read('root-100/configured')).not.toContain('--repairs-on')
   })
 

@@ -114,3 +114,10 @@ test('repairs on a node that is not a host are not recorded', async () => {
   const { output } = await site.setup('proxmox', { ...UNATTENDED, repairsOn: 'pve7' })
   expect([output, site.written().nodes]).toEqual([expect.stringContaining('pve7 are not recorded'), undefined])
 })
+
+test('a list of nodes that the owner has written is not extended', async () => {
+  const site = await openSite()
+  appendFileSync(site.file, 'nodes: { hosts: [pve2] }\n')
+  await site.setup('updates', { ...UNATTENDED, sshFor: 'node-package' })
+  expect(site.written().nodes).toEqual({ hosts: ['pve2'] })
+})

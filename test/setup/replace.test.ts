@@ -179,6 +179,7 @@ test('a node is removed with its endpoint, and a new node takes the place of an 
     [['hosts', 4], { name: 'pve9', address: '127.0.0.7', cluster: 'lab', power: [{ device: 'old', outlet: 1 }] }],
     [['ups'], { units: [OLD_UPS], hosts: [{ host: 'pve9', units: ['old'], mac: 'bc:24:11:00:00:01' }] }],
     [['ups', 'primary'], ['pve9']],
+    [['nodes'], { hosts: ['pve9'], actInDryRun: ['pve9'] }],
   )
   expect((await site.setup('proxmox', { remove: 'pve4', grantLater: true, yes: true })).exit).toBe('ok')
   expect(site.text()).not.toContain('pve4')
@@ -187,6 +188,8 @@ test('a node is removed with its endpoint, and a new node takes the place of an 
   expect(site.text()).not.toMatch(/pve9|bc:24/)
   expect(site.written().hosts[3]).toMatchObject({ name: 'pve4', power: [{ device: 'old', outlet: 1 }] })
   expect(site.written().ups).toMatchObject({ hosts: [{ host: 'pve4' }], primary: ['pve4'] })
+  // Only the old machine had the node package, and there is no SSH to install it on the new one.
+  expect(site.written().nodes).toBeUndefined()
 })
 
 test('an unknown name, or a step that removes nothing, is a usage error', async () => {

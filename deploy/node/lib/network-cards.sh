@@ -284,13 +284,13 @@ cards_status() {
   done
   [ -z "$OFFLOADS_OFF" ] || [ -n "$(ports_without_offloads)" ] || show off offloads "no port or driver on this node matches $OFFLOADS_OFF"
   [ "$CARD_RESET" != no ] || { show off card-reset 'turned off'; return; }
-  watched=$(for card in $(physical_ports); do [ -z "$(hops_through "$card")" ] || echo "$card"; done | paste -s -d ' ')
+  watched=$(for card in $(physical_ports); do [ -z "$(peers_through "$card")" ] || echo "$card"; done | paste -s -d ' ')
   if ! systemctl --quiet is-active "$NAME-cards.timer"; then
     show warning card-reset "the systemd timer is not running: run $NAME apply"
   elif ! command -v ping >/dev/null; then
     show warning card-reset 'ping is not installed, so a hang cannot be confirmed'
   elif [ -z "$watched" ]; then
-    show warning card-reset 'no peer is routed through a physical port, so a hang cannot be confirmed'
+    show warning card-reset 'no card would be reset, because no peer outside this node can confirm a hang; add a switch or another device to the peers (CARD_PEERS)'
   elif [ "$CARD_RESET" = dry-run ]; then
     show off card-reset "dry run: monitoring $watched, logging only"
   else

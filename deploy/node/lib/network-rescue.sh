@@ -41,11 +41,22 @@ lost_addresses() {
   watched_addresses | while read -r device family addresses rest; do
     grep -qsx 1 "/sys/class/net/$device/carrier" || continue
     [ "$family" = 4 ] || grep -qsx 0 "/proc/sys/net/ipv6/conf/$device/disable_ipv6" || continue
-    # If the bridge has another address, or another interface has this one, an administrator is probably making changes.
-    [ -z "$(addresses_on "$device" "$family" "$addresses")" ] || continue
-    [ "$addresses" = dhcp ] || [ -z "$(ip -o address show to "${addresses%%[/,]*}")" ] || continue
-    echo "$device $family $addresses $rest"
+    if is_lost "$device" "$family" "$addresses"; then echo "$device $family $addresses $rest"; fi
   done
+}
+
+# The arguments are DEVICE FAMILY ADDRESSES.
+is_lost() {
+  current=$(addresses_on "$@")
+  if [ "$3" = dhcp ]; then
+    # A bridge that has never had a lease is probably on a network without a server, so its first one is recorded.
+    leased=$STATE/leased-$1-$2
+    [ -z "$current" ] || [ -e "$leased" ] || touch "$leased"
+    [ -z "$current" ] && [ -e "$leased" ]
+  else
+    # If the bridge has another address, or another interface has this one, an administrator is probably making changes.
+    [ -z "$current" ] && [ -z "$(ip -o address show to "${3%%[/,]*}")" ]
+  fi
 }
 
 # Prints the current addresses of a device. The arguments are DEVICE FAMILY ADDRESSES. An address from a router

@@ -30,7 +30,10 @@ export function recordInstalledRepairs(session: SetupSession, node: string): voi
   draft.set(['nodes', 'networkCards', 'reset'], true)
   draft.set(['nodes', 'retryServices'], true)
   draft.set(['nodes', 'rebootOnPanic'], true)
-  dialogue.print('good', `The node package repairs ${host} from now on, also while the watchdog is in dry-run.`)
+  dialogue.print(
+    'good',
+    `The node package repairs ${host} and starts its failed services, also in dry-run and whatever you choose below.`,
+  )
 }
 
 /** With SSH, the package is no longer limited to the node on which install.sh has put it. */

@@ -1,3 +1,4 @@
+import { isOutOfReach } from '../../app/node-package/reach.ts'
 import { matchNodesToHosts } from '../../core/cluster/host-matching.ts'
 import { removeHost } from './cluster-nodes.ts'
 import { SetupAbortedError } from './dialogue.ts'
@@ -62,7 +63,8 @@ export async function replaceNode(session: SetupSession, name: string): Promise<
     draft.entries(['ups', key]).map((_, index) => ['ups', key, index, 'hosts']),
   )
   const nodeLists = [
-    ['nodes', 'hosts'],
+    // The successor would never get a package that only install.sh has put on the old machine.
+    ...(isOutOfReach(configuration, name) ? [] : [['nodes', 'hosts']]),
     ['nodes', 'bootGate', 'except'],
   ]
   for (const path of [['ups', 'primary'], ...stageLists, ['updates', 'hosts'], ...nodeLists])

@@ -64,7 +64,9 @@ const networkRescueSchema = section({
   enabled: z
     .boolean()
     .default(true)
-    .describe('Lets the nodes repair their own network. With `mode: dry-run` the nodes only log what they would do.'),
+    .describe(
+      'Lets the nodes repair their own network. With `mode: dry-run`, nodes that are not under `actInDryRun` only log what they would do.',
+    ),
   ignore: z
     .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'expected an interface name such as vmbr1'))
     .prefault([])
@@ -85,7 +87,7 @@ const networkCardsSchema = section({
     .boolean()
     .default(false)
     .describe(
-      'Lets a node reset a physical network port if the kernel reports a hang and no peer is reachable through that port. With `mode: dry-run` the nodes only log what they would do. Not tested on hardware.',
+      'Lets a node reset a physical network port if the kernel reports a hang and no peer is reachable through that port. With `mode: dry-run`, nodes that are not under `actInDryRun` only log what they would do. Not tested on hardware.',
     ),
   maxResets: z.int().min(1).max(20).default(3).describe('Maximum number of resets per port in 24 hours.'),
   peers: z
@@ -132,7 +134,7 @@ export const nodesSchema = section({
     .boolean()
     .optional()
     .describe(
-      'Lets the nodes reboot 30 seconds after a kernel panic, unless `kernel.panic` is set already. It is off by default, and with `mode: dry-run`.',
+      'Lets the nodes reboot 30 seconds after a kernel panic, unless `kernel.panic` has another value than 0. It is off by default. With `mode: dry-run`, it applies only to the nodes under `actInDryRun`.',
     ),
   pinInterfaces: z.boolean().default(false).describe('Pin the current network interface names to their MAC addresses.'),
   witnesses: z

@@ -13,6 +13,9 @@ import type { RepairOutlook } from '../state/features/guest-repairs.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
+/** A host that is set up to reset a hung network card. `isUnchecked` is set if only install.sh has ever reached it. */
+export type CardReset = { readonly host: string; readonly cluster: string; readonly isUnchecked: boolean }
+
 const UNREADY_REMEDY =
   'Repair any storage that is not active, and turn off "Start at boot" for the guests that you keep stopped.'
 
@@ -50,18 +53,21 @@ export function listUnstartedGuestRisks(state: State, context: ClusterContext, i
 export function listHungCardRisks(
   state: State,
   { model, evidence }: ClusterContext,
-  cardResetHosts: readonly string[],
+  cardResets: readonly CardReset[],
 ): Risk[] {
   const nodeNames = getClusterFeeds(state).peers[model.cluster]?.nodeNames
-  const resetsCard = (node: string) =>
-    state.policy.hosts.some(
-      ({ name, cluster }) =>
-        cluster === model.cluster && (nodeNames?.[name] ?? name) === node && cardResetHosts.includes(name),
-    )
   return model.nodes.flatMap(({ name: node }) => {
     const verdict = evidence.reboots?.[node]?.verdict
-    if (verdict === undefined || getRebootAdvice(verdict).about !== 'network-card-hang' || resetsCard(node)) return []
-    const sentence = `The network card of ${node} hung before its last reboot. If it hangs again, the node and its guests are cut off until it is restarted.`
+    if (verdict === undefined || getRebootAdvice(verdict).about !== 'network-card-hang') return []
+    const reset = cardResets.find(
+      ({ host, cluster }) => cluster === model.cluster && (nodeNames?.[host] ?? host) === node,
+    )
+    if (reset !== undefined && !reset.isUnchecked) return []
+    const outlook =
+      reset === undefined
+        ? 'If it hangs again, the node and its guests are cut off until it is restarted.'
+        : 'Without SSH, the watchdog cannot check that the node would reset it; `proxmox-watchdog-node status` on the node shows that.'
+    const sentence = `The network card of ${node} hung before its last reboot. ${outlook}`
     return createRisk('no-card-reset', sentence, { cluster: model.cluster, node })
   })
 }

@@ -11,7 +11,7 @@ import { formatList } from '../format.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { State } from '../state/types.ts'
 import { listPowerRisks } from '../ups/return-risks.ts'
-import { listHungCardRisks, listRootInVmsRisks, listUnstartedGuestRisks } from './cluster.ts'
+import { type CardReset, listHungCardRisks, listRootInVmsRisks, listUnstartedGuestRisks } from './cluster.ts'
 import { listHostRisks } from './hosts.ts'
 import { createUnmatchedRunsInRisk, listRepairRisks, listResetRisks, listUnprovenOutletRisks } from './installation.ts'
 
@@ -26,8 +26,7 @@ export type RiskFacts = AlertingTargets & {
   readonly getCheckContext?: (model: ClusterModel) => ClusterContext
   /** The hosts that were wedged within `WEDGED_OFFER_MS`. */
   readonly wedgedHosts?: readonly string[]
-  /** The hosts that are set up to reset a hung network card. */
-  readonly cardResetHosts?: readonly string[]
+  readonly cardResets?: readonly CardReset[]
   /** The risks that were found beforehand, in the configuration and by predicting the failure of each host. */
   readonly found?: readonly Risk[]
 }
@@ -55,7 +54,7 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     ...listRepairRisks(state, clusters, undecidedRepairs),
     ...guestRisks,
     ...listHostRisks(state, facts.wedgedHosts ?? []),
-    ...contexts.flatMap((context) => listHungCardRisks(state, context, facts.cardResetHosts ?? [])),
+    ...contexts.flatMap((context) => listHungCardRisks(state, context, facts.cardResets ?? [])),
     ...listUnprovenOutletRisks(state),
     ...clusters.flatMap((model) => {
       const nodes = model.nodes.map(({ name, online, lrm }) => ({ node: name, online, lrm, master: false }))

@@ -109,6 +109,12 @@ describe.skipIf(missing).concurrent('hung network cards', () => {
     expect(reportsIn(output)).toEqual([])
   })
 
+  test('the status warns if the only peer is a guest, until another is given', async ({ expect }) => {
+    const output = await onNode(`${ROUTER_GUEST}; : >corosync.conf; cure
+      cards_status; CARD_PEERS=192.0.2.3; cards_status`)
+    expect(output).toMatch(/^warning +card-reset +no card would be reset.*\nok +card-reset +monitoring eno1/)
+  })
+
   test('bridges and virtual ports do not count as physical', async ({ expect }) => {
     expect(await onNode('echo "[$real_ports]"')).toBe('[]\n')
   })

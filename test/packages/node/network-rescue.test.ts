@@ -66,7 +66,14 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
       ip link set vmbr0 up; ${LOSE}; ip -4 address flush dev vmbr1
       ip address add 192.0.2.2/24 dev vmbr0; ip address replace 2001:db8::2/64 dev vmbr0
       ip address replace 198.51.100.7/24 dev vmbr2
-      while grep -q 0 /sys/class/net/vmbr?/carrier; do sleep 0.1; done`)
+      while grep -q 0 /sys/class/net/vmbr?/carrier; do sleep 0.1; done
+      ${NAME} rescue`)
+  })
+
+  test('a bridge that has never had a lease is not rescued', async () => {
+    const dualStack = `${INTERFACES}iface vmbr2 inet6 dhcp\n`
+    node.write('/etc/network/interfaces', dualStack)
+    expect([await rescue('touch /run/network/.lock'), await reloads()]).toEqual(['', ''])
   })
 
   test('a healthy node is left alone, and so is its bridge that has no address on purpose', async () => {
