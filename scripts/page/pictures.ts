@@ -1,9 +1,12 @@
-// `npm run pictures` takes the three screenshots in docs/pictures/, using the lab.
+// `npm run pictures` takes the three screenshots in docs/pictures/, using the lab of `npm start`.
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import type { Page } from 'playwright-core'
+import { buildTourLab } from '../../src/app/lab/tour.ts'
+import { findMeasuredBootMs } from '../../src/core/queries/boot-time.ts'
 import { SqliteHostDayStore } from '../../src/store/host-days.ts'
 import { Writer } from '../../src/store/writer.ts'
+import { until } from '../../test/e2e/site/until.ts'
 import { launchBrowser, openTab, SCREENS } from '../../test/page/browser.ts'
 import { PASSWORD, PageSite } from '../../test/page/page-site.ts'
 import { missingPeers } from '../../test/peers/find-peer.ts'
@@ -22,7 +25,7 @@ async function addHistory(site: PageSite): Promise<void> {
   const today = Math.floor(site.daemon.now().wallMs / DAY_MS)
   const days = site.daemon.state().policy.hosts.flatMap(({ name: host }) =>
     Array.from({ length: 29 }, (_, index) => {
-      const downMs = host === 'pve3' && index === 17 ? 780_000 : 0
+      const downMs = host === 'pve3' && index === 17 ? 240_000 : 0
       const plannedMs = host !== 'nas' && index === 8 ? 300_000 : 0
       const upMs = DAY_MS - downMs - plannedMs
       return { host, day: today - 29 + index, upMs, downMs, plannedMs, lastSeenMs: 0, samples: new Float32Array() }
@@ -39,9 +42,10 @@ async function addHistory(site: PageSite): Promise<void> {
 
 if (missingPeers('chromium') !== undefined) await installThirdPartyPrograms((line) => console.error(line))
 await using browser = await launchBrowser()
-await using site = await PageSite.open()
+await using site = await PageSite.open({ spec: buildTourLab(), pace: 10 })
 const { page: desktop } = await openTab(browser, { colorScheme: 'light', viewport: { width: 1280, height: 1090 } })
 const { page: phone } = await openTab(browser, { ...SCREENS.phone, colorScheme: 'dark', deviceScaleFactor: 1.5 })
+const healthy = desktop.getByRole('heading', { name: 'All 5 hosts are up.' })
 await addHistory(site)
 await site.addUser('admin')
 await phone.request.post(`${site.url}api/v1/session/login`, { data: { name: 'admin', password: PASSWORD } })
@@ -50,21 +54,25 @@ await phone.goto(site.url)
 
 await desktop.getByText('CPU').first().waitFor()
 await phone.getByRole('button', { name: /pve2 on/ }).click()
+await phone.getByLabel('Off for').selectOption({ label: '30 seconds' })
+await phone.getByText('kept off for 30 s').waitFor()
 await phone.getByText('Warnings').waitFor()
 await takeScreenshot(phone, 'action')
 await phone.getByRole('button', { name: 'Cancel' }).click()
 
+// A watchdog that has run for a month has timed a boot. Without one, it would predict the return from a guess.
+await site.lab.applyAction({ kind: 'reboot', host: 'pve2' })
+await until(() => findMeasuredBootMs(site.daemon.state(), 'pve2') !== undefined)
+await healthy.waitFor()
 await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
 await desktop.getByText('Power-cycling it').waitFor()
-await desktop.getByText('HA moved').waitFor()
+await desktop.getByText('turned off by the watchdog').waitFor()
 await takeScreenshot(desktop, 'overview')
 
-await desktop.getByRole('heading', { name: 'All 5 hosts are up.' }).waitFor()
+await healthy.waitFor()
 await site.lab.applyAction({ kind: 'mains-off' })
-await phone
-  .getByRole('timer')
-  .filter({ hasText: /^[1-3]:/ })
-  .waitFor()
+await phone.getByRole('timer').waitFor()
+await phone.getByText('power failed 1 min ago').waitFor()
 await phone.evaluate(() => scrollTo(0, 0))
 // On a busy machine the lab's nodes may briefly be too slow to report.
 await phone.getByText('Needs attention').waitFor({ state: 'hidden' })

@@ -53,12 +53,16 @@ async function createProbes(targets: readonly RoundTarget[]): Promise<Record<str
   return Object.fromEntries(probes.map((probe) => [probe.kind, withAddressDoubts(probe)]))
 }
 
+/**
+ * A driver's pauses between retries are in real time, and would grow to many minutes on the lab's clock. Every ON waits
+ * for the slowest command, so that command counts as no slower than on a real power strip.
+ */
+const MAX_SCALED_COMMAND_MS = 60_000
+
 /** Converts the device timeouts to the time scale of `clock`. Drivers use real time, but `clock` may run faster. */
 function scaleTimeouts(policy: Policy, clock: Clock): Policy {
-  const devices = policy.devices.map((device) => ({
-    ...device,
-    slowestCommandMs: device.slowestCommandMs * clock.pace,
-  }))
+  const scale = (ms: number) => Math.min(ms * clock.pace, Math.max(ms, MAX_SCALED_COMMAND_MS))
+  const devices = policy.devices.map((device) => ({ ...device, slowestCommandMs: scale(device.slowestCommandMs) }))
   return { ...policy, devices, offLeavesWithinMs: OFF_COMMAND_SEND_DEADLINE_MS * clock.pace }
 }
 

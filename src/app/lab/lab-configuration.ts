@@ -10,6 +10,8 @@ import {
   type Lab,
 } from '../../lab/servers/index.ts'
 import { WATCHDOG_CONTAINER } from '../../lab/world/cluster/home-cluster.ts'
+import { ConfigurationDraft } from '../setup/draft.ts'
+import { OCCASIONS, proposeSettings } from '../setup/proposals.ts'
 import type { LabPaths } from './lab-directory.ts'
 import { scaleTimeout } from './pace.ts'
 
@@ -22,7 +24,7 @@ const NAS_HOST_NAME = 'nas'
 /** On a single node, the watchdog runs in a process of its own, which cannot use the lab's simulated SSH. */
 const isSingleNode = ({ world }: Lab) => world.clusters[0]?.standalone === true
 
-/** Returns the watchdog's configuration file for the lab, written as it would be for real hardware. */
+/** Returns the watchdog's configuration file for the lab, with every setting that `setup` proposes. */
 export function renderLabConfiguration(
   lab: Lab,
   paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiTokenFile' | 'upsPasswordFile'> &
@@ -36,11 +38,11 @@ export function renderLabConfiguration(
   const lines = [
     '# `proxmox-watchdog lab` rewrites this file at each start. It uses high ports so that it does not need root.',
     'mode: act',
-    `runsIn: ${isSingleNode(lab) ? WATCHDOG_CONTAINER.vmid : 'none'}`,
+    'runsIn: none',
     `stateDirectory: ${paths.state}`,
     `http: { listen: 127.0.0.1, port: ${httpPort}, url: "http://127.0.0.1:${httpPort}" }`,
     'rounds: { interval: 30s, failureThreshold: 3 }',
-    'recovery: { offHold: 10m, bootGrace: 10m, startupGrace: 60s }',
+    'recovery: { offHold: 10m }',
     'references:',
     `  - { name: gateway, address: ${gateway.address}, probes: [{ tcp: { port: ${gateway.port}, ${timeout(PROBE_TIMEOUT_MS)} } }] }`,
     stringify({ powerDevices: power }, { aliasDuplicateObjects: false }).trimEnd(),
@@ -66,7 +68,10 @@ export function renderLabConfiguration(
         : [`    power: [{ device: ${device}${outlet === '' ? '' : `, outlet: ${outlet}`} }]`]),
     )
   }
-  return `${lines.join('\n')}\n`
+  const draft = new ConfigurationDraft(`${lines.join('\n')}\n`)
+  const machine = isSingleNode(lab) ? { vmid: WATCHDOG_CONTAINER.vmid } : {}
+  for (const occasion of OCCASIONS) proposeSettings(draft, occasion, machine)
+  return draft.text()
 }
 
 /** Returns the device and outlet that power a host. With Home Assistant, each outlet is a separate device. */
@@ -120,7 +125,7 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
   return clusters.length === 0
     ? []
     : [
-        'guests: { restart: true, watchdogPrivileges: manage }',
+        'guests: { watchdogPrivileges: manage }',
         // Report overdue backups sooner. The default of two simulated hours would take several minutes of real time.
         'thresholds: { backupOverdue: 5m }',
         'proxmox:',

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 
-/** The number of simulated seconds per real second at full speed. At this speed the guided tour takes half a minute. */
+/** The number of simulated seconds per real second at full speed. At this speed the guided tour takes ten seconds. */
 const FULL_SPEED_FACTOR = 30
 /**
  * The Node startup time up to which the lab runs at full speed. A slower startup slows the lab down proportionally. An

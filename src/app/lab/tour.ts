@@ -22,6 +22,8 @@ const LOST_GUEST = { name: 'c3', key: 'main/lxc/103' }
 const STEPS = ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered', 'guest-started'] as const
 /** The tour fails if a step takes longer than this in simulated time. Normal steps are much shorter. */
 const STEP_TIMEOUT_MS = 40 * 60_000
+/** The README's table assumes this boot time. */
+const NODE_BOOT_MS = 60_000
 
 /** Returns the home lab, in which the guest of the host that will hang lacks "Start at boot". */
 export function buildTourLab(): WorldSpec {
@@ -29,7 +31,9 @@ export function buildTourLab(): WorldSpec {
   const guests = (cluster.guests ?? []).map((guest) =>
     guest.name === LOST_GUEST.name ? { ...guest, onboot: false } : guest,
   )
-  return { ...homeLabWithUps(), clusters: [{ ...cluster, guests }] }
+  const lab = homeLabWithUps()
+  const hosts = lab.hosts.map((host) => ({ bootMs: NODE_BOOT_MS, ...host }))
+  return { ...lab, hosts, clusters: [{ ...cluster, guests }] }
 }
 
 /**
@@ -42,8 +46,9 @@ export async function runTour(context: TourContext): Promise<TourOutcome> {
   context.narrator.showMessageEdits = false
   try {
     if (!(await waitUntilAllUp(context))) return stopTour(context)
-    // The watchdog does not switch any outlet until its startup grace period has passed.
-    await context.clock.sleep(60_000, context.signal)
+    // The watchdog switches no outlet during its startup grace period, which ends while the host fails its checks.
+    // The host hangs halfway between two checks, as it does on average.
+    await context.clock.sleep(1.5 * context.daemon.state().policy.intervalMs, context.signal)
     if (context.signal.aborted) return 'interrupted'
     await context.lab.applyAction({ kind: 'hang', host: HUNG_HOST })
     context.narrator.printLabChange(
@@ -118,10 +123,10 @@ function printTourSummary(
     `  ${HUNG_HOST} was declared down ${formatDurationText(eventTimeMs('host-down') - hungAt)} after it hung, having failed ${state.policy.failureThreshold} checks in a row.`,
   )
   narrator.printWithoutTimestamp(
-    `  Its outlet was confirmed to be off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(state.policy.offHoldMs)} (setup proposes a first cut of 30 s).`,
+    `  Its outlet was confirmed to be off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(eventTimeMs('outlets-turning-on') - eventTimeMs('outlets-off'))}.`,
   )
   narrator.printWithoutTimestamp(
-    `  It responded again ${formatDurationText(eventTimeMs('host-recovered') - eventTimeMs('cycle-done'))} after its outlet was confirmed to be on.`,
+    `  It responded again ${formatDurationText(eventTimeMs('host-recovered') - eventTimeMs('outlets-turning-on'))} after its outlet was turned on.`,
   )
   narrator.printWithoutTimestamp(
     `  Its guest ${LOST_GUEST.name} has no "Start at boot", so Proxmox left it off. The watchdog started it, because it had been running.`,
