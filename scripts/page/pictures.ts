@@ -25,7 +25,7 @@ async function addHistory(site: PageSite): Promise<void> {
   const today = Math.floor(site.daemon.now().wallMs / DAY_MS)
   const days = site.daemon.state().policy.hosts.flatMap(({ name: host }) =>
     Array.from({ length: 29 }, (_, index) => {
-      const downMs = host === 'pve3' && index === 17 ? 240_000 : 0
+      const downMs = host === 'pve2' && index === 17 ? 240_000 : 0
       const plannedMs = host !== 'nas' && index === 8 ? 300_000 : 0
       const upMs = DAY_MS - downMs - plannedMs
       return { host, day: today - 29 + index, upMs, downMs, plannedMs, lastSeenMs: 0, samples: new Float32Array() }
@@ -61,12 +61,15 @@ await takeScreenshot(phone, 'action')
 await phone.getByRole('button', { name: 'Cancel' }).click()
 
 // A watchdog that has run for a month has timed a boot. Without one, it would predict the return from a guess.
-await site.lab.applyAction({ kind: 'reboot', host: 'pve2' })
-await until(() => findMeasuredBootMs(site.daemon.state(), 'pve2') !== undefined)
+await site.lab.applyAction({ kind: 'reboot', host: 'pve3' })
+await until(() => findMeasuredBootMs(site.daemon.state(), 'pve3') !== undefined)
+await site.lab.applyAction({ kind: 'guest-start', guest: 'c3' })
+await desktop.getByText('4 running').waitFor()
 await healthy.waitFor()
-await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
+await site.lab.applyAction({ kind: 'hang', host: 'pve3' })
 await desktop.getByText('Power-cycling it').waitFor()
-await desktop.getByText('turned off by the watchdog').waitFor()
+await desktop.getByText('pve3 offline').waitFor()
+await desktop.getByText('off', { exact: true }).waitFor()
 await takeScreenshot(desktop, 'overview')
 
 await healthy.waitFor()

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { parseConfiguration } from '../config/load.ts'
-import { withGatewayReference } from './assemble.ts'
+import { createComponents, withGatewayReference } from './assemble.ts'
 import { REGISTRIES } from './registry.ts'
+import { PacedClock } from './system-clock.ts'
 
 const GATEWAY = '192.168.1.1'
 const hosts = (...addresses: string[]) => {
@@ -37,4 +38,19 @@ describe('the default gateway', () => {
   ])('the default gateway is not probed %s', (_, text, expected) => {
     expect(asked(text, GATEWAY)).toEqual(expected)
   })
+})
+
+it.each([
+  ['400ms', 1, 10_600],
+  ['400ms', 2, 21_200],
+  ['400ms', 30, 60_000],
+  ['20s', 1, 187_000],
+  ['20s', 30, 187_000],
+])('the slowest command of a strip with a timeout of %s takes, at pace %d, %d ms', async (timeout, pace, ms) => {
+  const text = `powerDevices: [{ name: strip, driver: kasa, address: 127.0.0.9, timeout: ${timeout} }]
+hosts: [{ name: pve1, address: 127.0.0.2, probes: [{ tcp: { port: 22 } }], power: [{ device: strip, outlet: 0 }] }]`
+  const loaded = parseConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
+  if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
+  const { policy } = await createComponents(loaded.configuration, new PacedClock(pace))
+  expect(policy.devices).toMatchObject([{ slowestCommandMs: ms }])
 })

@@ -30,7 +30,10 @@ async function startLabCommand() {
   }
   // The lab's ten minutes without power would be a third of this test.
   const { configuration } = labPaths(labDirectory(env, (await findRunningLabs(env)).running[0]))
-  writeFileSync(configuration, readFileSync(configuration, 'utf8').replace('offHold: 10m', 'offHold: 30s, bootGrace: 10m'))
+  writeFileSync(
+    configuration,
+    readFileSync(configuration, 'utf8').replace('offHold: 10m', 'offHold: 30s, bootGrace: 10m'),
+  )
   expect(await command('reload')).toContain('Changes applied: recovery, hosts.')
   const status = async (): Promise<UpdateRunResponse> => JSON.parse(await command('updates status --json')).run
   return { command, status, prints, ranSsh: () => existsSync(sshRan) }

@@ -6,11 +6,15 @@ import { EPHEMERAL_PORTS, reserveSubnet } from '../../../test/support/lab/networ
 import { formatProblems } from '../../config/problem.ts'
 import { LAB_CREDENTIALS, startLab } from '../../lab/servers/index.ts'
 import { STRIP_KINDS } from '../../lab/servers/switches/kinds.ts'
+import { singleNodeLab } from '../../lab/world/cluster/home-cluster.ts'
 import { homeLab } from '../../lab/world/index.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
+import { ConfigurationDraft } from '../setup/draft.ts'
+import { OCCASIONS, proposeSettings } from '../setup/proposals.ts'
 import { renderLabConfiguration } from './lab-configuration.ts'
 import { labPaths } from './lab-directory.ts'
+import { buildTourLab } from './tour.ts'
 
 test.for([...STRIP_KINDS])(
   'with --strip %s, the lab configuration maps each node to its own outlet',
@@ -43,5 +47,29 @@ test.for([...STRIP_KINDS])(
       .flatMap(({ levels }) => levels.flat())
       .map(({ device, outlet }) => aliases.get(`${device}/${outlet}`))
     expect(mapped).toEqual(['pve1', 'pve2', 'pve3', 'pve4'])
+  },
+)
+
+const LABS = [
+  ['the cluster', buildTourLab, 'none'],
+  ['the single node', singleNodeLab, 110],
+] as const
+
+test.for(LABS)('setup has nothing more to propose for %s of the lab', async ([, buildSpec, runsIn], context) => {
+  const lab = await startLab({ spec: buildSpec(), network: await reserveSubnet(), ports: EPHEMERAL_PORTS })
+  context.onTestFinished(() => lab.stop())
+  const text = renderLabConfiguration(lab, labPaths('/lab'), 8000, 1)
+  const draft = new ConfigurationDraft(text)
+  for (const occasion of OCCASIONS) proposeSettings(draft, occasion, {})
+  expect(draft.text()).toBe(text)
+  expect(draft.get(['runsIn'])).toBe(runsIn)
+})
+
+test.for(LABS)(
+  '%s of the lab has no address that the watchdog would probe or wake beyond loopback',
+  ([, buildSpec]) => {
+    const clusters = buildSpec().clusters ?? []
+    expect(clusters.flatMap(({ guests = [] }) => guests.flatMap(({ addresses = [] }) => addresses))).toEqual([])
+    expect(clusters.flatMap(({ nodes = [] }) => nodes.flatMap(({ wakeAddress }) => wakeAddress ?? []))).toEqual([])
   },
 )

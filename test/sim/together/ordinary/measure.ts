@@ -9,7 +9,7 @@ import { type Intervention, recordInterventions } from './interventions.ts'
 import type { OrdinaryNight } from './nights.ts'
 import { isClosingPostDue, listCausedPosts, type Post } from './posts.ts'
 
-const PATIENCE_MS = 30 * MINUTE_MS
+export const PATIENCE_MS = 30 * MINUTE_MS
 /** A site must stay whole for this long, so that a late cut or shutdown is seen. */
 const CALM_MS = 4 * MINUTE_MS
 const STEP_MS = 5_000

@@ -124,7 +124,7 @@ export function formatTable(rowsByNight: ReadonlyMap<string, Row>): string {
 }
 
 /** Counts the nights that end whole, or adds up any other column. */
-function sumUp(rows: readonly Row[], column: (typeof TOTALS)[number]): number | string {
+export function sumUp(rows: readonly Row[], column: (typeof TOTALS)[number]): number | string {
   const cells = rows.map((row) => row[column])
   if (cells.includes('')) return ''
   if (/^(whole|at boot)/.test(column)) return cells.filter((cell) => cell !== NEVER).length

@@ -23,7 +23,7 @@ const MOVABLE: readonly Service[] = ['nameServer', 'hub', 'watchdog']
 export const SECOND_NAME_SERVER = '192.0.2.55'
 
 /** How long a full battery lasts with every node running, and how long that of a second, cheaper UPS does. */
-const BATTERY_MINUTES = { large: 25, small: 12, 'too small': 4 }
+export const BATTERY_MINUTES = { large: 25, small: 12, 'too small': 4 }
 const SECOND_BATTERY_MINUTES = { large: 13, small: 10, 'too small': 4 }
 const SLOW_METER_MS = 300_000
 /** How long slow guests need to shut down. */
