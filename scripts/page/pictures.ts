@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import type { Page } from 'playwright-core'
 import { buildTourLab } from '../../src/app/lab/tour.ts'
+import { OCCASIONS } from '../../src/app/setup/proposals.ts'
 import { findMeasuredBootMs } from '../../src/core/queries/boot-time.ts'
 import { SqliteHostDayStore } from '../../src/store/host-days.ts'
 import { Writer } from '../../src/store/writer.ts'
@@ -42,7 +43,7 @@ async function addHistory(site: PageSite): Promise<void> {
 
 if (missingPeers('chromium') !== undefined) await installThirdPartyPrograms((line) => console.error(line))
 await using browser = await launchBrowser()
-await using site = await PageSite.open({ spec: buildTourLab(), pace: 10 })
+await using site = await PageSite.open({ spec: buildTourLab(), occasions: OCCASIONS, pace: 10 })
 const { page: desktop } = await openTab(browser, { colorScheme: 'light', viewport: { width: 1280, height: 1090 } })
 const { page: phone } = await openTab(browser, { ...SCREENS.phone, colorScheme: 'dark', deviceScaleFactor: 1.5 })
 const healthy = desktop.getByRole('heading', { name: 'All 5 hosts are up.' })

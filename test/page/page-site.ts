@@ -8,6 +8,7 @@ import { LabChannel } from '../../src/app/lab/lab-channel.ts'
 import { renderLabConfiguration } from '../../src/app/lab/lab-configuration.ts'
 import { type LabPaths, labPaths } from '../../src/app/lab/lab-directory.ts'
 import { createLog } from '../../src/app/log.ts'
+import type { Occasion } from '../../src/app/setup/proposals.ts'
 import { type StartedDaemon, startDaemon } from '../../src/app/start.ts'
 import { PacedClock } from '../../src/app/system-clock.ts'
 import type { EventCode } from '../../src/core/codes.ts'
@@ -29,6 +30,8 @@ export type SiteOptions = {
   /** The number of lab seconds per real second, if the machine is fast enough. */
   readonly pace?: number
   readonly spec?: WorldSpec
+  /** Which of the proposals of `setup` apply. By default a cut stays long, so that a test has time to look at it. */
+  readonly occasions?: readonly Occasion[]
   readonly configure?: (configuration: Configuration, site: PageSite) => void | Promise<void>
 }
 
@@ -44,7 +47,13 @@ export class PageSite {
   readonly #paths: LabPaths
   #started: StartedDaemon | undefined
 
-  private constructor(lab: Lab, channel: LabChannel, clock: PacedClock, address: string) {
+  private constructor(
+    lab: Lab,
+    channel: LabChannel,
+    clock: PacedClock,
+    address: string,
+    occasions: readonly Occasion[],
+  ) {
     const paths = labPaths(mkdtempSync(join(tmpdir(), 'watchdog-page-')))
     writeFileSync(paths.password, LAB_CREDENTIALS.password, { mode: 0o600 })
     writeFileSync(paths.apiTokenFile, LAB_API_TOKEN.secret, { mode: 0o600 })
@@ -56,19 +65,24 @@ export class PageSite {
     this.channel = channel
     this.url = `http://${address}:${PORT}/`
     this.configuration = {
-      ...parse(renderLabConfiguration(lab, paths, PORT, clock.pace)),
+      ...parse(renderLabConfiguration(lab, paths, PORT, clock.pace, occasions)),
       http: { listen: address, port: PORT, url: this.url },
       hooks: { token: this.secret('hook-token', HOOK_TOKEN) },
     }
   }
 
   /** Starts the site, and resolves when every host is up. */
-  static async open({ pace = 15, spec = homeLabWithUps(), configure }: SiteOptions = {}): Promise<PageSite> {
+  static async open({
+    pace = 15,
+    spec = homeLabWithUps(),
+    occasions = ['restarts-offered'],
+    configure,
+  }: SiteOptions = {}): Promise<PageSite> {
     const network = await reserveSubnet()
     const clock = new PacedClock(Math.ceil(await paceFor(pace)))
     const proxmox = { getWallClockStartMs: () => clock.now().wallMs, wallClockScale: 1 }
     const lab = await startLab({ spec, timeScale: clock.pace, network, ports: EPHEMERAL_PORTS, proxmox })
-    const site = new PageSite(lab, await LabChannel.open(`${network}.250`), clock, `${network}.2`)
+    const site = new PageSite(lab, await LabChannel.open(`${network}.250`), clock, `${network}.2`, occasions)
     try {
       await configure?.(site.configuration, site)
       await site.start()

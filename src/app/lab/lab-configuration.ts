@@ -24,13 +24,14 @@ const NAS_HOST_NAME = 'nas'
 /** On a single node, the watchdog runs in a process of its own, which cannot use the lab's simulated SSH. */
 const isSingleNode = ({ world }: Lab) => world.clusters[0]?.standalone === true
 
-/** Returns the watchdog's configuration file for the lab, with every setting that `setup` proposes. */
+/** Returns the watchdog's configuration file for the lab, with what `setup` proposes on the given occasions. */
 export function renderLabConfiguration(
   lab: Lab,
   paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiTokenFile' | 'upsPasswordFile'> &
     Partial<Pick<LabPaths, 'pbsTokenFile'>>,
   httpPort: number,
   pace: number,
+  occasions = OCCASIONS,
 ): string {
   const timeout = (ms: number) => `timeout: ${scaleTimeout(pace, ms)}ms`
   const { hosts, gateway } = lab.state()
@@ -70,7 +71,7 @@ export function renderLabConfiguration(
   }
   const draft = new ConfigurationDraft(`${lines.join('\n')}\n`)
   const machine = isSingleNode(lab) ? { vmid: WATCHDOG_CONTAINER.vmid } : {}
-  for (const occasion of OCCASIONS) proposeSettings(draft, occasion, machine)
+  for (const occasion of occasions) proposeSettings(draft, occasion, machine)
   return draft.text()
 }
 
