@@ -33,7 +33,7 @@ const MAX_BACKOFF_ROUNDS = 16
  */
 export function recoverHosts(draft: Draft): void {
   const { state } = draft
-  const hosts = state.policy.hosts.filter(({ name }) => !isHealthyWithoutRecord(state, name))
+  const hosts = state.policy.hosts.filter(({ name }) => !hasNothingToRecover(state, name))
   const unresponsive = createUnresponsiveHostLookup(state)
   trackStorms(draft, hosts.length, unresponsive)
   if (hosts.length === 0) return
@@ -50,14 +50,14 @@ export function recoverHosts(draft: Draft): void {
 }
 
 /**
- * Reports whether a host is healthy, has no stored record, and has no blocked recovery. `recoverHosts` skips such
- * hosts.
+ * Reports whether a host is healthy, and has nothing left that `advanceMappingVerification` or `handleRespondingHost`
+ * would have to finish. `recoverHosts` skips such hosts.
  */
-function isHealthyWithoutRecord(state: State, host: string): boolean {
+function hasNothingToRecover(state: State, host: string): boolean {
   const liveState = state.liveHosts[host]
-  return (
-    liveState !== undefined && isAlive(liveState) && !wasRecoveryBlocked(liveState) && state.hosts[host] === undefined
-  )
+  if (liveState === undefined || !isAlive(liveState) || wasRecoveryBlocked(liveState)) return false
+  const { verifying, mappingDoubt, bootGraceUntil, outage, lockout } = state.hosts[host] ?? {}
+  return (verifying ?? mappingDoubt ?? bootGraceUntil ?? outage ?? lockout) === undefined
 }
 
 function wasRecoveryBlocked({ refusals, refusedSince, abandoned }: LiveHostState): boolean {
