@@ -227,6 +227,8 @@ describe('the cache of presence', () => {
   test('does not hide a shutdown from the guards if the same decision records it', () => {
     const { state, host } = build({})
     const draft = new Draft(state, NOON)
+    // As in a round, every guard asks about the same time.
+    draft.updateProbeRound({ lastTickAt: NOON })
     // From the first change on, a draft edits the same objects in place.
     draft.updateHostRecord('pve2', {})
     for (const each of [draft.state, { ...draft.state }]) {
