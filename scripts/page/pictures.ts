@@ -73,6 +73,8 @@ await desktop.getByText('pve3 offline').waitFor()
 await desktop.getByText('off', { exact: true }).waitFor()
 await takeScreenshot(desktop, 'overview')
 
+// The lost guest has to be back first, or it would be shown beside the power failure.
+await site.reports('guest-started')
 await healthy.waitFor()
 await site.lab.applyAction({ kind: 'mains-off' })
 await phone.getByRole('timer').waitFor()
