@@ -121,8 +121,7 @@ describe('connecting a cluster', () => {
     const { exit, output } = await site.setup(undefined, {}, [
       ...site.trusting(),
       ...AS_ROOT,
-      ['Restart guests', ENTER],
-      ['Find and watch', ENTER],
+      ['What should the watchdog do', ENTER],
       ['Discord webhook', ENTER],
       ['Another channel', ENTER],
       ['Heartbeat ping URL', ENTER],

@@ -49,6 +49,7 @@ describe('setup notifications', () => {
       ['Did it arrive', true],
       ['Heartbeat ping URL', pings + check.uuid.replace('0', 'f')],
       ['Heartbeat ping URL', pings + check.uuid],
+      ['Quiet hours', ENTER],
       WRITE,
     ])
     expect(exit).toBe('ok')
@@ -85,9 +86,14 @@ describe('setup notifications', () => {
     expect((await site.setup('notifications', { yes: true }, addNothing)).exit).toBe('ok')
     expect(site.written().alerts).toBeUndefined()
 
-    await site.setup('notifications', {}, [...addNothing, ['Ring only when you are needed', answer], WRITE])
+    await site.setup('notifications', {}, [
+      ...addNothing,
+      ['Ring only when you are needed', answer],
+      ['Quiet hours', ENTER],
+      WRITE,
+    ])
     expect(site.written().alerts).toEqual({ ring })
-    expect((await site.setup('notifications', {}, addNothing)).exit).toBe('ok')
+    expect((await site.setup('notifications', {}, [...addNothing, ['Quiet hours', ENTER]])).exit).toBe('ok')
   })
 })
 

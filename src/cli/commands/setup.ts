@@ -76,6 +76,10 @@ export function setupCommand(cli: Cli): Command {
       'the channel type (ntfy, discord, slack or webhook), if it cannot be detected from the URL',
     )
     .option('--heartbeat-file <file>', 'the ping URL for Healthchecks, Uptime Kuma or a similar service')
+    .option(
+      '--quiet-hours <hours>',
+      'when to hold back warnings and notices: 22:00-07:00, optionally followed by a time zone, or none',
+    )
     .optionsGroup('Power:')
     .option('--device <address>', 'the address of a power strip, plug, PDU or BMC, or the name of a configured one')
   addDeviceOptions(setup, false)

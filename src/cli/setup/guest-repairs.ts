@@ -1,5 +1,6 @@
 import { configuredClusters } from '../../app/proxmox/configured-clusters.ts'
 import { proposeSettings } from '../../app/setup/proposals.ts'
+import type { Offer } from './offers.ts'
 import { findReachableNode } from './privileges.ts'
 import type { SetupSession } from './session.ts'
 
@@ -8,29 +9,38 @@ const SERVICES_PATH = ['recovery', 'startFailedServices']
 
 /**
  * Sets the keys under `guests` from their options. If this run has connected the first cluster, it also
- * asks whether to restart guests and services. A refusal is written too, so that "Not protected yet" does not repeat the offer.
+ * offers to restart guests and services. A refusal is written too, so that "Not protected yet" does not repeat the offer.
  */
-export async function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): Promise<void> {
+export function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): Offer[] {
   const { dialogue, draft, options } = session
   if (options.restartGuests !== undefined) draft.set(RESTART_PATH, options.restartGuests)
   if (options.resetHungVms !== undefined) draft.set(['guests', 'recover'], options.resetHungVms)
   if (options.agentPrivileges !== undefined) draft.set(['guests', 'agentPrivileges'], options.agentPrivileges)
   const isUnattended = options.yes === true || !dialogue.canPrompt
-  if (hadCluster || isUnattended || session.visitedClusters.size === 0 || draft.get(RESTART_PATH) !== undefined) return
+  if (hadCluster || isUnattended || session.visitedClusters.size === 0 || draft.get(RESTART_PATH) !== undefined)
+    return []
   const coversServices = draft.get(SERVICES_PATH) === undefined
   // The required privileges follow from the configuration, so the proposal is entered before the question is asked.
   proposeSettings(draft, 'restarts-offered', {})
-  dialogue.print(
-    'plain',
-    'The watchdog can bring back the guests that were running before a crash, a blackout, a storage outage or an out-of-memory kill, also without "Start at boot". A guest that you stopped stays off.',
-  )
-  dialogue.print('plain', await describePrivileges(session))
-  if (coversServices)
-    dialogue.print('plain', 'It can also start Proxmox’s own services, such as pvestatd, if they crash.')
-  const subjects = coversServices ? 'guests and Proxmox services' : 'guests'
-  const isAccepted = await dialogue.confirm(`Restart ${subjects} after a failure?`, true)
-  draft.set(RESTART_PATH, isAccepted)
-  if (coversServices) draft.set(SERVICES_PATH, isAccepted)
+  return [
+    {
+      name: 'restarts',
+      label: `Restart ${coversServices ? 'guests and Proxmox services' : 'guests'} after a failure`,
+      async explain() {
+        dialogue.print(
+          'plain',
+          'The watchdog can bring back the guests that were running before a crash, a blackout, a storage outage or an out-of-memory kill, also without "Start at boot". A guest that you stopped stays off.',
+        )
+        dialogue.print('plain', await describePrivileges(session))
+        if (coversServices)
+          dialogue.print('plain', 'It can also start Proxmox’s own services, such as pvestatd, if they crash.')
+      },
+      record(isAccepted) {
+        draft.set(RESTART_PATH, isAccepted)
+        if (coversServices) draft.set(SERVICES_PATH, isAccepted)
+      },
+    },
+  ]
 }
 
 async function describePrivileges(session: SetupSession): Promise<string> {

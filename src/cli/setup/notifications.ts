@@ -10,6 +10,7 @@ import { InMemorySecret } from '../../config/secret.ts'
 import { composeTestMessage } from '../../core/alerts/delivery/compose.ts'
 import { formatList, stripFinalPeriod } from '../../core/format.ts'
 import { type Dialogue, SetupAbortedError } from './dialogue.ts'
+import { chooseQuietHours } from './quiet-hours.ts'
 import { removeNamedEntry, replaceInList, requireConfigured } from './removal.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 import { findLoneNode } from './updates.ts'
@@ -18,13 +19,17 @@ const SEND_TIMEOUT_MS = 60_000
 const RING_PATH = ['alerts', 'ring']
 const TRAILING_UUID_PATTERN = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
 
-/** Adds a notification channel and a heartbeat monitor, and tests each of them immediately. */
+/** Adds a notification channel and a heartbeat monitor, tests each of them immediately, and asks for quiet hours. */
 export async function setUpNotifications(session: SetupSession): Promise<void> {
   const { dialogue } = session
   const { channels, heartbeats } = session.configuration().alerting
   const names = [...channels, ...heartbeats].map(({ name }) => name)
-  if (session.options.replace !== undefined)
-    return replaceChannel(session, requireConfigured('--replace', session.options.replace, names))
+  if (session.options.replace !== undefined) {
+    await replaceChannel(session, requireConfigured('--replace', session.options.replace, names))
+    return dialogue.has('quietHours') ? chooseQuietHours(session) : undefined
+  }
+  if (channels.length > 0 && dialogue.has('quietHours') && !dialogue.hasAnyOption('channelFile', 'heartbeatFile'))
+    return chooseQuietHours(session)
   if (names.length > 0)
     dialogue.print('plain', `Already set up: ${formatList(names)}. Anything you enter now will be added.`)
   session.suggestReplacing('notifications', names)
@@ -46,6 +51,7 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   }
   await session.attempt(() => addHeartbeat(session))
   if (channels.length > 0) await offerRingingWhenNeeded(session)
+  await chooseQuietHours(session)
 }
 
 function proposeForFirstChannel({ dialogue, draft, localHostName }: SetupSession): void {

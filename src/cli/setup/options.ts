@@ -50,6 +50,7 @@ export type SetupOptions = DeviceOptions & {
   readonly channelFile?: string
   readonly channelType?: string
   readonly heartbeatFile?: string
+  readonly quietHours?: string
 
   readonly device?: string
   readonly devicePasswordFile?: string

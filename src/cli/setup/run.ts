@@ -18,6 +18,7 @@ import { type FinishOptions, finishSetup } from './finish.ts'
 import { chooseGuestRepairs } from './guest-repairs.ts'
 import { recordInstalledRepairs } from './node-package.ts'
 import { removeChannel, setUpNotifications } from './notifications.ts'
+import { askAboutOffers } from './offers.ts'
 import { OPTIONS_BY_OPTIONAL_STEP, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
 import { chooseOwnGuest } from './own-guest.ts'
 import { removePowerDevice, setUpPower } from './power.ts'
@@ -208,8 +209,11 @@ async function runWizard(
     if (isNew) proposeSettings(draft, 'first-hosts', { gateway: defaultGateway(), host: session.localHostName })
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
     if (options.repairsOn !== undefined) recordInstalledRepairs(session, options.repairsOn)
-    await chooseGuestRepairs(session, previousConfiguration.proxmox.length > 0)
-    await chooseApplicationDiscovery(session, previousConfiguration.proxmox.length > 0)
+    const hadCluster = previousConfiguration.proxmox.length > 0
+    await askAboutOffers(session, [
+      ...chooseGuestRepairs(session, hadCluster),
+      ...chooseApplicationDiscovery(session, hadCluster),
+    ])
     await chooseClusterOptions(session, onlyStep === 'proxmox')
   }
   await chooseOwnGuest(session, steps.includes('proxmox') || steps.includes('power'))

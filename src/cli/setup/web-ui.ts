@@ -7,6 +7,7 @@ import { formatList } from '../../core/format.ts'
 import { isLoopback } from '../../core/loopback.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
+import { findLoneNode } from './updates.ts'
 
 const DEFAULT_USER = 'admin'
 const [LOOPBACK, ANY_ADDRESS] = ['127.0.0.1', '0.0.0.0']
@@ -33,11 +34,17 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
   ] as const
   const initialValue = session.installation.original === undefined ? 'network' : currentScope
   const question = { option: 'listen', initialValue, unattendedDefault: currentScope } as const
-  const scope =
-    listenAddress ??
-    (hasLogin || dialogue.has('listen')
-      ? await dialogue.select('Who should be able to reach the web page?', choices, question)
-      : currentScope)
+  const askForScope = async () => {
+    if (!hasLogin && !dialogue.has('listen')) return currentScope
+    if (dialogue.has('listen') || !dialogue.canPrompt || !isNewContainerOnLoneNode(session))
+      return dialogue.select('Who should be able to reach the web page?', choices, question)
+    dialogue.print(
+      'plain',
+      `This container has no browser, so every machine on your network can reach the page, with a login. To change that, run: ${session.command('setup page --listen local')}`,
+    )
+    return 'network'
+  }
+  const scope = listenAddress ?? (await askForScope())
   const listen =
     scope === currentScope ? http.listen : scope === 'local' ? LOOPBACK : scope === 'network' ? ANY_ADDRESS : scope
   if (listen !== http.listen) draft.set(['http', 'listen'], listen)
@@ -55,6 +62,16 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
     }
   }
   if (options.pagePort !== undefined) draft.set(['http', 'port'], options.pagePort)
+}
+
+/** This is the installation that `deploy/lxc/install.sh` makes on a single node. */
+function isNewContainerOnLoneNode(session: SetupSession): boolean {
+  const { installation, environment } = session
+  return (
+    installation.original === undefined &&
+    environment.machine.guest === 'container' &&
+    findLoneNode(session) !== undefined
+  )
 }
 
 async function askForLogin(session: SetupSession, users: readonly string[]): Promise<SetupResult> {

@@ -1,0 +1,70 @@
+import { localTimeZone } from '../../app/alerting/local-time.ts'
+import { timeOfDay, timeZone } from '../../config/values.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
+
+const PATH = ['alerts', 'quietHours']
+const NONE = 'none'
+const EXAMPLE = '22:00-07:00'
+
+/** The quiet hours as the configuration file has them. */
+type WrittenHours = { readonly from: string; readonly to: string; readonly timeZone?: string }
+
+/** Sets `alerts.quietHours` from its option. Without the option, it asks only a person who has a channel. */
+export async function chooseQuietHours(session: SetupSession): Promise<void> {
+  const { dialogue, options } = session
+  if (!dialogue.has('quietHours')) {
+    const hasChannel = session.configuration().alerting.channels.length > 0
+    if (options.yes === true || !dialogue.canPrompt || !hasChannel) return
+  }
+  dialogue.print('plain', describeEffect(session))
+  await session.attempt(() => askForQuietHours(session))
+  const hours = readHours(session)
+  if (hours === undefined) return dialogue.print('plain', 'There are no quiet hours.')
+  const zone = hours.timeZone ?? `the time zone of the watchdog’s machine, which is ${findMachineZone() ?? 'UTC'} here`
+  dialogue.print('good', `Quiet hours are from ${hours.from} to ${hours.to} in ${zone}.`)
+}
+
+function describeEffect(session: SetupSession): string {
+  const held = 'Quiet hours hold back warnings, such as a failed backup, and notices until they end.'
+  return session.configuration().alerting.alerts.ring === 'when-needed'
+    ? `${held} That includes a failure that is being repaired. Critical alerts that need you, and a guest that a failure has left down, still ring at once.`
+    : `${held} Critical alerts still ring at once. A guest without "Start at boot" that a failure has left down is only a warning, unless you set alerts.ring to when-needed.`
+}
+
+const readHours = ({ draft }: SetupSession) => draft.get(PATH) as WrittenHours | undefined
+
+/** Returns undefined for UTC, which is also what a machine without a time zone reports. */
+function findMachineZone(): string | undefined {
+  return timeZone().safeParse(localTimeZone()).data
+}
+
+async function askForQuietHours(session: SetupSession): Promise<SetupResult> {
+  const { dialogue, draft } = session
+  const current = readHours(session)
+  const currentText = current === undefined ? NONE : `${current.from}-${current.to}`
+  // The zone is written down, because the service or another instance may not have the one of this shell.
+  const defaultZone = current?.timeZone ?? findMachineZone()
+  const hint = current === undefined ? 'Enter for none' : `Enter keeps ${currentText}, "${NONE}" removes them`
+  const message = `Quiet hours in ${defaultZone ?? 'UTC'}, such as ${EXAMPLE} (${hint})`
+  const answer = await dialogue.text(message, { option: 'quietHours' })
+  if (answer === '') return { ok: true }
+  if (answer.toLowerCase() === NONE) {
+    draft.remove(PATH)
+    return { ok: true }
+  }
+  const parsed = parseQuietHours(answer, defaultZone)
+  if (parsed.ok) draft.set(PATH, parsed.hours)
+  return parsed
+}
+
+function parseQuietHours(text: string, defaultZone: string | undefined): SetupResult<{ hours: WrittenHours }> {
+  const [, from = '', to = '', zone = defaultZone] = /^([\d:]+)\s*[-–]\s*([\d:]+)(?:\s+(\S+))?$/.exec(text) ?? []
+  const [fromMinute, toMinute] = [from, to].map((time) => timeOfDay().safeParse(time).data)
+  const refuse = (reason: string) => setupFailure(`"${text}" cannot be used as quiet hours. ${reason}`, 'usage')
+  if (fromMinute === undefined || toMinute === undefined)
+    return refuse(`Enter two times from 00:00 to 23:59, as in ${EXAMPLE} or ${EXAMPLE} Europe/Berlin, or ${NONE}.`)
+  if (fromMinute === toMinute) return refuse('They must end at another time than they begin.')
+  if (zone === undefined) return { ok: true, hours: { from, to } }
+  if (!timeZone().safeParse(zone).success) return refuse(`${zone} is not a time zone name such as Europe/Berlin.`)
+  return { ok: true, hours: { from, to, timeZone: zone } }
+}

@@ -1,0 +1,63 @@
+import { writeFileSync } from 'node:fs'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ENTER, type Exchange, SetupSite } from './site.ts'
+
+const CONFIG = `stateDirectory: state
+hosts: [{ name: pve1, address: 127.0.0.9 }]
+channels: [{ name: phone, type: ntfy, server: "http://127.0.0.9", topic: lab }]
+alerts:
+  ring: when-needed
+`
+const TOKYO = '  quietHours: { from: "23:00", to: "06:00", timeZone: Asia/Tokyo }\n'
+const ADD_NOTHING: Exchange[] = [
+  ['Discord webhook', ENTER],
+  ['Another channel', 'none'],
+  ['Heartbeat ping URL', ENTER],
+]
+
+async function openSite(text: string, zone = 'UTC') {
+  vi.stubEnv('TZ', zone)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const site = await SetupSite.open()
+  writeFileSync(site.file, text)
+  return site
+}
+
+test.each([
+  ['UTC', '', '22:00-07:00', { from: '22:00', to: '07:00' }, 'which is UTC here'],
+  ['Europe/Berlin', '', '22:00 - 7:00', { from: '22:00', to: '7:00', timeZone: 'Europe/Berlin' }, 'in Europe/Berlin'],
+  ['Europe/Berlin', TOKYO, '22:00-07:00', { from: '22:00', to: '07:00', timeZone: 'Asia/Tokyo' }, 'in Asia/Tokyo'],
+  ['UTC', TOKYO, '22:00-07:00 Europe/Oslo', { from: '22:00', to: '07:00', timeZone: 'Europe/Oslo' }, 'in Europe/Oslo'],
+  ['UTC', TOKYO, 'none', undefined, 'no quiet hours'],
+])(
+  'on a machine in %s with %j, --quiet-hours %s names the zone that applies',
+  async (zone, old, quietHours, written, text) => {
+    const site = await openSite(CONFIG + old, zone)
+    expect((await site.setup('notifications', { quietHours, yes: true })).output).toContain(text)
+    expect(site.written().alerts.quietHours).toEqual(written)
+  },
+)
+
+test.each([
+  ['22-7', 'Enter two times'],
+  ['22:00-24:00', 'Enter two times'],
+  ['7:00-07:00', 'another time'],
+  ['22:00-07:00 Berlin', 'not a time zone'],
+])('--quiet-hours %s is refused with a reason', async (quietHours, reason) => {
+  const site = await openSite(CONFIG)
+  const result = await site.setup('notifications', { quietHours, yes: true })
+  expect(result).toMatchObject({ exit: 'usage', output: expect.stringContaining(reason) })
+  expect(site.text()).toBe(CONFIG)
+})
+
+test.each([CONFIG, CONFIG + TOKYO])('neither Enter nor a script without the flag changes quiet hours', async (text) => {
+  const site = await openSite(text, 'Europe/Berlin')
+  expect((await site.setup('notifications', { yes: true })).output).not.toMatch(/quiet hours/i)
+  const { output } = await site.setup('notifications', {}, [
+    ...ADD_NOTHING,
+    ['Quiet hours', 'late'],
+    ['Quiet hours', ENTER],
+  ])
+  expect(output).toMatch(/hold back warnings.*still ring at once.*"late" cannot be used/s)
+  expect(site.text()).toBe(text)
+})
