@@ -2244,6 +2244,15 @@ paths:
                     readOnly: true
                     type: array
                     items: { type: string }
+                  risks:
+                    description: the entries of `attention` that are risks, each with its name
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string }
+                        sentence: { type: string }
+                      required: [ id, sentence ]
                   ignored:
                     readOnly: true
                     description: the alerts that are ignored, silenced or disabled, but whose cause is present

@@ -98,6 +98,10 @@ export const WHAT_IF_ROUTES = {
       attention: sentencesSchema.describe('what needs attention, the most severe first'),
       unknown: sentencesSchema.describe('what could not be checked'),
       riskIds: sentencesSchema.optional().describe('the names of the risks under `attention`'),
+      risks: z
+        .array(z.object({ id: z.string(), sentence: z.string() }))
+        .optional()
+        .describe('the entries of `attention` that are risks, each with its name'),
       ignored: sentencesSchema.describe(
         'the alerts that are ignored, silenced or disabled, but whose cause is present',
       ),

@@ -13,21 +13,14 @@ export function reportCommand(cli: Cli): Command {
 }
 
 async function printReport(cli: Cli, asJson: boolean): Promise<ExitStatus> {
-  const [{ resolveClient }, { sanitizeLine }] = await Promise.all([import('../client.ts'), import('../text/paint.ts')])
+  const [{ resolveClient }, { renderReport }] = await Promise.all([
+    import('../client.ts'),
+    import('../render/report.ts'),
+  ])
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('report', { timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
-  const { title, attention, summary, unknown, ignored, riskIds = [] } = reply.value
-  const toItem = (sentence: string) => `- ${sentence}`
-  const section = (heading: string, items: readonly string[]) =>
-    items.length > 0 ? ['', heading, ...items.map(toItem)] : []
-  const lines = [
-    ...[title, ...attention.map(toItem), ...summary],
-    ...section('Not checked:', unknown),
-    ...section('Ignored or silenced:', ignored),
-    ...section('To accept a risk, run `alerts ignore` with its name:', riskIds),
-  ]
-  cli.terminal.out(asJson ? JSON.stringify(reply.value, null, 2) : lines.map(sanitizeLine).join('\n'))
+  cli.terminal.out(asJson ? JSON.stringify(reply.value, null, 2) : renderReport(reply.value))
   return 'ok'
 }

@@ -66,9 +66,11 @@ export type WeeklyReportInput = {
 }
 
 /** `attention` is ordered by severity, and `summary` counts the entries of `unknown` and `ignored`. */
-export type WeeklyReport = { readonly title: string } & Readonly<
-  Record<'attention' | 'unknown' | 'ignored' | 'summary' | 'riskIds', readonly string[]>
->
+export type WeeklyReport = {
+  readonly title: string
+  /** The entries of `attention` that are risks, each with the name under which it can be accepted. */
+  readonly risks: readonly { readonly id: string; readonly sentence: string }[]
+} & Readonly<Record<'attention' | 'unknown' | 'ignored' | 'summary' | 'riskIds', readonly string[]>>
 
 type Concern = { readonly severity: string; readonly sentence: string }
 
@@ -149,6 +151,7 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     unknown,
     ignored: [...ignored, ...toSentences(accepted)],
     summary,
+    risks: open.map((risk) => ({ id: getRiskId(risk), sentence: describeRisk(risk) })),
     riskIds: [...new Set(open.map(getRiskId))],
   }
 }

@@ -2,6 +2,7 @@ import { assert, expect, test } from 'vitest'
 import { ROUTES } from '../../../src/api/routes.ts'
 import { listOpenRisks } from '../../../src/api/text/risks.ts'
 import { buildRequestPath } from '../../../src/cli/client.ts'
+import { renderReport } from '../../../src/cli/render/report.ts'
 import { renderUpsRehearsal } from '../../../src/cli/render/ups-rehearsal.ts'
 import { renderWhatIfList } from '../../../src/cli/render/what-if.ts'
 import { findConfigurationRisks } from '../../../src/config/risks/risks.ts'
@@ -37,6 +38,18 @@ async function openEvening(spec: SiteSpec, prepare?: (site: Site) => void) {
 }
 
 type Evening = Awaited<ReturnType<typeof openEvening>>
+
+test('the printed report says of each risk what would go wrong, and names it only in the command that accepts it', async () => {
+  const { call } = await openEvening({ nodes: '2', ha: 'yes', router: 'guest' })
+  const report = await call('report')
+  const lines = renderReport(report).split('\n')
+  expect(report.riskIds).toContain('next-loss-fences')
+  for (const id of report.riskIds) {
+    const index = lines.indexOf(`  To accept this risk: proxmox-watchdog alerts ignore ${id}`)
+    expect(lines[index - 1], id).toMatch(/^- \S+ .{20,}\.$/)
+    expect(lines).not.toContain(`- ${id}`)
+  }
+})
 
 /** Reads every place as the owner would, and returns each all-clear that another place contradicts. */
 async function findContradictions({ site, ask, call }: Evening): Promise<string[]> {
