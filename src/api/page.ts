@@ -369,6 +369,15 @@ export type GuestList = { readonly guests: readonly GuestRow[]; readonly outdate
 
 export type GuestDetails = GuestRow & {
   readonly applications?: GuestApplicationsView
+  /** Whether it would be brought back after a failure, and how to exempt it. A template has none. */
+  readonly comeback?: {
+    readonly cases: readonly {
+      readonly title: string
+      readonly verdict: 'yes' | 'no' | 'held' | 'ha' | 'unknown'
+      readonly sentence: string
+    }[]
+    readonly exemption: string
+  }
   readonly facts: readonly (readonly [name: string, value: string])[]
   /** The watchdog events and Proxmox tasks for this guest, newest first. */
   readonly events: readonly TimelineRow[]

@@ -184,3 +184,12 @@ test.each([
   const page = await visit(where)
   await shows(main(page), says)
 })
+
+test('on a phone, a guest’s screen says whether it would be brought back, and how to exempt it', async () => {
+  const page = await visit('#/guest/103', { ...SCREENS.phone, as: 'admin' })
+  await shows(
+    card(page, 'Would it be brought back?'),
+    /After a crash of pve\d.*After a kill.*no The watchdog would not.*tag it no-recover/i,
+  )
+  expect(await accessibilityProblems(page)).toEqual([])
+})

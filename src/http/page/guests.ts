@@ -4,13 +4,14 @@ import { formatUsage } from '../../api/text/format.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
+import { predictComeback } from '../../core/guests/comeback.ts'
 import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { buildApplicationsView } from '../views/applications.ts'
 import { listBackupReports } from '../views/backups.ts'
 import { listCheckResults } from '../views/checks.ts'
-import { currentClusters, findClusterByName, getGuestRuns } from '../views/cluster-models.ts'
+import { currentClusters, findClusterByName, getCheckContext, getGuestRuns } from '../views/cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
@@ -118,6 +119,7 @@ export async function loadGuestDetails(daemon: Daemon, id: string): Promise<Gues
   return {
     ...row,
     applications: buildApplicationsView(found.model, found.guest),
+    comeback: predictComeback(daemon.state(), getCheckContext(found.model), found.guest),
     facts: listGuestFacts(found.guest),
     events: events.sort((a, b) => Date.parse(b.at) - Date.parse(a.at)).slice(0, MAX_SHOWN_EVENTS),
   }

@@ -11,10 +11,12 @@ import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { currentClusters } from '../views/cluster-models.ts'
 import { toIsoTimestamp } from '../views/timestamps.ts'
 import { foldRefusals } from './fold-refusals.ts'
-import { buildGuestList, listGuestEvents, MAX_SEARCHED_EVENTS } from './guests.ts'
+import { buildGuestList, listGuestEvents, MAX_SEARCHED_EVENTS, toTimelineRow } from './guests.ts'
 import { buildProblemLink } from './problems.ts'
 
 const MAX_TIMELINE_ROWS = 200
+/** The starts of many guests must not push the failure itself out of the timeline. */
+const MAX_REPAIR_ROWS = 100
 /** An alert is dated slightly before or after the event that raised or ended it. */
 const SLACK_MS = 2_000
 /** The codes of the events that belong to a kind of problem, whichever host they name. */
@@ -61,6 +63,11 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     history,
     records.flatMap(({ guests }) => guests),
   )
+  // The repair of a guest names no host. That of the cause's own guest is among `guestEvents`.
+  const repairs = events.filter(
+    ({ facts: { guest = '', loss } = {} }) =>
+      loss !== undefined && guestIds.has(guest) && guest !== `${cause.cluster}/${cause.guest}`,
+  )
   return {
     ...state,
     id: state.ended === undefined ? (cause.parts?.[0] ?? cause).id : undefined,
@@ -68,6 +75,10 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     guests: (await buildGuestList(daemon)).guests.filter(({ id }) => guestIds.has(id)),
     timeline: [
       ...listChanges(history, events),
+      ...repairs
+        .toSorted((a, b) => a.id - b.id)
+        .slice(-MAX_REPAIR_ROWS)
+        .map(toTimelineRow),
       ...guestEvents.filter(({ at }) => Date.parse(at) >= fromMs && Date.parse(at) < toMs),
     ]
       .sort((a, b) => Date.parse(a.at) - Date.parse(b.at))

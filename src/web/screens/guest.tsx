@@ -10,6 +10,7 @@ import { ProxmoxLink } from '../parts/proxmox-link.tsx'
 import { SentenceTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
 import { GuestApplications } from './guest-applications.tsx'
+import { GuestComeback } from './guest-comeback.tsx'
 
 /** The detail screen of a guest. `id` is its number, or has the form `CLUSTER/qemu/100`. */
 export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
@@ -58,6 +59,7 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
         </div>
         <div class="first stack">
           {guest.applications && <GuestApplications view={guest.applications} overview={overview} />}
+          {guest.comeback && <GuestComeback {...guest.comeback} />}
           <Card title="Details">
             <DefinitionList
               rows={[

@@ -61,7 +61,7 @@ const oomKillsReading: JournalReading<readonly OomKill[]> = {
   },
 }
 
-function listOomKills(context: ClusterContext): (OomKill & { readonly node: string })[] {
+export function listOomKills(context: ClusterContext): (OomKill & { readonly node: string })[] {
   return context.model.nodes.flatMap(({ name }) =>
     (context.journal(oomKillsReading, name) ?? []).map((kill) => ({ ...kill, node: name })),
   )

@@ -70,7 +70,7 @@ export function isSameLoss(repair: GuestRepair, { atS }: GuestLoss): boolean {
   return repair.loss !== undefined && Math.abs(repair.loss.atS - atS) < SAME_EVENT_S
 }
 
-function findRestartHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
+export function findRestartHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
   const { observed, loss } = repairCase
   if (observed.objection !== undefined) return observed.objection
   if (loss.isOld) return { code: 'too-old', sentence: 'It has not been seen running for a day.', lasting: true }
