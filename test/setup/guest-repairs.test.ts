@@ -13,7 +13,10 @@ function openLoneNode(ha?: GuestSpec['ha']) {
 
 function answerFirstSetup(site: SetupSite, answer: Exchange[1]) {
   const options = { ...site.asRoot(), ...ONLY_PROXMOX, yes: undefined }
-  return site.setup(undefined, options, [['Restart guests', answer], ['Find and watch', false], WRITE])
+  if (site.lab.state().hosts.length > 1)
+    return site.setup(undefined, options, [['Restart guests', answer], ['Find and watch', false], WRITE])
+  const selection = answer === ENTER ? ENTER : answer ? ['restarts'] : []
+  return site.setup(undefined, options, [['What should the watchdog do', selection], WRITE])
 }
 
 /** Returns those features of `guests.restart` that the token allows, and those that `proxmox check` demands. */
@@ -36,7 +39,7 @@ test.for([
 ] as const)('the first setup of %s proposes restarts, and names and grants both privileges', async ([, open]) => {
   const site = await open()
   const { output } = await answerFirstSetup(site, ENTER)
-  expect(output).toMatch(/VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? Restart guests/s)
+  expect(output).toMatch(/VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? (?:Restart guests|What should the watchdog do)/s)
   expect(site.written().guests).toEqual({ restart: true })
   expect(site.written().recovery.startFailedServices).toBe(true)
   const both = ['guest-restart', 'ha-errors']
