@@ -1,5 +1,4 @@
 import type { Instant } from '../time.ts'
-import type { State } from './types.ts'
 
 /** The cached results, keyed by collection and then by the `compute` function. */
 const derivedValueCache = new WeakMap<object, Map<unknown, unknown>>()
@@ -27,7 +26,7 @@ export function memoizeByCollection<Rows extends object, Result>(
  * Caches what `compute` derives for a subject, such as a host, from the whole state and the time. All results are
  * dropped when it is called with another state or time, and when any row has changed, so none can be stale.
  */
-export function memoizeByState<Subject extends object, Result extends object>(
+export function memoizeByState<State extends object, Subject extends object, Result extends object>(
   compute: (state: State, subject: Subject, now: Instant) => Result,
 ): (state: State, subject: Subject, now: Instant) => Result {
   let cache: { state: State; now: Instant; editCount: number; results: Map<Subject, Result> } | undefined

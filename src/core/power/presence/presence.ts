@@ -76,7 +76,7 @@ export function getPresence(state: State, host: HostPolicy, now = getRoundState(
   return derivePresence(state, host, now)
 }
 
-const derivePresence = memoizeByState((state, host: HostPolicy, now): Presence => {
+const derivePresence = memoizeByState((state: State, host: HostPolicy, now): Presence => {
   const observation = observe(state, host, now)
   const { to, on, sign } = findTransition(observation)
   return {
