@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { beforeAll, expect, test } from 'vitest'
-import { describeNewFinding } from './sites/check.ts'
+import { describeNewFinding, isNew } from './sites/check.ts'
+import { describeFinding } from './sites/findings.ts'
 import type { Night } from './sites/night.ts'
 import { onEveryCore } from './sites/player.ts'
 import { parseSeeds } from './sites/seeds.ts'
@@ -29,6 +30,9 @@ beforeAll(
       const story = drawStory(seed)
       const night = await play(story)
       nights.push(night)
+      // A long run shows its findings at once, because its tests report only after the last night.
+      for (const finding of night.findings.filter(isNew))
+        process.stdout.write(`Site ${seed}: ${describeFinding(finding)}\n`)
       failures.set(seed, await describeNewFinding(story, night, play))
     })
     if (CHOSEN === undefined) return
