@@ -45,6 +45,8 @@ const ATTEMPTS_PER_METHOD = 2
  * means that the host has restarted.
  */
 const LATE_REPLY_MARGIN_MS = 10_000
+/** UPSes on the same mains report its return within this time of each other. */
+const MAINS_RETURN_SPREAD_MS = 10_000
 
 /** Advances the shutdown of one host by one step. */
 export function advanceHostShutdown(editor: OutageEditor, name: string): void {
@@ -364,6 +366,7 @@ function isNextToShutDown(editor: OutageEditor, host: HostProgress): boolean {
   const isKept = isKeptForLast(editor.state, host)
   if (!isKept && isBatteryAlmostEmpty(editor, host)) return true
   if (mustShutDownTogether(editor, host)) {
+    if (isWaitingForOwnMains(editor, host)) return false
     // The node that runs upsd may wait for upsmon, and the watchdog has to last until it has sent that node its command.
     const mustOutlast = (other: HostProgress) =>
       other.host !== host.host && runsUpsd(editor.state, other.host) && runsWatchdog(editor.state, host.host) === 'yes'
@@ -382,6 +385,25 @@ function isNextToShutDown(editor: OutageEditor, host: HostProgress): boolean {
     .filter((other) => !isKeptForLast(editor.state, other) && !waitsForQuorum(other))
     .every((other) => isShutdownOver(other) || isIdle(other) || mustOvertake(editor, host, other))
   return areEarlierHostsDone
+}
+
+/**
+ * Reports whether the UPS of another node has only just got mains power back, so that this host's UPS may follow. That
+ * node no longer shuts down, and would fence itself if this host went ahead on a report that is about to change.
+ */
+function isWaitingForOwnMains(editor: OutageEditor, host: HostProgress): boolean {
+  const { state, policy, outage, now } = editor
+  if (outage.stages[host.stage]?.committedAt !== undefined) return false
+  if (findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) !== undefined) return false
+  const waitsMs = editor
+    .hosts()
+    .filter((other) => other.cluster === host.cluster && !sharesUps(host, other))
+    .flatMap(({ hostPlan }) => hostPlan.units.flatMap((unit) => state.upsUnits[unit] ?? []))
+    .flatMap(({ supply, restoredAt }) => (supply === 'mains' && restoredAt !== undefined ? [restoredAt] : []))
+    .map((restoredAt) => MAINS_RETURN_SPREAD_MS - Math.abs(elapsedMs(restoredAt, now)))
+  const remainingMs = Math.max(0, ...waitsMs)
+  if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
+  return remainingMs > 0
 }
 
 /**

@@ -804,4 +804,28 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [9.814, 'hang', 'pve3'],
     ],
   },
+  'no node fences itself if two UPSes report the return of mains power one after the other': {
+    site: {
+      nodes: '4',
+      version: '7.4',
+      ha: 'yes',
+      router: 'guest',
+      nameServer: 'guest',
+      secondNameServer: 'outside',
+      upses: 'two',
+      battery: 'too small',
+      outlets: 'unmetered',
+      onWedged: 'cycle',
+      wakeOnLan: 'forgotten',
+      bootSeconds: '240',
+      primary: 'upsmon',
+      on: { nameServer: 'pve2' },
+    },
+    episodes: [
+      [0.455, 'reboot', 'pve1'],
+      [0.915, 'pveproxy fails', 'pve1', 15],
+      [11.186, 'blackout', '', 2],
+      [12.475, 'restart'],
+    ],
+  },
 }
