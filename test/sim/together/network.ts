@@ -14,6 +14,7 @@ export class Network {
   readonly hiddenFromFirstWatchdog = new Set<string>()
   /** Whether the watchdogs reach nothing but the power devices, which are on their side of a failed switch. */
   isSwitchDown = false
+  switchChangedAtMs = Number.NEGATIVE_INFINITY
   /** The share of probes and requests that are lost. */
   lossRate = 0
   /** The time that Proxmox and the power devices need to reply to a read. */

@@ -104,6 +104,7 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'watchdog in a guest under HA fencing': ownNode !== undefined && spec.ha === 'yes',
     'started ahead of the plan, without a meter':
       spec.outlets === 'unmetered' && chronicle.startedAheadOfPlan.has(subject),
+    'switch just back': !network.isSwitchDown && site.time.nowMs - network.switchChangedAtMs < 60_000,
     'pveproxy dead': subjectNode?.host.isWebServiceBroken === true,
     'upsd down before the power failure':
       !world.mainsOn && chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === false,

@@ -92,7 +92,10 @@ export class Faults {
       case 'strip replaced':
         return this.#actOnStrips(({ name }) => ({ kind: 'swap-identity', strip: name, deviceId: `other-${name}` }))
       case 'switch fails':
-        return this.#disturb(forMs, (isOn) => (network.isSwitchDown = isOn))
+        return this.#disturb(forMs, (isOn) => {
+          network.isSwitchDown = isOn
+          network.switchChangedAtMs = this.#site.time.nowMs
+        })
       case 'network fails':
         return !world.isWatchdogIsolated && this.#disturb(forMs, (isOn) => this.#setNetworkDown(isOn))
       case 'route fails':

@@ -86,6 +86,7 @@ export type Circumstance =
   | 'upsd lost on battery'
   | 'upsd silent on battery'
   | 'only its power devices in reach'
+  | 'switch just back'
   | 'several subnets'
   | 'single node'
   | 'router is a guest'
