@@ -1,18 +1,22 @@
 import { INITIAL_ATTEMPT } from '../actions/attempt.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import { listOomKills } from '../checks/guests/oom-kills.ts'
+import { incompleteTaskListReason } from '../cluster/boot-start.ts'
 import { findLoss } from '../cluster/guest-runs.ts'
 import { isManagedByHa, toStartStatus } from '../cluster/guest-state.ts'
 import { describeStop } from '../cluster/guest-stops.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes } from '../cluster/node-times.ts'
+import { findStartall } from '../cluster/startall.ts'
+import { listNodeStorages } from '../cluster/storage-problems.ts'
 import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
-import { formatGuestName } from '../format.ts'
+import { formatGuestName, formatList } from '../format.ts'
 import { Draft } from '../state/draft.ts'
 import type { LossCause } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
 import { isExcludedFromRecovery } from './recover.ts'
 import { isClusterKnown } from './start/lost-guests.ts'
+import { checkStartall, listGuestsAddedByBoot, listRivals } from './start/readiness.ts'
 import { findRestartHold } from './start/repair-holds.ts'
 import { describeBlockingLock } from './start/starter.ts'
 
@@ -51,7 +55,9 @@ function listCases(subject: Subject): Comeback['cases'] {
   }
   if (guest.onboot === undefined) return only({ verdict: 'unknown', sentence: 'Its configuration has not been read.' })
   if (!guest.running || guest.frozen === 'paused') {
-    const atBoot = guest.onboot ? ` Proxmox starts it when ${guest.node} boots.` : ''
+    const atBoot = guest.onboot
+      ? ` ${describeSkippedStartall(subject) ?? `Proxmox starts it when ${guest.node} boots.`}`
+      : ''
     return only({
       verdict: 'no',
       sentence: `No failure is known to have stopped it, so the watchdog leaves it alone.${atBoot}`,
@@ -64,23 +70,82 @@ function listCases(subject: Subject): Comeback['cases'] {
 }
 
 function predictAfterCrash(subject: Subject): Answer {
+  const { node, onboot } = subject.guest
+  if (onboot) return predictStartAtBoot(subject)
+  const answer =
+    checkWatchdogReturns(subject) ??
+    forecast(subject, 'node-failure', `The watchdog starts it once ${node} and its storage are back.`)
+  const skipped = answer.verdict === 'yes' ? describeSkippedStartall(subject) : undefined
+  if (skipped === undefined) return answer
+  return { verdict: 'held', sentence: `The watchdog would not start it after a boot like the last one. ${skipped}` }
+}
+
+function predictStartAtBoot(subject: Subject): Answer {
   const { context, guest } = subject
-  const { id, node, lock } = guest
-  if (guest.onboot) {
-    // A node removes backup locks when it boots.
-    const lockText = lock === 'backup' ? undefined : describeBlockingLock(id, toStartStatus(guest, context.model))
-    return lockText === undefined
-      ? { verdict: 'yes', sentence: `It has "Start at boot", so Proxmox starts it once ${node} is back.` }
-      : { verdict: 'held', sentence: `It has "Start at boot", but ${lockText}.` }
-  }
-  const lostWatchdog = context.model.guests.find(
-    (other) => other.node === node && !other.onboot && !isManagedByHa(other) && runsWatchdog(subject, other),
+  const obstacle = describeSkippedStartall(subject) ?? describeBootObstacle(subject)
+  if (obstacle !== undefined) return { verdict: 'held', sentence: `It has "Start at boot", but ${obstacle}` }
+  const promise = `It has "Start at boot", so Proxmox starts it once ${guest.node} is back`
+  const shared = listNodeStorages(guest.node, context.model)
+    .filter(({ storage, shared }) => shared && guest.needs?.includes(storage))
+    .map(({ storage }) => storage)
+  if (shared.length === 0) return { verdict: 'yes', sentence: `${promise}.` }
+  const condition = shared.length === 1 ? `storage ${shared[0]} is` : `storages ${formatList(shared)} are`
+  const retry =
+    checkWatchdogReturns(subject, shared) ??
+    forecast(subject, 'boot-start', 'The watchdog starts it once its storage is back.')
+  const otherwise = retry.sentence.replace(/^The /, 'the ')
+  return { verdict: 'yes', sentence: `${promise}, if ${condition} up by then. Otherwise, ${otherwise}` }
+}
+
+/** Says why the start of a guest at the next boot would fail. */
+function describeBootObstacle(subject: Subject): string | undefined {
+  const { context, guest } = subject
+  const status = toStartStatus(guest, context.model)
+  // A node removes backup locks when it boots.
+  const lockText = guest.lock === 'backup' ? undefined : describeBlockingLock(guest.id, status)
+  if (lockText !== undefined) return `${lockText}.`
+  if (status.missingStorage !== undefined) return `storage ${status.missingStorage} is not active on ${guest.node}.`
+  const rival = findEarlierRival(subject)
+  return rival && `so has ${formatGuestName(rival)}, which would start first and take a PCI device of both.`
+}
+
+/** Of all that rivals can share, Proxmox reserves only PCI devices. It starts guests by their order, and then by ID. */
+function findEarlierRival({ context: { model, evidence }, guest }: Subject): GuestModel | undefined {
+  const getOrder = ({ order = Number.MAX_SAFE_INTEGER }: GuestModel) => order
+  const earlier = listGuestsAddedByBoot(guest.node, model).filter(
+    (other) => (getOrder(other) - getOrder(guest) || other.vmid - guest.vmid) < 0,
   )
-  if (lostWatchdog !== undefined) {
-    const sentence = `The watchdog would stay down, because it runs in ${formatGuestName(lostWatchdog)}, which has no "Start at boot".`
-    return { verdict: 'no', sentence }
-  }
-  return forecast(subject, 'node-failure', `The watchdog starts it once ${node} and its storage are back.`)
+  const isOwnPciDevice = (device: string) => device.startsWith('hostpci ') && guest.devices?.includes(device)
+  return listRivals(guest, earlier, evidence.guestRuns ?? {}).find(({ other }) => other.devices?.some(isOwnPciDevice))
+    ?.other
+}
+
+/** Returns a sentence only if the task list covers the node's current boot, and shows that it has had no `startall`. */
+function describeSkippedStartall({ context: { model, boots, evidence }, guest }: Subject): string | undefined {
+  const { node } = guest
+  const boot = boots[node]
+  if (boot === undefined || evidence.readiness === undefined) return undefined
+  const { runs, nodeRuns } = evidence.readiness
+  // The question is about the next boot, in which the guest will not have run yet.
+  const hold = checkStartall({ ...guest, running: false }, model, { runs: {}, nodeRuns })
+  if (hold?.code !== 'no-startall' || incompleteTaskListReason(guest, boot, model.tasks) !== undefined) return undefined
+  const tasks = model.tasks.filter((task) => task.node === node)
+  // A list without an older task may have been emptied since the boot.
+  if (tasks.every(({ startS }) => startS >= boot.bootedAtS)) return boot.isWatchedSinceBoot ? hold.sentence : undefined
+  // If the clock was wrong at the boot, the task is among those that seem to be older.
+  return findStartall(node, { model, runs, taskLog: { node, tasks } }) === undefined ? hold.sentence : undefined
+}
+
+/** Returns an answer if the watchdog's own guest would stay down after a boot at which `lateStorages` are missing. */
+function checkWatchdogReturns(subject: Subject, lateStorages: readonly string[] = []): Answer | undefined {
+  const { context, guest } = subject
+  const lost = context.model.guests
+    .filter((other) => other.node === guest.node && !isManagedByHa(other) && runsWatchdog(subject, other))
+    .find(({ onboot, needs }) => !onboot || needs?.some((storage) => lateStorages.includes(storage)))
+  if (lost === undefined) return undefined
+  const reason = lost.onboot ? 'needs the same storage' : 'has no "Start at boot"'
+  const sentence = `The watchdog would stay down, because it runs in ${formatGuestName(lost)}, which ${reason}.`
+  return { verdict: 'no', sentence }
 }
 
 function predictAfterKill(subject: Subject): Answer {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { loadGuestDetails } from '../../../src/http/page/guests.ts'
 import { loadProblemReport } from '../../../src/http/page/problem-report.ts'
-import { HA, INSIDE, LONE, open } from './guest-night.ts'
+import { MINUTE } from '../setup.ts'
+import { HA, INSIDE, LONE, NAS, open } from './guest-night.ts'
 
 async function askPage(night, question) {
   let isAnswered = false
@@ -111,6 +112,91 @@ test('the screen promises nothing for a guest of HA, a stopped guest, or a node 
   night.act('isolate-watcher')
   await night.wait(3)
   expect((await readScreen(night)).cases).toMatchObject([{ verdict: 'unknown' }])
+})
+
+test.each([
+  ['the proposed settings', {}, undefined, true],
+  ['no consent', { guests: { restart: false } }, undefined, false],
+  ['only startMissed', { guests: { startMissed: true } }, undefined, true],
+  ['the tag no-recover', {}, tag('postgres'), false],
+])('with %s, the forecast says what follows if the NAS boots late', async (_, options, change, isRetried) => {
+  const night = await open(NAS, options)
+  change?.(night)
+  const [{ sentence }] = (await readScreen(night, 'postgres')).cases
+  expect(sentence).toContain(`if storage ${night.guest('postgres').storage} is up by then`)
+  expect(sentence).toContain(isRetried ? 'the watchdog starts it' : 'the watchdog would not start it')
+  night.act('set-boot-time', { host: 'nas', bootMs: 5 * MINUTE })
+  await night.blackout()
+  expect(await night.comesBack('postgres', 12)).toBe(isRetried)
+})
+
+test('the forecast promises no start at boot on a storage that is down', async () => {
+  const night = await open(NAS)
+  night.act('hang', { host: 'nas' })
+  await night.wait(3)
+  expect((await readScreen(night, 'postgres')).cases[0]).toMatchObject({
+    verdict: 'held',
+    sentence: expect.stringContaining('is not active on pve1'),
+  })
+})
+
+test.each([
+  ['a PCI device and starts first', { hostpci0: '01:00' }, 'order=1', 'held'],
+  ['a PCI device and starts later', { hostpci0: '01:00' }, 'order=9', 'yes'],
+  ['a USB device and starts first', { usb0: 'host=1a86:55d4' }, 'order=1', 'yes'],
+])('the forecast considers a stopped guest that shares %s', async (_, devices, startup, verdict) => {
+  const prepare = (_, guest) => {
+    Object.assign(guest('postgres'), { devices, startup: 'order=5' })
+    Object.assign(guest('minecraft'), { devices, startup, onboot: true, running: false })
+  }
+  const night = await open(LONE, { prepare })
+  expect((await readScreen(night, 'postgres')).cases[0].verdict).toBe(verdict)
+  night.crash()
+  expect(await night.comesBack('postgres')).toBe(verdict === 'yes')
+})
+
+test.each([0, 1])('the forecast promises no start while pve-guests is masked, after %i other boots', async (boots) => {
+  const night = await open(LONE)
+  if (boots > 0) {
+    night.act('reboot', { host: 'pve1' })
+    await night.wait(6)
+  }
+  const crashMasked = () => {
+    night.act('startall-mask', { host: 'pve1' })
+    night.crash()
+  }
+  crashMasked()
+  await night.wait(2)
+  const names = ['minecraft', 'postgres']
+  for (const guest of names) night.act('guest-start', { guest })
+  await night.wait(2)
+  for (const name of names)
+    expect((await readScreen(night, name)).cases, name).toMatchObject([
+      { verdict: 'held', sentence: expect.stringContaining('may be masked') },
+      { verdict: 'yes' },
+    ])
+  expect((await readScreen(night, 'wiki')).cases[0].sentence).not.toContain('Proxmox starts it')
+  crashMasked()
+  expect(await night.comesBack('minecraft')).toBe(false)
+  expect(night.runs('postgres')).toBe(false)
+})
+
+test('the forecast does not take a boot that is older than the task list for a masked one', async () => {
+  const night = await open(LONE)
+  night.site.kill(4 * MINUTE)
+  night.act('reboot', { host: 'pve1' })
+  await night.wait(3.5)
+  night.pushTasksOutOfList()
+  await night.wait(2)
+  expect((await readScreen(night, 'postgres')).cases[0].verdict).toBe('yes')
+})
+
+test('the exemption names "Start at boot" only for a guest that has it', async () => {
+  const night = await open(LONE)
+  const namesIt = async (name) => (await readScreen(night, name)).exemption.includes('turn off "Start at boot"')
+  expect([await namesIt('postgres'), await namesIt('minecraft')]).toEqual([true, false])
+  for (const name of ['postgres', 'minecraft']) tag(name)(night)
+  expect([await namesIt('postgres'), await namesIt('minecraft')]).toEqual([true, false])
 })
 
 test('after the crash of a single node, the link of the message shows the start of a guest and its evidence', async () => {

@@ -68,11 +68,14 @@ export function checkStartall(
 
 /** Returns the guests that may be running when `guest` starts. A prediction needs only those that a boot would add. */
 function listOtherGuests(guest: GuestModel, model: ClusterModel, runs: GuestRuns): readonly GuestModel[] {
-  if (isPredicted(guest)) {
-    const neighbours = groupGuestsByNode(model.guests).get(guest.node) ?? []
-    return neighbours.filter((other) => other.onboot && !other.running && !other.template && !isManagedByHa(other))
-  }
+  if (isPredicted(guest)) return listGuestsAddedByBoot(guest.node, model)
   return model.guests.filter((other) => other.id !== guest.id && mayBeRunning(other, model, runs))
+}
+
+/** Returns the stopped guests that the next boot of a node would start. */
+export function listGuestsAddedByBoot(node: string, model: ClusterModel): readonly GuestModel[] {
+  const guests = groupGuestsByNode(model.guests).get(node) ?? []
+  return guests.filter((guest) => guest.onboot && !guest.running && !guest.template && !isManagedByHa(guest))
 }
 
 function wasCompanion({ node, vmid }: GuestModel, run: GuestRun | undefined): boolean {
