@@ -76,3 +76,15 @@ test('on a single node, each offer can be declined, and --listen keeps the page 
     http: { listen: '127.0.0.1' },
   })
 })
+
+test('on a single node, a later run of setup page does not open a local page to the network', async () => {
+  const { site, options } = await openLoneNode()
+  const page = { listen: 'local', pagePasswordFile: site.secret('long enough') }
+  await site.setup(undefined, { ...options, ...page, skip: 'notifications,power,ups,updates', yes: true })
+  const { exit, output } = await site.setup('page', {}, [
+    ['Login name', ENTER],
+    ['Who should be able to reach', ENTER],
+  ])
+  expect(exit, output).toBe('ok')
+  expect(site.written().http.listen).toBe('127.0.0.1')
+})

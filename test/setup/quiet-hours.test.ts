@@ -61,3 +61,18 @@ test.each([CONFIG, CONFIG + TOKYO])('neither Enter nor a script without the flag
   expect(output).toMatch(/hold back warnings.*still ring at once.*"late" cannot be used/s)
   expect(site.text()).toBe(text)
 })
+
+test.each([true, false])('with discovery set to %s, setup says whether a found application waits', async (discover) => {
+  const site = await openSite(`${CONFIG}applications: { discover: ${discover} }\n`)
+  const { output } = await site.setup('notifications', { quietHours: '22:00-07:00', yes: true })
+  expect(output.includes('confirm it')).toBe(discover)
+})
+
+test.each([
+  ['UTC', 'Quiet hours in UTC, such as 22:00-07:00 Europe/Berlin ('],
+  ['Asia/Tokyo', 'Quiet hours in Asia/Tokyo, such as 22:00-07:00, optionally followed by another time zone ('],
+])('on a machine in %s, the prompt shows that a time zone can be added', async (zone, prompt) => {
+  const site = await openSite(CONFIG, zone)
+  const { output } = await site.setup('notifications', {}, [...ADD_NOTHING, ['Quiet hours', ENTER]])
+  expect(output).toContain(prompt)
+})

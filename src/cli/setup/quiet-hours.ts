@@ -26,9 +26,12 @@ export async function chooseQuietHours(session: SetupSession): Promise<void> {
 
 function describeEffect(session: SetupSession): string {
   const held = 'Quiet hours hold back warnings, such as a failed backup, and notices until they end.'
-  return session.configuration().alerting.alerts.ring === 'when-needed'
-    ? `${held} That includes a failure that is being repaired. Critical alerts that need you, and a guest that a failure has left down, still ring at once.`
-    : `${held} Critical alerts still ring at once. A guest without "Start at boot" that a failure has left down is only a warning, unless you set alerts.ring to when-needed.`
+  const effect =
+    session.configuration().alerting.alerts.ring === 'when-needed'
+      ? `${held} That includes a failure that is being repaired. Critical alerts that need you, and a guest that a failure has left down, still ring at once.`
+      : `${held} Critical alerts still ring at once. A guest without "Start at boot" that a failure has left down is only a warning, unless you set alerts.ring to when-needed.`
+  if (session.draft.get(['applications', 'discover']) !== true) return effect
+  return `${effect} A dead application that the watchdog has only found is a warning, so it waits too. To make it ring, confirm it on its guest’s screen.`
 }
 
 const readHours = ({ draft }: SetupSession) => draft.get(PATH) as WrittenHours | undefined
@@ -45,7 +48,9 @@ async function askForQuietHours(session: SetupSession): Promise<SetupResult> {
   // The zone is written down, because the service or another instance may not have the one of this shell.
   const defaultZone = current?.timeZone ?? findMachineZone()
   const hint = current === undefined ? 'Enter for none' : `Enter keeps ${currentText}, "${NONE}" removes them`
-  const message = `Quiet hours in ${defaultZone ?? 'UTC'}, such as ${EXAMPLE} (${hint})`
+  const example =
+    defaultZone === undefined ? `${EXAMPLE} Europe/Berlin` : `${EXAMPLE}, optionally followed by another time zone`
+  const message = `Quiet hours in ${defaultZone ?? 'UTC'}, such as ${example} (${hint})`
   const answer = await dialogue.text(message, { option: 'quietHours' })
   if (answer === '') return { ok: true }
   if (answer.toLowerCase() === NONE) {
