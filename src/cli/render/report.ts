@@ -10,10 +10,10 @@ export function renderReport({ title, attention, summary, unknown, ignored, risk
   const toItem = (sentence: string) => `- ${sentence}`
   const toConcern = (sentence: string) => {
     const id = idsBySentence.get(sentence)
-    return [
-      toItem(sentence),
-      ...(id === undefined ? [] : [`  To accept this risk: proxmox-watchdog alerts ignore ${id}`]),
-    ]
+    if (id === undefined) return [toItem(sentence)]
+    const count = risks.filter((risk) => risk.id === id).length
+    const accepted = count === 1 ? 'this risk' : `these ${count} risks`
+    return [toItem(sentence), `  To accept ${accepted}: proxmox-watchdog alerts ignore ${id}`]
   }
   const section = (heading: string, items: readonly string[]) =>
     items.length > 0 ? ['', heading, ...items.map(toItem)] : []

@@ -45,7 +45,7 @@ test('the printed report says of each risk what would go wrong, and names it onl
   const lines = renderReport(report).split('\n')
   expect(report.riskIds).toContain('next-loss-fences')
   for (const id of report.riskIds) {
-    const index = lines.indexOf(`  To accept this risk: proxmox-watchdog alerts ignore ${id}`)
+    const index = lines.findIndex((line) => line.startsWith('  To accept ') && line.endsWith(` alerts ignore ${id}`))
     expect(lines[index - 1], id).toMatch(/^- \S+ .{20,}\.$/)
     expect(lines).not.toContain(`- ${id}`)
   }
