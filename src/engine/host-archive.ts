@@ -68,17 +68,17 @@ export class HostArchive implements HostArchiveSource {
       addSample(accumulator, at, getLatestSample(host.name))
       const verdict = state.liveHosts[host.name]?.verdict ?? 'unknown'
       if (verdict === 'unknown') continue
+      // A short power cycle is over before the host has failed enough checks, so this is noted while it is up too.
+      accumulator.wasDowntimePlanned =
+        isPlannedDowntime(state, host) || (accumulator.wasDowntimePlanned && isBooting(state, host, at))
       const { today } = accumulator
       if (verdict === 'up') {
         const wasUp = today.upSinceMs !== undefined && Math.abs(at.wallMs - today.lastSeenMs) <= MAX_OBSERVATION_GAP_MS
         const upSinceMs = wasUp ? today.upSinceMs : at.wallMs
         accumulator.today = { ...today, upMs: today.upMs + countedMs, lastSeenMs: at.wallMs, upSinceMs }
-        accumulator.wasDowntimePlanned = false
         continue
       }
       this.#hasHostGoneDown ||= today.upSinceMs !== undefined
-      accumulator.wasDowntimePlanned =
-        isPlannedDowntime(state, host) || (accumulator.wasDowntimePlanned && isBooting(state, host, at))
       const field = accumulator.wasDowntimePlanned ? 'plannedMs' : 'downMs'
       accumulator.today = { ...today, [field]: today[field] + countedMs, lastSeenMs: at.wallMs, upSinceMs: undefined }
     }

@@ -15,3 +15,17 @@ test('a blackout that stops the watchdog too counts once as downtime, and a clea
   await night.wait(5)
   expect(read()).toMatchObject({ downMs })
 })
+
+test('the boot after an outlet test is not downtime, but a later crash is', async () => {
+  const night = await open({})
+  const { daemon } = night.site.watchdog
+  const getDownMs = () => computeAvailability(daemon.archive.days('pve1'), daemon.now()).downMs
+  night.act('set-boot-time', { host: 'pve1', bootMs: 4 * MINUTE })
+  void night.order({ order: 'switch', target: 'pve1', goal: 'cycle', verify: true, protected: false })
+  await night.wait(6)
+  expect(daemon.archive.days('pve1').some(({ plannedMs }) => plannedMs > 3 * MINUTE)).toBe(true)
+  expect(getDownMs()).toBe(0)
+  night.crash()
+  await night.wait(3)
+  expect(getDownMs()).toBeGreaterThan(MINUTE)
+})
