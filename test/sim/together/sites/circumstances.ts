@@ -10,6 +10,10 @@ const FIRST_ROUND_MS = 10_000
 /** One poll of Ceph and one round of probes. */
 const CEPH_NOTICE_MS = 90_000
 const LONG_BEFORE_MS = 600_000
+/** A blackout this soon after a host fell silent can explain that silence. */
+const SAME_BLACKOUT_MS = 150_000
+/** The time that a repair gets before the owner is woken, and a boot. */
+const REPAIR_MS = 1_200_000
 
 /** Lists what is also so in the world when a rule is broken. */
 export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronicle, subject: string): Circumstance[] {
@@ -27,6 +31,9 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const router = chronicle.absenceAt(surroundings.gateway)
   const routerNode = findAddressOwner(cluster, surroundings.gateway).node
   const routerHost = routerNode?.host
+  const guestAbsence = chronicle.absenceOf(cluster.guests.find(({ name }) => name === subject))
+  const subjectGuests = cluster.guests.filter(({ node }) => node === subject)
+  const { mainsFailedAtMs, mainsChangedAtMs } = chronicle
   const all: Record<Circumstance, boolean> = {
     'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
     'other node asleep': others.some((node) => chronicle.absenceOf(node)?.isAsleep),
@@ -106,6 +113,18 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       spec.outlets === 'unmetered' && chronicle.startedAheadOfPlan.has(subject),
     'switch just back': !network.isSwitchDown && site.time.nowMs - network.switchChangedAtMs < 60_000,
     'pveproxy dead': subjectNode?.host.isWebServiceBroken === true,
+    'hung while pveproxy was dead': chronicle.hungWithoutPveproxy.has(subject),
+    'blackout just after its shutdown':
+      absence?.isShutdown === true &&
+      mainsFailedAtMs > absence.atMs &&
+      mainsFailedAtMs - absence.atMs < SAME_BLACKOUT_MS,
+    'lost before a recent blackout':
+      guestAbsence !== undefined && guestAbsence.atMs < mainsFailedAtMs && world.nowMs - mainsChangedAtMs < REPAIR_MS,
+    'pod, and a node with only stopped guests':
+      spec.watchdog === 'pod' &&
+      absence !== undefined &&
+      subjectGuests.length > 0 &&
+      subjectGuests.every((guest) => (chronicle.absenceOf(guest)?.atMs ?? Infinity) < absence.atMs),
     'upsd down before the power failure':
       !world.mainsOn && chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === false,
     'reset by hand': chronicle.resetInMorning.has(subject),

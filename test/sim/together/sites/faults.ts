@@ -162,6 +162,7 @@ export class Faults {
   async #blackOut(forMs: number, isProlonged = () => false): Promise<boolean> {
     const turn = (kind: 'mains-off' | 'mains-on') => {
       this.#chronicle.mainsChangedAtMs = this.#site.time.nowMs
+      if (kind === 'mains-off') this.#chronicle.mainsFailedAtMs = this.#site.time.nowMs
       this.#chronicle.as('power', () => this.#site.act({ kind }))
     }
     turn('mains-off')

@@ -17,6 +17,16 @@ const TWO_HANGS_AFTER_CEPH: Story = {
   ],
 }
 
+const SHUTDOWN_BEFORE_BLACKOUT: Story = {
+  site: { guestStop: 'slow', outlets: 'unmetered', firmware: 'stays off', memory: 'tight' },
+  episodes: [
+    [0.449, 'memory given away'],
+    [10.597, 'panic', 'pve3'],
+    [21.056, 'shutdown', 'pve2'],
+    [21.548, 'blackout', '', 7],
+  ],
+}
+
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
@@ -392,5 +402,42 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) =>
       is(finding, 'cut blindly', 'single node', 'router is a guest', 'only its power devices in reach') ||
       is(finding, 'untrue', 'single node', 'router is a guest', 'switch just back'),
+  },
+  {
+    title: 'a node that hangs after its dead pveproxy has been posted gets only an edit of that post',
+    story: {
+      site: { nodes: '1', outlets: 'none' },
+      episodes: [
+        [0.2, 'pveproxy fails', 'pve1', 15],
+        [11, 'hang', 'pve1'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not reported', 'hung while pveproxy was dead'),
+  },
+  {
+    title: 'a node is woken if the watchdog missed its shutdown, and a blackout followed at once',
+    story: SHUTDOWN_BEFORE_BLACKOUT,
+    matches: (finding) =>
+      is(finding, 'started against its owner', 'blackout just after its shutdown') &&
+      finding.sentence.includes('woken'),
+  },
+  {
+    title: 'a blackout gives a guest that was already waiting for its start another 15 minutes before it rings',
+    story: SHUTDOWN_BEFORE_BLACKOUT,
+    matches: (finding) => is(finding, 'not rung', 'lost before a recent blackout'),
+  },
+  {
+    title: 'a pod promises to power-cycle a node whose guests are all stopped, and then fears that it runs there',
+    story: {
+      site: { nodes: '5', version: '7.4', ha: 'yes', watchdog: 'pod' },
+      episodes: [
+        [0.045, 'start cancelled', 'minecraft', 25],
+        [2.424, 'panic', 'pve5'],
+        [7.972, 'hang', 'pve5'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'cycle promised', 'pod, and a node with only stopped guests') ||
+      is(finding, 'blocked in silence', 'pod, and a node with only stopped guests'),
   },
 ]
