@@ -58,7 +58,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
         deps,
         () => {},
       )
-      return { run: () => cluster.evaluateChecks({}, []), close: () => cluster.close() }
+      return { run: () => [...cluster.evaluateChecks({}, [])], close: () => cluster.close() }
     },
   },
   {

@@ -113,6 +113,28 @@ describe('the input for the guards', () => {
     expect(getClusterFeeds(engine.state)).toMatchObject({ peers: { home: { members: ['pve1'], quorate: true } } })
   })
 
+  it('a slow evaluation pauses, and still reports its findings if a reload interrupts it', async () => {
+    let slowDown = () => {}
+    const { monitor, report, clock, watch, fed } = setUp({ parts: { listHostsLeftOff: () => slowDown() ?? [] } })
+    const isReported = () => fed.some((input) => input.kind === 'observed' && input.name === 'PveNodeOffline')
+    monitor.start()
+    await clock.advance(4_999)
+    report(dead3)
+    const wasReported = new Promise((resolve) => {
+      slowDown = () => {
+        slowDown = () => {}
+        void clock.simulateStall(50)
+        queueMicrotask(() => {
+          const before = isReported()
+          void monitor.reconfigure([{ watch, isLeader: true }])
+          resolve([before, isReported()])
+        })
+      }
+    })
+    await clock.advance(1_000)
+    expect(await wasReported).toEqual([false, true])
+  })
+
   it('the peer view follows changes within a second, at most once per second', async () => {
     const { monitor, engine, report, clock, fed } = setUp()
     monitor.start()

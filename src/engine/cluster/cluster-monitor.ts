@@ -4,12 +4,13 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { ClusterPeerStatus } from '../../core/state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
 import type { BackupServer, CheckDataProvider } from '../../ports/check-source.ts'
+import { StepRunner } from '../step-runner.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import type { ClusterMonitorDeps, MonitoredCluster } from './deps.ts'
 import { AlertConditionReporter } from './observed-alerts.ts'
 import { PeerStatusPublisher } from './peer-status-publisher.ts'
 import { WatchedBackupServer } from './watched-backup-server.ts'
-import { WatchedCluster } from './watched-cluster.ts'
+import { type ClusterEvaluation, WatchedCluster } from './watched-cluster.ts'
 
 /** The minimum interval between evaluations of a cluster, however often its state changes. */
 const MIN_EVALUATION_INTERVAL_MS = 1_000
@@ -26,6 +27,7 @@ export class ClusterMonitor implements CheckDataProvider {
   readonly #alerts: AlertConditionReporter
   readonly #peers: PeerStatusPublisher
   readonly #timer: WakeTimer
+  readonly #steps: StepRunner
   #configuredClusters: readonly MonitoredCluster[]
   #clusters: readonly WatchedCluster[] = []
   #backupServers: readonly WatchedBackupServer[] = []
@@ -40,7 +42,8 @@ export class ClusterMonitor implements CheckDataProvider {
     this.#configuredClusters = clusters
     this.#alerts = new AlertConditionReporter(deps)
     this.#peers = new PeerStatusPublisher(deps)
-    this.#timer = new WakeTimer(deps.clock, () => this.#evaluateClusters())
+    this.#timer = new WakeTimer(deps.clock, () => this.#steps.run(this.#evaluateClusters()))
+    this.#steps = new StepRunner(deps.clock)
   }
 
   /** Starts monitoring. Call it after the core has started. */
@@ -54,6 +57,7 @@ export class ClusterMonitor implements CheckDataProvider {
    * must close the `ClusterWatch` of each removed cluster.
    */
   async reconfigure(clusters: readonly MonitoredCluster[]): Promise<void> {
+    this.#steps.finish()
     this.#configuredClusters = clusters
     this.#alerts.markAllForResend()
     if (!this.#running) return
@@ -64,6 +68,7 @@ export class ClusterMonitor implements CheckDataProvider {
 
   async close(): Promise<void> {
     this.#running = false
+    this.#steps.cancel()
     this.#timer.cancel()
     await Promise.all([...this.#clusters, ...this.#backupServers].map((source) => source.close()))
   }
@@ -73,6 +78,7 @@ export class ClusterMonitor implements CheckDataProvider {
    * object as before. Call this after `start`. `isAway` reports whether the host with an address is expected to be away.
    */
   async setBackupServers(servers: readonly BackupServer[], isAway?: (address: string) => boolean): Promise<void> {
+    this.#steps.finish()
     const previous = this.#backupServers
     const clusters = () => this.#clusters.map((cluster) => cluster.getLatestModel())
     this.#backupServers = servers.map(
@@ -134,7 +140,8 @@ export class ClusterMonitor implements CheckDataProvider {
       'cluster',
       clusters.map(({ watch }) => watch.cluster),
     )
-    this.#evaluateClusters()
+    this.#steps.run(this.#evaluateClusters())
+    this.#steps.finish()
   }
 
   #onClusterChange(): void {
@@ -145,17 +152,18 @@ export class ClusterMonitor implements CheckDataProvider {
     )
   }
 
-  #evaluateClusters(): void {
+  *#evaluateClusters(): Generator<void, void> {
     if (!this.#running) return
     const now = this.#deps.clock.now()
     this.#evaluationScheduled = false
     this.#evaluatedAt = now
     const sharedInputs = this.#sharedInputs()
     const coolingDown = this.#alerts.listCoolingDown()
-    const evaluations = this.#clusters.map((cluster) => ({
-      name: cluster.name,
-      ...cluster.evaluateChecks(sharedInputs, coolingDown),
-    }))
+    const evaluations: (ClusterEvaluation & { readonly name: string })[] = []
+    for (const cluster of this.#clusters) {
+      evaluations.push({ name: cluster.name, ...(yield* cluster.evaluateChecks(sharedInputs, coolingDown)) })
+      yield
+    }
     if (this.#dependenciesDueAt === undefined || isReached(this.#dependenciesDueAt, now)) {
       this.#dependenciesDueAt = addMs(now, MAX_EVALUATION_INTERVAL_MS)
       this.#deps.trackDependencies?.(this.#clusters.map((cluster) => cluster.getDependencyInputs()))

@@ -166,10 +166,11 @@ export class WatchedCluster {
     return { name: this.name, model, settings, ceph }
   }
 
-  evaluateChecks(
+  /** Updates the model, and runs the checks if they are due. It yields between the two, which both take long. */
+  *evaluateChecks(
     sharedInputs: Pick<CheckInputs, 'open' | 'settings'>,
     coolingDown: readonly AlertObservation[],
-  ): ClusterEvaluation {
+  ): Generator<void, ClusterEvaluation> {
     const model = this.#rebuildModel()
     const { name } = this
     const deps = this.#deps
@@ -227,6 +228,7 @@ export class WatchedCluster {
     const dueAt = this.#checksDueAt
     if (dueAt !== undefined && !isReached(dueAt, model.at)) return { peers, findings: [], wakeAt: dueAt }
     this.#checksDueAt = addMs(model.at, CHECK_INTERVAL_MS)
+    yield
     const context = createClusterContext(model, this.#inputs)
     this.#services.update(context)
     const checkResults = runChecks('cluster', CHECKS.cluster, context)
