@@ -24,18 +24,16 @@ const POWER_DOWN_MS = 30_000
 /** A host that draws less than this may have been unplugged. */
 const UNPLUGGED_WATTS = 0.3
 
-/** Records what each metered host draws while it runs, and while it is verifiably off. */
-export function learnPowerDraws(draft: Draft): void {
-  for (const host of draft.state.policy.hosts) {
-    const { watts, at, isPowered } = readDraw(draft.state, host)
-    if (watts === undefined || at === undefined || !isPowered) continue
-    // In most rounds, a host runs at its usual draw, and there is nothing to learn.
-    if (isAlive(draft.state.liveHosts[host.name]) && !isNewRunningDraw(draft, host, watts)) continue
-    const { mappingSuspect } = getHostRecord(draft.state, host.name)
-    if (mappingSuspect !== undefined || findTargetOperation(draft.state, host.name) !== undefined) continue
-    if (wasRunningAt(draft, host, at)) learnRunningDraw(draft, host, watts)
-    else learnOffDraw(draft, host, watts, at)
-  }
+/** Records what a metered host draws while it runs, and while it is verifiably off. */
+export function learnPowerDraw(draft: Draft, host: HostPolicy): void {
+  const { watts, at, isPowered } = readDraw(draft.state, host)
+  if (watts === undefined || at === undefined || !isPowered) return
+  // In most rounds, a host runs at its usual draw, and there is nothing to learn.
+  if (isAlive(draft.state.liveHosts[host.name]) && !isNewRunningDraw(draft, host, watts)) return
+  const { mappingSuspect } = getHostRecord(draft.state, host.name)
+  if (mappingSuspect !== undefined || findTargetOperation(draft.state, host.name) !== undefined) return
+  if (wasRunningAt(draft, host, at)) learnRunningDraw(draft, host, watts)
+  else learnOffDraw(draft, host, watts, at)
 }
 
 function wasRunningAt(draft: Draft, host: HostPolicy, at: Instant): boolean {

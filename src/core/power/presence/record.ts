@@ -15,7 +15,7 @@ import { findTargetOperation } from '../arbiter.ts'
 import { findSupplySign } from '../blackout.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
 import { followBoot } from './boots.ts'
-import { learnPowerDraws } from './learn-draw.ts'
+import { learnPowerDraw } from './learn-draw.ts'
 import { isClearlyAbove, readMeter } from './meter.ts'
 import { findPowerRestoration, hasSignOfStart } from './power-restorations.ts'
 import { getPresence } from './presence.ts'
@@ -48,8 +48,8 @@ export function recordPresence(draft: Draft, before: State, input: Input): void 
     recordSilenceOfLastNode(draft, host)
     recordSilenceOfLoneNode(draft, host)
     followBoot(draft, host, before)
+    if (input.kind === 'round') learnPowerDraw(draft, host)
   }
-  if (input.kind === 'round') learnPowerDraws(draft)
 }
 
 /**
