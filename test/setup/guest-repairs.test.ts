@@ -39,7 +39,9 @@ test.for([
 ] as const)('the first setup of %s proposes restarts, and names and grants both privileges', async ([, open]) => {
   const site = await open()
   const { output } = await answerFirstSetup(site, ENTER)
-  expect(output).toMatch(/VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? (?:Restart guests|What should the watchdog do)/s)
+  expect(output).toMatch(
+    /VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? (?:Restart guests|What should the watchdog do)/s,
+  )
   expect(site.written().guests).toEqual({ restart: true })
   expect(site.written().recovery.startFailedServices).toBe(true)
   const both = ['guest-restart', 'ha-errors']
