@@ -201,7 +201,7 @@ describe.skipIf(reason)('the Debian package', () => {
       ['Discord webhook', webhook + enter],
       ['Did it arrive', enter],
       ['Heartbeat ping URL', enter],
-      ['Quiet hours', enter],
+      ['Enter for none', enter],
       ['What else', space + enter],
       ['Address of the strip', `127.77.1.205:8080${enter}`],
       ['What kind of device', enter],
