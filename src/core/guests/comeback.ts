@@ -109,7 +109,10 @@ function describeBootObstacle(subject: Subject): string | undefined {
   return rival && `so has ${formatGuestName(rival)}, which would start first and take a PCI device of both.`
 }
 
-/** Of all that rivals can share, Proxmox reserves only PCI devices. It starts guests by their order, and then by ID. */
+/**
+ * Returns a guest that would start first and take one of this guest's PCI devices. Proxmox reserves no other kind of
+ * device. It starts guests by their order, and then by ID.
+ */
 function findEarlierRival({ context: { model, evidence }, guest }: Subject): GuestModel | undefined {
   const getOrder = ({ order = Number.MAX_SAFE_INTEGER }: GuestModel) => order
   const earlier = listGuestsAddedByBoot(guest.node, model).filter(
