@@ -266,8 +266,8 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
   const hasReferences = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
   const standsIn = !hasReferences && listPossiblyRunningHosts(draft.state).length <= 1
   const referenceResults: (readonly Evidence[])[] = []
-  for (const [name, results] of byHost)
-    if (standsIn || hasReferences === name.startsWith(REFERENCE_PREFIX)) referenceResults.push(results)
+  for (const name of byHost.keys())
+    if (standsIn || hasReferences === name.startsWith(REFERENCE_PREFIX)) referenceResults.push(byHost.get(name) ?? [])
   const hasReply = referenceResults.some((results) => results.some(({ says }) => says === 'life'))
   const couldProbe = referenceResults.some((results) => results.some(({ says }) => says !== 'probe-broken'))
   const referencesAnswer =
@@ -321,8 +321,8 @@ function listPossiblyRunningHosts(state: State): readonly HostPolicy[] {
 function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
   const before = getRoundState(draft.state).brokenProbes
   const brokenProbes = new Map<string, string>()
-  for (const [host, results] of byHost) {
-    for (const { says, channel, detail, noSuchName } of results) {
+  for (const results of byHost.values()) {
+    for (const { host, says, channel, detail, noSuchName } of results) {
       if (says !== 'probe-broken' || (noSuchName === true && !host.startsWith(REFERENCE_PREFIX))) continue
       if (!brokenProbes.has(channel)) brokenProbes.set(channel, detail)
     }

@@ -26,12 +26,19 @@ export class ChangeApplier {
     if (this.state === this.#originalState) this.state = { ...this.#originalState }
     const collections = this.state as { [C in CollectionName]: Record<string, unknown> }
     if (collections[collection] === this.#originalState[collection])
-      collections[collection] = { ...collections[collection] }
+      collections[collection] = copyRows(collections[collection])
     const rows = collections[collection]
     if (value === undefined) delete rows[key]
     else rows[key] = value
     invalidateCollectionCache(rows)
   }
+}
+
+/** With thousands of rows, this is twice as fast as the spread syntax. */
+function copyRows(rows: Record<string, unknown>): Record<string, unknown> {
+  const copy: Record<string, unknown> = {}
+  for (const key of Object.keys(rows)) copy[key] = rows[key]
+  return copy
 }
 
 const durableCollectionNames = new Set<string>(DURABLE_COLLECTION_NAMES)

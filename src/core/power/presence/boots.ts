@@ -8,7 +8,7 @@ import type { LiveHostState, State } from '../../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../time.ts'
 import { findTargetOperation } from '../arbiter.ts'
 import { hasRequest } from '../requests.ts'
-import { getLearnedDraw, isSameDraw, readDraw } from './meter.ts'
+import { type Draw, getLearnedDraw, isSameDraw, readDraw } from './meter.ts'
 
 // This file measures how long a host's boots take and what they draw, and recognizes a restart by that draw. A rise alone
 // shows nothing, because a hung CPU often draws more than an idle one.
@@ -19,8 +19,8 @@ const MIN_BOOT_DRAW_RATIO = 1.25
 const BOOT_SPREAD = 1.5
 const MAX_BOOTS = 5
 
-/** `before` is the state before the current input. */
-export function followBoot(draft: Draft, host: HostPolicy, before: State): void {
+/** `before` is the state before the current input. `draw` is the host's draw, if the caller has already read it. */
+export function followBoot(draft: Draft, host: HostPolicy, before: State, draw?: Draw): void {
   const { name } = host
   const live = draft.state.liveHosts[name]
   if (live === undefined) return
@@ -35,7 +35,7 @@ export function followBoot(draft: Draft, host: HostPolicy, before: State): void 
   if (boot !== undefined && upAt !== undefined) recordBoot(draft, host, boot, elapsedMs(boot.since, upAt))
   const timedBoot = upAt === undefined ? boot : undefined
   const isDrawDue = hasReplied || findTargetOperation(draft.state, name)?.phase === 'checking'
-  const earlierWatts = isDrawDue ? readDraw(draft.state, host).watts : live.earlierWatts
+  const earlierWatts = isDrawDue ? (draw ?? readDraw(draft.state, host)).watts : live.earlierWatts
   if (timedBoot !== live.timedBoot || earlierWatts !== live.earlierWatts)
     draft.put('liveHosts', name, { ...live, timedBoot, earlierWatts })
 }

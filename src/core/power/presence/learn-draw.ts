@@ -7,12 +7,12 @@ import { DAY_MS, elapsedMs, type Instant, isReached } from '../../time.ts'
 import { findTargetOperation } from '../arbiter.ts'
 import { isMeterPossiblyStale } from '../outlets.ts'
 import {
+  type Draw,
   findCertainShutdown,
   getLearnedDraw,
   isClearlyAbove,
   isUsualDraw,
   MAX_STANDBY_WATTS,
-  readDraw,
 } from './meter.ts'
 import { isAlive } from './replies.ts'
 import { METER_SETTLE_MS } from './signs.ts'
@@ -25,8 +25,7 @@ const POWER_DOWN_MS = 30_000
 const UNPLUGGED_WATTS = 0.3
 
 /** Records what a metered host draws while it runs, and while it is verifiably off. */
-export function learnPowerDraw(draft: Draft, host: HostPolicy): void {
-  const { watts, at, isPowered } = readDraw(draft.state, host)
+export function learnPowerDraw(draft: Draft, host: HostPolicy, { watts, at, isPowered }: Draw): void {
   if (watts === undefined || at === undefined || !isPowered) return
   // In most rounds, a host runs at its usual draw, and there is nothing to learn.
   if (isAlive(draft.state.liveHosts[host.name]) && !isNewRunningDraw(draft, host, watts)) return

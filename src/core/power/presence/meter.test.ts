@@ -6,7 +6,7 @@ import type { HostPolicy } from '../../state/policy.ts'
 import type { HostRecord, State } from '../../state/types.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../time.ts'
 import { learnPowerDraw } from './learn-draw.ts'
-import { readMeter } from './meter.ts'
+import { readDraw, readMeter } from './meter.ts'
 
 const HOST = POLICY.hosts.find(({ name }) => name === 'pve2') as HostPolicy
 
@@ -69,7 +69,7 @@ test('what was learned does not apply to other outlets', () => {
 
 function learn(state: State, liveHost: State['liveHosts'][string]) {
   const draft = new Draft({ ...state, liveHosts: { pve2: liveHost } }, NOON)
-  learnPowerDraw(draft, HOST)
+  learnPowerDraw(draft, HOST, readDraw(draft.state, HOST))
   const { running, off } = draft.state.hosts.pve2?.draw ?? {}
   return [running?.watts, off?.watts]
 }

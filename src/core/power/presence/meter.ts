@@ -37,6 +37,8 @@ export type Meter = {
   readonly suggests?: 'off' | 'running'
 }
 
+export type Draw = Pick<Meter, 'watts' | 'at' | 'isPowered'>
+
 /** Reads the meters of one set of a host's outlets, by default the primary one. */
 export function readMeter(state: State, host: HostPolicy, outlets: readonly DeviceRef[] = host.levels[0] ?? []): Meter {
   const { watts, at, isComplete, isCurrent, isPowered, isCut } = sumReadings(state, outlets)
@@ -66,7 +68,7 @@ export function readMeter(state: State, host: HostPolicy, outlets: readonly Devi
 }
 
 /** Returns the total draw and its time, if it is known. This costs less than `readMeter`, which also judges it. */
-export function readDraw(state: State, host: HostPolicy): Pick<Meter, 'watts' | 'at' | 'isPowered'> {
+export function readDraw(state: State, host: HostPolicy): Draw {
   const { watts, at, isComplete, isCurrent, isPowered, isCut } = sumReadings(state, host.levels[0] ?? [])
   const isKnown = isComplete && isCurrent && (isCut || state.policy.standbyWatts !== 0)
   return { watts: isKnown ? watts : undefined, at: isKnown ? at : undefined, isPowered }

@@ -16,7 +16,7 @@ import { findSupplySign } from '../blackout.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
 import { followBoot } from './boots.ts'
 import { learnPowerDraw } from './learn-draw.ts'
-import { isClearlyAbove, readMeter } from './meter.ts'
+import { isClearlyAbove, readDraw, readMeter } from './meter.ts'
 import { findPowerRestoration, hasSignOfStart } from './power-restorations.ts'
 import { getPresence } from './presence.ts'
 import { isAlive } from './replies.ts'
@@ -47,8 +47,9 @@ export function recordPresence(draft: Draft, before: State, input: Input): void 
   for (const host of draft.state.policy.hosts) {
     recordSilenceOfLastNode(draft, host)
     recordSilenceOfLoneNode(draft, host)
-    followBoot(draft, host, before)
-    if (input.kind === 'round') learnPowerDraw(draft, host)
+    const draw = input.kind === 'round' ? readDraw(draft.state, host) : undefined
+    followBoot(draft, host, before, draw)
+    if (draw !== undefined) learnPowerDraw(draft, host, draw)
   }
 }
 
