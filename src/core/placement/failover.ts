@@ -146,7 +146,8 @@ class HaRecoverySimulation {
       const reason = this.#explainNoEligibleNode(constraints, preferredCandidates)
       return { guest, reason, outcome: isExact || preferredCandidates.length === 0 ? 'no-node' : 'uncertain' }
     }
-    const firstChoice = candidates.reduce((best, node) => (score(node) < score(best) ? node : best))
+    const scores = candidates.map(score)
+    const firstChoice = candidates[scores.indexOf(Math.min(...scores))] as string
     this.#placements.set(toHaServiceId(guest), firstChoice)
     this.#loads.set(firstChoice, (this.#loads.get(firstChoice) ?? 0) + 1)
     const commonObstacles = listCommonObstacles(this.#site, guest, this.#lostStorages)

@@ -157,6 +157,7 @@ export function selectPreferredNodes(
   { priorities, avoidedNodes, isStrict }: HaConstraints,
   online: readonly string[],
 ): readonly string[] {
+  if (priorities === undefined && avoidedNodes === undefined) return online
   const wantedNodes = online.filter((node) => priorities?.has(node) !== false && avoidedNodes?.includes(node) !== true)
   if (wantedNodes.length === 0) return isStrict ? [] : online
   const getPriority = (node: string) => priorities?.get(node) ?? 0
