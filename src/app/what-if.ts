@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import type { Configuration } from '../config/configuration.ts'
 import { listAlertingTargets } from '../config/risks/alerting.ts'
 import { oldestMajorVersion } from '../core/audit/access/features.ts'
@@ -41,6 +42,8 @@ export async function buildWhatIfInput(
   const clusters = await Promise.all(
     (daemon.clusters?.() ?? []).map((watch) => buildWhatIfCluster(daemon, watch, fresh, host && (node ?? ''))),
   )
+  // On a large site, the facts and the dependency map together would delay a round.
+  if (fresh) await setImmediate()
   const stored = daemon.state()
   const read = clusters.map(({ model, settings }) => ({ name: model.cluster, model, settings }))
   const state = fresh

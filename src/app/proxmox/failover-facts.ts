@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { buildFailoverFacts, FAILOVER_READINGS } from '../../core/checks/cluster/failover-readings.ts'
 import { createClusterContext } from '../../core/checks/frame/context.ts'
 import { type ReadingRecord, readingKey } from '../../core/checks/frame/reading.ts'
@@ -33,6 +34,8 @@ export async function readFailoverFacts(
   polledModel: ClusterModel,
   { polledReadings, node }: { readonly polledReadings?: Readings; readonly node?: string },
 ): Promise<FailoverFacts> {
+  // On a large site, building the model has already taken long.
+  await setImmediate()
   const polledFacts = buildFailoverFactsFromCache(polledModel, polledReadings)
   if (source === undefined || !polledModel.trusted) return polledFacts
   const signal = AbortSignal.timeout(TIMEOUT_MS)

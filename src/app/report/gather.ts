@@ -16,7 +16,7 @@ import {
   type WeeklyReport,
 } from '../../core/what-if/weekly-report.ts'
 import { predictHostFailure } from '../../core/what-if/what-if.ts'
-import { currentClusters, runClusterChecks } from '../../http/views/cluster-models.ts'
+import { checkCurrentClusters, runClusterChecks } from '../../http/views/cluster-models.ts'
 import { loadDryRunRecord } from '../../http/views/dry-run-record.ts'
 import { listProblemViews } from '../../http/views/problems.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -41,8 +41,8 @@ export async function gatherReport(
   // The polled data is used, because a refresh first predicts every failover in one step.
   const input = { ...(await buildWhatIfInput(daemon, configuration, false)), isGuestIgnored }
   const predictions = await mapInSteps(input.state.policy.hosts, (host) => predictHostFailure(input, host))
-  const models = currentClusters(daemon).map(({ model }) => model)
-  const clusters = await mapInSteps(models, runClusterChecks)
+  const models = (await checkCurrentClusters(daemon)).map(({ model }) => model)
+  const clusters = models.map(runClusterChecks)
   const sources = [...clusters, ...(daemon.checkDataProvider?.()?.backupServers() ?? [])]
   const checks = await mapInSteps(
     sources.flatMap((source) => source.checks.map((check) => ({ source, check }))),

@@ -1,6 +1,6 @@
-import { setImmediate } from 'node:timers/promises'
 import type { GuestAction, GuestDetails, GuestList, GuestRow, TimelineRow } from '../../api/page.ts'
 import { formatUsage } from '../../api/text/format.ts'
+import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
@@ -9,9 +9,14 @@ import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { buildApplicationsView } from '../views/applications.ts'
-import { listBackupReports } from '../views/backups.ts'
-import { listCheckResults } from '../views/checks.ts'
-import { currentClusters, findClusterByName, getCheckContext, getGuestRuns } from '../views/cluster-models.ts'
+import { findFailingSubjects } from '../views/cluster.ts'
+import {
+  checkCurrentClusters,
+  currentClusters,
+  findClusterByName,
+  getCheckContext,
+  getGuestRuns,
+} from '../views/cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
@@ -21,45 +26,29 @@ export const MAX_SEARCHED_EVENTS = 2_000
 const MAX_SHOWN_EVENTS = 30
 
 export async function buildGuestList(daemon: Daemon): Promise<GuestList> {
-  const models = currentClusters(daemon).map(({ model }) => model)
-  const findings = collectGuestFindings(daemon)
-  // On a large site, the checks and the rows together would delay a round.
-  await setImmediate()
+  const models = (await checkCurrentClusters(daemon)).map(({ model }) => model)
   return {
-    guests: models.flatMap((model) => buildGuestRows(model, model.guests, findings)),
+    guests: models.flatMap((model) => buildGuestRows(model, model.guests)),
     outdated: models.filter(({ trusted }) => !trusted).map(({ cluster }) => cluster),
   }
 }
 
-/**
- * Health data for guests: which ones are down or frozen, and when each was last backed up successfully. Keys have the
- * form `CLUSTER/qemu/100`.
- */
-type GuestFindings = {
-  readonly failingGuestKeys: ReadonlySet<string>
-  readonly lastBackupTimes: ReadonlyMap<string, number | undefined>
-}
-
 const GUEST_FAILURE_ALERTS = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen']
 
-function collectGuestFindings(daemon: Daemon): GuestFindings {
-  const results = listCheckResults(daemon, ({ alerts }) => GUEST_FAILURE_ALERTS.some((name) => name in alerts))
-  const failing = results.flatMap(({ source, findings }) =>
-    findings
-      .filter(({ alert, suppressedBy }) => GUEST_FAILURE_ALERTS.includes(alert) && suppressedBy === undefined)
-      .map(({ subject }) => `${source}/${subject}`),
-  )
-  const lastBackups = listBackupReports(daemon).flatMap(({ cluster, guests }) =>
-    guests.map(({ guest, backups }) => {
+/** Returns when each guest was last backed up successfully, by its ID. */
+function getLastBackupTimes(model: ClusterModel): ReadonlyMap<string, number | undefined> {
+  return new Map(
+    buildBackupReport(getCheckContext(model)).guests.map(({ guest, backups }) => {
       const endS = backups.find(({ ok }) => ok)?.endS
-      return [`${cluster}/${guest.id}`, mapDefined(endS, (atS) => Date.parse(toIsoTimestamp(atS * 1000)))] as const
+      return [guest.id, mapDefined(endS, (atS) => Date.parse(toIsoTimestamp(atS * 1000)))]
     }),
   )
-  return { failingGuestKeys: new Set(failing), lastBackupTimes: new Map(lastBackups) }
 }
 
-function buildGuestRows(model: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
+function buildGuestRows(model: ClusterModel, guests: readonly GuestModel[]): GuestRow[] {
   const { cluster } = model
+  const failingIds = new Set(GUEST_FAILURE_ALERTS.flatMap((alert) => [...findFailingSubjects(model, alert)]))
+  const lastBackupTimes = getLastBackupTimes(model)
   return guests.map((guest) => {
     const { id, vmid, name, node, row } = guest
     return {
@@ -69,11 +58,11 @@ function buildGuestRows(model: ClusterModel, guests: readonly GuestModel[], find
       name: name || id,
       node,
       tags: guest.tags,
-      ...getGuestDisplayState(guest, findings.failingGuestKeys.has(`${cluster}/${id}`)),
+      ...getGuestDisplayState(guest, failingIds.has(id)),
       cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
       memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
       ha: guest.ha?.state,
-      lastBackup: findings.lastBackupTimes.get(`${cluster}/${id}`),
+      lastBackup: lastBackupTimes.get(id),
       action: getGuestAction(guest, model),
     }
   })
@@ -113,7 +102,7 @@ export function findGuests(daemon: Daemon, id: string) {
 
 export async function loadGuestDetails(daemon: Daemon, id: string): Promise<GuestDetails | undefined> {
   const [found, ...others] = findGuests(daemon, id)
-  const [row] = found ? buildGuestRows(found.model, [found.guest], collectGuestFindings(daemon)) : []
+  const [row] = found ? buildGuestRows(found.model, [found.guest]) : []
   if (found === undefined || row === undefined || others.length > 0) return undefined
   const events = listGuestEvents(daemon, id, await daemon.events({ limit: MAX_SEARCHED_EVENTS }))
   return {

@@ -11,7 +11,7 @@ import type { Instant } from '../../core/time.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toAlertingSummary } from '../views/alerts.ts'
-import { currentClusters } from '../views/cluster-models.ts'
+import { checkCurrentClusters, type WatchedClusterModel } from '../views/cluster-models.ts'
 import { toEventsView } from '../views/events.ts'
 import { listOutletViews } from '../views/power.ts'
 import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
@@ -65,7 +65,8 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
     ]
     const isUnchanged = sources.every((source, index) => source === cached?.sources[index])
     if (cached === undefined || !isUnchanged || Math.abs(now.wallMs - cached.at.wallMs) >= OVERVIEW_CACHE_TTL_MS) {
-      cached = { sources, at: now, site: buildSiteOverview(daemon, alerting, now) }
+      const clusters = await checkCurrentClusters(daemon)
+      cached = { sources, at: now, site: buildSiteOverview(daemon, clusters, alerting) }
     }
     const { watchdog, requests, ...site } = cached.site
     const disarmRows = daemon.nodeWatchdogs?.()?.rows() ?? []
@@ -80,11 +81,16 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   }
 }
 
-function buildSiteOverview(daemon: Daemon, { alerts, firing }: Pick<Overview, 'alerts' | 'firing'>, now: Instant) {
+function buildSiteOverview(
+  daemon: Daemon,
+  clusters: readonly WatchedClusterModel[],
+  { alerts, firing }: Pick<Overview, 'alerts' | 'firing'>,
+) {
+  const now = daemon.now()
   const state = daemon.state()
   const status = buildStatusView(daemon, [])
   const { version, started, round, health } = status
-  const models = currentClusters(daemon).map(({ model }) => model)
+  const models = clusters.map(({ model }) => model)
   const problems = buildProblemRows(status, models, alerts, now)
   const hosts = buildHostRows(daemon, status, models, now)
   const shownRequests = new Set(problems.map((problem) => findProblemRequest(problem, status.requests)))
@@ -117,7 +123,7 @@ function buildSiteOverview(daemon: Daemon, { alerts, firing }: Pick<Overview, 'a
       ),
     hosts,
     devices: buildDeviceRows(status, listOutletViews(state, now)),
-    clusters: currentClusters(daemon)
+    clusters: clusters
       .map(({ model, watch }) => ({
         ...buildClusterRow(model, hosts),
         url: watch.endpoints().find(({ ok }) => ok)?.endpoint,

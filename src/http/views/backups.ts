@@ -8,7 +8,7 @@ import { futureTimeFromWallMs, pastTimeFromWallMs } from './timestamps.ts'
 
 const MAX_LISTED_RUNS = 7
 
-export function listBackupReports(daemon: Daemon) {
+function listBackupReports(daemon: Daemon) {
   return currentClusters(daemon).flatMap(({ model }) => {
     const context = asClusterContext(runClusterChecks(model).context)
     return context === undefined ? [] : { cluster: model.cluster, ...buildBackupReport(context) }

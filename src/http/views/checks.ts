@@ -1,5 +1,4 @@
 import type { CheckResult } from '../../api/checks.ts'
-import type { AnyCheck } from '../../core/checks/frame/check.ts'
 import type { SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import { buildCheckResult } from '../../core/checks/frame/results.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -14,8 +13,8 @@ export function listCheckResultsBySource(
   return [...clusters, ...(daemon.checkDataProvider?.()?.backupServers() ?? [])]
 }
 
-export function listCheckResults(daemon: Daemon, isWanted: (check: AnyCheck) => boolean = () => true): CheckResult[] {
+export function listCheckResults(daemon: Daemon): CheckResult[] {
   return listCheckResultsBySource(daemon).flatMap((source) =>
-    source.checks.filter(isWanted).map((check) => buildCheckResult(source, check)),
+    source.checks.map((check) => buildCheckResult(source, check)),
   )
 }

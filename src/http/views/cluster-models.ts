@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { CHECKS } from '../../core/checks/catalog.ts'
 import { type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
 import { runChecks, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
@@ -34,6 +35,20 @@ export const getCheckContext = memoizeByIdentity((model: ClusterModel) =>
 export const runClusterChecks = memoizeByIdentity(
   (model: ClusterModel): SourceCheckResults => runChecks('cluster', CHECKS.cluster, getCheckContext(model)),
 )
+
+/**
+ * Returns the current models after running their checks. On a large site, a model, its checks and a view of them would
+ * together delay a round, so each gets its own turn of the event loop.
+ */
+export async function checkCurrentClusters(daemon: Daemon): Promise<readonly WatchedClusterModel[]> {
+  const clusters = currentClusters(daemon)
+  for (const { model } of clusters) {
+    await setImmediate()
+    runClusterChecks(model)
+    await setImmediate()
+  }
+  return clusters
+}
 
 /** Finds a cluster by its configured name, or by the name that Proxmox reports. */
 export function findClusterByName(daemon: Daemon, name: string): WatchedClusterModel | undefined {
