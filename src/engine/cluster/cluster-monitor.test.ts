@@ -135,6 +135,13 @@ describe('the input for the guards', () => {
     expect(await wasReported).toEqual([false, true])
   })
 
+  it('the guards know the cluster from the start even if the first evaluation is slow', () => {
+    const slowDown = (): void => void site.clock.simulateStall(50)
+    const site = setUp({ parts: { listHostsLeftOff: () => slowDown() ?? [] } })
+    site.monitor.start()
+    expect(getClusterFeeds(site.engine.state).peersConfigured).toEqual(['home'])
+  })
+
   it('the peer view follows changes within a second, at most once per second', async () => {
     const { monitor, engine, report, clock, fed } = setUp()
     monitor.start()
@@ -369,5 +376,20 @@ describe('the monitor', () => {
     await clock.advance(60_000)
     expect(fed).toHaveLength(before)
     expect(watch.listeners.size).toBe(0)
+  })
+
+  it('a paused evaluation feeds nothing once the monitor is closed', async () => {
+    let slowDown = () => {}
+    const { monitor, fed, clock, report } = setUp({ parts: { listHostsLeftOff: () => slowDown() ?? [] } })
+    monitor.start()
+    await clock.advance(4_999)
+    report(dead3)
+    const before = fed.length
+    slowDown = () => {
+      void clock.simulateStall(50)
+      queueMicrotask(() => void monitor.close())
+    }
+    await clock.advance(60_000)
+    expect(fed).toHaveLength(before)
   })
 })

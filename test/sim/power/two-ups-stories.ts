@@ -17,6 +17,14 @@ function twoUpses(small: readonly string[], world: Partial<WorldSpec>, stages = 
   return site
 }
 
+/** Returns a power failure a few seconds before pve2 and pve3 must go, which pve1 would have to join. */
+function justBeforeShutdown(): PowerNight {
+  const site = twoUpses(['pve2', 'pve3'], { haMethod: 'none' })
+  site.world.mains(false)
+  site.run(4 * MINUTE + 24)
+  return site
+}
+
 about('with two UPSes,', () => {
   for (const haMethod of ['ignore', 'none'] as const) {
     story(`a node that would fence itself shuts down with the nodes of the small one (HA method: ${haMethod})`, () => {
@@ -55,5 +63,22 @@ about('with two UPSes,', () => {
     site.world.mains(false)
     expect(site.until(() => site.has('power-node-shutting-down', 'pve1'), 14 * MINUTE)).toBe(true)
     expect(site.has('ups-low-battery')).toBe(false)
+  })
+
+  story('no node shuts down if they report the return of mains power one after the other', () => {
+    const site = justBeforeShutdown()
+    site.world.mains(true, 'large')
+    site.run(8)
+    expect(site.has('power-stage-begun')).toBe(true)
+    comesBack(site)
+    expect(site.has('power-node-shutting-down')).toBe(false)
+  })
+
+  story('a forced shutdown does not wait although the other one has just got mains power back', () => {
+    const site = justBeforeShutdown()
+    site.world.mains(true, 'large')
+    Object.assign(site.world.units.small ?? {}, { fsd: true })
+    site.run(6)
+    expect(site.has('power-node-shutting-down', 'pve2')).toBe(true)
   })
 })
