@@ -166,13 +166,15 @@ export class WatchedCluster {
     return { name: this.name, model, settings, ceph }
   }
 
-  /** Updates the model, and runs the checks if they are due. It yields between the steps that take long. */
+  /**
+   * Updates the model, and runs the checks if they are due. It yields between the two, which both take long. It must not
+   * yield before the guests are recorded, because a task log that arrives meanwhile would be newer than the model.
+   */
   *evaluateChecks(
     sharedInputs: Pick<CheckInputs, 'open' | 'settings'>,
     coolingDown: readonly AlertObservation[],
   ): Generator<void, ClusterEvaluation> {
     const model = this.#rebuildModel()
-    yield
     const { name } = this
     const deps = this.#deps
     this.#boots = updateBootRecords(this.#boots, model, this.#guests.runs)
