@@ -221,7 +221,8 @@ export class PowerNight {
       const chargePercent = this.world.chargePercent(name)
       const { nominalWatts, lowChargePercent } = this.world.spec
       const low = !unit.mains && (runtimeS < 120 || chargePercent < (lowChargePercent ?? 0)) ? ['LB'] : []
-      const status = [unit.mains ? 'OL' : 'OB', ...low, ...(unit.fsd ? ['FSD'] : [])]
+      const off = unit.reportsOff === true ? ['OFF'] : []
+      const status = [unit.mains ? 'OL' : 'OB', ...off, ...low, ...(unit.fsd ? ['FSD'] : [])]
       const runtimeMs = unit.hidesRuntime === true ? undefined : runtimeS * SECOND
       const heard = { ...base, hearing: 'heard' as const, status, chargePercent, lowChargePercent, runtimeMs }
       return nominalWatts === undefined

@@ -31,6 +31,8 @@ type Unit = {
   batteryS?: number
   overloaded?: true
   hidesRuntime?: boolean
+  /** Whether the UPS reports that its output is off. */
+  reportsOff?: boolean
   /** Whether the UPS supplies no power and does not respond until mains is back. */
   dark?: boolean
 }

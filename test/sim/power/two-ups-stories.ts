@@ -81,4 +81,28 @@ about('with two UPSes,', () => {
     site.run(6)
     expect(site.has('power-node-shutting-down', 'pve2')).toBe(true)
   })
+
+  story('one on mains with its output switched off does not delay the nodes of the other', () => {
+    const site = twoUpses(['pve1', 'pve2'], { haMethod: 'ignore', guests: guests.slice(0, 2) })
+    for (const host of Object.values(site.world.hosts)) Object.assign(host, { downS: 150 })
+    Object.assign(site.world.hosts.pve3 ?? {}, { state: 'off' })
+    Object.assign(site.world.units.large ?? {}, { reportsOff: true })
+    site.run(20)
+    site.world.mains(false, 'small')
+    site.run(15 * MINUTE)
+    expect(site.world.broken).toEqual([])
+    expect(site.has('ups-low-battery')).toBe(false)
+  })
+
+  story('a clock that a reboot has set back does not prolong the wait for mains power', () => {
+    const site = twoUpses(['pve2', 'pve3'], { haMethod: 'none' })
+    site.world.mains(false)
+    site.run(MINUTE)
+    site.world.mains(true, 'large')
+    site.run(MINUTE)
+    site.wallJumpMs = -30 * 60_000
+    site.restart({ reboot: true })
+    expect(site.until(() => site.has('power-node-shutting-down', 'pve2'), 14 * MINUTE)).toBe(true)
+    expect(site.has('ups-low-battery')).toBe(false)
+  })
 })

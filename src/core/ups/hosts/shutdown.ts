@@ -5,6 +5,7 @@ import { formatDurationText, formatList, stripFinalPeriod } from '../../format.t
 import { hasRepliedSince, lastReplyAt } from '../../power/presence/presence.ts'
 import { findUpdateInstallingPackages, hasUpdateStopped } from '../../queries/active-update.ts'
 import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
@@ -399,8 +400,9 @@ function isWaitingForOwnMains(editor: OutageEditor, host: HostProgress): boolean
     .hosts()
     .filter((other) => other.cluster === host.cluster && !sharesUps(host, other))
     .flatMap(({ hostPlan }) => hostPlan.units.flatMap((unit) => state.upsUnits[unit] ?? []))
-    .flatMap(({ supply, restoredAt }) => (supply === 'mains' && restoredAt !== undefined ? [restoredAt] : []))
-    .map((restoredAt) => MAINS_RETURN_SPREAD_MS - Math.abs(elapsedMs(restoredAt, now)))
+    .filter(({ supply, restoredAt }) => supply === 'mains' && restoredAt !== undefined)
+    // A UPS whose output is off renews `restoredAt` with every reading, so the wait counts from `since`.
+    .map(({ since }) => MAINS_RETURN_SPREAD_MS - elapsedSinceMs(state, since, now))
   const remainingMs = Math.max(0, ...waitsMs)
   if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
   return remainingMs > 0
