@@ -9,10 +9,11 @@ import type { FailedService } from '../state/features/service-repairs.ts'
 /** A failure is read again before its alert fires. */
 const UNCONFIRMED_MAX_AGE_MS = 20_000
 const FAILED_MAX_AGE_MS = 60_000
+const STOPPED_MAX_AGE_MS = 120_000
 /** With this interval, a failure is still reported within three minutes. */
 const WITHOUT_JOURNAL_MAX_AGE_MS = 120_000
 
-/** Reports whether the services must be read before their next poll, because one has failed or no journal would say so. */
+/** Reports whether the services must be read before their next poll, because one is down or no journal would say so. */
 export function areServicesDue({ model, evidence, open }: ClusterContext): boolean {
   return model.nodes.some(({ name, services, errors }) => {
     if (!services?.fresh || errors.services !== undefined) return false
@@ -20,6 +21,9 @@ export function areServicesDue({ model, evidence, open }: ClusterContext): boole
       const isUnconfirmed = open('PveServiceDown').some(({ firing }) => !firing)
       return services.ageMs >= (isUnconfirmed ? UNCONFIRMED_MAX_AGE_MS : FAILED_MAX_AGE_MS)
     }
+    // An alert that began with a reading between two polls would otherwise fire on the next one, however old that is.
+    const isPending = open('PveServiceDown').some(({ subject, firing }) => !firing && subject.startsWith(`${name}/`))
+    if (isPending) return services.ageMs >= STOPPED_MAX_AGE_MS
     const lacksJournal = evidence.ignoresJournals || evidence.journalErrors?.[name] !== undefined
     return lacksJournal && services.ageMs >= WITHOUT_JOURNAL_MAX_AGE_MS
   })

@@ -70,6 +70,28 @@ test.each([0, 1.5, 3])(
   },
 )
 
+test.each([0, 1.5, 3])(
+  'a service that is stopped after %s minutes for four is not reported because another one fails meanwhile',
+  async (minutes) => {
+    const night = await open(LONE)
+    await night.wait(minutes + 2)
+    night.act('shutdown', 'pvescheduler')
+    night.act('stop', 'qmeventd')
+    await night.wait(4)
+    night.act('start', 'pvescheduler')
+    await night.wait(5)
+    expect(night.text()).not.toContain('pvescheduler')
+  },
+)
+
+test('a service that stays stopped is reported within twelve minutes', async () => {
+  const night = await open(LONE)
+  await night.wait(2)
+  night.act('shutdown', 'pvescheduler')
+  await night.wait(12)
+  expect(night.alert('pvescheduler')).toBe('firing')
+})
+
 test('a dead pvedaemon gets no all-clear when its node falls silent', async () => {
   const night = await open({ ...LONE, outlets: 'none' })
   night.act('stop', 'pvedaemon')
