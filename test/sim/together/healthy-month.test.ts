@@ -186,59 +186,55 @@ function paceControlOf(site: Site): (isQuiet: boolean) => void {
   }
 }
 
-test(
-  'backups, migrations, scrubs, reboots, updates and a power failure raise no warning from any check',
-  async () => {
-    const site = createSite()
-    const vault = { storage: 'pbs', faults: new Set<PbsFault>() }
-    const attic = { storage: 'attic', faults: new Set<PbsFault>(['off']) }
-    const answered = connectBackupServers(site, { vault, attic })
-    scheduleNights(site, attic.faults)
-    addOddities(site)
-    const setQuiet = paceControlOf(site)
-    const warnings = () =>
-      Object.values(site.watchdog.daemon?.state().alerts ?? {})
-        .filter(({ name, state }) => state === 'firing' && (CHECK_ALERTS.get(name)?.severity ?? 'info') !== 'info')
-        .map(({ key, raised }) => `${key}: ${raised?.sentence}`)
-    const passCalmly = async (ms: number) => {
-      await site.pass(ms, () => warnings().length > 0)
-      expect([...warnings(), ...site.faults], site.diary.slice(-30).join('\n')).toEqual([])
-    }
-    try {
+test('backups, migrations, scrubs, reboots, updates and a power failure raise no warning from any check', async () => {
+  const site = createSite()
+  const vault = { storage: 'pbs', faults: new Set<PbsFault>() }
+  const attic = { storage: 'attic', faults: new Set<PbsFault>(['off']) }
+  const answered = connectBackupServers(site, { vault, attic })
+  scheduleNights(site, attic.faults)
+  addOddities(site)
+  const setQuiet = paceControlOf(site)
+  const warnings = () =>
+    Object.values(site.watchdog.daemon?.state().alerts ?? {})
+      .filter(({ name, state }) => state === 'firing' && (CHECK_ALERTS.get(name)?.severity ?? 'info') !== 'info')
+      .map(({ key, raised }) => `${key}: ${raised?.sentence}`)
+  const passCalmly = async (ms: number) => {
+    await site.pass(ms, () => warnings().length > 0)
+    expect([...warnings(), ...site.faults], site.diary.slice(-30).join('\n')).toEqual([])
+  }
+  try {
+    setQuiet(true)
+    for (const [day, [minutes, ...works]] of Object.entries(ROUTINE).filter(([each]) => Number(each) < DAYS)) {
+      await passCalmly(Number(day) * DAY_MS - site.time.nowMs)
+      setQuiet(false)
+      await passCalmly(2 * MINUTE_MS)
+      for (const work of works) void work(site)
+      await passCalmly(minutes * MINUTE_MS)
       setQuiet(true)
-      for (const [day, [minutes, ...works]] of Object.entries(ROUTINE).filter(([each]) => Number(each) < DAYS)) {
-        await passCalmly(Number(day) * DAY_MS - site.time.nowMs)
-        setQuiet(false)
-        await passCalmly(2 * MINUTE_MS)
-        for (const work of works) void work(site)
-        await passCalmly(minutes * MINUTE_MS)
-        setQuiet(true)
-      }
-      await passCalmly(DAYS * DAY_MS - site.time.nowMs)
-      const happened = [/WORLD .*scrub/, ...(DAYS > 15 ? [/SENT ssh pve\d reboot/, /SENT .*shutdown/] : [])]
-      expect(happened.filter((pattern) => !site.diary.some((line) => pattern.test(line)))).toEqual([])
-      expect(site.cluster.nodes.flatMap(({ health }) => health.wokenDisks)).toEqual([])
-      expect([...answered]).toEqual(
-        expect.arrayContaining(['vault', 'attic'].map((name) => `${name} /admin/datastore/tank/snapshots`)),
-      )
-
-      // The checks were not blind: a fault is still noticed.
-      site.act({ kind: 'disk-fail', host: 'pve1', disk: 'sdb' })
-      site.act({ kind: 'guest-disk-full', guest: 'app' })
-      for (const guest of ['app', 'web']) site.act({ kind: 'application-die', guest, how: 503 })
-      vault.faults.add('verify-fail')
-      const expected = [
-        'PveZfs',
-        'PveGuestDiskFull',
-        'PbsVerificationFailed',
-        'PveApplicationDown',
-        'PveApplicationMissing',
-      ]
-      const isNoticed = (name: string) => warnings().some((each) => each.startsWith(name))
-      expect(await site.pass(60 * MINUTE_MS, () => expected.every(isNoticed))).toBe(true)
-    } finally {
-      site.watchdog.close()
     }
-  },
-  120_000 + DAYS * 60_000,
-)
+    await passCalmly(DAYS * DAY_MS - site.time.nowMs)
+    const happened = [/WORLD .*scrub/, ...(DAYS > 15 ? [/SENT ssh pve\d reboot/, /SENT .*shutdown/] : [])]
+    expect(happened.filter((pattern) => !site.diary.some((line) => pattern.test(line)))).toEqual([])
+    expect(site.cluster.nodes.flatMap(({ health }) => health.wokenDisks)).toEqual([])
+    expect([...answered]).toEqual(
+      expect.arrayContaining(['vault', 'attic'].map((name) => `${name} /admin/datastore/tank/snapshots`)),
+    )
+
+    // The checks were not blind: a fault is still noticed.
+    site.act({ kind: 'disk-fail', host: 'pve1', disk: 'sdb' })
+    site.act({ kind: 'guest-disk-full', guest: 'app' })
+    for (const guest of ['app', 'web']) site.act({ kind: 'application-die', guest, how: 503 })
+    vault.faults.add('verify-fail')
+    const expected = [
+      'PveZfs',
+      'PveGuestDiskFull',
+      'PbsVerificationFailed',
+      'PveApplicationDown',
+      'PveApplicationMissing',
+    ]
+    const isNoticed = (name: string) => warnings().some((each) => each.startsWith(name))
+    expect(await site.pass(60 * MINUTE_MS, () => expected.every(isNoticed))).toBe(true)
+  } finally {
+    site.watchdog.close()
+  }
+})
