@@ -188,15 +188,20 @@ export function listFrozenGuests(members: readonly ProblemMember[]): readonly st
 }
 
 /** A guest that an effect reports as down is not listed again for its own alert. */
-function listConsequences({ effects = [], bootedMs, kind }: Cause, members: readonly ProblemMember[]): Consequence[] {
+function listConsequences(cause: Cause, members: readonly ProblemMember[]): Consequence[] {
+  const { effects = [], bootedMs, kind, labels, origin } = cause
+  const isRebootInTitle = bootedMs !== undefined && (labels?.alertname === 'PveNodeRebooted' || origin === 'blackout')
   const downGuests = new Set(effects.flatMap((effect) => effect.downGuests ?? []))
   const isRepeated = ({ alert, role }: ProblemMember) =>
     (alert.name === 'PveGuestDown' && downGuests.has(alert.labels.guest ?? '')) ||
-    (role === 'why' && bootedMs !== undefined) ||
+    (role === 'why' && isRebootInTitle) ||
     (kind === 'storm' && alert.name === 'ProxmoxHostDown')
+  // A loss of quorum can open a problem before the host that caused it is known to be down.
+  const isListed = (member: ProblemMember) =>
+    isListedConsequence(member) || (kind === 'host' && member.alert.name === 'PveQuorumLost')
   return [
     ...effects.map(({ downGuests: _, ...consequence }) => consequence),
-    ...members.filter((member) => isListedConsequence(member) && !isRepeated(member)).map(toConsequence),
+    ...members.filter((member) => isListed(member) && !isRepeated(member)).map(toConsequence),
   ]
 }
 
