@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { runScript } from '../../../src/clients/ssh/run-script.ts'
 import type { SshSettings } from '../../../src/clients/ssh/settings.ts'
 import { until } from '../../e2e/site/until.ts'
 import { makeKey } from '../debian-host.ts'
@@ -15,6 +16,7 @@ import { NEW, OLD, STAND_INS } from './proxmox-host.ts'
 export type Layout = 'systemd-boot' | 'grub-on-esp' | 'grub-on-lvm'
 
 const BOOTS_WITHIN_MS = 900_000
+const SSHD_LISTENS = /Server listening/
 const MODULES = [
   ...['virtio', 'virtio_ring', 'virtio_pci_modern_dev', 'virtio_pci_legacy_dev', 'virtio_pci', 'virtio_blk'],
   ...['failover', 'net_failover', 'virtio_net', 'dm-mod', 'efivarfs'],
@@ -64,14 +66,14 @@ export class VirtualHost {
     const roots = { DEBIAN: rootOf('apt-get'), LOADERS: rootOf('grub-editenv'), BUSYBOX: rootOf('busybox') }
     const env = { ...process.env, ...roots, STAND_INS, KERNEL_OPTIONS, LAYOUT: this.#layout }
     execFileSync('bash', ['-ec', MAKE_DISKS], { cwd: this.#folder, env })
-    await this.#start(['-kernel', debianKernel(), '-initrd', initramfs, '-append', KERNEL_OPTIONS], /Server listening/)
+    await this.#start(['-kernel', debianKernel(), '-initrd', initramfs, '-append', KERNEL_OPTIONS], SSHD_LISTENS)
   }
 
   /** Power-cycles the machine and returns the kernel that booted. With `hangs`, the kernel never mounts a disk. */
   async cycle(kernel: 'starts' | 'hangs' = 'starts'): Promise<string | undefined> {
     const booted = /booted (\S+)\s/
     const args = ['-smbios', `type=1,product=${kernel}`]
-    return booted.exec(await this.#start(args, kernel === 'hangs' ? booted : /Server listening/))?.[1]
+    return booted.exec(await this.#start(args, kernel === 'hangs' ? booted : SSHD_LISTENS))?.[1]
   }
 
   async stop(): Promise<void> {
@@ -118,6 +120,9 @@ export class VirtualHost {
       BOOTS_WITHIN_MS,
     )
     if (!ready.test(machine.output())) throw new Error(`The machine did not boot:\n${machine.output()}`)
+    // On a busy machine, QEMU has reset a first connection although sshd was listening.
+    if (SSHD_LISTENS.test(machine.output()))
+      await until(async () => (await runScript(this.ssh, 'pve1', 'true', { timeoutMs: BOOTS_WITHIN_MS })).ok)
     return machine.output()
   }
 
