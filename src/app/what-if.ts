@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
 import type { Configuration } from '../config/configuration.ts'
 import { listAlertingTargets } from '../config/risks/alerting.ts'
 import { oldestMajorVersion } from '../core/audit/access/features.ts'
@@ -8,10 +7,10 @@ import { findHostPolicy } from '../core/power/arbiter.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
 import type { WhatIfCluster, WhatIfInput, WhatIfResult } from '../core/what-if/types.ts'
 import { findHostNodeName, predictHostFailure, sortWorstFirst } from '../core/what-if/what-if.ts'
+import { mapInSteps, yieldToTimers } from '../io/event-loop.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Daemon, WhatIfRequest } from '../ports/daemon.ts'
 import { buildDependencyMap } from './dependencies/tracker.ts'
-import { mapInSteps } from './map-in-steps.ts'
 import { buildFailoverFactsFromCache, readFailoverFacts } from './proxmox/failover-facts.ts'
 
 type WhatIfSources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkDataProvider'>
@@ -43,7 +42,7 @@ export async function buildWhatIfInput(
     (daemon.clusters?.() ?? []).map((watch) => buildWhatIfCluster(daemon, watch, fresh, host && (node ?? ''))),
   )
   // On a large site, the facts and the dependency map together would delay a round.
-  if (fresh) await setImmediate()
+  if (fresh) await yieldToTimers()
   const stored = daemon.state()
   const read = clusters.map(({ model, settings }) => ({ name: model.cluster, model, settings }))
   const state = fresh

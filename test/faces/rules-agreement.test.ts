@@ -114,7 +114,7 @@ function selector(labels: Labels): string {
 }
 
 /** Plays a situation and its end. Returns the scraped series, and the labels of the firing alerts at each step. */
-function play(scene: CheckScenario, stepMs: number, steps: number) {
+async function play(scene: CheckScenario, stepMs: number, steps: number) {
   let now = NOW
   let state = initialState(EMPTY_SNAPSHOT, { ...POLICY, hosts: [], devices: [] }, now)
   const dispatch = (input: Input) => {
@@ -145,7 +145,7 @@ function play(scene: CheckScenario, stepMs: number, steps: number) {
       values[step] = value
       series.set(name, values)
     }
-    collectChecks(checked, (name, labels, value) => {
+    await collectChecks(checked, (name, labels, value) => {
       if (RULES.includes(name)) record(`${name}{${selector(labels)}}`, String(value))
     })
     const watched = {
@@ -153,7 +153,7 @@ function play(scene: CheckScenario, stepMs: number, steps: number) {
       model: asClusterContext(checked.context)!.model,
     }
     const target = resolveScrapeTarget([watched], 'home')
-    const text = target.ok ? renderPve(target.scope, { cluster: true, node: true }) : ''
+    const text = target.ok ? await renderPve(target.scope, { cluster: true, node: true }) : ''
     for (const [, name = '', value = ''] of text.matchAll(
       /^(pve_(?:up|onboot_status|ha_state|guest_info|lock_state)\{.*\}) (\S+)$/gm,
     ))
@@ -165,7 +165,7 @@ function play(scene: CheckScenario, stepMs: number, steps: number) {
 const usesExporter = (name = '') => CHECK_ALERTS.get(name)?.exporterRule !== undefined
 const EXPORTER_ALERTS = [...CHECK_ALERTS.keys()].filter(usesExporter).join('|')
 
-type Played = ReturnType<typeof play> & { readonly instance: string }
+type Played = Awaited<ReturnType<typeof play>> & { readonly instance: string }
 
 /** Builds one promtool test for several situations, each of which is an instance of its own. That is much faster. */
 function promtoolTest(all: readonly Played[], stepMs: number, steps: number) {
@@ -223,8 +223,11 @@ describe.skipIf(missing !== undefined)('the checks and the Prometheus rules', ()
     const fired = new Set<string | undefined>()
     // promtool evaluates all tests of a file at one interval.
     const paces = Map.groupBy(Object.entries(SCENES), ([name]) => LONG_SCENES[name] ?? USUAL_PACE)
-    const files = [...paces].map(([{ stepMs, steps }, scenes]) => {
-      const played = scenes.map(([instance, scene]) => ({ instance, ...play(scene, stepMs, steps) }))
+    const files = await Array.fromAsync(paces, async ([{ stepMs, steps }, scenes]) => {
+      const played = await Array.fromAsync(scenes, async ([instance, scene]) => ({
+        instance,
+        ...(await play(scene, stepMs, steps)),
+      }))
       for (const { alertname } of played.flatMap(({ firing }) => firing[steps - 1] ?? [])) fired.add(alertname)
       const test = promtoolTest(played, stepMs, steps)
       const file = join(directory, `${test.interval}.test.json`)

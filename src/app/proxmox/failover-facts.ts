@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
 import { buildFailoverFacts, FAILOVER_READINGS } from '../../core/checks/cluster/failover-readings.ts'
 import { createClusterContext } from '../../core/checks/frame/context.ts'
 import { type ReadingRecord, readingKey } from '../../core/checks/frame/reading.ts'
@@ -9,8 +8,8 @@ import { predictFailover } from '../../core/placement/failover.ts'
 import { buildFailoverContext, type FailoverFacts } from '../../core/placement/failover-context.ts'
 import { parseGuestRequirements } from '../../core/placement/guest-needs.ts'
 import { fetchReading } from '../../engine/cluster/fetch-reading.ts'
+import { mapInSteps, yieldToTimers } from '../../io/event-loop.ts'
 import type { CheckSource } from '../../ports/check-source.ts'
-import { mapInSteps } from '../map-in-steps.ts'
 
 type Readings = ReadonlyMap<string, ReadingRecord>
 
@@ -35,7 +34,7 @@ export async function readFailoverFacts(
   { polledReadings, node }: { readonly polledReadings?: Readings; readonly node?: string },
 ): Promise<FailoverFacts> {
   // On a large site, building the model has already taken long.
-  await setImmediate()
+  await yieldToTimers()
   const polledFacts = buildFailoverFactsFromCache(polledModel, polledReadings)
   if (source === undefined || !polledModel.trusted) return polledFacts
   const signal = AbortSignal.timeout(TIMEOUT_MS)

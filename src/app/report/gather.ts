@@ -19,8 +19,8 @@ import { predictHostFailure } from '../../core/what-if/what-if.ts'
 import { checkCurrentClusters, runClusterChecks } from '../../http/views/cluster-models.ts'
 import { loadDryRunRecord } from '../../http/views/dry-run-record.ts'
 import { listProblemViews } from '../../http/views/problems.ts'
+import { mapInSteps } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { mapInSteps } from '../map-in-steps.ts'
 import { buildWhatIfInput } from '../what-if.ts'
 
 const MAX_ALERTS = 2_000

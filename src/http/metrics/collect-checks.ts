@@ -2,6 +2,7 @@ import { ALL_CHECKS, checkAlertLabels } from '../../core/checks/catalog.ts'
 import { qualifySubject } from '../../core/checks/frame/context.ts'
 import { listActiveFindings, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import { SOURCE_LABELS } from '../../core/checks/frame/labels.ts'
+import { mapInSteps } from '../../io/event-loop.ts'
 
 /**
  * The name of the metric that reports failing checks. The Prometheus alert rules query this metric, so that they stay
@@ -28,16 +29,15 @@ export const CHECK_METRICS: Readonly<Record<string, Gauge>> = {
   ),
 }
 
-export function collectChecks(
+export async function collectChecks(
   { kind, checks, context, alerts }: SourceCheckResults,
   put: (name: string, labels: Readonly<Record<string, string>>, value: number) => void,
-): void {
+): Promise<void> {
   const source = { [SOURCE_LABELS[kind]]: context.source }
-  for (const { metrics = {} } of checks) {
-    for (const [name, metric] of Object.entries(metrics)) {
-      for (const { labels, value } of metric.samples(context)) put(name, { ...source, ...labels }, value)
-    }
-  }
+  const namedMetrics = checks.flatMap(({ metrics = {} }) => Object.entries(metrics))
+  await mapInSteps(namedMetrics, ([name, metric]) => {
+    for (const { labels, value } of metric.samples(context)) put(name, { ...source, ...labels }, value)
+  })
   for (const alert of alerts) {
     // Deduplicate the findings by subject, because Prometheus rejects a scrape that contains the same series twice.
     const findings = new Map(listActiveFindings(alert, context).map((finding) => [finding.subject, finding]))

@@ -1,8 +1,7 @@
-import { setImmediate } from 'node:timers/promises'
 import type { Daemon } from '../../ports/daemon.ts'
 import { formatLabels, MetricText } from '../metric-text.ts'
 import { listCheckResultsBySource } from '../views/checks.ts'
-import { currentClusters } from '../views/cluster-models.ts'
+import { checkCurrentClusters } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
 import { collectChecks } from './collect-checks.ts'
 import { collectCluster, collectGuestResets, collectNodeAlerts } from './collect-cluster.ts'
@@ -54,14 +53,9 @@ async function renderAllMetrics(daemon: Daemon, counters: EventCounters): Promis
   collectWatchdog(daemon, put)
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
-  const clusters = currentClusters(daemon)
-  await setImmediate()
+  const clusters = await checkCurrentClusters(daemon)
   for (const cluster of clusters) collectCluster(cluster, state, put)
-  await setImmediate()
-  const checkResults = listCheckResultsBySource(daemon, clusters)
-  await setImmediate()
-  for (const source of checkResults) collectChecks(source, put)
-  await setImmediate()
+  for (const source of listCheckResultsBySource(daemon, clusters)) await collectChecks(source, put)
   return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }
 

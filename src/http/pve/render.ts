@@ -20,13 +20,13 @@ export type MetricGroups = { readonly cluster: boolean; readonly node: boolean }
  * Renders one scrape with the names and labels of prometheus-pve-exporter 3.10
  * (https://github.com/prometheus-pve/prometheus-pve-exporter), so that its dashboards and rules keep working.
  */
-export function renderPve(data: ScrapeData, groups: MetricGroups): string {
+export async function renderPve(data: ScrapeData, groups: MetricGroups): Promise<string> {
   const text = new MetricText()
   const { resources, status } = data
   if (groups.cluster) {
     const rows = resources === undefined ? undefined : toResourceRows(resources)
     if (status !== undefined || rows !== undefined) writeUpMetric(status, rows, text)
-    if (rows !== undefined) writeResources(rows, text)
+    if (rows !== undefined) await writeResources(rows, text)
     writeCluster(data, text)
   }
   if (groups.node) {

@@ -1,4 +1,5 @@
 import type { GuestResource, NodeRow, Resources, StorageRow } from '../../core/cluster/types.ts'
+import { mapInSteps } from '../../io/event-loop.ts'
 import { formatLabels, type MetricText } from '../metric-text.ts'
 
 /**
@@ -30,12 +31,9 @@ export function toResourceRows({ guests, nodes, storages }: Resources): Resource
 }
 
 /** Writes the size, usage, traffic and state of guests, nodes and storages. */
-export function writeResources(rows: ResourceRows, text: MetricText): void {
-  writeSizeMetrics(rows, text)
-  writeTrafficMetrics(rows, text)
-  writeLoadMetrics(rows, text)
-  writeStateMetrics(rows, text)
-  writeInfoMetrics(rows, text)
+export async function writeResources(rows: ResourceRows, text: MetricText): Promise<void> {
+  const writers = [writeSizeMetrics, writeTrafficMetrics, writeLoadMetrics, writeStateMetrics, writeInfoMetrics]
+  await mapInSteps(writers, (write) => write(rows, text))
 }
 
 function writeSizeMetrics({ guests, nodes, storages }: ResourceRows, text: MetricText): void {

@@ -78,11 +78,11 @@ const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
  * configuration. The route serves data from the last poll and never queries Proxmox.
  */
 export function addPveExporterRoute(app: Hono, daemon: Daemon): void {
-  app.get('/pve', (context) => {
+  app.get('/pve', async (context) => {
     const found = resolveScrapeTarget(currentClusters(daemon), context.req.query('target'))
     if (!found.ok) return context.text(`${found.sentence}\n`, found.status)
     const groups = { cluster: isEnabled(context.req.query('cluster')), node: isEnabled(context.req.query('node')) }
-    return context.body(renderPve(found.scope, groups), 200, { 'content-type': CONTENT_TYPE })
+    return context.body(await renderPve(found.scope, groups), 200, { 'content-type': CONTENT_TYPE })
   })
 }
 

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
 import { CHECKS } from '../../core/checks/catalog.ts'
 import { type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
 import { runChecks, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
@@ -7,6 +6,7 @@ import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
+import { mapInSteps } from '../../io/event-loop.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 
@@ -42,11 +42,7 @@ export const runClusterChecks = memoizeByIdentity(
  */
 export async function checkCurrentClusters(daemon: Daemon): Promise<readonly WatchedClusterModel[]> {
   const clusters = currentClusters(daemon)
-  for (const { model } of clusters) {
-    await setImmediate()
-    runClusterChecks(model)
-    await setImmediate()
-  }
+  await mapInSteps(clusters, ({ model }) => runClusterChecks(model))
   return clusters
 }
 
