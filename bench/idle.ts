@@ -47,7 +47,7 @@ export const benchIdle: BenchModule = async () => {
   const [small, large] = await Promise.all([measureSite({ nodes: 5, guests: 100 }), measureSite(LARGE)])
   return [
     rowWithCalibratedLimit('CPU per minute with 5 nodes and 100 guests', small.cpuMs, 38, 'CPU ms'),
-    rowWithMaxRatio(15, {
+    rowWithMaxRatio(12, {
       name: 'CPU per minute with 50 nodes and 1,000 guests (peer: a tenth of that)',
       measured: large.cpuMs,
       baseline: small.cpuMs,

@@ -36,16 +36,18 @@ const FIRST_MEASUREMENT_S = 2 * MINUTE_S
 
 /** Returns `before` itself if nothing has changed. `previous` is the model of the last update. */
 export function updateGuestRuns(before: GuestRuns, evidence: StopEvidence, previous?: ClusterModel): GuestRuns {
-  const entries = evidence.model.guests.map((guest) => {
+  const { guests } = evidence.model
+  const changed = new Map<string, GuestRun>()
+  for (const guest of guests) {
     const run = before[guest.id]
     let next = updateRun(guest, run, evidence)
     if (next.seenS !== undefined && next.stoppedMs !== undefined && run?.stoppedMs === undefined) {
       const companions = listCompanions(next, before, evidence.model)
       next = { ...next, companions, heldBytes: findLastHeldBytes(guest, next, previous) }
     }
-    return [guest.id, run !== undefined && hasSameFields(run, next) ? run : next] as const
-  })
-  return entries.every(([id, run]) => run === before[id]) ? before : Object.fromEntries(entries)
+    if (run === undefined || !hasSameFields(run, next)) changed.set(guest.id, next)
+  }
+  return changed.size === 0 ? before : Object.fromEntries(guests.map(({ id }) => [id, changed.get(id) ?? before[id]]))
 }
 
 function hasSameFields<T extends object>(before: T, after: T): boolean {

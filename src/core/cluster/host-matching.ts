@@ -103,8 +103,8 @@ export function findUnmatchedHosts(
   { cluster, nodes }: { readonly cluster: string; readonly nodes: readonly Node[] },
   hosts: readonly ClusterHost[],
   externalHosts: readonly ClusterHost[] = [],
+  hostByNode = matchNodesToHosts(nodes, hosts),
 ): ReadonlyMap<string, string> {
-  const hostByNode = matchNodesToHosts(nodes, hosts)
   const matched = new Set(hostByNode.values())
   const unmatchedNodes = nodes.filter(({ name }) => !hostByNode.has(name))
   const unmatchedNodeNames = formatList(unmatchedNodes.map(({ name }) => name))

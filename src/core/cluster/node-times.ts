@@ -18,10 +18,18 @@ export function isStatusFromLastBoot({ node, running, row }: GuestModel, model: 
 }
 
 export function getNodeTimes(model: ClusterModel, node: string): NodeTimes {
-  const found = indexNodes(model.nodes).get(node)
-  return found === undefined ? { nowS: model.at.wallMs / 1000 } : readNodeTimes(model, found)
+  const known = getKnownTimes(model)
+  let times = known.get(node)
+  if (times === undefined) {
+    const found = indexNodes(model.nodes).get(node)
+    times = found === undefined ? { nowS: model.at.wallMs / 1000 } : readNodeTimes(model, found)
+    known.set(node, times)
+  }
+  return times
 }
 
+/** Each evaluation asks for a node's times several times for each of its guests. */
+const getKnownTimes = memoizeByIdentity((_model: ClusterModel) => new Map<string, NodeTimes>())
 const indexNodes = memoizeByIdentity((nodes: readonly NodeModel[]) => new Map(nodes.map((node) => [node.name, node])))
 
 function readNodeTimes({ at, sections }: ClusterModel, { own, resourceRow }: NodeModel): NodeTimes {

@@ -80,7 +80,7 @@ export function buildPeerViewFromModel(
       ? name
       : [],
   )
-  const unmatched = new Map(findUnmatchedHosts(model, hosts, externalHosts))
+  const unmatched = new Map(findUnmatchedHosts(model, hosts, externalHosts, hostByNode))
   for (const host of formerNodes)
     unmatched.set(
       host,

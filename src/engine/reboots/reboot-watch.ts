@@ -104,7 +104,8 @@ export class RebootWatch {
     const views = cluster.watch.views()
     const members = cluster.listMembers?.()
     if (members !== undefined) this.#forgetFormerNodes(views.cluster, members)
-    for (const [node, view] of Object.entries(views.views)) {
+    for (const view of Object.values(views.views)) {
+      const { node } = view
       const isFormer = members?.includes(node) === false
       if (isFormer && view.own) this.#formerStatusTimes.add(view.own.at)
       if (isFormer || this.#inspectedViews.has(view) || (view.own && this.#formerStatusTimes.has(view.own.at))) continue
