@@ -19,7 +19,7 @@ const MIN_ATTEMPTS_BEFORE_FAILING = 5
  */
 const MIN_MEASUREMENT_MS = 40
 const REPEATS = 4
-const CALIBRATED_PAIRS = 5
+const CALIBRATED_PAIRS = 15
 
 /** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
 export type ScalingBenchmark = {

@@ -14,17 +14,16 @@ export function checkHubSurvivesCut({ state, host, ownOperation }: GuardContext)
   return `The power device ${hub.name} needs ${describeProvider(provider)}, so it could not turn the power back on.`
 }
 
-/** Returns the hub that the cut of a host would stop for good. `level` defaults to the outlets that recovery would use. */
-export function findHubLostInCut(
-  state: State,
-  host: HostPolicy,
-  level = firstUsableDeviceLevel(state, host, 0, 'recovery'),
-): Service | undefined {
+/** Returns the hub that the cut of a host would stop for good. `chosenLevel` defaults to the outlets of a recovery. */
+export function findHubLostInCut(state: State, host: HostPolicy, chosenLevel?: number): Service | undefined {
+  const hubs = listServices(getDependencies(state), 'power-device')
+  if (hubs.length === 0) return undefined
+  const level = chosenLevel ?? firstUsableDeviceLevel(state, host, 0, 'recovery')
   if (level === undefined) return undefined
   const outlets = host.levels[level]?.filter((ref) => !turnsOnByItself(state, ref)) ?? []
   const hasPeers = (getClusterFeeds(state).peers[host.cluster]?.size ?? 1) > 1
   const isLost = (provider: Provider) => provider.host === host.name && !(hasPeers && provider.guest?.isManagedByHa)
-  return listServices(getDependencies(state), 'power-device').find(({ name, providers }) => {
+  return hubs.find(({ name, providers }) => {
     const running = providers.filter(({ guest }) => guest?.isStopped === false)
     return running.length > 0 && running.every(isLost) && outlets.some(({ device }) => device === name)
   })

@@ -34,7 +34,9 @@ export function memoizeByState<State extends object, Subject extends object, Res
     if (cache?.state !== state || cache.now !== now || cache.editCount !== editCount)
       cache = { state, now, editCount, results: new Map() }
     const { results } = cache
-    const result = results.get(subject) ?? compute(state, subject, now)
+    const cached = results.get(subject)
+    if (cached !== undefined) return cached
+    const result = compute(state, subject, now)
     results.set(subject, result)
     return result
   }

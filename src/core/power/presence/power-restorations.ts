@@ -36,9 +36,11 @@ export function hasSignOfStart(state: State, host: HostPolicy, now: Instant): bo
 /** Indirect signs are needed because the watchdog may not have observed the power failure. */
 function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
   const { rebootedAt } = getMeta(state)
-  const restorations =
-    rebootedAt === undefined ? [] : [{ at: rebootedAt, description: 'the machine running the watchdog booted' }]
-  restorations.push(...listCompanionBoots(state, host), ...listOutletRestarts(state, host))
+  const restorations: PowerRestoration[] = []
+  if (rebootedAt !== undefined)
+    restorations.push({ at: rebootedAt, description: 'the machine running the watchdog booted' })
+  for (const boot of listCompanionBoots(state, host)) restorations.push(boot)
+  for (const restart of listOutletRestarts(state, host)) restorations.push(restart)
   for (const unit of findUpsHostPolicy(state.policy.ups, host.name)?.units ?? []) {
     const { restoredAt, gap } = state.upsUnits[unit] ?? {}
     const description = `UPS ${unit} came back`
@@ -93,13 +95,15 @@ function listCompanionBoots({ policy, liveHosts, hosts, feeds }: State, host: Ho
 function listOutletRestarts({ policy, liveHosts, liveDevices }: State, host: HostPolicy): readonly PowerRestoration[] {
   const lastLifeAt = liveHosts[host.name]?.lastLifeAt
   const restarts: PowerRestoration[] = []
-  for (const { device, outlet } of listHostOutlets(host)) {
-    const reading = liveDevices[device]?.readings[outlet]
-    if (lastLifeAt === undefined || reading?.onForMs === undefined) continue
-    const at = addMs(reading.at, -reading.onForMs)
-    const gapMs = elapsedMs(lastLifeAt, at)
-    const isTogether = gapMs > 0 && gapMs <= policy.intervalMs + policy.deviceCheckMs
-    if (isTogether) restarts.push({ at, description: 'its outlet got power again' })
+  for (const outlets of host.levels) {
+    for (const { device, outlet } of outlets) {
+      const reading = liveDevices[device]?.readings[outlet]
+      if (lastLifeAt === undefined || reading?.onForMs === undefined) continue
+      const at = addMs(reading.at, -reading.onForMs)
+      const gapMs = elapsedMs(lastLifeAt, at)
+      const isTogether = gapMs > 0 && gapMs <= policy.intervalMs + policy.deviceCheckMs
+      if (isTogether) restarts.push({ at, description: 'its outlet got power again' })
+    }
   }
   return restarts
 }

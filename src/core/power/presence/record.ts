@@ -184,6 +184,7 @@ function trackPowerDraw(draft: Draft, host: HostPolicy, before: State): void {
     draft.updateHostRecord(host.name, { standbySince: undefined, ...(wasOff && { startingSince: undefined }) })
     return extendBootGrace(draft, host, `its power draw has risen from standby to ${watts.toFixed(0)} W`)
   }
+  if (state.liveDevices === before.liveDevices) return
   // An unclear reading may have been standby power that has not been learned yet, and may be a boot that needs little.
   const earlier = readMeter(before, host)
   if (shows === 'off' || earlier.shows === 'running' || earlier.watts === undefined || !earlier.isPowered) return
