@@ -150,3 +150,9 @@ it('a failure from before the watchdog started waits for the nodes’ histories,
   expect(listAlerts(60)).toEqual(['PveBackupFailed home/qemu/101'])
   expect(listAlerts(960)).toContain('PveBackupFailed home/qemu/100')
 })
+
+it('a backup that failed just before the watchdog started is reported without the nodes’ histories', () => {
+  const cluster = { guests: GUESTS, tasks: [run(120, { 100: 'x' })] }
+  const findings = evaluateClusterFindings(cluster, [], { watchedSince: ago(10) })
+  expect(activeAlertKeys(findings)).toEqual(['PveBackupFailed home/qemu/100'])
+})

@@ -156,6 +156,8 @@ function mayHaveUnreadFailure(
 
 /** How long an old failure waits after a start for data that may never be readable. */
 const MAX_CATCH_UP_MS = 15 * MINUTE
+/** A failure this shortly before the start is not old. A backup that has ended it would still be among the recent tasks. */
+const RECENT_FAILURE_MS = 5 * MINUTE
 
 /**
  * Returns the reason to suppress a failure whose end may not have been read yet. After a start, that takes the jobs, the
@@ -166,7 +168,7 @@ function describeUnreadEnd(context: ClusterContext, endS: number, node?: string)
   if (hasUnreadBackupLog(model.tasks, endS, node))
     return 'The watchdog has not yet fetched the log for a more recent backup.'
   const watchedMs = evidence.watchedSince === undefined ? Infinity : elapsedMs(evidence.watchedSince, now)
-  if (watchedMs > MAX_CATCH_UP_MS || endS * 1000 > now.wallMs - watchedMs) return undefined
+  if (watchedMs > MAX_CATCH_UP_MS || endS * 1000 > now.wallMs - watchedMs - RECENT_FAILURE_MS) return undefined
   const isRead =
     model.backups !== undefined &&
     model.sections.guests?.fresh === true &&
