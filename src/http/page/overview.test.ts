@@ -261,3 +261,9 @@ test('a notice about several nodes does not offer to ignore just one of them', a
     (await look(firing(...ids.map(notice)))).problems.map(({ alert }) => alert?.ignorable)
   expect([await offered(1), await offered(1, 2)]).toEqual([['node'], [undefined]])
 })
+
+test('overlapping requests share one overview', async () => {
+  const build = createOverviewBuilder(Object.assign(new FakeDaemon(), { watched: [new FakeCluster(healthyViews())] }))
+  const [first, second] = await Promise.all([build(), build()])
+  expect(second.hosts).toBe(first.hosts)
+})

@@ -50,7 +50,7 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
     | {
         readonly sources: readonly unknown[]
         readonly at: Instant
-        readonly site: ReturnType<typeof buildSiteOverview>
+        readonly site: Promise<ReturnType<typeof buildSiteOverview>>
       }
     | undefined
   return async () => {
@@ -65,10 +65,10 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
     ]
     const isUnchanged = sources.every((source, index) => source === cached?.sources[index])
     if (cached === undefined || !isUnchanged || Math.abs(now.wallMs - cached.at.wallMs) >= OVERVIEW_CACHE_TTL_MS) {
-      const clusters = await checkCurrentClusters(daemon)
-      cached = { sources, at: now, site: buildSiteOverview(daemon, clusters, alerting) }
+      const site = checkCurrentClusters(daemon).then((clusters) => buildSiteOverview(daemon, clusters, alerting))
+      cached = { sources, at: now, site }
     }
-    const { watchdog, requests, ...site } = cached.site
+    const { watchdog, requests, ...site } = await cached.site
     const disarmRows = daemon.nodeWatchdogs?.()?.rows() ?? []
     return {
       ...site,
