@@ -1,5 +1,6 @@
 import { formatDurationText } from '../../format.ts'
 import type { HostProgress, PowerOutage, StageProgress } from '../../state/features/ups.ts'
+import { memoizeByIdentity, memoizeByState } from '../../state/memoize.ts'
 import type { State } from '../../state/types.ts'
 import { hasLastTime, RESERVE_PERCENT, type UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
@@ -353,21 +354,27 @@ function remainingLrmWaitMs({ state, outage, host, now }: StageTimingInput, inde
  * `host` are included. Only the guests count for the `emptiedHosts`.
  */
 function estimateRemainingStages(
-  { state, policy, outage, host }: StageTimingInput,
+  { state, policy, outage, host, now }: StageTimingInput,
   index: number,
   isIncluded = (other: HostProgress) => sharesUps(other, host),
   emptiedHosts?: ReadonlySet<string>,
 ): StagesEstimate {
+  const estimateHost = getHostEstimator(state, policy, now)
   const stages = []
   for (let stageIndex = index; stageIndex < outage.stages.length; stageIndex += 1) {
     const estimates = Object.values(outage.hosts)
       .filter((other) => other.stage === stageIndex && other.step !== 'off' && isIncluded(other))
-      .map(({ hostPlan }) => estimateHostShutdown(state, policy, hostPlan))
+      .map(({ hostPlan }) => estimateHost(hostPlan))
       .map((estimate) => (emptiedHosts?.has(estimate.host) ? { ...estimate, nodeMs: 0, usualNodeMs: 0 } : estimate))
     stages.push(estimates)
   }
   return sumUpStages(state, policy, stages)
 }
+
+/** Every host of a stage needs the estimates of all the others, several times in each decision. */
+const getHostEstimator = memoizeByState((state: State, policy: UpsPolicy) =>
+  memoizeByIdentity((hostPlan: HostProgress['hostPlan']) => estimateHostShutdown(state, policy, hostPlan)),
+)
 
 export function sharesUps(a: HostProgress, b: HostProgress): boolean {
   return a.hostPlan.units.some((unit) => b.hostPlan.units.includes(unit))
