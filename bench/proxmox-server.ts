@@ -9,16 +9,23 @@ import { selfSigned } from '../test/sockets/certificate.ts'
 
 const NODES = 5
 const GUESTS = 500
-/**
- * The timeout for idle connections, which is 5 s in pveproxy. The benchmark passes a shorter timeout to match its
- * accelerated clock.
- */
-const [idleMs = 5_000] = process.argv.slice(2).map(Number)
+const RESOURCES_PATH = '/cluster/resources'
+/** The benchmark's clock runs this many times faster than real time. */
+const [speedup = 1] = process.argv.slice(2).map(Number)
+/** The timeout for idle connections, which is 5 s in pveproxy. */
+const idleMs = Math.round(5_000 / speedup)
 
 const tlsCredentials = selfSigned('bench', '127.0.0.1', 'rsa')
 const deadNodes = new Set<number>()
 const cachedBodies = new Map<string, { readonly uncompressed: Buffer; readonly compressed: Buffer }>()
 const nodes = Array.from({ length: NODES }, (_, i) => `pve${i + 1}`)
+
+// pvestatd reports every ten seconds. If the uptimes stood still, the watchdog would ask each node for its guests.
+let uptimeS = 1_000
+setInterval(() => {
+  uptimeS += 10
+  cachedBodies.delete(RESOURCES_PATH)
+}, 10_000 / speedup)
 
 function apiResponseData(node: string, path: string): unknown {
   const route = path.replace(`/nodes/${node}`, '/nodes/{node}').replace(/\/\d+/, '/{vmid}')
@@ -30,7 +37,7 @@ function apiResponseData(node: string, path: string): unknown {
         { type: 'cluster', name: 'bench', quorate: 1, version: 5, nodes: NODES },
         ...nodes.map((name, i) => ({ type: 'node', name, nodeid: i + 1, online: 1, local: Number(name === node) })),
       ]
-    case '/cluster/resources':
+    case RESOURCES_PATH:
       return [...guestResources(), ...nodes.map(nodeResource), ...nodes.flatMap(storageResources)]
     case '/cluster/ha/status/current':
       return nodes.map((name) => ({ type: 'lrm', node: name, status: `${name} (idle, watchdog standby, now)` }))
@@ -61,7 +68,17 @@ function guestResources(): unknown[] {
 }
 
 function nodeResource(node: string): unknown {
-  return { type: 'node', id: `node/${node}`, node, status: 'online', maxcpu: 32, cpu: 0.2, mem: 1e11, maxmem: 2e11 }
+  return {
+    uptime: uptimeS,
+    type: 'node',
+    id: `node/${node}`,
+    node,
+    status: 'online',
+    maxcpu: 32,
+    cpu: 0.2,
+    mem: 1e11,
+    maxmem: 2e11,
+  }
 }
 
 function storageResources(node: string): unknown[] {
@@ -75,7 +92,7 @@ function handleRequest(index: number, request: IncomingMessage, response: Server
   if (deadNodes.has(index)) return
   const node = nodes[index] ?? ''
   const path = (request.url ?? '').replace('/api2/json', '').split('?')[0] ?? ''
-  const id = `${node} ${path}`
+  const id = path === RESOURCES_PATH ? path : `${node} ${path}`
   let body = cachedBodies.get(id)
   if (body === undefined) {
     const uncompressed = Buffer.from(JSON.stringify({ data: apiResponseData(node, path) }))

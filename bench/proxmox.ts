@@ -178,7 +178,7 @@ function buildResultRow(name: string, measured: number, limit: number, unit: str
 
 async function startServer(): Promise<Server> {
   const program = fileURLToPath(new URL('./proxmox-server.ts', import.meta.url))
-  const args = [program, String(Math.round(5_000 / CLOCK_SPEEDUP))]
+  const args = [program, String(CLOCK_SPEEDUP)]
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   const [output] = await once(child.stdout, 'data')
   return { child, ports: String(output).trim().split(' ').map(Number) }

@@ -229,10 +229,20 @@ export function largeViews(nodes: number, guests: number): ClusterViews {
         votes: read(members.map(({ name: each, nodeId }) => ({ node: each, nodeId, votes: 1 }))),
         resources: read(rows, ago((4 + index) * SECOND)),
         ha: read({ ...must(base.ha).value, services }),
-        guests: read(Object.fromEntries(own.map(({ id }) => [id, WEB]))),
+        guests: read(Object.fromEntries(own.map(({ id, vmid }) => [id, cloneWebConfig(vmid)]))),
         replication: read([]),
       },
     ]
   })
   return { cluster: 'large', ownName: 'large', views: Object.fromEntries(views), unreached: {} }
+}
+
+/** Proxmox gives a clone a MAC address and a UUID of its own. */
+function cloneWebConfig(vmid: number): typeof WEB {
+  const hex = vmid.toString(16).padStart(4, '0')
+  return {
+    ...WEB,
+    macs: [`bc:24:11:00:${hex.slice(0, 2)}:${hex.slice(2)}`],
+    uuid: `00000000-0000-4000-8000-00000000${hex}`,
+  }
 }
