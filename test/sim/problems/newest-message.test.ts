@@ -138,9 +138,7 @@ test('the report names a guest that is still down after its node was power-cycle
   site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-recover'] })
   site.act({ kind: 'hang', host: 'pve3' })
   await wait(17)
-  let attention: readonly string[] = []
-  void site.watchdog.daemon?.weeklyReport?.().then((report) => (attention = report.attention))
-  await wait(1, () => attention.length > 0)
+  const { attention } = await site.watchdog.daemon!.weeklyReport!()
   expect(attention).toContainEqual(expect.stringMatching(/^minecraft \(103\) .*is still down/))
   for (const host of ['pve1', 'pve2'])
     expect(attention.filter((line) => line.startsWith(`If ${host} `))).toHaveLength(1)
