@@ -6,6 +6,8 @@ import {
   APPLICATION_PATH,
   APPLICATION_PROTOCOLS,
   APPLICATION_STATES,
+  DOWN_AFTER_MS,
+  MAX_DOWN_AFTER_MS,
   RESTART_STAGES,
 } from '../core/state/features/applications.ts'
 import { guestOrderRequest } from './guest-orders.ts'
@@ -26,6 +28,8 @@ const applicationSchema = z.object({
   isEssential: z.boolean().describe('whether its failure alone justifies a restart of the guest'),
   detail: z.string().optional().describe('the result of the last probe, or why there was none'),
   downSince: isoTimestampSchema.optional(),
+  downAfterMs: z.number().optional().describe('how long it may be off, if that is more than the usual six minutes'),
+  isDownAfterConfigured: z.boolean().optional().describe('whether only the configuration can change `downAfterMs`'),
 })
 export type ApplicationView = z.infer<typeof applicationSchema>
 
@@ -77,6 +81,16 @@ export const applicationChoiceRequest = guestOrderRequest.extend({
     z.strictObject({ do: z.enum(['confirm', 'stop-watching']), id: applicationIdSchema }),
     z.strictObject({ do: z.literal('mark-essential'), id: applicationIdSchema, isEssential: z.boolean() }),
     z.strictObject({ do: z.literal('allow-restart'), isAllowed: z.boolean() }),
+    z.strictObject({
+      do: z.literal('set-down-after'),
+      id: applicationIdSchema,
+      downAfterMs: z
+        .int()
+        .min(DOWN_AFTER_MS)
+        .max(MAX_DOWN_AFTER_MS)
+        .optional()
+        .describe('how long it may be off; leave it out to return to six minutes'),
+    }),
   ]),
 })
 export type ApplicationChoiceRequest = z.infer<typeof applicationChoiceRequest>

@@ -64,6 +64,8 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
       return {
         will: [`The watchdog will neither probe nor report ${subject}, until you undo this on the guest’s screen.`],
       }
+    case 'set-down-after':
+      return { will: [`This changes how long ${subject} may be off.`] }
     case 'mark-essential': {
       const effect = choice.isEssential ? 'will be enough' : 'will no longer be enough'
       return { will: [`A failure of ${subject} ${effect} to restart the guest, if restarts are allowed.`, WILL_RING] }

@@ -55,7 +55,28 @@ function toGuestView(cluster: string, report: GuestReport): GuestApplicationsVie
 
 /** The path is left out, because its query may hold a secret. The ID has the rest of it. */
 function toApplicationView(application: ApplicationStatus): ApplicationView {
-  const { id, title, protocol, origin, state, isEssential = false, down } = application
+  const {
+    id,
+    title,
+    protocol,
+    origin,
+    state,
+    isEssential = false,
+    down,
+    downAfterMs,
+    isDownAfterConfigured,
+  } = application
   const downSince = mapDefined(down?.sinceMs, toIsoTimestamp)
-  return { id, title, protocol, origin, state, isEssential, detail: describeLastProbe(application), downSince }
+  return {
+    id,
+    title,
+    protocol,
+    origin,
+    state,
+    isEssential,
+    detail: describeLastProbe(application),
+    downSince,
+    downAfterMs,
+    isDownAfterConfigured,
+  }
 }

@@ -1,4 +1,5 @@
 import type { Action, ApplicationAction } from '../../api/page.ts'
+import { formatDownAfter } from '../../api/text/down-after.ts'
 import { DEFAULT_REASON } from '../../api/text/power.ts'
 
 /** The default duration of a pause, maintenance period, silence, disarm or power-off that is started in the web UI. */
@@ -93,6 +94,10 @@ function choiceLabels({ choice, name }: ApplicationAction): readonly [verb: stri
       return ['Confirm', `Watch ${name}`]
     case 'stop-watching':
       return ['Stop watching', `Stop watching ${name}`]
+    case 'set-down-after': {
+      const time = formatDownAfter(choice.downAfterMs)
+      return [`May be off for ${time}`, `Let ${name} be off for ${time}`]
+    }
     case 'mark-essential': {
       const mark = choice.isEssential ? 'essential' : 'not essential'
       return [`Mark as ${mark}`, `Mark ${name} as ${mark}`]

@@ -1,6 +1,12 @@
 import type { SubjectChange } from '../../cluster/identities.ts'
+import { formatDurationText } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
-import type { Application, ApplicationRecord, GuestApplications } from '../../state/features/applications.ts'
+import {
+  type Application,
+  type ApplicationRecord,
+  DOWN_AFTER_MS,
+  type GuestApplications,
+} from '../../state/features/applications.ts'
 import type { ServiceChange, State } from '../../state/types.ts'
 import { listApplications, listLearning } from './health.ts'
 import { explainForbiddenPort, formatApplication, getApplicationId } from './ports.ts'
@@ -20,6 +26,7 @@ export type ApplicationChoice =
   /** `confirm` also watches an application again that was stopped. */
   | { readonly do: 'confirm' | 'stop-watching'; readonly id: string }
   | { readonly do: 'mark-essential'; readonly id: string; readonly isEssential: boolean }
+  | { readonly do: 'set-down-after'; readonly id: string; readonly downAfterMs?: number }
   | { readonly do: 'allow-restart'; readonly isAllowed: boolean }
 
 export type ChoiceFailure = 'not-found' | 'configured' | 'forbidden-port' | 'too-many'
@@ -44,6 +51,8 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
       return store(guest, { ...application, origin, isIgnored: false }, 'confirmed')
     case 'stop-watching':
       return store(guest, { ...application, isIgnored: true }, 'stopped watching')
+    case 'set-down-after':
+      return setDownAfter(guest, application, choice.downAfterMs)
     case 'mark-essential': {
       const { isEssential } = choice
       return store(
@@ -53,6 +62,12 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
       )
     }
   }
+}
+
+function setDownAfter(guest: GuestApplications, application: Application, downAfterMs?: number): ChoiceResult {
+  if (guest.policy.downAfterMs !== undefined) return CONFIGURED
+  const verb = `allowed ${formatDurationText(downAfterMs ?? DOWN_AFTER_MS)} of downtime for`
+  return store(guest, { ...application, downAfterMs }, verb)
 }
 
 function addApplication(guest: GuestApplications, choice: Extract<ApplicationChoice, { do: 'add' }>): ChoiceResult {

@@ -52,6 +52,7 @@ function toStatus(
     state,
     detail: state === 'unknown' && excuse !== undefined ? excuse.sentence : detail,
     down: findDown(watched, id),
+    isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
     isUnchecked: excuse === undefined && reply?.outcome === 'unknown',
   }

@@ -1,5 +1,5 @@
 import type { Hold } from '../../codes.ts'
-import type { Instant } from '../../time.ts'
+import { DAY_MS, type Instant, MINUTE_MS } from '../../time.ts'
 
 export const APPLICATION_PROTOCOLS = ['http', 'https', 'tcp'] as const
 export type ApplicationProtocol = (typeof APPLICATION_PROTOCOLS)[number]
@@ -16,6 +16,10 @@ export const APPLICATION_NAME = {
   pattern: /^[^\p{C}\p{Zl}\p{Zp}]{1,60}$/u,
   message: 'expected one line of at most 60 characters',
 }
+
+/** An application is down once it has failed for this long, unless its owner allows it more time. */
+export const DOWN_AFTER_MS = 6 * MINUTE_MS
+export const MAX_DOWN_AFTER_MS = 30 * DAY_MS
 
 export type ApplicationEndpoint = {
   readonly protocol: ApplicationProtocol
@@ -34,6 +38,8 @@ export type Application = ApplicationEndpoint & {
   readonly isEssential?: boolean
   /** Set if the owner has stopped watching it. It is kept, so that it is not found again. */
   readonly isIgnored?: boolean
+  /** How long the owner allows it to be off. */
+  readonly downAfterMs?: number
 }
 
 /** What the configuration says about the applications of one guest. */
@@ -42,6 +48,8 @@ export type ApplicationPolicy = {
   readonly checks: readonly Application[]
   /** If it is set, it outranks the choice on the guest's screen. */
   readonly mayRestart?: boolean
+  /** It applies to all applications but the checks that have their own, and outranks the choices on the page. */
+  readonly downAfterMs?: number
 }
 
 /** `guests` has the guests that the configuration lists, by VMID. */
@@ -207,6 +215,7 @@ export type ApplicationStatus = Application & {
   readonly isProvenDown: boolean
   /** Set if it should have been probed, but could not be. */
   readonly isUnchecked: boolean
+  readonly isDownAfterConfigured: boolean
 }
 
 /** The applications of one guest, for alerts and screens. */

@@ -1,0 +1,11 @@
+import { formatDurationText } from '../../core/format.ts'
+import { DAY_MS, HOUR_MS } from '../../core/time.ts'
+
+/** The times for which the page offers to let an application be off. */
+export const DOWN_AFTER_CHOICES_MS = [HOUR_MS, DAY_MS] as const
+
+export function formatDownAfter(downAfterMs: number | undefined): string {
+  if (downAfterMs === undefined) return 'six minutes'
+  if (downAfterMs === HOUR_MS) return 'an hour'
+  return downAfterMs === DAY_MS ? 'a day' : formatDurationText(downAfterMs)
+}
