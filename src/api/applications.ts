@@ -9,6 +9,7 @@ import {
   DOWN_AFTER_MS,
   MAX_DOWN_AFTER_MS,
   RESTART_STAGES,
+  SHALLOW_ANSWERS,
 } from '../core/state/features/applications.ts'
 import { guestOrderRequest } from './guest-orders.ts'
 import { orderResponse } from './power.ts'
@@ -28,6 +29,22 @@ const applicationSchema = z.object({
   isEssential: z.boolean().describe('whether its failure alone justifies a restart of the guest'),
   detail: z.string().optional().describe('the result of the last probe, or why there was none'),
   downSince: isoTimestampSchema.optional(),
+  watchesOnly: z
+    .enum(SHALLOW_ANSWERS)
+    .optional()
+    .describe(
+      'set if it answers with a redirect or a login prompt, as a proxy does while everything behind it is dead',
+    ),
+  availability: z
+    .object({
+      ratio: z.number().optional().describe('the share of the watched time without an outage'),
+      downMs: z.number(),
+      days: z
+        .string()
+        .describe('one character a day: `+` up, `~` down for less than an hour, `-` down, `?` not watched'),
+    })
+    .optional()
+    .describe('the last 30 days in UTC, oldest first'),
   downAfterMs: z.number().optional().describe('how long it may be off, if that is more than the usual six minutes'),
   isDownAfterConfigured: z.boolean().optional().describe('whether only the configuration can change `downAfterMs`'),
 })

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { APPLICATION_PROTOCOLS, RESTART_STAGES } from '../core/state/features/applications.ts'
+import { APPLICATION_PROTOCOLS, PERIOD_STATES, RESTART_STAGES } from '../core/state/features/applications.ts'
 import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
 import { HOST_STEPS } from '../core/state/features/updates.ts'
 import type { DurableCollectionName, DurableCollections } from '../core/state/types.ts'
@@ -411,6 +411,9 @@ const guestApplicationsRowSchema = z.looseObject({
     })
     .optional(),
   down: z.array(z.looseObject({ id: z.string(), sinceMs: z.number(), outageMs: z.number() })).readonly(),
+  history: z
+    .record(z.string(), z.array(z.looseObject({ state: z.enum(PERIOD_STATES), sinceMs: z.number() })).readonly())
+    .optional(),
   restart: z.looseObject({ stage: z.enum(RESTART_STAGES), at: timestampSchema }).optional(),
   restarts: z.array(timestampSchema).readonly(),
 })

@@ -485,6 +485,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     protocols: 'omit',
     run: 'omit',
     down: 'omit',
+    history: 'omit',
     restart: { ...keep('stage', 'at', 'announcedMs', 'outageMs'), ...text('sentence') },
   },
   serviceRepairs: { ...keep('startTimes', 'wouldStartAt'), ...keys('cluster', 'node', 'service'), attempt: ATTEMPT },

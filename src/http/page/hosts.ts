@@ -168,11 +168,13 @@ function getFencingState(
   return ha.value.armed === 'disarmed' || ha.value.armed === 'disarming' ? 'disarmed' : 'idle'
 }
 
+type DayTotals = Pick<HostDay, 'day' | 'upMs' | 'downMs'> & { readonly plannedMs?: number }
+
 /**
- * Computes a host's availability from its daily uptime and downtime totals. Planned downtime and periods without data
+ * Computes the availability of a host or an application from its daily totals. Planned downtime and periods without data
  * are excluded from the ratio.
  */
-export function computeAvailability(days: readonly HostDay[], now: Instant): HostRow['availability'] {
+export function computeAvailability(days: readonly DayTotals[], now: Instant): HostRow['availability'] {
   const total = (field: 'upMs' | 'downMs') => days.reduce((sum, day) => sum + day[field], 0)
   const [upMs, downMs] = [total('upMs'), total('downMs')]
   const symbols = new Map(days.map((day) => [day.day, toDaySymbol(day)]))
@@ -188,7 +190,7 @@ export function computeAvailability(days: readonly HostDay[], now: Instant): Hos
   }
 }
 
-function toDaySymbol({ upMs, downMs, plannedMs }: HostDay): string {
+function toDaySymbol({ upMs, downMs, plannedMs = 0 }: DayTotals): string {
   if (downMs > 0) return downMs < HOUR_MS ? AVAILABILITY_SYMBOLS.brief : AVAILABILITY_SYMBOLS.down
   if (plannedMs > 0) return AVAILABILITY_SYMBOLS.planned
   return upMs > 0 ? AVAILABILITY_SYMBOLS.up : AVAILABILITY_SYMBOLS.unknown

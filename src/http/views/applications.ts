@@ -9,20 +9,23 @@ import {
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatGuestName } from '../../core/format.ts'
+import { sumByDay } from '../../core/guests/applications/periods.ts'
 import type { ApplicationStatus } from '../../core/state/features/applications.ts'
+import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
+import { computeAvailability } from '../page/hosts.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from './timestamps.ts'
 
 export function listApplicationViews(daemon: Daemon): GuestApplicationsView[] {
   return currentClusters(daemon).flatMap(({ model }) =>
-    listGuestReports(getCheckContext(model)).map((report) => toGuestView(model.cluster, report)),
+    listGuestReports(getCheckContext(model)).map((report) => toGuestView(model, report)),
   )
 }
 
 export function buildApplicationsView(model: ClusterModel, guest: GuestModel): GuestApplicationsView | undefined {
   const report = guest.template ? undefined : getCheckContext(model).evidence.applications?.describe(guest)
-  return report && toGuestView(model.cluster, { ...report, guest })
+  return report && toGuestView(model, { ...report, guest })
 }
 
 /** This looks at every guest, so it is not a part of `buildStatusView`, which the page's feed calls all the time. */
@@ -32,7 +35,7 @@ export function countAllApplications(daemon: Daemon): ApplicationCounts | undefi
 
 const toReason = ({ code, sentence }: Hold) => ({ code, sentence })
 
-function toGuestView(cluster: string, report: GuestReport): GuestApplicationsView {
+function toGuestView({ cluster, at }: ClusterModel, report: GuestReport): GuestApplicationsView {
   const { guest, address, isAddressConfirmed, restart } = report
   return {
     cluster,
@@ -41,7 +44,7 @@ function toGuestView(cluster: string, report: GuestReport): GuestApplicationsVie
     address,
     isAddressConfirmed,
     notWatched: mapDefined(report.notWatched, toReason),
-    applications: report.applications.map(toApplicationView),
+    applications: report.applications.map((application) => toApplicationView(application, at)),
     restart: {
       isAllowed: report.mayRestart,
       isConfigured: report.isRestartConfigured,
@@ -54,7 +57,7 @@ function toGuestView(cluster: string, report: GuestReport): GuestApplicationsVie
 }
 
 /** The path is left out, because its query may hold a secret. The ID has the rest of it. */
-function toApplicationView(application: ApplicationStatus): ApplicationView {
+function toApplicationView(application: ApplicationStatus, now: Instant): ApplicationView {
   const {
     id,
     title,
@@ -76,6 +79,8 @@ function toApplicationView(application: ApplicationStatus): ApplicationView {
     isEssential,
     detail: describeLastProbe(application),
     downSince,
+    watchesOnly: application.watchesOnly,
+    availability: computeAvailability(sumByDay(application.history ?? [], now.wallMs), now),
     downAfterMs,
     isDownAfterConfigured,
   }

@@ -3,12 +3,15 @@ import type {
   ApplicationProtocol,
   ApplicationRecord,
   ApplicationReply,
+  ApplicationStatus,
   GuestApplications,
 } from '../../state/features/applications.ts'
 
 // This file decides how an application is probed: with plain HTTP, with TLS, or only with a connection.
 
 const TRANSMISSION_PORT = 9091
+/** Some proxies, such as oauth2-proxy, send their sign-in page with 403. */
+const LOGIN_STATUSES = new Set([401, 403, 407])
 
 /** A 401 may count as a failed login. After 100 of them, Transmission 3 refuses its owner too (rpc-server.c). */
 export function chooseProtocol({ logins }: ApplicationRecord, { id, origin, protocol }: Application) {
@@ -24,6 +27,18 @@ export function recordLogin(
 ): ApplicationRecord {
   const login = port === TRANSMISSION_PORT || namesTransmission ? 'counted' : 'asked'
   return { ...record, logins: { ...record.logins, [id]: login } }
+}
+
+/** Says whether an application's answer is only a redirect or a login prompt. A bare connection follows an earlier 401. */
+export function findShallowAnswer(
+  { record, observations }: GuestApplications,
+  application: Application,
+): ApplicationStatus['watchesOnly'] {
+  const { outcome, httpStatus = 0 } = observations.health[application.id]?.reply ?? {}
+  if (application.isIgnored || outcome !== 'answered') return undefined
+  if (httpStatus >= 300 && httpStatus < 400) return 'redirect'
+  const isLoginAvoided = chooseProtocol(record, application) !== application.protocol
+  return isLoginAvoided || LOGIN_STATUSES.has(httpStatus) ? 'login' : undefined
 }
 
 const isProtocolGuessed = ({ origin }: Application) => origin === 'found' || origin === 'confirmed'

@@ -2,7 +2,7 @@ import type { Hold } from '../../codes.ts'
 import type { Application, ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { findDown, isOnlyLooping, isProvenDown, listApplications, listLearning, listWatched } from './health.ts'
 import { formatApplication } from './ports.ts'
-import { chooseProtocol } from './protocols.ts'
+import { chooseProtocol, findShallowAnswer } from './protocols.ts'
 import { mayRestart, type WatchedGuest } from './restart-evidence.ts'
 
 /** Describes the applications of a guest. `lastingBlocker` is the reason why it would never be restarted. */
@@ -52,6 +52,8 @@ function toStatus(
     state,
     detail: state === 'unknown' && excuse !== undefined ? excuse.sentence : detail,
     down: findDown(watched, id),
+    watchesOnly: findShallowAnswer(watched, application),
+    history: watched.record.history?.[id],
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
     isUnchecked: excuse === undefined && reply?.outcome === 'unknown',

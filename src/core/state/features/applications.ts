@@ -88,6 +88,14 @@ export type ApplicationRun = {
   readonly unavailableIds: readonly string[]
 }
 
+export const PERIOD_STATES = ['up', 'down', 'unwatched'] as const
+
+/**
+ * A part of an application's history, which lasts until the next one begins. The last period counts only for as long as
+ * the watchdog is known to have watched, so a history that is made up has to end with an `unwatched` period.
+ */
+export type ApplicationPeriod = { readonly state: (typeof PERIOD_STATES)[number]; readonly sinceMs: number }
+
 /** The stored record of one guest's applications. It belongs to the guest's identity. */
 export type ApplicationRecord = {
   readonly applications: readonly Application[]
@@ -102,6 +110,8 @@ export type ApplicationRecord = {
   readonly protocols?: Readonly<Record<string, ApplicationProtocol>>
   readonly run?: ApplicationRun
   readonly down: readonly DownApplication[]
+  /** The periods of each application, by ID and oldest first. They are only displayed, and decide nothing. */
+  readonly history?: Readonly<Record<string, readonly ApplicationPeriod[]>>
   readonly restart?: ApplicationRestart
   /** The restarts of the last day. */
   readonly restarts: readonly Instant[]
@@ -203,6 +213,9 @@ export type RestartEvidence = {
 
 export const APPLICATION_STATES = ['up', 'failing', 'down', 'unknown', 'learning', 'ignored'] as const
 
+/** The answers that a proxy also gives while everything behind it is dead. */
+export const SHALLOW_ANSWERS = ['redirect', 'login'] as const
+
 export type ApplicationStatus = Application & {
   /** A name for people, such as `Jellyfin (port 8096)`. */
   readonly title: string
@@ -211,6 +224,8 @@ export type ApplicationStatus = Application & {
   /** The result of the last probe, or why there was none. */
   readonly detail?: string
   readonly down?: DownApplication
+  readonly watchesOnly?: (typeof SHALLOW_ANSWERS)[number]
+  readonly history?: readonly ApplicationPeriod[]
   /** Whether the current probes prove that it is down. */
   readonly isProvenDown: boolean
   /** Set if it should have been probed, but could not be. */
