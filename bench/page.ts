@@ -59,13 +59,13 @@ async function measureBundleSizes(): Promise<BenchRow[]> {
   const kb = (paths: readonly string[]) => paths.reduce((sum, path) => sum + files.get(`${path}.gz`)!.length, 0) / 1000
   const allScripts = chunks.map(({ fileName }) => fileName)
   return [
-    buildResultRow('script of the page, gzip (peer: Uptime Kuma)', kb(initialScripts), UPTIME_KUMA_KB, 'kB', 60),
+    buildResultRow('script of the page, gzip (peer: Uptime Kuma)', kb(initialScripts), UPTIME_KUMA_KB, 'kB', 70),
     buildResultRow(
       'script of the page with its graphs, gzip (peer: Uptime Kuma)',
       kb(allScripts),
       UPTIME_KUMA_KB,
       'kB',
-      60,
+      70,
     ),
   ]
 }

@@ -2,6 +2,7 @@ import type { Alert } from './alerts.ts'
 import type { ApplicationChoiceRequest, GuestApplicationsView } from './applications.ts'
 import type { Cluster } from './cluster.ts'
 import type { Event } from './events.ts'
+import type { GuestCounts, GuestTile } from './page-guests.ts'
 import type { PatchRunResponse } from './patching.ts'
 import type { OrderRequest, Outlet } from './power.ts'
 import type { Problem } from './problems.ts'
@@ -81,8 +82,12 @@ export type OverviewSections = {
    * if this instance is not the leader.
    */
   readonly pair: { readonly instances: readonly StatusMessage[]; readonly leaderUrl?: string } | null
-  /** The summary at the top of the page. `problem` is the ID of the problem that the summary describes, if any. */
-  readonly headline: StatusMessage & { readonly problem?: string }
+  /**
+   * The summary at the top of the page. `problem` is the ID of the problem that the summary describes, if any. `note`
+   * says what still works, or what is not watched.
+   */
+  readonly headline: StatusMessage & { readonly problem?: string; readonly note?: string }
+  readonly guestCounts: GuestCounts
   /** The risks that the owner has not accepted, the gravest first. */
   readonly risks: readonly RiskRow[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
@@ -155,6 +160,7 @@ export type OverviewSections = {
 export type OverviewTables = {
   readonly problems: readonly ProblemRow[]
   readonly hosts: readonly HostRow[]
+  readonly guests: readonly GuestTile[]
   readonly devices: readonly DeviceRow[]
   readonly clusters: readonly ClusterRow[]
   /** The firing alerts. */
@@ -361,6 +367,7 @@ export type GuestRow = {
   /** The guest's HA state, or undefined if HA does not manage the guest. */
   readonly ha?: string
   readonly lastBackup?: ServerTimeMs
+  readonly backupProblem?: 'failed' | 'overdue' | 'skipped'
   readonly action?: GuestAction
 }
 

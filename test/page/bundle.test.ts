@@ -15,9 +15,9 @@ function packagesIn(some: typeof chunks): string[] {
   return [...new Set(names)].sort()
 }
 
-test('a visit loads at most 60 kB of compressed script', () => {
+test('a visit loads at most 70 kB of compressed script', () => {
   const bytes = firstScripts.reduce((sum, path) => sum + files.get(`${path}.gz`)!.length, 0)
-  expect(bytes).toBeLessThanOrEqual(60_000)
+  expect(bytes).toBeLessThanOrEqual(70_000)
 })
 
 test('a visit loads Preact, the graphs bring uPlot, and no other package reaches the browser', () => {

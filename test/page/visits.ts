@@ -4,7 +4,7 @@ import { missingPeers } from '../peers/find-peer.ts'
 import { launchBrowser, openTab, PAGE_PATIENCE_MS, type Tab } from './browser.ts'
 import { PASSWORD, PageSite, type SiteOptions } from './page-site.ts'
 
-export const HEALTHY = 'All 5 hosts are up.'
+export const HEALTHY = /^5 hosts and \d+ guests are up\./
 
 type Visit = BrowserContextOptions & {
   /** The user to log in as before opening the page. */

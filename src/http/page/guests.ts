@@ -6,10 +6,10 @@ import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { predictComeback } from '../../core/guests/comeback.ts'
 import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
+import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { buildApplicationsView } from '../views/applications.ts'
-import { findFailingSubjects } from '../views/cluster.ts'
 import {
   checkCurrentClusters,
   currentClusters,
@@ -18,6 +18,7 @@ import {
   getGuestRuns,
 } from '../views/cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
+import { createGuestStateReader } from './guest-state.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
 
@@ -28,27 +29,29 @@ const MAX_SHOWN_EVENTS = 30
 export async function buildGuestList(daemon: Daemon): Promise<GuestList> {
   const models = (await checkCurrentClusters(daemon)).map(({ model }) => model)
   return {
-    guests: models.flatMap((model) => buildGuestRows(model, model.guests)),
+    guests: models.flatMap((model) => buildGuestRows(daemon, model, model.guests)),
     outdated: models.filter(({ trusted }) => !trusted).map(({ cluster }) => cluster),
   }
 }
 
-const GUEST_FAILURE_ALERTS = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveGuestStuck']
+const BACKUP_PROBLEMS = ['failed', 'overdue', 'skipped'] as const
 
-/** Returns when each guest was last backed up successfully, by its ID. */
-function getLastBackupTimes(model: ClusterModel): ReadonlyMap<string, number | undefined> {
-  return new Map(
-    buildBackupReport(getCheckContext(model)).guests.map(({ guest, backups }) => {
-      const endS = backups.find(({ ok }) => ok)?.endS
-      return [guest.id, mapDefined(endS, (atS) => Date.parse(toIsoTimestamp(atS * 1000)))]
-    }),
-  )
-}
+/** Returns when each guest was last backed up successfully, and what has gone wrong since, by its ID. */
+const summarizeBackups = memoizeByIdentity(
+  (model: ClusterModel): ReadonlyMap<string, Pick<GuestRow, 'lastBackup' | 'backupProblem'>> =>
+    new Map(
+      buildBackupReport(getCheckContext(model)).guests.map(({ guest, backups, state }) => {
+        const endS = backups.find(({ ok }) => ok)?.endS
+        const lastBackup = mapDefined(endS, (atS) => Date.parse(toIsoTimestamp(atS * 1000)))
+        return [guest.id, { lastBackup, backupProblem: BACKUP_PROBLEMS.find((problem) => problem === state) }]
+      }),
+    ),
+)
 
-function buildGuestRows(model: ClusterModel, guests: readonly GuestModel[]): GuestRow[] {
+export function buildGuestRows(daemon: Daemon, model: ClusterModel, guests: readonly GuestModel[]): GuestRow[] {
   const { cluster } = model
-  const failingIds = new Set(GUEST_FAILURE_ALERTS.flatMap((alert) => [...findFailingSubjects(model, alert)]))
-  const lastBackupTimes = getLastBackupTimes(model)
+  const readState = createGuestStateReader(daemon, model)
+  const backups = summarizeBackups(model)
   return guests.map((guest) => {
     const { id, vmid, name, node, row } = guest
     return {
@@ -58,11 +61,11 @@ function buildGuestRows(model: ClusterModel, guests: readonly GuestModel[]): Gue
       name: name || id,
       node,
       tags: guest.tags,
-      ...getGuestDisplayState(guest, failingIds.has(id)),
+      ...readState(guest),
       cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
       memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
       ha: guest.ha?.state,
-      lastBackup: lastBackupTimes.get(id),
+      ...backups.get(id),
       action: getGuestAction(guest, model),
     }
   })
@@ -78,17 +81,6 @@ export function getGuestAction(guest: GuestModel, model: ClusterModel): GuestAct
   }))
 }
 
-function getGuestDisplayState(
-  { template, running, frozen, lock }: GuestModel,
-  isFailing: boolean,
-): Pick<GuestRow, 'state' | 'tone'> {
-  if (template) return { state: 'template', tone: 'unknown' }
-  if (running === undefined) return { state: 'unknown', tone: 'warning' }
-  if (isFailing) return { state: running && frozen !== undefined ? 'frozen' : 'down', tone: 'critical' }
-  if (!running || frozen !== undefined) return { state: frozen ?? 'stopped', tone: 'unknown' }
-  return lock === undefined ? { state: 'running', tone: 'ok' } : { state: lock, tone: 'info' }
-}
-
 /** Returns the guests that an ID can mean. Its cluster and type are optional: `100`, `main/100` or `main/qemu/100`. */
 export function findGuests(daemon: Daemon, id: string) {
   const [, cluster, type, vmid] = /^(?:(.+?)\/)??(?:(qemu|lxc)\/)?(\d+)$/.exec(id) ?? []
@@ -102,7 +94,7 @@ export function findGuests(daemon: Daemon, id: string) {
 
 export async function loadGuestDetails(daemon: Daemon, id: string): Promise<GuestDetails | undefined> {
   const [found, ...others] = findGuests(daemon, id)
-  const [row] = found ? buildGuestRows(found.model, [found.guest]) : []
+  const [row] = found ? buildGuestRows(daemon, found.model, [found.guest]) : []
   if (found === undefined || row === undefined || others.length > 0) return undefined
   const events = listGuestEvents(daemon, id, await daemon.events({ limit: MAX_SEARCHED_EVENTS }))
   return {

@@ -12,6 +12,7 @@ type Table = {
 const TABLES: Record<keyof OverviewTables, true> = {
   problems: true,
   hosts: true,
+  guests: true,
   devices: true,
   clusters: true,
   alerts: true,

@@ -17,9 +17,11 @@ import { listOutletViews } from '../views/power.ts'
 import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { findApplicationRemedy } from './applications.ts'
+import { assessGuests, buildGuestSections } from './guest-tiles.ts'
+import { buildHeadline } from './headline.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
-import { buildHeadline, buildProblemRows, findProblemRequest, getReleaseAction } from './problems.ts'
+import { buildProblemRows, findProblemRequest, getReleaseAction } from './problems.ts'
 import { buildRiskRows, describeAutomaticRecovery } from './risks.ts'
 import {
   buildAlertRows,
@@ -93,9 +95,10 @@ function buildSiteOverview(
   const models = clusters.map(({ model }) => model)
   const problems = buildProblemRows(status, models, alerts, now)
   const hosts = buildHostRows(daemon, status, models, now)
+  const guests = models.flatMap((model) => assessGuests(daemon, model, problems))
   const shownRequests = new Set(problems.map((problem) => findProblemRequest(problem, status.requests)))
   return {
-    headline: buildHeadline(status, problems, firing - alerts.length),
+    headline: buildHeadline({ status, models, guests }, problems, firing - alerts.length),
     problems,
     risks: buildRiskRows(status),
     mode: buildModeSection(status),
@@ -122,6 +125,7 @@ function buildSiteOverview(
         })),
       ),
     hosts,
+    ...buildGuestSections(guests),
     devices: buildDeviceRows(status, listOutletViews(state, now)),
     clusters: clusters
       .map(({ model, watch }) => ({

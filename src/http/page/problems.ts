@@ -1,12 +1,11 @@
-import { type Action, type AlertRow, type OverviewSections, type ProblemRow, SEVERITY_TONE } from '../../api/page.ts'
+import { type Action, type AlertRow, type ProblemRow, SEVERITY_TONE } from '../../api/page.ts'
 import type { PowerRequest } from '../../api/power.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
 import { DEFAULT_REASON } from '../../api/text/power.ts'
-import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { formatCount, stripFinalPeriod } from '../../core/format.ts'
+import { stripFinalPeriod } from '../../core/format.ts'
 import { getShownSeverity, stripTitlePrefix } from '../../core/problems/format.ts'
 import type { Instant } from '../../core/time.ts'
 import { getGuestAction } from './guests.ts'
@@ -139,39 +138,4 @@ export function getReleaseAction({ purpose, goal, target }: PowerRequest): Actio
   if (goal === 'hands-off') return { order: 'resume', target }
   if (goal !== 'off') return undefined
   return { order: 'switch', target: target.replace(/^outlet:/, ''), goal: 'on', reason: 'released' }
-}
-
-/**
- * Chooses the headline of the page. In order of preference, it shows:
- * 1. A warning that the watchdog is unhealthy or isolated.
- * 2. The first serious problem.
- * 3. Planned work in progress.
- * 4. The number of firing alerts that are not listed.
- * 5. A summary of the hosts.
- */
-export function buildHeadline(
-  status: Status,
-  problems: readonly ProblemRow[],
-  unlistedAlerts: number,
-): OverviewSections['headline'] {
-  const { health, hosts } = status
-  // If the watchdog is unhealthy or isolated, the rest of the page is unreliable, so report that first.
-  const [watchdogWarning] = health.live
-    ? formatIsolationNotice(status)
-    : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]
-  if (watchdogWarning !== undefined) return { tone: 'critical', sentence: watchdogWarning }
-  const topProblem =
-    problems.find(({ kind, tone }) => kind === 'power' || tone === 'critical' || tone === 'warning') ??
-    problems.find(({ kind, planned }) => planned && kind !== 'pause')
-  if (topProblem !== undefined)
-    return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id }
-  if (unlistedAlerts > 0)
-    return {
-      tone: 'warning',
-      sentence: `${formatCount(unlistedAlerts, 'older alert is', 'older alerts are')} firing but not listed.`,
-    }
-  const upCount = hosts.filter(({ verdict }) => verdict === 'up').length
-  if (health.ready && upCount < hosts.length)
-    return { tone: 'unknown', sentence: `${upCount} of ${formatCount(hosts.length, 'host is', 'hosts are')} up.` }
-  return { tone: health.ready && upCount > 0 ? 'ok' : 'unknown', sentence: formatHealthySummary(hosts, health.ready) }
 }

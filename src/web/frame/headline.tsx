@@ -34,6 +34,7 @@ export function Headline({
             <InlineText text={stale ? `Last known: ${headline.sentence}` : headline.sentence} />
           </h1>{' '}
           <span class="age">{problem ? describeProblemAge(problem) : age}</span>
+          {!stale && <p class="age">{headline.note}</p>}
         </div>
       </div>
       {!problem && children && <div class="lead-body">{children}</div>}

@@ -6,6 +6,7 @@ import { stripProbeDetails } from '../parts/timeline.tsx'
 import { EventList } from '../screens/events.tsx'
 import { ClusterCard } from './cluster.tsx'
 import { DryRunCard } from './dry-run.tsx'
+import { GuestsCard } from './guests.tsx'
 import { HostsCard } from './hosts.tsx'
 import { PowerStrips } from './power-strip.tsx'
 import { Notices, Problems } from './problems.tsx'
@@ -62,7 +63,10 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
           {instances}
           <Notices {...overview} />
         </div>
-        {hostList}
+        <div class="stack">
+          {hostList}
+          <GuestsCard {...overview} />
+        </div>
         <div class="stack">
           {upsCard}
           {strips}
@@ -76,6 +80,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       <Problems {...overview} />
       {updating && updatesCard}
       {!manyHosts && hostList}
+      <GuestsCard {...overview} />
       <Notices {...overview} />
       <div class="columns">
         <div class="stack">

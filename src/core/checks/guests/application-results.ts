@@ -18,7 +18,7 @@ export const listGuestReports = memoizeByIdentity(
   },
 )
 
-const isWatched = ({ state }: ApplicationStatus) => state !== 'ignored' && state !== 'learning'
+export const isWatched = ({ state }: ApplicationStatus) => state !== 'ignored' && state !== 'learning'
 
 const listUnwatchedGuests = (context: ClusterContext) =>
   listGuestReports(context).flatMap(({ guest, notWatched }) =>

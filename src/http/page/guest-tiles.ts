@@ -1,0 +1,77 @@
+import { compareTones, type GuestRow, type Overview, type ProblemRow, type Tone } from '../../api/page.ts'
+import type { GuestTile } from '../../api/page-guests.ts'
+import { type GuestReport, isWatched, listGuestReports } from '../../core/checks/guests/application-results.ts'
+import { isSilenced } from '../../core/cluster/guest-state.ts'
+import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import type { ApplicationStatus } from '../../core/state/features/applications.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { getCheckContext } from '../views/cluster-models.ts'
+import { buildGuestRows } from './guests.ts'
+
+/** A larger group of guests is only counted. Of those in trouble, this many still get a tile. */
+export const MAX_GUEST_TILES = 60
+
+/** `isWatched` is false if a tag silences the guest's alerts. */
+export type AssessedGuest = { readonly tile: GuestTile; readonly isUp: boolean; readonly isWatched: boolean }
+
+const isTrouble = ({ tone }: { tone: Tone }) => tone === 'critical' || tone === 'warning'
+const isUp = ({ tone }: GuestRow) => tone === 'ok' || tone === 'info'
+
+export function assessGuests(daemon: Daemon, model: ClusterModel, problems: readonly ProblemRow[]): AssessedGuest[] {
+  const guests = model.guests.filter(({ template }) => !template)
+  const reports = new Map(listGuestReports(getCheckContext(model)).map((report) => [report.guest.vmid, report]))
+  const problemsByGuest = Map.groupBy(problems.filter(isTrouble), ({ link }) => link?.screen === 'guest' && link.id)
+  return buildGuestRows(daemon, model, guests).map((row) => ({
+    tile: buildTile(row, reports.get(row.vmid), problemsByGuest.get(row.id)?.[0]),
+    isUp: isUp(row),
+    isWatched: !isSilenced(row),
+  }))
+}
+
+function buildTile(row: GuestRow, report: GuestReport | undefined, problem: ProblemRow | undefined): GuestTile {
+  const { id, vmid, name, node, state, lastBackup, backupProblem } = row
+  const isProbed = isUp(row) && report?.notWatched === undefined
+  const applications = (report?.applications ?? [])
+    .filter(isWatched)
+    .map((application) => toTileApplication(application, isProbed))
+    .sort((a, b) => compareTones(a.tone, b.tone))
+  const failure = [row, ...applications].find(isTrouble)
+  const troubleTone = (failure ?? problem)?.tone
+  return {
+    ...{ id, vmid, name, node, state, lastBackup, backupProblem, applications },
+    tone: troubleTone ?? row.tone,
+    group: troubleTone !== undefined ? 'trouble' : isUp(row) ? 'running' : 'stopped',
+    problem: failure === undefined ? problem?.title : undefined,
+  }
+}
+
+const APPLICATION_TONES: Partial<Record<ApplicationStatus['state'], Tone>> = {
+  up: 'ok',
+  failing: 'warning',
+  down: 'critical',
+}
+
+function toTileApplication(application: ApplicationStatus, isProbed: boolean): GuestTile['applications'][number] {
+  const state = isProbed ? application.state : 'unknown'
+  return { name: application.name ?? application.title, state, tone: APPLICATION_TONES[state] ?? 'unknown' }
+}
+
+export function buildGuestSections(guests: readonly AssessedGuest[]): Pick<Overview, 'guests' | 'guestCounts'> {
+  const tiles = guests
+    .map(({ tile }) => tile)
+    .sort((a, b) => Number(b.backupProblem !== undefined) - Number(a.backupProblem !== undefined) || a.vmid - b.vmid)
+  const { trouble = [], running = [], stopped = [] } = Object.groupBy(tiles, ({ group }) => group)
+  return {
+    guests: [
+      ...trouble.sort((a, b) => compareTones(a.tone, b.tone)).slice(0, MAX_GUEST_TILES),
+      ...(trouble.length + running.length > MAX_GUEST_TILES ? [] : running),
+      ...(stopped.length > MAX_GUEST_TILES ? [] : stopped),
+    ],
+    guestCounts: {
+      trouble: trouble.length,
+      running: running.length,
+      stopped: stopped.length,
+      backupProblems: tiles.filter(({ backupProblem }) => backupProblem !== undefined).length,
+    },
+  }
+}
