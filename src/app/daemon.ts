@@ -62,6 +62,7 @@ import { listCardResets } from './node-package/reach.ts'
 import { OptionalServices } from './optional-services.ts'
 import type { PairService } from './pair/pair-service.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
+import type { GuestAccess } from './proxmox/deps.ts'
 import { forgetOtherClusters } from './proxmox/forget-clusters.ts'
 import type { Recorder } from './support/recorder.ts'
 
@@ -72,6 +73,7 @@ export type DaemonDeps = {
   readonly breadcrumbs: BreadcrumbFolder
   readonly components: DaemonComponents
   readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
+  readonly guestAccess?: GuestAccess
   /** Receives the decisions and messages, for support files. */
   readonly recorder?: Recorder
   /** The class for multi-instance operation, which is imported only if `pair` is configured. */
@@ -189,6 +191,7 @@ export class RunningDaemon implements Daemon {
         clock,
         journalTails: store.journalTails,
         nodeAccess: deps.nodeAccess,
+        guestAccess: deps.guestAccess,
         gate: this.pair,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),

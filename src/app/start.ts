@@ -24,6 +24,7 @@ import { type ReloadedConfiguration, summarizeProblems } from './configuration/r
 import { type ReloadedComponents, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
+import type { GuestAccess } from './proxmox/deps.ts'
 import { Recorder } from './support/recorder.ts'
 import { SystemClock } from './system-clock.ts'
 
@@ -38,6 +39,7 @@ export type StartOptions = {
   readonly log: Log
   /** Overrides how nodes are accessed. The lab passes its simulated nodes here, so that the watchdog never runs ssh. */
   readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
+  readonly guestAccess?: GuestAccess
   readonly onFatal: (sentence: string) => void
 }
 
@@ -218,6 +220,7 @@ async function createDaemon(
     store,
     breadcrumbs,
     nodeAccess: options.nodeAccess,
+    guestAccess: options.guestAccess,
     recorder: new Recorder({
       folder: new RecordingFolder(configuration.stateDirectory),
       warn: (sentence) => options.log.warn(sentence),

@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { addUser } from '../../src/app/access/manage-accounts.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
+import { createGuestAccess } from '../../src/app/lab/guest-access.ts'
+import { seedHistory } from '../../src/app/lab/history.ts'
 import { LabChannel } from '../../src/app/lab/lab-channel.ts'
 import { renderLabConfiguration } from '../../src/app/lab/lab-configuration.ts'
 import { type LabPaths, labPaths } from '../../src/app/lab/lab-directory.ts'
@@ -29,6 +31,7 @@ export type Configuration = Section & { http: Section; recovery: Section; hosts:
 export type SiteOptions = {
   /** The number of lab seconds per real second, if the machine is fast enough. */
   readonly pace?: number
+  /** With `buildTourLab()` or `singleNodeLab()` and all `OCCASIONS`, the site has applications and a month of history. */
   readonly spec?: WorldSpec
   /** Which of the proposals of `setup` apply. By default a cut stays long, so that a test has time to look at it. */
   readonly occasions?: readonly Occasion[]
@@ -85,6 +88,7 @@ export class PageSite {
     const site = new PageSite(lab, await LabChannel.open(`${network}.250`), clock, `${network}.2`, occasions)
     try {
       await configure?.(site.configuration, site)
+      if (lab.applications().length > 0) site.#seedHistory()
       await site.start()
       await site.seesAllUp()
       return site
@@ -92,6 +96,11 @@ export class PageSite {
       await site.close()
       throw error
     }
+  }
+
+  #seedHistory(): void {
+    const seeded = seedHistory(this.lab, this.#paths.state, this.#clock.now())
+    if (!seeded.ok) throw new Error(seeded.sentence)
   }
 
   get daemon(): StartedDaemon['daemon'] {
@@ -102,7 +111,15 @@ export class PageSite {
   async start(): Promise<void> {
     const file = this.#paths.configuration
     const load = () => loadConfiguration({ file, text: stringify(this.configuration), env: {} })
-    const started = await startDaemon({ load, clock: this.#clock, log: createLog('silent'), onFatal: console.error })
+    const applications = this.lab.applications()
+    const guestAccess = applications.length > 0 ? createGuestAccess(applications) : undefined
+    const started = await startDaemon({
+      load,
+      guestAccess,
+      clock: this.#clock,
+      log: createLog('silent'),
+      onFatal: console.error,
+    })
     if (!started.ok) throw new Error(JSON.stringify(started))
     started.daemon.subscribe((event) => this.events.push(event))
     this.#started = started

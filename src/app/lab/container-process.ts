@@ -9,7 +9,7 @@ process.on('disconnect', () => process.exit())
 const send = (message: ContainerMessage) => process.send?.(message)
 const fail = (sentence: string) => send({ kind: 'failed', sentence })
 
-const { file, pace, wallOffsetMs, bootId, bootedAtMonoMs }: ContainerBoot = JSON.parse(process.argv[2] ?? '')
+const { file, endpoints, pace, wallOffsetMs, bootId, bootedAtMonoMs }: ContainerBoot = JSON.parse(process.argv[2] ?? '')
 const labClock = new PacedClock(pace)
 // A container has the boot ID and the monotonic clock of its node.
 const clock: Clock = {
@@ -22,7 +22,7 @@ const clock: Clock = {
 }
 
 await preloadDaemon()
-const started = await startLabDaemon(file, { clock, onFatal: fail })
+const started = await startLabDaemon(file, endpoints, { clock, onFatal: fail })
 if (started.ok) {
   send({ kind: 'started', tcp: started.http.tcp() })
   started.daemon.subscribe((event) => send({ kind: 'event', event }))

@@ -9,6 +9,7 @@ import { isGuestServing } from '../../lab/world/cluster/serving.ts'
 import { findGuest } from '../../lab/world/cluster/view.ts'
 import type { ClusterNode } from '../../lab/world/index.ts'
 import type { PacedClock } from '../system-clock.ts'
+import type { LabEndpoint } from './guest-access.ts'
 import type { Narrator } from './narrator.ts'
 
 const CHILD_SCRIPT = fileURLToPath(new URL('./container-process.ts', import.meta.url))
@@ -19,6 +20,7 @@ export type PagePort = Result<{ port: number }>
 /** The argument of the child process. Its times refer to the lab's monotonic clock, which all processes share. */
 export type ContainerBoot = {
   readonly file: string
+  readonly endpoints: readonly LabEndpoint[]
   readonly pace: number
   readonly wallOffsetMs: number
   readonly bootId: string
@@ -86,10 +88,11 @@ export class LabContainer {
   }
 
   #spawn(node: ClusterNode): void {
-    const { clock, narrator, file } = this.#options
+    const { lab, clock, narrator, file } = this.#options
     const { wallMs, monoMs } = clock.now()
     const boot: ContainerBoot = {
       file,
+      endpoints: lab.applications().map(({ address, port }) => ({ address, port })),
       pace: clock.pace,
       wallOffsetMs: wallMs - monoMs,
       bootId: currentBoot(node)?.id ?? '',

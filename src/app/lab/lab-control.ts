@@ -34,6 +34,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
     kind: z.enum(['guest-resume', 'guest-oom', 'guest-disk-full', 'guest-disk-freed']),
     guest: z.string(),
   }),
+  z.strictObject({ kind: z.enum(['application-die', 'application-revive']), guest: z.string() }),
   z.strictObject({ kind: z.enum(DISK_ACTIONS), host: z.string(), disk: z.string() }),
   z.strictObject({ kind: z.enum(POOL_ACTIONS), host: z.string(), pool: z.string() }),
   z.strictObject({ kind: z.enum(SERVICE_ACTIONS), host: z.string(), service: z.string() }),

@@ -4,6 +4,7 @@ import type { Result } from '../../core/result.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { createLog } from '../log.ts'
 import { type StartedDaemon, type StartOptions, startDaemon } from '../start.ts'
+import { createGuestAccess, type LabEndpoint } from './guest-access.ts'
 
 /**
  * Imports the modules that the watchdog would load lazily. On the lab's accelerated clock, it would mistake the
@@ -23,10 +24,12 @@ export async function preloadDaemon(): Promise<void> {
 /** Starts the real watchdog with the lab's configuration file. */
 export async function startLabDaemon(
   file: string,
-  options: Omit<StartOptions, 'load' | 'log'>,
+  endpoints: readonly LabEndpoint[],
+  options: Omit<StartOptions, 'load' | 'log' | 'guestAccess'>,
 ): Promise<Result<StartedDaemon>> {
   const started = await startDaemon({
     ...options,
+    guestAccess: createGuestAccess(endpoints),
     // The lab ignores environment variables, because they may describe real machines.
     load: () => loadConfiguration({ file, text: readFileSync(file, 'utf8'), env: {} }),
     log: createLog('silent'),

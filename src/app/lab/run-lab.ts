@@ -22,6 +22,7 @@ import { addUser } from '../access/manage-accounts.ts'
 import type { RunningDaemon } from '../daemon.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
+import { seedHistory } from './history.ts'
 import { LabChannel } from './lab-channel.ts'
 import { getLabOutletRef, renderLabConfiguration } from './lab-configuration.ts'
 import { LabContainer, type PagePort, type WatchdogContext } from './lab-container.ts'
@@ -177,6 +178,8 @@ async function runWatchdogInLab(
   writeFileSync(paths.configuration, renderLabConfiguration(lab, paths, BASE_HTTP_PORT + number - 1, clock.pace))
   const user = await addUser(paths.state, { name: STATUS_PAGE_USER, password: session.password, role: 'operator' })
   if (!user.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${user.sentence}` }
+  const history = seedHistory(lab, paths.state, clock.now())
+  if (!history.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${history.sentence}` }
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
   const nodes = new SimulatedNodes(lab)
   nodes.epochMs = Date.now() - lab.nowMs()
@@ -212,10 +215,10 @@ type LabWatchdog = {
 }
 
 async function startInThisProcess(
-  { file, clock, onFatal }: WatchdogContext,
+  { lab, file, clock, onFatal }: WatchdogContext,
   nodes: SimulatedNodes,
 ): Promise<Result<LabWatchdog>> {
-  const started = await startLabDaemon(file, { clock, nodeAccess: nodes, onFatal })
+  const started = await startLabDaemon(file, lab.applications(), { clock, nodeAccess: nodes, onFatal })
   return started.ok ? { ...started, tcp: () => started.http.tcp() } : started
 }
 
@@ -259,6 +262,10 @@ export function findProgramName(searchPath = '', launcher = join(process.argv[1]
 }
 
 const PROGRAM = 'proxmox-watchdog'
+const KILL_APPLICATION = [
+  'lab application jellyfin kill',
+  'kill an application; undo with lab application jellyfin start',
+] as const
 const SUGGESTED_COMMANDS = [
   ['status --watch', 'show the live status'],
   ['explain pve2', 'show whether the host would be power-cycled, and why'],
@@ -266,6 +273,7 @@ const SUGGESTED_COMMANDS = [
   ['lab strip offline', 'disconnect the power strip; undo with lab strip online'],
   ['cluster', 'show nodes, quorum, HA and guests; then try lab partition pve1'],
   ['lab guest app3 stop', 'stop a guest; also try lab storage nas full, lab qdevice down, lab backup fail'],
+  KILL_APPLICATION,
   ['lab disk fail', 'fail a disk in a ZFS mirror; also try lab guest web1 freeze'],
   ['lab mains off', 'start a power failure; see ups status and ups plan; end it with lab mains on'],
   ['updates run', 'update the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
@@ -276,6 +284,7 @@ const SUGGESTED_COMMANDS = [
 const SINGLE_NODE_COMMANDS = [
   ['guests', 'list the guests; pihole, nextcloud and minecraft have no "Start at boot"'],
   ['lab guest minecraft shutdown', 'shut a guest down as its owner would'],
+  KILL_APPLICATION,
   ['lab crash pve1', 'crash the node, and the watchdog with it; compare lab reboot pve1'],
   ['lab mains off', 'start a blackout; after lab mains on, the NAS is too late for jellyfin'],
   ['lab boot-time nas 600', 'make the NAS even later'],

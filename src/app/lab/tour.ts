@@ -2,6 +2,7 @@ import type { EventCode } from '../../core/codes.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Lab } from '../../lab/servers/index.ts'
+import { FAMILIAR_GUESTS } from '../../lab/world/cluster/home-cluster.ts'
 import { homeClusterSpec, homeLabWithUps, type WorldSpec } from '../../lab/world/index.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RunningDaemon } from '../daemon.ts'
@@ -25,15 +26,19 @@ const STEP_TIMEOUT_MS = 40 * 60_000
 /** The README's table assumes this boot time. */
 const NODE_BOOT_MS = 60_000
 
-/** Returns the home lab, in which the guest of the host that will hang lacks "Start at boot". */
+/** Returns the home lab with its familiar guests. The guest of the host that will hang lacks "Start at boot". */
 export function buildTourLab(): WorldSpec {
   const cluster = homeClusterSpec()
-  const guests = (cluster.guests ?? []).map((guest) =>
+  const guests = [...(cluster.guests ?? []), ...FAMILIAR_GUESTS].map((guest) =>
     guest.name === LOST_GUEST.name ? { ...guest, onboot: false } : guest,
   )
+  const backupJobs = cluster.backupJobs?.map((job) => ({
+    ...job,
+    vmids: job.vmids?.concat(FAMILIAR_GUESTS.map(({ vmid }) => vmid)),
+  }))
   const lab = homeLabWithUps()
   const hosts = lab.hosts.map((host) => ({ bootMs: NODE_BOOT_MS, ...host }))
-  return { ...lab, hosts, clusters: [{ ...cluster, guests }] }
+  return { ...lab, hosts, clusters: [{ ...cluster, guests, backupJobs }] }
 }
 
 /**

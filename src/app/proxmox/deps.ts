@@ -1,5 +1,7 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { Input, State } from '../../core/state/types.ts'
+import type { ApplicationTarget } from '../../engine/guests/applications/probes.ts'
+import type { ApplicationDeps, GuestMonitorDeps } from '../../engine/guests/deps.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -12,11 +14,22 @@ import type { IgnoreRuleKeeper } from '../alerting/ignore-rules.ts'
 import type { DependencyTracker } from '../dependencies/tracker.ts'
 import type { ClusterClients } from './clients.ts'
 
+type SendProbes = ApplicationDeps['probe']
+
+/** Overrides how guests are reached. Only the lab does that, and no configuration can. */
+export type GuestAccess = {
+  /** The addresses at which applications may be probed although they are not private. */
+  readonly addresses: ReadonlySet<string>
+  readonly ping: GuestMonitorDeps['probe']
+  readonly probe: (targets: readonly ApplicationTarget[], send: SendProbes) => ReturnType<SendProbes>
+}
+
 export type ClusterServiceDeps = {
   readonly clock: Clock
   readonly configuration: Configuration
   readonly journalTails: JournalTailStore
   readonly clients: ClusterClients
+  readonly guestAccess?: GuestAccess
   readonly dependencies: DependencyTracker
   /** Checks whether this instance is the leader. Undefined if this is the only instance. */
   readonly gate?: LeaderGate

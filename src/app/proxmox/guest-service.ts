@@ -29,7 +29,7 @@ import type { ClusterServiceDeps } from './deps.ts'
 
 type GuestServiceDeps = Pick<
   ClusterServiceDeps,
-  'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients' | 'store'
+  'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients' | 'store' | 'guestAccess'
 > & {
   readonly getFacts: (cluster: string) => ExternalFacts | undefined
   readonly configuration: () => Configuration
@@ -120,12 +120,14 @@ export class GuestService {
   }
 
   #createApplicationDeps(cluster: string, signal: AbortSignal): ApplicationDeps {
-    const { configuration, state, store, getFacts, findHostName } = this.#deps
+    const { configuration, state, store, getFacts, findHostName, guestAccess } = this.#deps
     const getPolicy = memoizeByIdentity(({ applications }: Configuration) => toApplicationPolicy(applications, cluster))
+    const send: ApplicationDeps['probe'] = (targets) => this.#applicationProbes.probe(targets, signal)
     return {
       policy: () => getPolicy(configuration()),
       facts: () => getFacts(cluster) ?? {},
-      probe: (targets) => this.#applicationProbes.probe(targets, signal),
+      probe: (targets) => guestAccess?.probe(targets, send) ?? send(targets),
+      labAddresses: guestAccess?.addresses,
       listTakenAddresses: (model) => {
         const others = this.#monitors().flatMap(({ deps }) => (deps.watch.cluster === cluster ? [] : deps.model()))
         const otherGuests = others.flatMap(({ guests }) => guests.filter(({ running }) => running))
@@ -139,7 +141,7 @@ export class GuestService {
   }
 
   #start(watch: ClusterWatch): void {
-    const { clock, state, configuration, clients } = this.#deps
+    const { clock, state, configuration, clients, guestAccess } = this.#deps
     const { cluster, pollMs = DEFAULT_POLL_MS } = watch
     const stopController = new AbortController()
     const { signal } = stopController
@@ -158,7 +160,7 @@ export class GuestService {
       model,
       alerts: () => state().alerts,
       recovery: () => configuration().proxmox.find((entry) => entry.cluster === cluster && entry.recover)?.recovery,
-      probe: (guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal),
+      probe: guestAccess?.ping ?? ((guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal)),
       toHoldTarget,
       applications: this.#createApplicationDeps(cluster, signal),
       findGlobalHold: (target) => findGlobalResetBlocker(state(), target, clock.now()),

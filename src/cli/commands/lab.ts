@@ -85,6 +85,7 @@ export function labCommand(cli: Cli): Command {
     rootDiskCommand,
     linkCommand,
     guestCommand,
+    applicationCommand,
     backupCommand,
     pbsCommand,
     updatesCommand,
@@ -300,6 +301,18 @@ function guestCommand(cli: Cli): Command {
         await sendToLab(cli, { kind: 'guest-freeze', guest, state: action === 'pause' ? 'paused' : 'io-error' }),
       )
     })
+}
+
+function applicationCommand(cli: Cli): Command {
+  return new Command('application')
+    .description('kill the application in a guest that keeps running, or start it again')
+    .argument('<guest>', 'the name or ID of the guest, such as jellyfin', lowerCaseName)
+    .addArgument(new Argument('<how>').choices(['kill', 'start']))
+    .action(async (guest: string, action: 'kill' | 'start') =>
+      cli.setExitStatus(
+        await sendToLab(cli, { kind: action === 'kill' ? 'application-die' : 'application-revive', guest }),
+      ),
+    )
 }
 
 const BACKUP_FAULTS = ['fail', 'hang', 'often', 'miss', 'omit', 'ok'] as const

@@ -63,6 +63,7 @@ export type ApplicationDeps = {
   readonly policy: () => ClusterApplicationPolicy
   readonly facts: () => ExternalFacts
   readonly probe: (targets: readonly ApplicationTarget[]) => Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>>
+  readonly labAddresses?: ReadonlySet<string>
   /** Returns the addresses of nodes, power devices and the watchdog, and those of the guests in other clusters. */
   readonly listTakenAddresses: (model: ClusterModel) => Record<'reserved' | 'otherClusters', ReadonlySet<string>>
   readonly readAnnouncement: (guest: GuestModel, record: ApplicationRecord) => RestartAnnouncement | undefined

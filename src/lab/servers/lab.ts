@@ -9,6 +9,7 @@ import {
   simulateGatewayProbe,
   type World,
 } from '../world/index.ts'
+import type { ApplicationServer } from './application-server.ts'
 import type { StripServer } from './kasa/strip-server.ts'
 import type { LabClock } from './lab-clock.ts'
 import { LabError } from './lab-error.ts'
@@ -24,6 +25,7 @@ const MAX_TIMER_DELAY_MS = 60_000
 
 type AllLabServers = LabServers & {
   readonly switches: ReadonlyMap<string, SwitchServer>
+  readonly applications: readonly ApplicationServer[]
   readonly gateway: Listener
   readonly pve: PveApi
   readonly upsd?: UpsdServer
@@ -113,6 +115,10 @@ export class Lab {
     return this.#servers.pve
   }
 
+  applications(): readonly ApplicationServer[] {
+    return this.#servers.applications
+  }
+
   backupServer(): PbsServer | undefined {
     return this.#servers.pbs
   }
@@ -159,6 +165,7 @@ export class Lab {
       ...hosts.values(),
       ...strips.values(),
       ...switches.values(),
+      ...this.applications(),
       gateway,
       ...(upsd === undefined ? [] : [upsd]),
     ]
@@ -173,6 +180,7 @@ export class Lab {
     }
     yield gateway.set(simulateGatewayProbe(this.world).says === 'life' ? 'answering' : 'silent')
     for (const strip of [...strips.values(), ...switches.values()]) yield strip.follow()
+    for (const application of this.applications()) yield application.follow()
     if (upsd !== undefined) yield upsd.follow()
   }
 

@@ -65,9 +65,9 @@ export type LabOptions = {
   readonly realNowMs?: () => number
 }
 
-const BASE_HOST_NUMBER_BY_ROLE = { gateway: 1, nas: 10, pbs: 11, host: 105, strip: 205, upsd: 251 }
+const BASE_HOST_NUMBER_BY_ROLE = { gateway: 1, nas: 10, pbs: 11, guest: 20, host: 105, strip: 205, upsd: 251 }
 
-/** Assigns a loopback address to each host and strip, to the gateway and to upsd. */
+/** Assigns a loopback address to each host, strip and guest with a web page, to the gateway and to upsd. */
 export function assignAddresses(
   options: Pick<LabOptions, 'spec' | 'network' | 'addresses' | 'backupServerPort'>,
 ): Record<string, string> {
@@ -85,6 +85,9 @@ export function assignAddresses(
   spec.strips.forEach(({ name }, index) => {
     addresses[name] = `${network}.${BASE_HOST_NUMBER_BY_ROLE.strip + index}`
   })
+  let nextGuestSuffix = BASE_HOST_NUMBER_BY_ROLE.guest
+  for (const { name, webPage } of (spec.clusters ?? []).flatMap(({ guests = [] }) => guests))
+    if (webPage !== undefined) addresses[name] = `${network}.${nextGuestSuffix++}`
   if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${BASE_HOST_NUMBER_BY_ROLE.upsd}`
   if (options.backupServerPort !== undefined) addresses.pbs = `${network}.${BASE_HOST_NUMBER_BY_ROLE.pbs}`
   Object.assign(addresses, fixedAddresses)

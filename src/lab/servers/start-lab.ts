@@ -1,4 +1,5 @@
 import { createWorld, findNode, type World } from '../world/index.ts'
+import { type ApplicationServer, serveApplication } from './application-server.ts'
 import { type ApiRequestHandler, type HostServer, serveHost } from './host-server.ts'
 import type { DeviceEnvironment } from './kasa/device.ts'
 import { StripServer } from './kasa/strip-server.ts'
@@ -34,6 +35,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     const hosts = new Map<string, HostServer>()
     const strips = new Map<string, StripServer>()
     const switches = new Map<string, SwitchServer>()
+    const applications: ApplicationServer[] = []
     const clock = new LabClock(timeScale, world.nowMs, realNowMs)
     const { getWallClockStartMs = Date.now, wallClockScale = timeScale } = options.proxmox ?? {}
     const wallClock = new NodeWallClock(getWallClockStartMs(), world.nowMs, wallClockScale)
@@ -42,7 +44,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     if (pbs !== undefined) startedServers.push(pbs)
     const upsd = await openUpsd(world, addresses, ports.upsd, () => lab)
     if (upsd !== undefined) startedServers.push(upsd)
-    const lab: Lab = new Lab(world, clock, { hosts, strips, switches, gateway, pve, upsd, pbs })
+    const lab: Lab = new Lab(world, clock, { hosts, strips, switches, applications, gateway, pve, upsd, pbs })
     startedServers.push(lab)
     for (const { name } of world.hosts) {
       const serveApi: ApiRequestHandler = (request, response, isResponding) =>
@@ -51,6 +53,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
       const address = requireAddress(addresses, name)
       hosts.set(name, await serveHost(name, address, ports, isNode ? serveApi : undefined, pve.getCertificate(name)))
     }
+    for await (const server of openApplications(world, addresses)) applications.push(server)
     await openStrips({ world, addresses, ports, options, realNowMs, lab, strips, switches, startedServers })
     lab.notifyChanged()
     await lab.waitUntilSynced()
@@ -58,6 +61,15 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   } catch (error) {
     await Promise.all(startedServers.map((server) => server.stop()))
     throw error
+  }
+}
+
+async function* openApplications(world: World, addresses: Readonly<Record<string, string>>) {
+  for (const cluster of world.clusters) {
+    for (const guest of cluster.guests) {
+      if (guest.webPage === undefined) continue
+      yield serveApplication(world, cluster, guest, guest.webPage, requireAddress(addresses, guest.name))
+    }
   }
 }
 

@@ -15,6 +15,8 @@ export type AddressRules = {
   readonly isReportedByOtherGuest: (address: string) => boolean
   /** The watchdog's own subnets. */
   readonly subnets: readonly string[]
+  /** The loopback addresses of the lab's guests, which count as private. A real site has none. */
+  readonly labAddresses?: ReadonlySet<string>
 }
 
 export type AddressChoice = { readonly address: string | undefined; readonly addressProblem: Hold | undefined }
@@ -43,7 +45,7 @@ function rankAddress(address: string, lastAnswered: string | undefined, rules: A
 }
 
 export function findAddressProblem(address: string, rules: Omit<AddressRules, 'subnets'>): Hold | undefined {
-  if (!PRIVATE_IPV4.test(address) && !PRIVATE_IPV6.test(address))
+  if (!PRIVATE_IPV4.test(address) && !PRIVATE_IPV6.test(address) && !rules.labAddresses?.has(address))
     return { code: 'not-private', sentence: `Its address ${address} is not a private one.` }
   if (rules.isReserved(address))
     return { code: 'reserved', sentence: `Its address ${address} is that of a node, a power device or the watchdog.` }

@@ -128,6 +128,7 @@ export class ApplicationChecker {
     for (const guest of guests) {
       const choice = chooseAddress(this.#tracker.get(guest), {
         subnets: map.subnets,
+        labAddresses: this.#deps.applications.labAddresses,
         isReserved: (address) => reserved.has(address) || isWatchdogGuest(map, model.cluster, guest.id),
         isReportedByOtherGuest: (address) =>
           otherClusters.has(address) || claimsByAddress.get(address)?.some(({ id }) => id !== guest.id) === true,

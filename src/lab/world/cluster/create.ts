@@ -218,6 +218,7 @@ function createGuest(world: World, spec: GuestSpec, defaultStorage: string, boot
     addresses: spec.addresses ?? [],
     internalAddresses: spec.internalAddresses,
     applications: spec.applications ?? [],
+    webPage: spec.webPage,
     snapshots: [],
     backups: spec.backups ?? [],
     cores: spec.cores ?? 1,

@@ -53,6 +53,26 @@ export function homeLabWithUps(): WorldSpec {
   return { ...homeLabWithCluster(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
 }
 
+/** Each port is the usual one plus 20,000, which needs no root and leaves the usual one to this machine's own services. */
+const WEB_PAGES = {
+  homeAssistant: { name: 'Home Assistant', port: 28_123 },
+  pihole: { name: 'Pi-hole', port: 20_080 },
+  jellyfin: { name: 'Jellyfin', port: 28_096 },
+  nextcloud: { name: 'Nextcloud', port: 20_080, redirectsToLogin: true },
+  immich: { name: 'Immich', port: 22_283 },
+  paperless: { name: 'Paperless', port: 28_000 },
+  grafana: { name: 'Grafana', port: 23_000 },
+}
+
+/** The guests with applications that the cluster of `npm start` has as well. None is on the node that the tour hangs. */
+export const FAMILIAR_GUESTS: readonly GuestSpec[] = [
+  { vmid: 105, name: 'home-assistant', node: 'pve1', onboot: true, agent: true, webPage: WEB_PAGES.homeAssistant },
+  { vmid: 106, name: 'pihole', type: 'lxc', node: 'pve1', onboot: true, webPage: WEB_PAGES.pihole },
+  { vmid: 107, name: 'jellyfin', type: 'lxc', node: 'pve4', onboot: true, webPage: WEB_PAGES.jellyfin },
+  { vmid: 108, name: 'nextcloud', node: 'pve4', onboot: true, agent: true, webPage: WEB_PAGES.nextcloud },
+  { vmid: 109, name: 'immich', type: 'lxc', node: 'pve4', onboot: true, webPage: WEB_PAGES.immich },
+]
+
 /** The container in which the watchdog runs on the single node. */
 export const WATCHDOG_CONTAINER = { vmid: 110, name: 'watchdog', type: 'lxc', tags: ['proxmox-watchdog'] } as const
 
@@ -60,11 +80,14 @@ export const WATCHDOG_CONTAINER = { vmid: 110, name: 'watchdog', type: 'lxc', ta
 export function singleNodeLab(): WorldSpec {
   const { hosts, strips } = homeLab()
   const guests: Omit<GuestSpec, 'node'>[] = [
-    { vmid: 100, name: 'hass', onboot: true, agent: true },
-    { vmid: 101, name: 'pihole', type: 'lxc' },
-    { vmid: 102, name: 'jellyfin', onboot: true, storage: 'nas' },
-    { vmid: 103, name: 'nextcloud' },
+    { vmid: 100, name: 'hass', onboot: true, agent: true, webPage: WEB_PAGES.homeAssistant },
+    { vmid: 101, name: 'pihole', type: 'lxc', webPage: WEB_PAGES.pihole },
+    { vmid: 102, name: 'jellyfin', onboot: true, storage: 'nas', agent: true, webPage: WEB_PAGES.jellyfin },
+    { vmid: 103, name: 'nextcloud', agent: true, webPage: WEB_PAGES.nextcloud },
     { vmid: 104, name: 'minecraft' },
+    { vmid: 105, name: 'immich', type: 'lxc', onboot: true, webPage: WEB_PAGES.immich },
+    { vmid: 106, name: 'paperless', type: 'lxc', onboot: true, webPage: WEB_PAGES.paperless },
+    { vmid: 107, name: 'grafana', type: 'lxc', onboot: true, webPage: WEB_PAGES.grafana },
     { ...WATCHDOG_CONTAINER, onboot: true, startup: 'order=1', shutdownMs: 15_000 },
   ]
   return {

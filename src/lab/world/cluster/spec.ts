@@ -13,6 +13,9 @@ export type ApplicationSpec = {
   readonly plainStatus?: number
 }
 
+/** An application that a lab on real sockets serves, at a loopback address that it gives to the guest. */
+export type WebPageSpec = { readonly name: string; readonly port: number; readonly redirectsToLogin?: boolean }
+
 export type GuestSpec = {
   readonly vmid: number
   /** The guest type, by default `qemu`. */
@@ -34,6 +37,7 @@ export type GuestSpec = {
   /** The addresses of `docker0`, a card that the guest reports but that is not in its configuration. */
   readonly internalAddresses?: readonly string[]
   readonly applications?: readonly ApplicationSpec[]
+  readonly webPage?: WebPageSpec
   readonly backups?: readonly BackupSpec[]
   /** By default, a guest has one core and 512 MiB of memory. */
   readonly cores?: number

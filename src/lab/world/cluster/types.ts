@@ -1,6 +1,14 @@
 import type { HardwareTimerFacts } from '../../../core/state/features/hardware-timer.ts'
 import type { Host, HostState } from '../machines.ts'
-import type { ApplicationSpec, BackupJobSpec, BackupSpec, HaRuleSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
+import type {
+  ApplicationSpec,
+  BackupJobSpec,
+  BackupSpec,
+  HaRuleSpec,
+  ProxmoxVersion,
+  ReplicationSpec,
+  WebPageSpec,
+} from './spec.ts'
 
 /** What one cluster node knows about another node. */
 export type Peer = {
@@ -267,6 +275,7 @@ export type Guest = {
   addresses: readonly string[]
   readonly internalAddresses?: readonly string[]
   applications: readonly Application[]
+  readonly webPage?: WebPageSpec
   snapshots: { readonly name: string; readonly description: string; readonly atMs: number }[]
   readonly backups: readonly BackupSpec[]
   readonly cores: number
