@@ -196,6 +196,17 @@ paths:
                         isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
                         accepted: { description: true if the owner has accepted it, type: boolean }
                       required: [ id, code, severity, subjects, sentence ]
+                  protection:
+                    description: what the watchdog would repair now, and what is off
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        area: { type: string, description: "`guests`, `applications`, `services`, `hosts` or `power`" }
+                        state: { type: string, description: "`on`, `partial`, `watched` (only reported), `dry-run`, `paused`, `blocked`, `off` or `unknown`" }
+                        sentence: { type: string }
+                        command: { description: "the command that turns on what is missing, or explains what blocks it", type: string }
+                      required: [ area, state, sentence ]
                   inspectedRisks:
                     description: the further risks that the latest audit, report and reload have found; only on the Unix socket
                     type: array
@@ -2008,6 +2019,20 @@ paths:
                               isEssential: { type: boolean, description: whether its failure alone justifies a restart of the guest }
                               detail: { description: "the result of the last probe, or why there was none", type: string }
                               downSince: { type: string, format: date-time, description: a timestamp in UTC }
+                              watchesOnly:
+                                description: set if it answers with a redirect or a login prompt, as a proxy does while everything behind it is dead
+                                type: string
+                                enum: [ redirect, login ]
+                              availability:
+                                description: the last 30 days in UTC, oldest first
+                                type: object
+                                properties:
+                                  ratio: { description: the share of the watched time without an outage, type: number }
+                                  downMs: { type: number }
+                                  days: { type: string, description: "one character a day: `+` up, `~` down for less than an hour, `-` down, `?` not watched" }
+                                required: [ downMs, days ]
+                              downAfterMs: { description: "how long it may be off, if that is more than the usual six minutes", type: number }
+                              isDownAfterConfigured: { description: whether only the configuration can change `downAfterMs`, type: boolean }
                             required: [ id, title, protocol, origin, state, isEssential ]
                         restart:
                           type: object
@@ -2085,6 +2110,13 @@ paths:
                         do: { type: string, const: allow-restart }
                         isAllowed: { type: boolean }
                       required: [ do, isAllowed ]
+                      additionalProperties: false
+                    - type: object
+                      properties:
+                        do: { type: string, const: set-down-after }
+                        id: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$", description: the ID of one of the guest’s applications }
+                        downAfterMs: { description: how long it may be off; leave it out to return to six minutes, type: integer, minimum: 360000, maximum: 2592000000 }
+                      required: [ do, id ]
                       additionalProperties: false
               required: [ by, cluster, guest, choice ]
               additionalProperties: false

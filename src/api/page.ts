@@ -6,6 +6,7 @@ import type { GuestCounts, GuestTile } from './page-guests.ts'
 import type { PatchRunResponse } from './patching.ts'
 import type { OrderRequest, Outlet } from './power.ts'
 import type { Problem } from './problems.ts'
+import type { Protection } from './protection.ts'
 import type { Host } from './status.ts'
 import type { UpdateRunResponse } from './updates.ts'
 import type { UpsUnit } from './ups.ts'
@@ -90,6 +91,7 @@ export type OverviewSections = {
   readonly guestCounts: GuestCounts
   /** The risks that the owner has not accepted, the gravest first. */
   readonly risks: readonly RiskRow[]
+  readonly protection: readonly Protection[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
   readonly undelivered: readonly StatusMessage[]
   readonly mode: {
@@ -318,6 +320,8 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
    * restarted on another node.
    */
   readonly weakHost?: string
+  /** True if this is known to be one node that belongs to no cluster. */
+  readonly isStandalone: boolean
   /** The address of Proxmox's interface on a node that responds. */
   readonly url?: string
   readonly qdevice?: StatusMessage
@@ -601,5 +605,7 @@ export type RiskRow = {
   readonly id: string
   readonly sentence: string
   readonly command?: string
+  /** True if the card about recovery says the same. */
+  readonly isRepeated: boolean
   readonly actions: readonly Action[]
 }

@@ -7,6 +7,7 @@ import { eventSchema } from './events.ts'
 import { instancePairSchema } from './pair.ts'
 import { deviceStatusSchema, outletSchema, powerOperationSchema, powerRequestSchema } from './power.ts'
 import { problemSchema } from './problems.ts'
+import { protectionSchema } from './protection.ts'
 import { riskSchema } from './risks.ts'
 import { futureTimeSchema, isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
 
@@ -178,6 +179,7 @@ export const statusResponse = z.object({
     .optional()
     .describe('the problems with hosts, power and clusters, most severe first; superseded by `problems`'),
   risks: z.array(riskSchema).optional().describe('what would go wrong in a failure, by cause, the gravest first'),
+  protection: z.array(protectionSchema).optional().describe('what the watchdog would repair now, and what is off'),
   inspectedRisks: z
     .array(riskSchema)
     .optional()

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
+import { setupCommand } from '../../src/cli/commands/setup.ts'
+import { NULL_CLI } from '../../src/cli/reference.ts'
 import { type GuestSpec, homeLab } from '../../src/lab/world/index.ts'
 import { ENTER, type Exchange, SetupSite } from './site.ts'
 
@@ -82,4 +84,22 @@ test('restarts and resets are chosen separately, by a flag or from a list', asyn
   expect(site.written().guests).toEqual({ restart: true, recover: false })
   await site.setup('proxmox', {}, [['Which of these apply', ['guests.recover']], WRITE])
   expect(site.written().guests).toEqual({ restart: false, recover: true })
+})
+
+test('the commands that `status` advises turn on each repair in an existing configuration', async () => {
+  const site = await openLoneNode()
+  await site.setup(undefined, { ...site.asRoot(), ...ONLY_PROXMOX })
+  for (const flag of ['--restart-guests', '--watch-applications', '--start-failed-services']) {
+    const command = setupCommand(NULL_CLI)
+    command.parseOptions([flag])
+    await site.setup('proxmox', { ...command.opts(), admin: 'root@pam', passwordFile: site.asRoot().passwordFile }, [
+      WRITE,
+    ])
+  }
+  expect(site.written()).toMatchObject({
+    guests: { restart: true },
+    applications: { discover: true },
+    recovery: { startFailedServices: true },
+  })
+  expect((await site.check()).ok).toBe(true)
 })

@@ -69,6 +69,8 @@ export function setupCommand(cli: Cli): Command {
     .option('--no-restart-guests', 'undo or decline --restart-guests')
     .option('--reset-hung-vms', 'reset VMs that hang or panic, which loses their unsaved data')
     .option('--no-reset-hung-vms', 'undo or decline --reset-hung-vms')
+    .option('--start-failed-services', 'start Proxmox’s own services, such as pvestatd, if they fail')
+    .option('--no-start-failed-services', 'undo or decline --start-failed-services')
     .option('--start-missed', 'start guests that failed to start with their node')
     .option('--no-start-missed', 'undo --start-missed')
     .option('--agent-privileges', 'undo --no-agent-privileges')

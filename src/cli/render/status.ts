@@ -19,7 +19,7 @@ import {
 import { SEVERITIES_BY_URGENCY } from '../../core/alert-catalog/severity.ts'
 import { summarizeApplications } from '../../core/checks/guests/application-results.ts'
 import { sanitizeLine } from '../../core/escape.ts'
-import { formatCount, limitLines, stripFinalPeriod } from '../../core/format.ts'
+import { formatCount, formatList, limitLines, stripFinalPeriod } from '../../core/format.ts'
 import { maxValue } from '../../core/large-arrays.ts'
 import { wrap } from '../../core/layout.ts'
 import { formatProgressText, getShownSeverity } from '../../core/problems/format.ts'
@@ -41,7 +41,12 @@ const MAX_SHOWN_CONSEQUENCES = 5
 export function renderStatus(status: Status, canvas: Canvas, showsAllRisks = false): string {
   const { paint } = canvas
   const sections = [
-    [...siteProblemLines(status, canvas), ...watchdogHealthLines(status, canvas), ...applicationLines(status, canvas)],
+    [
+      ...siteProblemLines(status, canvas),
+      ...watchdogHealthLines(status, canvas),
+      ...applicationLines(status, canvas),
+      ...protectionLines(status, canvas),
+    ],
     renderHostTable(status, canvas),
     status.operations.flatMap((operation) => operationLines(operation, canvas)),
     renderSection('Instances', instanceStatusLines(status, paint), canvas),
@@ -146,6 +151,16 @@ function watchdogHealthLines(status: Status, { paint, columns }: Canvas): string
 function applicationLines({ applications }: Status, { paint, columns }: Canvas): string[] {
   if (applications === undefined) return []
   return [paint(applications.down > 0 ? 'yellow' : undefined, wrap(summarizeApplications(applications), columns, '  '))]
+}
+
+/** Says in one line what is protected. Areas with the same state and command are named together. */
+function protectionLines({ protection }: Status, { columns }: Canvas): string[] {
+  if (protection === undefined) return []
+  const groups = Map.groupBy(protection, ({ state, command }) =>
+    command === undefined ? state : `${state} (\`${command.replace(/^(sudo )?proxmox-watchdog /, '')}\`)`,
+  )
+  const parts = [...groups].map(([text, rows]) => `${formatList(rows.map(({ area }) => area))} ${text}`)
+  return [wrap(sanitizeLine(`Protection: ${parts.join('; ')}.`), columns, '  ')]
 }
 
 function instanceStatusLines({ pair }: Status, paint: Paint): string[] {

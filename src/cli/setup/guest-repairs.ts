@@ -8,13 +8,14 @@ const RESTART_PATH = ['guests', 'restart']
 const SERVICES_PATH = ['recovery', 'startFailedServices']
 
 /**
- * Sets the keys under `guests` from their options. If this run has connected the first cluster, it also
+ * Sets the keys of the repairs from their options. If this run has connected the first cluster, it also
  * offers to restart guests and services. A refusal is written too, so that "Not protected yet" does not repeat the offer.
  */
 export function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): Offer[] {
   const { dialogue, draft, options } = session
   if (options.restartGuests !== undefined) draft.set(RESTART_PATH, options.restartGuests)
   if (options.resetHungVms !== undefined) draft.set(['guests', 'recover'], options.resetHungVms)
+  if (options.startFailedServices !== undefined) draft.set(SERVICES_PATH, options.startFailedServices)
   if (options.agentPrivileges !== undefined) draft.set(['guests', 'agentPrivileges'], options.agentPrivileges)
   const isUnattended = options.yes === true || !dialogue.canPrompt
   if (hadCluster || isUnattended || session.visitedClusters.size === 0 || draft.get(RESTART_PATH) !== undefined)

@@ -51,6 +51,7 @@ export type SetupOptions = DeviceOptions & {
   readonly watchApplications?: boolean
   readonly restartGuests?: boolean
   readonly resetHungVms?: boolean
+  readonly startFailedServices?: boolean
   readonly startMissed?: boolean
   readonly agentPrivileges?: boolean
 

@@ -217,6 +217,7 @@ export async function chooseClusterOptions(session: SetupSession, mayAsk: boolea
     'watchApplications',
     'restartGuests',
     'resetHungVms',
+    'startFailedServices',
     'agentPrivileges',
   )
   if (!mayAsk || isAnswered || !dialogue.canPrompt || session.visitedClusters.size === 0) return

@@ -107,6 +107,10 @@ function describeNextAction(state: State, host: HostPolicy, now: Instant): Expla
   }
   const ownHostAdvice = adviseOnOwnHost(state, host.name)
   if (ownHostAdvice !== undefined) return { sentence: ownHostAdvice }
+  if (host.levels.length === 0)
+    return {
+      sentence: `${host.name} will not be power-cycled because ${formatReasons(state, host.name, ['unmapped'])}.`,
+    }
   const refusals = listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state))
   if (refusals.length === 0) return { sentence: 'The host is about to be power-cycled.', at: now }
   const codes = refusals.map(({ code }) => code)

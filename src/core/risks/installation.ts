@@ -22,7 +22,7 @@ export function createUnmatchedRunsInRisk(runsIn: string | number): Risk {
 
 /** Returns a risk if there are hosts that neither an outlet nor a hardware timer would restart. */
 export function listResetRisks(state: State): Risk[] {
-  const { hosts, updates } = state.policy
+  const { hosts } = state.policy
   const otherHosts = listOtherHosts(state)
   const { peers } = getClusterFeeds(state)
   const bareNodes = hosts
@@ -35,9 +35,14 @@ export function listResetRisks(state: State): Risk[] {
     return [createNoPowerDeviceRisk([...new Set([...otherHosts.map(({ name }) => name), ...bareNodes])])]
   if (bareNodes[0] === undefined) return []
   const sentence = `Nothing restarts ${formatShortList(bareNodes)} after a hang, without an outlet or a proved hardware timer.`
-  const step = ['pending', 'active'].includes(state.hosts[bareNodes[0]]?.timer?.state ?? '') ? 'test' : 'hardware'
-  const command = `node-watchdog ${step} ${bareNodes[0]}`
-  return [createRisk('no-reset', sentence, { subjects: bareNodes, ...(updates && { command }) })]
+  return [createRisk('no-reset', sentence, { subjects: bareNodes, command: getTimerCommand(state, bareNodes[0]) })]
+}
+
+/** Returns the next step towards a proved hardware timer. */
+export function getTimerCommand({ policy, hosts }: State, host: string): string {
+  if (policy.updates === undefined) return 'setup ssh'
+  const step = ['pending', 'active'].includes(hosts[host]?.timer?.state ?? '') ? 'test' : 'hardware'
+  return `node-watchdog ${step} ${host}`
 }
 
 export function listUnprovenOutletRisks(state: State): Risk[] {

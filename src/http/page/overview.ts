@@ -101,6 +101,7 @@ function buildSiteOverview(
     headline: buildHeadline({ status, models, guests }, problems, firing - alerts.length),
     problems,
     risks: buildRiskRows(status),
+    protection: status.protection ?? [],
     mode: buildModeSection(status),
     watchdog: {
       version,
@@ -154,7 +155,7 @@ function buildModeSection(status: Status): OverviewSections['mode'] {
   const resumable = holds.some(({ purpose }) => purpose === 'operator') || status.dryRunForced !== undefined
   const [dryRunText] = formatDryRunNotice(status, 'Dry-run')
   if (dryRunText !== undefined) return { state: 'dry-run', sentence: dryRunText, resumable }
-  if (holds.length > 0) return { state: 'paused', sentence: 'Recovery of all hosts is paused.', resumable }
+  if (holds.length > 0) return { state: 'paused', sentence: 'Automatic recovery is paused.', resumable }
   return { state: 'armed', sentence: describeAutomaticRecovery(status), resumable }
 }
 

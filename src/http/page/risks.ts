@@ -1,12 +1,17 @@
 import type { Action, RiskRow } from '../../api/page.ts'
 import type { Status } from '../../api/status.ts'
 import { formatRisk, listOpenRisks } from '../../api/text/risks.ts'
-import { formatShortList } from '../../core/format.ts'
+
+/** The risks that only say that a protection is off. */
+const OFF_RISKS: readonly string[] = ['no-proxmox', 'no-guest-restart', 'no-power-device', 'no-reset', 'dry-run']
 
 export function buildRiskRows(status: Status): RiskRow[] {
+  const commands = status.protection?.map(({ command }) => command) ?? []
   return listOpenRisks(status).map((risk) => {
     const actions = listRemedyActions(status, risk.id)
-    return { id: risk.id, sentence: formatRisk(risk), command: actions.length > 0 ? undefined : risk.command, actions }
+    const command = actions.length > 0 ? undefined : risk.command
+    const isRepeated = OFF_RISKS.includes(risk.code) && commands.includes(risk.command)
+    return { id: risk.id, sentence: formatRisk(risk), command, isRepeated, actions }
   })
 }
 
@@ -18,13 +23,8 @@ function listRemedyActions({ devices }: Status, id: string): Action[] {
   )
 }
 
-/** Says which hosts are power-cycled in act mode. An accepted risk counts too. */
-export function describeAutomaticRecovery({ hosts, risks = [] }: Status): string {
-  const blocked = new Set(
-    risks.flatMap(({ code, subjects }) => (code === 'unrecoverable-host' || code === 'runs-here' ? subjects : [])),
-  )
-  const exceptions = hosts.filter(({ name, watchedOnly }) => watchedOnly || blocked.has(name)).map(({ name }) => name)
-  if (exceptions.length === hosts.length) return 'The watchdog cannot power-cycle any host.'
-  const suffix = exceptions.length === 0 ? '' : `, except for ${formatShortList(exceptions)}`
-  return `A host that stops responding is power-cycled automatically when it is safe to do so${suffix}.`
+/** Says what the watchdog would repair now, for the badge that shows the mode. */
+export function describeAutomaticRecovery({ protection = [] }: Status): string {
+  const active = protection.filter(({ state }) => state === 'on' || state === 'partial')
+  return active.map(({ sentence }) => sentence).join(' ') || 'The overview says what is protected, under Recovery.'
 }

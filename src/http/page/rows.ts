@@ -101,6 +101,7 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]):
   return {
     id: name,
     trusted,
+    isStandalone: isStandalone(model),
     tone: cluster.troubles?.[0]?.severity ?? 'ok',
     // Do not show a loss of quorum as an error while nodes are intentionally off, because the power failure plan gives
     // up quorum on purpose.
@@ -119,6 +120,11 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]):
     }),
     storages: buildStorageRows(cluster.storages),
   }
+}
+
+/** A node whose corosync is down also reports no cluster, so an endpoint that has never responded leaves a doubt. */
+function isStandalone({ ownName, nodes, unreachableEndpointErrors }: ClusterModel): boolean {
+  return ownName === undefined && nodes.length === 1 && Object.keys(unreachableEndpointErrors).length === 0
 }
 
 const plain: Colorizer = (_colour, text) => text

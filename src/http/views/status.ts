@@ -10,6 +10,7 @@ import { createViewContext, isHealthy, toHostView, type ViewContext } from './ho
 import { toPairView } from './instances.ts'
 import { listDeviceViews, listOperationViews, toRequestView } from './power.ts'
 import { listProblemViews } from './problems.ts'
+import { listProtectionViews } from './protection.ts'
 import { toRiskViews } from './risks.ts'
 import { mapDefined, toIsoTimestamp, toPastTime } from './timestamps.ts'
 
@@ -46,6 +47,7 @@ export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEve
     problems,
     troubles: toLegacyProblems(problems),
     risks: mapDefined(risks, toRiskViews),
+    protection: risks && listProtectionViews(daemon, risks),
     unprotected: risks?.flatMap(toUnprotectedJson),
     hosts,
     references: listReferenceViews(context),

@@ -5,14 +5,21 @@ import { Badge, Meter, Note } from '../parts/tone.tsx'
 
 const VISIBLE_STORAGES = 3
 
+/** Shows a cluster, or only the storage of a standalone node. */
 export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
   const { id, quorum, nodes, storages, trusted } = cluster
   const { votes = quorum.sentence, margin } = quorum
-  const visibleStorages = storages.filter(
-    ({ tone }, index) => index < VISIBLE_STORAGES || tone === 'warning' || tone === 'critical',
-  )
+  const aside = !trusted && <Badge tone="unknown">last known state</Badge>
+  if (cluster.isStandalone) {
+    return (
+      <Card title={`Storage of ${nodes[0]?.name}`} aside={aside}>
+        <DefinitionList rows={[['Ceph', renderStatus(cluster.ceph)]]} />
+        <StorageList storages={storages} />
+      </Card>
+    )
+  }
   return (
-    <Card title={`Cluster ${id}`} aside={!trusted && <Badge tone="unknown">last known state</Badge>}>
+    <Card title={`Cluster ${id}`} aside={aside}>
       <Note tone={quorum.tone}>
         <b class="margin">{margin ?? votes}</b> {margin && <span class="dim">{votes}</span>}
         {cluster.weakHost !== undefined && (
@@ -46,28 +53,33 @@ export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
           ],
         ]}
       />
-      <StorageList storages={visibleStorages} />
-      {storages.length > 0 && !isKiosk && (
-        <a class="more" href={linkTo('storage')}>
-          All storage and disks
-        </a>
-      )}
+      <StorageList storages={storages} />
     </Card>
   )
 }
 
 function StorageList({ storages }: Pick<ClusterRow, 'storages'>) {
+  const visibleStorages = storages.filter(
+    ({ tone }, index) => index < VISIBLE_STORAGES || tone === 'warning' || tone === 'critical',
+  )
   return (
-    <ul class="tight dim" aria-label="Storage">
-      {storages.map((storage) => (
-        <li key={storage.name}>
-          <p class="row spread">
-            <span>{storage.name}</span> {renderStatus(storage)}
-          </p>
-          <Meter tone={storage.tone === 'ok' ? 'info' : storage.tone} ratio={storage.usedRatio ?? 0} />
-        </li>
-      ))}
-    </ul>
+    <>
+      <ul class="tight dim" aria-label="Storage">
+        {visibleStorages.map((storage) => (
+          <li key={storage.name}>
+            <p class="row spread">
+              <span>{storage.name}</span> {renderStatus(storage)}
+            </p>
+            <Meter tone={storage.tone === 'ok' ? 'info' : storage.tone} ratio={storage.usedRatio ?? 0} />
+          </li>
+        ))}
+      </ul>
+      {storages.length > 0 && !isKiosk && (
+        <a class="more" href={linkTo('storage')}>
+          All storage and disks
+        </a>
+      )}
+    </>
   )
 }
 

@@ -6,11 +6,12 @@ import { InlineText } from '../parts/text.tsx'
 
 /** Shows the gravest risks with their remedies, and counts the rest. */
 export function RisksCard({ risks }: Pick<Overview, 'risks'>) {
-  if (risks.length === 0) return null
-  const rest = risks.slice(MAX_SHOWN_RISKS)
+  const shown = risks.filter(({ isRepeated }) => !isRepeated).slice(0, MAX_SHOWN_RISKS)
+  if (shown.length === 0) return null
+  const rest = risks.filter((risk) => !shown.includes(risk))
   return (
     <Card title="Not protected yet">
-      <RiskList risks={risks.slice(0, MAX_SHOWN_RISKS)} />
+      <RiskList risks={shown} />
       {rest.length > 0 && (
         <details>
           <summary>{rest.length} more</summary>

@@ -43,6 +43,7 @@ export function HostScreen({ name, overview }: { name: string; overview: Overvie
 
 function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview }) {
   const { id, cluster, node, availability } = host
+  const { isStandalone = false, ha } = overview.clusters.find((row) => row.id === cluster) ?? {}
   const report = useFetch<HostReport>(encodedPath`/api/v1/hosts/${id}`, { refreshIntervalMs: 2_000, refetchKey: host })
   const log = useFetch<EventsResponse>(encodedPath`/api/v1/events?host=${id}&limit=10`, { refetchKey: overview.events })
   return (
@@ -52,7 +53,7 @@ function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview
           <h1>{id}</h1> <HostState host={host} />
         </div>
         <p class="row">
-          <span class="dim">{joinWithDots(host.address, `cluster ${cluster}`)}</span>{' '}
+          <span class="dim">{joinWithDots(host.address, !isStandalone && `cluster ${cluster}`)}</span>{' '}
           {node && <ProxmoxLink overview={overview} cluster={cluster} resource={`node/${node.name}`} />}
         </p>
       </div>
@@ -61,7 +62,7 @@ function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview
           <FetchedContent state={report}>
             {(value) => (
               <>
-                <HostStateCard host={host} report={value} problems={overview.problems} />
+                <HostStateCard host={host} report={value} problems={overview.problems} isStandalone={isStandalone} />
                 <HostPowerCard report={value} />
               </>
             )}
@@ -79,10 +80,15 @@ function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview
           {node !== undefined && (
             <>
               <LastReboot cluster={cluster} node={node.name} verdict={host.verdict} />
-              <NodeWatchdog cluster={cluster} node={node.name} fencing={node.fencing} />
+              <NodeWatchdog
+                cluster={cluster}
+                node={node.name}
+                fencing={node.fencing}
+                isAloneWithoutHa={isStandalone && ha === undefined}
+              />
             </>
           )}
-          {report.value && <GuardsCard report={report.value} />}
+          {report.value && !host.watchedOnly && <GuardsCard report={report.value} />}
           <Card
             title="Events"
             aside={
@@ -99,7 +105,9 @@ function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview
   )
 }
 
-function HostStateCard({ host, report, problems }: { host: HostRow; report: HostReport } & Pick<Overview, 'problems'>) {
+type HostStateProps = { host: HostRow; report: HostReport; isStandalone: boolean } & Pick<Overview, 'problems'>
+
+function HostStateCard({ host, report, problems, isStandalone }: HostStateProps) {
   const { id, next } = host
   // For a drained host, this says whether it is safe to shut down.
   const maintenance = host.inMaintenance ? problems.find((problem) => problem.id === `host/${id}`) : undefined
@@ -143,7 +151,7 @@ function HostStateCard({ host, report, problems }: { host: HostRow; report: Host
               : { order: 'maintenance', host: id, forMs: DEFAULT_DURATION_MS, reason: DEFAULT_REASON }
           }
         />
-        {host.node && host.verdict === 'up' && (
+        {host.node && !isStandalone && host.verdict === 'up' && (
           <ActionButton action={{ order: 'drain', host: id, reason: DEFAULT_REASON }} />
         )}
         <ActionButton action={host.paused ? { order: 'resume', target: id } : pauseAction(id)} />

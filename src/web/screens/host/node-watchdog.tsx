@@ -14,6 +14,7 @@ import { Badge, Note } from '../../parts/tone.tsx'
 const MAX_STEPS = 6
 
 type NodeProps = { cluster: string; node: string }
+type CardProps = NodeProps & Pick<NodeSummary, 'fencing'> & { isAloneWithoutHa: boolean }
 
 const FENCING_STATES = {
   armed: ['ok', 'HA is active, so this node will reset itself if it loses quorum.'],
@@ -22,7 +23,7 @@ const FENCING_STATES = {
   unknown: ['unknown', 'The cluster has not recently reported this node’s HA state.'],
 } as const
 
-export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSummary, 'fencing'>) {
+export function NodeWatchdog({ cluster, node, fencing, isAloneWithoutHa }: CardProps) {
   const [tone, explanation] = FENCING_STATES[fencing]
   const progress = useFetch<ArmingProgressResponse>(
     encodedPath`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`,
@@ -33,9 +34,10 @@ export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSu
   // Inspecting the node's watchdog requires logging in to the node, so it starts only on request and not when the
   // screen opens.
   const [inspecting, setInspecting] = useState(false)
+  const showsArming = !isAloneWithoutHa || progress.value?.request !== undefined
   return (
     <Card title="Node watchdog">
-      <p class="dim">{explanation}</p>
+      {!isAloneWithoutHa && <p class="dim">{explanation}</p>}
       <FetchedContent state={progress}>
         {({ request, steps }) => (
           <>
@@ -50,11 +52,15 @@ export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSu
           </>
         )}
       </FetchedContent>
-      <div class="row">
-        <Badge tone={tone}>{fencing}</Badge>
-        {(fencing !== 'armed' || progress.value?.request) && <ActionButton action={{ order: 'arm', cluster, node }} />}
-        <ActionButton action={{ order: 'disarm', cluster, node, forMs: DEFAULT_DURATION_MS }} />
-      </div>
+      {showsArming && (
+        <div class="row">
+          <Badge tone={tone}>{fencing}</Badge>
+          {(fencing !== 'armed' || progress.value?.request) && (
+            <ActionButton action={{ order: 'arm', cluster, node }} />
+          )}
+          <ActionButton action={{ order: 'disarm', cluster, node, forMs: DEFAULT_DURATION_MS }} />
+        </div>
+      )}
       <details onToggle={({ currentTarget }) => setInspecting(currentTarget.open)}>
         <summary>Inspect the node’s watchdog</summary>
         {inspecting && <WatchdogInspection cluster={cluster} node={node} isInProgress={progress.value?.working} />}

@@ -1,0 +1,157 @@
+import type { ActionPurpose } from '../actions/holds.ts'
+import { FEATURES, oldestMajorVersion } from '../audit/access/features.ts'
+import { hasPrivilegesOnGuest } from '../audit/access/privileges.ts'
+import type { ClusterContext } from '../checks/frame/check.ts'
+import { countApplications, type GuestReport, listGuestReports } from '../checks/guests/application-results.ts'
+import { getGrantedPrivileges } from '../cluster/granted-privileges.ts'
+import { findLoss } from '../cluster/guest-runs.ts'
+import { isManagedByHa } from '../cluster/guest-state.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
+import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
+import { formatCount, formatGuestName } from '../format.ts'
+import { isExcludedFromRecovery } from '../guests/recover.ts'
+import { predictRepair } from '../guests/repair-outlook.ts'
+import { nodeToHostName } from '../state/node-hosts.ts'
+import {
+  addRepair,
+  type Coverage,
+  findHoldGap,
+  type ProtectionInputs,
+  type Subject,
+  summarizeCoverage,
+  UNREAD,
+} from './coverage.ts'
+
+const NO_PROXMOX: Coverage = { state: 'off', sentence: 'Proxmox is not connected.', command: 'setup proxmox' }
+
+export function assessGuests(inputs: ProtectionInputs): Coverage {
+  if (inputs.clusters.length === 0) return NO_PROXMOX
+  const starts = assessGuestStarts(inputs)
+  const resetsVms = inputs.clusters.some((context) => resetsHungVms(inputs, context))
+  return resetsVms ? addRepair(starts, 'Hung VMs are reset.') : starts
+}
+
+function assessGuestStarts(inputs: ProtectionInputs): Coverage {
+  if (!inputs.state.policy.guests?.restart) {
+    const sentence = 'Only guests with "Start at boot" or HA return after a crash.'
+    return { state: 'off', sentence, command: 'setup proxmox --restart-guests' }
+  }
+  const guests = listSubjects(inputs, (context) => listGuests(inputs, context))
+  return summarizeCoverage(guests, 'guest', 'restarted after a failure')
+}
+
+/** Lists the guests that should be running, other than the watchdog's own. */
+function listGuests(inputs: ProtectionInputs, context: ClusterContext): Subject[] {
+  const { model, evidence } = context
+  const { readiness } = evidence
+  // Finding the host of every guest is slow, so the holds are looked up once for each node instead.
+  const outlookInputs = readiness && { state: inputs.state, model, readiness, getHoldTarget: () => ({}) }
+  const dependencies = getDependencies(inputs.state)
+  const { own = [], others = [] } = Object.groupBy(model.guests, ({ id }) =>
+    isWatchdogGuest(dependencies, model.cluster, id) ? 'own' : 'others',
+  )
+  const unattendedNode = own.find((guest) => guest.onboot === false && !isManagedByHa(guest))?.node
+  const stayingDown = new Set(
+    inputs.risks.flatMap(({ code, subjects }) => (code === 'guest-stays-down' ? subjects : [])),
+  )
+  const holdGaps = mapHoldGaps(inputs, context, 'guest-repair')
+
+  const findGap = (guest: GuestModel): Coverage | undefined => {
+    if (isExcludedFromRecovery(guest)) return { state: 'off', sentence: 'Every guest is exempted by a tag.' }
+    const gap = findPrivilegeGap(context, 'VM.PowerMgmt', `/vms/${guest.vmid}`) ?? holdGaps.get(guest.node)
+    if (gap !== undefined) return gap
+    if (guest.node === unattendedNode && !guest.onboot && !isManagedByHa(guest))
+      return { state: 'blocked', sentence: 'The watchdog’s own guest has no "Start at boot".' }
+    if (outlookInputs === undefined) return UNREAD
+    // The forecast for a crash of the node is expensive, and the risks already have its result.
+    const { kind, reason = 'No guest would be started after a crash.' } = predictRepair(outlookInputs, guest, 'oom')
+    const isExpected = kind === 'expected' && !stayingDown.has(formatGuestName(guest))
+    return isExpected ? undefined : { state: 'blocked', sentence: reason }
+  }
+  return others
+    .filter((guest) => !guest.template && (guest.running || findLoss(evidence.guestRuns, guest) !== undefined))
+    .map((guest) => ({ name: guest.name, gap: findGap(guest) }))
+}
+
+function resetsHungVms(inputs: ProtectionInputs, context: ClusterContext): boolean {
+  const { optionalFeatures, privileges = {} } = context.evidence
+  if (!optionalFeatures?.includes(FEATURES['guest-recover'])) return false
+  const { cluster, nodes, guests } = context.model
+  const major = oldestMajorVersion(nodes.map(({ version }) => version))
+  const holdGaps = mapHoldGaps(inputs, context, 'guest-recovery')
+  return guests
+    .filter((guest) => guest.running && guest.agent && !isExcludedFromRecovery(guest))
+    .filter(({ id }) => !isWatchdogGuest(getDependencies(inputs.state), cluster, id))
+    .some(({ node, vmid }) => !holdGaps.get(node) && hasPrivilegesOnGuest('guest-recover', vmid, privileges, major))
+}
+
+export function assessApplications(inputs: ProtectionInputs): Coverage {
+  const { clusters } = inputs
+  if (clusters.length === 0) return NO_PROXMOX
+  if (!clusters.some(({ model }) => model.trusted)) return UNREAD
+  const isDiscoveryOff =
+    !clusters.some(({ evidence }) => evidence.applications?.isInUse()) ||
+    clusters.some((context) => listGuestReports(context).some(({ notWatched }) => notWatched?.code === 'off'))
+  const command = isDiscoveryOff ? 'setup proxmox --watch-applications' : undefined
+  const { watched = 0 } = countApplications(clusters) ?? {}
+  if (watched === 0 && isDiscoveryOff) return { state: 'off', sentence: 'A dead application goes unnoticed.', command }
+  if (watched === 0) return { state: 'unknown', sentence: 'None is watched yet. The search takes at least an hour.' }
+
+  const summary = `${formatCount(watched, 'application is', 'applications are')} watched.`
+  const guests = clusters.flatMap((context) => listRestartableGuests(inputs, context))
+  if (guests.length === 0)
+    return { state: 'watched', sentence: `${summary} You can allow restarts on a guest’s screen.`, command }
+  const restarts = summarizeCoverage(guests, 'guest', 'rebooted for dead applications')
+  return { ...restarts, sentence: `${summary} ${restarts.sentence}`, command: restarts.command ?? command }
+}
+
+function listRestartableGuests(inputs: ProtectionInputs, context: ClusterContext): Subject[] {
+  const holdGaps = mapHoldGaps(inputs, context, 'guest-recovery')
+  const findGap = ({ guest, restartHold, isAddressConfirmed }: GuestReport): Coverage | undefined => {
+    const gap = findPrivilegeGap(context, 'VM.PowerMgmt', `/vms/${guest.vmid}`)
+    if (gap !== undefined) return gap
+    // A guest that is settling is on its way to a restart.
+    const isHeld = restartHold !== undefined && !['settling', 'paused', 'dry-run'].includes(restartHold.code)
+    if (isAddressConfirmed && !isHeld) return holdGaps.get(guest.node)
+    const reason = isHeld ? restartHold.sentence : 'Its address could not be confirmed.'
+    return { state: 'blocked', sentence: `${guest.name} would not be rebooted. ${reason}` }
+  }
+  return listGuestReports(context)
+    .filter(({ guest, mayRestart, notWatched }) => guest.running && mayRestart && notWatched === undefined)
+    .map((report) => ({ name: report.guest.name, gap: findGap(report) }))
+}
+
+export function assessServices(inputs: ProtectionInputs): Coverage {
+  if (inputs.clusters.length === 0) return NO_PROXMOX
+  if (!inputs.state.policy.startFailedServices) {
+    const sentence = 'The watchdog only reports a failed Proxmox service.'
+    return { state: 'off', sentence, command: 'setup proxmox --start-failed-services' }
+  }
+  const nodes = listSubjects(inputs, (context) => {
+    const holdGaps = mapHoldGaps(inputs, context, 'service-repair')
+    return context.model.nodes.map(({ name, services, inMaintenance }): Subject => {
+      if (!services?.fresh) return { name, gap: UNREAD }
+      if (inMaintenance) return { name, gap: { state: 'paused', sentence: `${name} is in HA’s maintenance mode.` } }
+      return { name, gap: findPrivilegeGap(context, 'Sys.Modify', `/nodes/${name}`) ?? holdGaps.get(name) }
+    })
+  })
+  return summarizeCoverage(nodes, 'node', 'repaired by starting failed services, such as pvestatd')
+}
+
+/** Lists the subjects of all clusters. A cluster that cannot be read counts as one subject, which is not protected. */
+function listSubjects({ clusters }: ProtectionInputs, list: (context: ClusterContext) => Subject[]): Subject[] {
+  return clusters.flatMap((context) =>
+    context.model.trusted ? list(context) : { name: `those of ${context.model.cluster}`, gap: UNREAD },
+  )
+}
+
+function mapHoldGaps(inputs: ProtectionInputs, { model: { cluster, nodes } }: ClusterContext, purpose: ActionPurpose) {
+  const toTarget = (node: string) => ({ cluster, node, host: nodeToHostName(inputs.state, cluster, node) })
+  return new Map(nodes.map(({ name }) => [name, findHoldGap(inputs, purpose, toTarget(name))]))
+}
+
+function findPrivilegeGap({ evidence }: ClusterContext, privilege: string, path: string): Coverage | undefined {
+  if (evidence.privileges === undefined) return UNREAD
+  if (getGrantedPrivileges(path, evidence.privileges).includes(privilege)) return undefined
+  return { state: 'blocked', sentence: `The API token lacks ${privilege}.`, command: 'proxmox check' }
+}

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest'
+import { singleNodeLab } from '../../src/lab/world/cluster/home-cluster.ts'
+import { accessibilityProblems } from './accessibility.ts'
+import { SCREENS } from './browser.ts'
+import { button, card, shows, textOf, useSite } from './visits.ts'
+
+const { visit } = useSite({
+  pace: 5,
+  spec: singleNodeLab(),
+  configure: async (configuration, site) => {
+    for (const host of configuration.hosts) delete host.power
+    configuration.powerDevices = []
+    delete configuration.recovery.startFailedServices
+    await site.addUser('admin')
+  },
+})
+
+test('a standalone node without an outlet is shown what is protected, and nothing about clusters or guards', async () => {
+  const page = await visit('', { as: 'admin', ...SCREENS.phone })
+  await shows(card(page, 'Recovery'), /Guests on \d+ guests are restarted.*Services off .*--start-failed-services/)
+  await shows(card(page, 'Storage of pve1'), /nas/)
+  expect(await card(page, 'Cluster main').count()).toBe(0)
+  expect(await accessibilityProblems(page)).toEqual([])
+
+  await page.goto(new URL('#/hosts/pve1', page.url()).href)
+  await button(card(page, 'State'), 'Pause').waitFor()
+  expect(await textOf(page.getByRole('main'))).not.toMatch(/Drain|Arm|Disarm|Guards|quorum|cluster main/)
+
+  const request = { goal: 'disarmed', by: 'anna', reason: '', note: '' }
+  await page.route('**/watchdog/work?*', (route) => route.fulfill({ json: { request, steps: [] } }))
+  await button(card(page, 'Node watchdog'), 'Arm').waitFor()
+})
