@@ -2,7 +2,6 @@ import type { Alert } from './alerts.ts'
 import type { ApplicationChoiceRequest, GuestApplicationsView } from './applications.ts'
 import type { Cluster } from './cluster.ts'
 import type { Event } from './events.ts'
-import type { GuestCounts, GuestTile } from './page-guests.ts'
 import type { PatchRunResponse } from './patching.ts'
 import type { OrderRequest, Outlet } from './power.ts'
 import type { Problem } from './problems.ts'
@@ -373,6 +372,23 @@ export type GuestRow = {
   readonly lastBackup?: ServerTimeMs
   readonly backupProblem?: 'failed' | 'overdue' | 'skipped'
   readonly action?: GuestAction
+}
+
+/** A guest on the overview. It has no load figures, because the feed sends a row again whenever it changes. */
+export type GuestTile = Pick<
+  GuestRow,
+  'id' | 'vmid' | 'name' | 'node' | 'state' | 'tone' | 'lastBackup' | 'backupProblem'
+> & {
+  readonly group: 'trouble' | 'running' | 'stopped'
+  /** The watched applications, with failing ones first. */
+  readonly applications: readonly { readonly name: string; readonly state: string; readonly tone: Tone }[]
+  /** The title of a problem that the other fields do not show, such as a full disk. */
+  readonly problem?: string
+}
+
+/** These numbers cover all guests, also on a site that is too large to give each a tile. */
+export type GuestCounts = Readonly<Record<GuestTile['group'], number>> & {
+  readonly backupProblems: number
 }
 
 /** The guests of all clusters. `outdated` names the clusters for which only the last known state is available. */

@@ -1,5 +1,11 @@
-import { compareTones, type GuestRow, type Overview, type ProblemRow, type Tone } from '../../api/page.ts'
-import type { GuestTile } from '../../api/page-guests.ts'
+import {
+  compareTones,
+  type GuestRow,
+  type GuestTile,
+  type Overview,
+  type ProblemRow,
+  type Tone,
+} from '../../api/page.ts'
 import { type GuestReport, isWatched, listGuestReports } from '../../core/checks/guests/application-results.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'

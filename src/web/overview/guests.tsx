@@ -1,5 +1,4 @@
-import type { Overview } from '../../api/page.ts'
-import type { GuestCounts, GuestTile } from '../../api/page-guests.ts'
+import type { GuestCounts, GuestTile, Overview } from '../../api/page.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../core/time.ts'
 import { serverNow } from '../data/live.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
