@@ -2061,7 +2061,7 @@ paths:
       tags: [ applications ]
       operationId: chooseApplication
       description: |-
-        Adds, confirms, marks or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.
+        Adds, confirms, renames, marks, deletes or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2094,8 +2094,15 @@ paths:
                       properties:
                         do:
                           type: string
-                          enum: [ confirm, stop-watching ]
+                          enum: [ confirm, unconfirm, stop-watching, delete ]
                         id: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$", description: the ID of one of the guest’s applications }
+                      required: [ do, id ]
+                      additionalProperties: false
+                    - type: object
+                      properties:
+                        do: { type: string, const: rename }
+                        id: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$", description: the ID of one of the guest’s applications }
+                        name: { type: string, pattern: "^[^\\p{C}\\p{Zl}\\p{Zp}]{1,60}$" }
                       required: [ do, id ]
                       additionalProperties: false
                     - type: object
@@ -2119,6 +2126,52 @@ paths:
                       required: [ do, id ]
                       additionalProperties: false
               required: [ by, cluster, guest, choice ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused. The `ok` field in the response is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/applications/confirm-all:
+    post:
+      tags: [ applications ]
+      operationId: confirmApplications
+      description: |-
+        Confirms all applications that were found, are watched and answer.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+              required: [ by ]
               additionalProperties: false
       responses:
         "200":

@@ -52,6 +52,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   startGuest: { requiredAccess: 'operator' },
   resumeGuest: { requiredAccess: 'operator' },
   chooseApplication: { requiredAccess: 'operator' },
+  confirmApplications: { requiredAccess: 'operator' },
   enableGuestWatchdog: { requiredAccess: 'operator' },
   disableGuestWatchdog: { requiredAccess: 'operator' },
   testGuestWatchdog: { requiredAccess: 'operator' },

@@ -77,13 +77,15 @@ export const applicationCountsSchema = z.object({
   unwatchedGuests: z.int().describe('the running guests in which no application is watched'),
 })
 
+const nameSchema = z.string().regex(APPLICATION_NAME.pattern, APPLICATION_NAME.message)
+
 const additionSchema = z
   .strictObject({
     do: z.literal('add'),
     protocol: z.enum(['http', 'https']).default('http'),
     port: z.int('expected a number from 1 to 65535').min(1).max(65_535),
     path: z.string().regex(APPLICATION_PATH.pattern, APPLICATION_PATH.message).default('/'),
-    name: z.string().regex(APPLICATION_NAME.pattern, APPLICATION_NAME.message).optional(),
+    name: nameSchema.optional(),
   })
   .superRefine((endpoint, context) => {
     const message = explainForbiddenPort(endpoint)
@@ -95,7 +97,8 @@ const applicationIdSchema = singleLineString(600).describe('the ID of one of the
 export const applicationChoiceRequest = guestOrderRequest.extend({
   choice: z.discriminatedUnion('do', [
     additionSchema,
-    z.strictObject({ do: z.enum(['confirm', 'stop-watching']), id: applicationIdSchema }),
+    z.strictObject({ do: z.enum(['confirm', 'unconfirm', 'stop-watching', 'delete']), id: applicationIdSchema }),
+    z.strictObject({ do: z.literal('rename'), id: applicationIdSchema, name: nameSchema.optional() }),
     z.strictObject({ do: z.literal('mark-essential'), id: applicationIdSchema, isEssential: z.boolean() }),
     z.strictObject({ do: z.literal('allow-restart'), isAllowed: z.boolean() }),
     z.strictObject({
@@ -126,8 +129,17 @@ export const APPLICATION_ROUTES = {
     path: '/api/v1/applications/choices',
     on: 'socket',
     description:
-      'Adds, confirms, marks or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.',
+      'Adds, confirms, renames, marks, deletes or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.',
     body: applicationChoiceRequest,
+    response: orderResponse,
+    refusalStatus: 409,
+  },
+  confirmApplications: {
+    method: 'POST',
+    path: '/api/v1/applications/confirm-all',
+    on: 'socket',
+    description: 'Confirms all applications that were found, are watched and answer.',
+    body: guestOrderRequest.pick({ by: true }),
     response: orderResponse,
     refusalStatus: 409,
   },

@@ -1,7 +1,8 @@
 import type { Alert } from './alerts.ts'
-import type { ApplicationChoiceRequest, GuestApplicationsView } from './applications.ts'
+import type { ApplicationChoiceRequest } from './applications.ts'
 import type { Cluster } from './cluster.ts'
 import type { Event } from './events.ts'
+import type { GuestApplicationRows } from './page-applications.ts'
 import type { PatchRunResponse } from './patching.ts'
 import type { OrderRequest, Outlet } from './power.ts'
 import type { Problem } from './problems.ts'
@@ -31,6 +32,8 @@ export const PAGE_PATHS = {
   history: '/api/v1/page/hosts/:host/history',
   /** Returns the guests of all clusters as a `GuestList`. */
   guests: '/api/v1/page/guests',
+  /** Returns the applications of all guests as an `ApplicationList`. */
+  applications: '/api/v1/page/applications',
   /** Returns the `GuestDetails` of one guest, which is selected by a query parameter such as `?id=CLUSTER/qemu/100`. */
   guest: '/api/v1/page/guest',
   /** Returns the `ProblemReport` for the alert in `?alert=ID`. */
@@ -395,7 +398,7 @@ export type GuestCounts = Readonly<Record<GuestTile['group'], number>> & {
 export type GuestList = { readonly guests: readonly GuestRow[]; readonly outdated: readonly string[] }
 
 export type GuestDetails = GuestRow & {
-  readonly applications?: GuestApplicationsView
+  readonly applications?: GuestApplicationRows
   /** Whether it would be brought back after a failure, and how to exempt it. A template has none. */
   readonly comeback?: {
     readonly cases: readonly {
@@ -568,6 +571,7 @@ export type UpdateAction =
  * parameters and request body.
  */
 export type Action =
+  | { readonly order: 'confirm-applications' }
   | WithoutCaller<OrderRequest>
   | UpdateAction
   | GuestAction

@@ -10,7 +10,7 @@ import { createBaseApp, lazyApp, limitBody, listGetPaths } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { errorResponse, parseJsonBody, routeResponse, validateInput } from './responses.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
-import { addApplicationChoiceRoute, addApplicationReadRoute } from './routes/applications.ts'
+import { addApplicationChoiceRoutes, addApplicationReadRoute } from './routes/applications.ts'
 import { addClusterRoutes, addPveExporterRoute, addRebootRoutes } from './routes/clusters.ts'
 import { addGuestOrderRoutes } from './routes/guest-orders.ts'
 import { addGuestWatchdogRoutes } from './routes/guest-watchdogs.ts'
@@ -151,7 +151,7 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
   addAlertWriteRoutes(app, daemon)
   addRebootRoutes(app, daemon)
   addGuestOrderRoutes(app, daemon)
-  addApplicationChoiceRoute(app, daemon)
+  addApplicationChoiceRoutes(app, daemon)
   addGuestWatchdogRoutes(app, daemon)
   addNodeWatchdogRoutes(app, daemon)
   addWhatIfRoutes(app, daemon)
@@ -171,6 +171,7 @@ function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
     'ignore',
     'endSilence',
     'chooseApplication',
+    'confirmApplications',
     'disarmNodeWatchdog',
     'armNodeWatchdog',
   ] as const) {

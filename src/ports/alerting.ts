@@ -131,6 +131,8 @@ export interface Alerting {
   deliveries(query: DeliveryQuery): readonly Delivery[]
   acknowledge(id: number, by: string, comment: string): AlertingResponse
   silences(): readonly Silence[]
+  /** Reports whether the routes lead such an alert to a channel. */
+  hasChannelFor?(alert: Pick<Incident, 'labels' | 'severity'>): boolean
   createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number }
   ignore(alertId: number, by: string, comment: string): AlertingResponse & { readonly id?: number }
   acceptRisk(

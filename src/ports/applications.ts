@@ -10,4 +10,5 @@ export type ChoiceOutcome = Result<
 /** Stores what an operator chooses about the applications of a guest. */
 export interface ApplicationChoices {
   choose(request: GuestOrderRequest & { readonly by: string }, choice: ApplicationChoice): ChoiceOutcome
+  confirmAll(by: string): ChoiceOutcome
 }

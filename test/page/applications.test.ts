@@ -9,15 +9,17 @@ import { findGuests } from '../../src/http/page/guests.ts'
 import { getCheckContext } from '../../src/http/views/cluster-models.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { act, button, card, confirm, dialog, link, row, shows, useSite } from './visits.ts'
+import { act, button, card, dialog, link, row, shows, useSite } from './visits.ts'
 
-const openPorts = new Set([2283, 7000, 8123])
+const openPorts = new Set([80, 2283, 7000, 8096, 8123])
 
 // The watchdog never probes a guest on loopback, and no test may send beyond it, so these probes open no socket.
 vi.spyOn(ApplicationProbes.prototype, 'probe').mockImplementation(async (targets) => {
   const answer = { outcome: 'answered', detail: 'HTTP 200' } as const
   const refusal = { outcome: 'failed', detail: 'connection refused' } as const
-  return new Map(targets.map((target) => [target, openPorts.has(target.port) ? answer : refusal]))
+  const redirect = { outcome: 'answered', detail: 'HTTP 302', httpStatus: 302 } as const
+  const reply = (port: number) => (port === 80 ? redirect : answer)
+  return new Map(targets.map((target) => [target, openPorts.has(target.port) ? reply(target.port) : refusal]))
 })
 vi.spyOn(GuestProbes.prototype, 'probe').mockResolvedValue({ responded: [], unresponsive: [] })
 
@@ -31,11 +33,11 @@ const { site, visit } = useSite({
   },
 })
 
-/** Records an application as found, which would otherwise take an hour. */
-function skipLearning(port: number): void {
+/** Records applications as found, which would otherwise take an hour. */
+function skipLearning(...ports: number[]): void {
   const { model, guest } = findGuests(site().daemon, '103')[0]!
   const tracker = getCheckContext(model).evidence.applications as ApplicationTracker
-  tracker.commit(guest, { applications: COMMON_APPLICATIONS.filter((each) => each.port === port) })
+  tracker.commit(guest, { applications: COMMON_APPLICATIONS.filter((each) => ports.includes(each.port)) })
 }
 
 async function waitForAlert(name: string): Promise<number | undefined> {
@@ -50,21 +52,31 @@ async function waitForAlert(name: string): Promise<number | undefined> {
 test('a viewer sees the applications and the guests that are not watched, and cannot choose', async () => {
   const page = await visit('#/guests', { as: 'vera' })
   await link(page, 'c3 (103)').waitFor()
-  skipLearning(2283)
+  skipLearning(80, 2283, 8096)
   await link(page, 'Applications').click()
-  await shows(card(page, 'Watched'), /c3 \(103\) Immich \(port 2283\) up/i)
+  await shows(row(page, 'Immich'), /Immich c3 \(103\) up.*Warns/)
+  await shows(row(page, 'port 80'), 'only a redirect is watched')
+  await row(page, 'Immich')
+    .getByRole('img', { name: /last 30 days/ })
+    .waitFor()
+  expect(await button(page, /Confirm/).count()).toBe(0)
+  await card(page, 'Not watched').locator('summary').click()
   await shows(card(page, 'Not watched'), 'old (104) The guest is stopped.')
-  await link(page, 'c3 (103)').click()
+  await link(row(page, 'Immich'), 'c3 (103)').click()
   await shows(card(page, 'Applications'), /192.0.2.103.*Immich/)
-  expect(await card(page, 'Applications').getByRole('button').count()).toBe(0)
-  const response = await page.request.post(new URL(ROUTES.chooseApplication.path, site().url).href, { data: {} })
-  expect(await response.text()).toContain('only operators')
+  await button(page, /Details of Immich/).click()
+  expect(await button(card(page, 'Applications'), /^(?!Details)/).count()).toBe(0)
+  for (const { path } of [ROUTES.chooseApplication, ROUTES.confirmApplications]) {
+    const response = await page.request.post(new URL(path, site().url).href, { data: {} })
+    expect(await response.text()).toContain('only operators')
+  }
 })
 
 test('on a phone, an operator confirms an application and adds another, but not the port of a printer', async () => {
   const page = await visit('#/guest/103', { ...SCREENS.phone, as: 'admin' })
   const applications = card(page, 'Applications')
-  expect(await act(row(applications, 'Home Assistant'), 'Confirm')).toContain('admin confirmed Home Assistant')
+  await button(row(applications, 'Home Assistant'), 'Confirm').click()
+  await shows(row(applications, 'Home Assistant'), 'Rings')
   await applications.getByText('Add a port or path').click()
   await applications.getByLabel('Port', { exact: true }).fill('9100')
   await button(applications, 'Add').click()
@@ -75,28 +87,53 @@ test('on a phone, an operator confirms an application and adds another, but not 
   await applications.getByLabel('Name').fill('Wiki')
   expect(await accessibilityProblems(page)).toEqual([])
   await act(applications, 'Add')
-  await shows(applications, /Wiki \(port 7000\/health\) up/i)
+  await shows(applications, 'Wiki up')
+  expect(await link(applications, 'Wiki').getAttribute('href')).toBe('http://192.0.2.103:7000/')
 })
 
 test('the link in the message about a missing application leads to "Stop watching", which can be undone', async () => {
   openPorts.delete(2283)
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationMissing')}`, { ...SCREENS.phone, as: 'admin' })
-  expect(await act(page.getByRole('main'), 'Stop watching')).toContain('stopped watching Immich')
+  await button(page, 'Stop watching').click()
+  await shows(card(page, 'Outcome'), 'stopped watching Immich')
   openPorts.add(2283)
   await link(page, 'Go to the guest').first().click()
   await button(page, 'Watch again').click()
-  await confirm(page, 'Confirm')
-  await shows(card(page, 'Applications'), /Immich \(port 2283\) up confirmed/i)
+  await shows(row(card(page, 'Applications'), 'Immich'), /Immich up.*Rings/)
+})
+
+test('on a phone, "Confirm all" and renaming need no dialog, but undoing and allowing downtime do', async () => {
+  const page = await visit('', { ...SCREENS.phone, as: 'admin' })
+  await link(page.getByRole('navigation'), 'Applications').click()
+  await button(page, 'Confirm all').click()
+  await shows(card(page, 'Outcome'), 'admin confirmed')
+  const jellyfin = row(card(page, 'Applications'), 'Jellyfin or Emby')
+  await shows(jellyfin, 'Rings')
+  await button(jellyfin, /Details/).click()
+  await act(jellyfin, 'Undo confirmation')
+  await act(jellyfin, 'May be off for an hour')
+  await shows(jellyfin, /may be off for an hour.*Warns/)
+  await jellyfin.getByLabel('Name').fill('x'.repeat(61))
+  await button(jellyfin, 'Rename').click()
+  await shows(card(page, 'Outcome'), /Not done.*at most 60 characters/)
+  expect(await accessibilityProblems(page)).toEqual([])
+  await jellyfin.getByLabel('Name').fill('Films')
+  await button(jellyfin, 'Rename').click()
+  await link(page, 'Films').waitFor()
 })
 
 test('an operator allows restarts for an essential application, and cancels one on the guest’s screen', async () => {
   const page = await visit('#/guest/103', { as: 'admin' })
   const applications = card(page, 'Applications')
+  await button(page, /Details of Wiki/).click()
   await act(row(applications, 'Wiki'), 'Mark as essential')
   await act(applications, 'Allow restarts')
+  await shows(row(applications, 'Wiki'), 'Restarts guest, then rings')
   openPorts.delete(7000)
   await waitForAlert('PveApplicationRestart')
   await shows(applications, 'A restart was announced')
   await act(applications, 'Acknowledge and cancel the restart')
   await shows(applications, 'The restart was cancelled')
+  await act(applications, 'Delete')
+  await link(applications, 'Wiki').waitFor({ state: 'detached' })
 })

@@ -31,12 +31,12 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
     ['Alerts', /Channels.*discord/],
     ['Guests', /web1 \(100\) pve1 · HA · backup \d.* ago running.*db1/],
     ['Backups', /\d of \d guests ha(?:s|ve) a successful backup.*web1 \(100\).*Jobs backup-nightly/],
-    ['Storage', /Storage and disks.*local on pve1.*Used \d+ %/],
   ] as const) {
     await link(page.getByRole('navigation'), tab).tap()
     await check(says)
   }
   for (const [screen, says] of [
+    ['Storage', /Storage and disks.*local on pve1.*Used \d+ %/],
     ['UPS', /How long each host stays up.*pve1/],
     ['Events', /The watchdog started/],
     ['Audit', /Notifications have no fallback.*is the only notification channel/],

@@ -16,6 +16,7 @@ import { https } from '../../drivers/probes/https.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { tcp } from '../../drivers/probes/tcp.ts'
 import { ApplicationProbes } from '../../engine/guests/applications/probes.ts'
+import { confirmAllApplications } from '../../engine/guests/applications/tracker.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import type { ApplicationDeps } from '../../engine/guests/deps.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
@@ -53,6 +54,10 @@ export class GuestService {
     choose: ({ cluster, guest, by }, choice) =>
       this.getMonitor(cluster)?.applications.choose(guest, choice, by) ??
       failure('not-found', `There is no cluster named ${cluster}.`),
+    confirmAll: (by) => {
+      const trackers = this.#monitors().map(({ applications }) => applications)
+      return confirmAllApplications(trackers, { ...this.#deps, journal: this.#deps }, by)
+    },
   }
 
   constructor(deps: GuestServiceDeps) {

@@ -1,6 +1,6 @@
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
-import type { ApplicationReport } from '../state/features/applications.ts'
+import type { ApplicationReport, RestartOutlook } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { SignWait } from '../state/features/guests.ts'
 import type { Instant } from '../time.ts'
@@ -16,6 +16,8 @@ import type { ApiFailure } from './types.ts'
 export interface ApplicationFacts {
   isInUse(): boolean
   describe(guest: GuestModel): ApplicationReport
+  /** Returns a function that predicts the restarts of a guest, by application. It returns none unless they are allowed. */
+  createRestartPredictor(): (guest: GuestModel) => ReadonlyMap<string, RestartOutlook>
   /** Lists the guests that may have an application that is down or cannot be probed. Checks need to look at no others. */
   listTroubledIds(): readonly string[]
   listConfiguredVmids(): readonly number[]

@@ -1,5 +1,6 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { composeReportMessage, type ReportContent } from '../../core/alerts/delivery/compose.ts'
+import { selectReceivers } from '../../core/alerts/routing/routing.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { ProblemMemory } from '../../core/problems/grouping/types.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
@@ -321,6 +322,12 @@ export class AlertPath implements Alerting {
 
   acknowledge(id: number, by: string, comment: string): AlertingResponse {
     return unwrapCommandResult(this.#transactions.run((tx) => executeAcknowledge(tx, id, by, comment)))
+  }
+
+  hasChannelFor(alert: Pick<Incident, 'labels' | 'severity'>): boolean {
+    const { routing, policy } = this.#setup
+    const names = selectReceivers(routing, alert)
+    return policy.receivers.some(({ name, chain }) => names.includes(name) && chain.flat().length > 0)
   }
 
   silences(): readonly Silence[] {

@@ -1,4 +1,4 @@
-import type { ApplicationChoiceRequest, GuestApplicationsView } from '../../api/applications.ts'
+import type { ApplicationChoiceRequest, ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
 import type { AlertRow } from '../../api/page.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { formatApplication, getApplicationId } from '../../core/guests/applications/ports.ts'
@@ -60,6 +60,12 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
   switch (choice.do) {
     case 'confirm':
       return { will: [`The watchdog will watch ${subject}.`, WILL_RING] }
+    case 'unconfirm':
+      return previewUndoneConfirmation(subject, application)
+    case 'rename':
+      return { will: [`The watchdog will rename ${subject}.`] }
+    case 'delete':
+      return previewDeletion(subject, application)
     case 'stop-watching':
       return {
         will: [`The watchdog will neither probe nor report ${subject}, until you undo this on the guest’s screen.`],
@@ -70,6 +76,27 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
       const effect = choice.isEssential ? 'will be enough' : 'will no longer be enough'
       return { will: [`A failure of ${subject} ${effect} to restart the guest, if restarts are allowed.`, WILL_RING] }
     }
+  }
+}
+
+function previewUndoneConfirmation(subject: string, { state, isEssential }: ApplicationView): PreviewDetails {
+  return {
+    will: [
+      `A failure of ${subject} will give one warning instead of a critical alert.`,
+      ...(isEssential ? ['It will no longer be essential.'] : []),
+    ],
+    against: state === 'down' ? ['Its open alert stays as it is, until it answers or you stop watching it.'] : [],
+  }
+}
+
+function previewDeletion(subject: string, { state }: ApplicationView): PreviewDetails {
+  return {
+    will: [
+      `The watchdog will forget ${subject}. On a common web port, it may be found again.`,
+      ...(state === 'down'
+        ? ['Its alert will end, and a restart that was announced only for it will be called off.']
+        : []),
+    ],
   }
 }
 

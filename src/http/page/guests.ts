@@ -9,7 +9,6 @@ import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
-import { buildApplicationsView } from '../views/applications.ts'
 import {
   checkCurrentClusters,
   currentClusters,
@@ -18,6 +17,7 @@ import {
   getGuestRuns,
 } from '../views/cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
+import { createApplicationRowBuilder } from './application-rows.ts'
 import { createGuestStateReader } from './guest-state.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
@@ -99,7 +99,7 @@ export async function loadGuestDetails(daemon: Daemon, id: string): Promise<Gues
   const events = listGuestEvents(daemon, id, await daemon.events({ limit: MAX_SEARCHED_EVENTS }))
   return {
     ...row,
-    applications: buildApplicationsView(found.model, found.guest),
+    applications: createApplicationRowBuilder(daemon, found.model)(found.guest),
     comeback: predictComeback(daemon.state(), getCheckContext(found.model), found.guest),
     facts: listGuestFacts(found.guest),
     events: events.sort((a, b) => Date.parse(b.at) - Date.parse(a.at)).slice(0, MAX_SHOWN_EVENTS),

@@ -52,6 +52,7 @@ const actionSchema = z.discriminatedUnion('order', [
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   acknowledgeRequest.extend({ order: z.literal('cancel-restart'), id: rowIdSchema, name: z.string().optional() }),
   applicationChoiceRequest.extend({ order: z.literal('choose-application'), name: z.string().optional() }),
+  z.strictObject({ order: z.literal('confirm-applications'), by: callerSchema }),
   silenceRequest.extend({ order: z.literal('silence') }),
   acknowledgeRequest.extend({
     order: z.literal('ignore'),
@@ -123,6 +124,11 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       return ['resumeGuest', await previewGuestAction(daemon, action)]
     case 'choose-application':
       return ['chooseApplication', previewApplicationChoice(daemon, action)]
+    case 'confirm-applications':
+      return [
+        'confirmApplications',
+        { will: ['All found applications that are watched and answer will be confirmed.'] },
+      ]
     case 'rehearse':
       return ['rehearseUps', previewPowerPlanCheck(daemon)]
     case 'force-shutdown':

@@ -11,6 +11,7 @@ import { getVisitor } from '../access/visitor.ts'
 import { errorResponse, parseJsonBody } from '../responses.ts'
 import { supportFileResponse } from '../routes/support.ts'
 import { streamEvents } from '../server-sent-events.ts'
+import { buildApplicationList } from './application-rows.ts'
 import { MAX_PAGE_STREAMS, OverviewFeed } from './feed.ts'
 import { buildGuestList, findGuests, loadGuestDetails } from './guests.ts'
 import { buildHostHistory } from './hosts.ts'
@@ -63,6 +64,10 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
   })
 
   app.get(PAGE_PATHS.guests, async (context) => compressedJsonResponse(context, await buildGuestList(daemon)))
+
+  app.get(PAGE_PATHS.applications, async (context) =>
+    compressedJsonResponse(context, await buildApplicationList(daemon)),
+  )
 
   app.get(PAGE_PATHS.guest, async (context) => {
     const { id = '' } = context.req.query()

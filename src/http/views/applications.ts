@@ -35,7 +35,7 @@ export function countAllApplications(daemon: Daemon): ApplicationCounts | undefi
 
 const toReason = ({ code, sentence }: Hold) => ({ code, sentence })
 
-function toGuestView({ cluster, at }: ClusterModel, report: GuestReport): GuestApplicationsView {
+export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport): GuestApplicationsView {
   const { guest, address, isAddressConfirmed, restart } = report
   return {
     cluster,
@@ -57,7 +57,7 @@ function toGuestView({ cluster, at }: ClusterModel, report: GuestReport): GuestA
 }
 
 /** The path is left out, because its query may hold a secret. The ID has the rest of it. */
-function toApplicationView(application: ApplicationStatus, now: Instant): ApplicationView {
+export function toApplicationView(application: ApplicationStatus, now: Instant): ApplicationView {
   const {
     id,
     title,

@@ -48,6 +48,8 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return ['Resume', `Resume ${action.name}`]
     case 'choose-application':
       return choiceLabels(action)
+    case 'confirm-applications':
+      return ['Confirm all', 'Confirm all applications']
     case 'cancel-restart':
       return ['Acknowledge and cancel the restart', `Cancel the restart of guest ${action.name.split('/').at(-1)}`]
     case 'acknowledge':
@@ -92,6 +94,12 @@ function choiceLabels({ choice, name }: ApplicationAction): readonly [verb: stri
       return ['Add', `Add an application to ${name}`]
     case 'confirm':
       return ['Confirm', `Watch ${name}`]
+    case 'unconfirm':
+      return ['Undo confirmation', `Undo the confirmation of ${name}`]
+    case 'rename':
+      return ['Rename', `Rename ${name}`]
+    case 'delete':
+      return ['Delete', `Delete ${name}`]
     case 'stop-watching':
       return ['Stop watching', `Stop watching ${name}`]
     case 'set-down-after': {

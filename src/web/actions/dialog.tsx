@@ -10,15 +10,15 @@ import { Note } from '../parts/tone.tsx'
 import { LoginForm } from '../screens/login.tsx'
 import { proposeAction, proposedAction } from './button.tsx'
 import { actionLabels, isDangerous, NOTE_FIELD_BY_ACTION } from './catalog.ts'
+import { sendAction } from './immediate.tsx'
 import { ActionOptions } from './options.tsx'
-import { type ActionResponse, describeActionReply } from './outcome.ts'
 
 const MAX_NOTE_LENGTH = 500
 
 const close = () => proposedAction.set(undefined)
 
 /**
- * The confirmation dialog for all actions. It asks the user to log in if necessary and previews the action. After the
+ * The confirmation dialog for actions. It asks the user to log in if necessary and previews the action. After the
  * user confirms, it shows the result.
  */
 export function ActionDialog({ session }: { session: Session }) {
@@ -39,12 +39,12 @@ function Dialog({ action, session }: { action: Action; session: Session }) {
   // Focus the title instead of a field, because a phone's keyboard would cover the preview.
   useLayoutEffect(() => title.current?.focus(), [session.mayAct, outcome === undefined])
 
-  const send = async ({ path, body }: ActionPreview['call']) => {
+  const send = async (call: ActionPreview['call']) => {
     setOutcome('sent')
     // Requests to switch power use the short timeout, because a browser may resend a pending request when its
     // connection breaks. A request that is resent late could start a second power cycle.
     const timeoutMs = action.order === 'switch' ? undefined : SLOW_REQUEST_TIMEOUT_MS
-    setOutcome(describeActionReply(await post<ActionResponse>(path, body, timeoutMs)))
+    setOutcome(await sendAction(call, timeoutMs))
   }
   return (
     <dialog ref={dialog} aria-labelledby="action" onClose={({ currentTarget }) => currentTarget.isConnected && close()}>

@@ -1,6 +1,7 @@
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
 import { ActionDialog } from '../actions/dialog.tsx'
+import { ActionToast } from '../actions/immediate.tsx'
 import { toRelativeUrl } from '../data/api-client.ts'
 import { formatServerAge, isStale, liveOverview } from '../data/live.ts'
 import { useObservable } from '../data/observable.ts'
@@ -102,6 +103,7 @@ export function Page() {
           <HeadlineAnnouncer {...overview.headline} />
         </footer>
       )}
+      <ActionToast />
       {currentSession?.mayRead && <ActionDialog session={currentSession} />}
     </div>
   )

@@ -13,15 +13,16 @@ const MODE_BADGES = {
 /** A navigation link. On a phone, a link with `isSecondary` is listed on the More screen instead of in the tab bar. */
 type ScreenLink = { screen: string; icon: IconName; label: string; isSecondary?: boolean }
 
-const PARENT_SCREENS: Readonly<Record<string, string>> = { hosts: '', guest: 'guests', applications: 'guests' }
+const PARENT_SCREENS: Readonly<Record<string, string>> = { hosts: '', guest: 'guests' }
 
 export function listScreenLinks({ clusters, ups }: Overview): ScreenLink[] {
   const hasCluster = clusters.length > 0
   const screens: (ScreenLink | false)[] = [
     { screen: '', icon: 'hosts', label: 'Overview' },
     hasCluster && { screen: 'guests', icon: 'box', label: 'Guests' },
+    hasCluster && { screen: 'applications', icon: 'grid', label: 'Applications' },
     hasCluster && { screen: 'backups', icon: 'archive', label: 'Backups' },
-    hasCluster && { screen: 'storage', icon: 'disks', label: 'Storage' },
+    hasCluster && { screen: 'storage', icon: 'disks', label: 'Storage', isSecondary: true },
     ups !== null && { screen: 'ups', icon: 'bolt', label: 'UPS', isSecondary: hasCluster },
     { screen: 'alerts', icon: 'bell', label: 'Alerts' },
     { screen: 'events', icon: 'list', label: 'Events', isSecondary: hasCluster },

@@ -1,25 +1,43 @@
-import type { GuestApplicationsView } from '../../api/applications.ts'
-import type { Overview } from '../../api/page.ts'
+import { useEffect, useState } from 'preact/hooks'
+import { type Overview, PAGE_PATHS } from '../../api/page.ts'
+import type { ApplicationList, ApplicationRow, GuestApplicationRows } from '../../api/page-applications.ts'
+import { formatCount } from '../../core/format.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { answeredActionCount } from '../actions/immediate.tsx'
 import { linkTo } from '../data/route.ts'
-import { Card } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { matchesSearch, TextField } from '../parts/fields.tsx'
 import { InlineText } from '../parts/text.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
-import { ApplicationTitle } from './guest-applications.tsx'
+import { ApplicationLine } from './application-line.tsx'
 
 const HOW_TO_BEGIN =
   'No applications are watched. Add one on a guest’s screen, or run `proxmox-watchdog setup proxmox --watch-applications` to find them.'
 
-const hasFailure = ({ applications }: GuestApplicationsView) =>
-  applications.some(({ state }) => state === 'down' || state === 'failing')
+const MIN_ROWS_FOR_SEARCH = 16
+
+type ListProps = ApplicationList & { labelGuest: (view: GuestApplicationRows) => string }
+
+const rankTrouble = ({ state }: ApplicationRow) => ['failing', 'down'].indexOf(state)
 
 /** Lists the applications of all guests, and the guests that are not watched. */
 export function ApplicationsScreen({ overview }: { overview: Overview }) {
-  const state = useFetch<{ guests: GuestApplicationsView[] }>('/api/v1/applications', { refreshIntervalMs: 10_000 })
-  const showCluster = overview.clusters.length > 1
+  const state = useFetch<ApplicationList>(PAGE_PATHS.applications, { refreshIntervalMs: 10_000 })
+  useEffect(() => answeredActionCount.subscribe(state.rerun), [])
+  const confirmableCount = state.value?.guests.reduce((sum, view) => sum + view.confirmableCount, 0) ?? 0
+  const labelGuest = ({ title, cluster }: GuestApplicationRows) =>
+    overview.clusters.length > 1 ? `${title} in ${cluster}` : title
   return (
     <>
-      <h1>Applications</h1>
+      <div class="row spread">
+        <h1>Applications</h1>
+        {confirmableCount > 0 && (
+          <div class="row">
+            <p class="dim">{confirmableCount} to confirm</p>
+            <ActionButton action={{ order: 'confirm-applications' }} />
+          </div>
+        )}
+      </div>
       <FetchedContent state={state}>
         {({ guests }) => (
           <>
@@ -28,12 +46,8 @@ export function ApplicationsScreen({ overview }: { overview: Overview }) {
                 <InlineText text={HOW_TO_BEGIN} />
               </p>
             )}
-            <GuestList title="Watched" guests={guests.filter((each) => !each.notWatched)} showCluster={showCluster} />
-            <GuestList
-              title="Not watched"
-              guests={guests.filter((each) => each.notWatched)}
-              showCluster={showCluster}
-            />
+            <ApplicationLines guests={guests} labelGuest={labelGuest} />
+            <UnwatchedGuests guests={guests} labelGuest={labelGuest} />
           </>
         )}
       </FetchedContent>
@@ -41,36 +55,63 @@ export function ApplicationsScreen({ overview }: { overview: Overview }) {
   )
 }
 
-function GuestList({
-  title,
-  guests,
-  showCluster,
-}: {
-  title: string
-  guests: readonly GuestApplicationsView[]
-  showCluster: boolean
-}) {
-  if (guests.length === 0) return null
+function ApplicationLines({ guests, labelGuest }: ListProps) {
+  const [search, setSearch] = useState('')
+  const rows = guests.flatMap((view) => view.applications.map((application) => ({ view, application })))
+  if (rows.length === 0) return null
+  const shown = rows
+    .filter(({ view, application }) => matchesSearch(search, labelGuest(view), application.title, application.state))
+    .sort((a, b) => rankTrouble(b.application) - rankTrouble(a.application))
   return (
-    <Card title={title}>
+    <section class="card applications" aria-label="Applications">
+      {(rows.length >= MIN_ROWS_FOR_SEARCH || search !== '') && (
+        <TextField label="Find an application" value={search} onChange={setSearch} />
+      )}
+      <div class="application application-head dim" aria-hidden="true">
+        <div class="application-title">
+          <span>Application</span>
+          <span>Guest</span>
+        </div>
+        <span>State</span>
+        <span>Last 30 days</span>
+        <span>If it fails</span>
+      </div>
       <VirtualList
-        items={guests.toSorted((a, b) => Number(hasFailure(b)) - Number(hasFailure(a)))}
-        renderRow={({ cluster, guest, title, notWatched, applications }) => (
-          <li key={cluster + guest} class="item tight">
-            <a class="name" href={linkTo('guest', `${cluster}/${guest}`)}>
-              {showCluster ? `${title} in ${cluster}` : title}
-            </a>
-            {notWatched && (
-              <p class="dim">
-                <InlineText text={notWatched.sentence} />
-              </p>
-            )}
-            {applications.map((application) => (
-              <ApplicationTitle key={application.id} {...application} />
-            ))}
-          </li>
+        items={shown}
+        renderRow={({ view, application }) => (
+          <ApplicationLine
+            key={`${view.cluster}/${view.guest}/${application.id}`}
+            view={view}
+            application={application}
+            guestLabel={labelGuest(view)}
+          />
         )}
       />
-    </Card>
+    </section>
+  )
+}
+
+function UnwatchedGuests({ guests, labelGuest }: ListProps) {
+  const unwatched = guests.filter(({ notWatched }) => notWatched)
+  if (unwatched.length === 0) return null
+  return (
+    <section class="card" aria-label="Not watched">
+      <details open={unwatched.length === guests.length}>
+        <summary>{formatCount(unwatched.length, 'guest')} without a watched application</summary>
+        <VirtualList
+          items={unwatched}
+          renderRow={(view) => (
+            <li key={view.cluster + view.guest} class="item row">
+              <a class="name" href={linkTo('guest', `${view.cluster}/${view.guest}`)}>
+                {labelGuest(view)}
+              </a>
+              <p class="dim">
+                <InlineText text={view.notWatched?.sentence ?? ''} />
+              </p>
+            </li>
+          )}
+        />
+      </details>
+    </section>
   )
 }

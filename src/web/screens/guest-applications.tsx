@@ -1,30 +1,15 @@
 import { useState } from 'preact/hooks'
-import type { ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
-import type { ApplicationAction, Overview } from '../../api/page.ts'
+import type { Overview } from '../../api/page.ts'
+import type { GuestApplicationRows } from '../../api/page-applications.ts'
 import { ActionButton, proposeAction, shouldShowActionButtons } from '../actions/button.tsx'
 import { formatApproximateAge } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
 import { SelectField, TextField } from '../parts/fields.tsx'
 import { InlineText, joinWithDots } from '../parts/text.tsx'
-import { Badge, Note } from '../parts/tone.tsx'
+import { Note } from '../parts/tone.tsx'
+import { ApplicationLine, toAction } from './application-line.tsx'
 
-type Props = { view: GuestApplicationsView }
-
-const STATE_BADGES = {
-  up: ['ok', 'up'],
-  failing: ['warning', 'failing'],
-  down: ['critical', 'down'],
-  unknown: ['unknown', 'unknown'],
-  learning: ['info', 'just found'],
-  ignored: ['unknown', 'not watched'],
-} as const
-
-const ORIGIN_LABELS = {
-  found: 'not confirmed',
-  confirmed: 'confirmed',
-  added: 'added',
-  configured: 'set in the configuration',
-} as const
+type Props = { view: GuestApplicationRows }
 
 const STAGE_NOTES = {
   announced: ['warning', 'A restart was announced', 'It comes five minutes after the warning was delivered.'],
@@ -37,14 +22,6 @@ const PROTOCOL_OPTIONS = [
   ['http', 'HTTP'],
   ['https', 'HTTPS'],
 ] as const
-
-function toAction(
-  view: GuestApplicationsView,
-  choice: ApplicationAction['choice'],
-  name = view.title,
-): ApplicationAction {
-  return { order: 'choose-application', cluster: view.cluster, guest: view.guest, name, choice }
-}
 
 /** Shows the applications of one guest, with the operator's choices. */
 export function GuestApplications({ view, overview }: Props & { overview: Overview }) {
@@ -69,38 +46,6 @@ export function GuestApplications({ view, overview }: Props & { overview: Overvi
         )}
       </ul>
     </Card>
-  )
-}
-
-export function ApplicationTitle({ title, state }: ApplicationView) {
-  const [tone, label] = STATE_BADGES[state]
-  return (
-    <p class="row spread">
-      <span>{title}</span> <Badge tone={tone}>{label}</Badge>
-    </p>
-  )
-}
-
-function ApplicationLine({ view, application }: Props & { application: ApplicationView }) {
-  const { id, title, state, origin, isEssential, detail, downSince } = application
-  const offer = (choice: ApplicationAction['choice'], label?: string) => (
-    <ActionButton isLinkStyle label={label} action={toAction(view, choice, title)} />
-  )
-  const isIgnored = state === 'ignored'
-  const age = downSince && `down for ${formatApproximateAge(Date.parse(downSince))}`
-  return (
-    <li>
-      <ApplicationTitle {...application} />
-      {!isIgnored && <p class="dim">{joinWithDots(ORIGIN_LABELS[origin], isEssential && 'essential', age, detail)}</p>}
-      {isIgnored && offer({ do: 'confirm', id }, 'Watch again')}
-      {!isIgnored && origin !== 'configured' && (
-        <div class="row actions">
-          {origin === 'found' && offer({ do: 'confirm', id })}
-          {offer({ do: 'mark-essential', id, isEssential: !isEssential })}
-          {offer({ do: 'stop-watching', id })}
-        </div>
-      )}
-    </li>
   )
 }
 

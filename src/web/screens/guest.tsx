@@ -1,5 +1,7 @@
+import { useEffect } from 'preact/hooks'
 import { type GuestDetails, type Overview, PAGE_PATHS } from '../../api/page.ts'
 import { ActionButton } from '../actions/button.tsx'
+import { answeredActionCount } from '../actions/immediate.tsx'
 import { encodedPath } from '../data/api-client.ts'
 import { formatApproximateAge } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
@@ -18,6 +20,7 @@ export function GuestScreen({ id, overview }: { id: string; overview: Overview }
     refreshIntervalMs: 5_000,
     refetchKey: overview.events,
   })
+  useEffect(() => answeredActionCount.subscribe(details.rerun), [])
   return (
     <>
       {details.value === undefined && <h1>Guest</h1>}

@@ -47,12 +47,7 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
     <>
       <div class="row spread">
         <h1>Guests</h1>
-        <div class="row">
-          <p class="dim">{clusters.length === 1 && clusters[0]?.guests}</p>
-          <a class="button" href={linkTo('applications')}>
-            Applications
-          </a>
-        </div>
+        <p class="dim">{clusters.length === 1 && clusters[0]?.guests}</p>
       </div>
       {clusters.length === 0 ? (
         <p>No matching Proxmox cluster is configured.</p>

@@ -2,6 +2,7 @@ import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
+import { isWorthRinging } from '../../guests/applications/outlook.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import type { Check, CheckAlert, ClusterContext, Finding } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
@@ -23,11 +24,6 @@ function listTroubledGuests(context: ClusterContext): ReportedGuest[] {
 const listDown = ({ applications }: ReportedGuest) => applications.filter(({ state }) => state === 'down')
 
 const toSubject = ({ guest }: ReportedGuest, { id }: ApplicationStatus) => `${guest.vmid}/${id}`
-
-/** An application that was only found may have been removed. It rings only if restarts have not helped. */
-function isWorthRinging({ restart, restartHold }: ReportedGuest, { origin }: ApplicationStatus): boolean {
-  return origin !== 'found' || restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
-}
 
 function findSuppression({ restart, excuse }: ReportedGuest, { down, isProvenDown }: ApplicationStatus) {
   if (restart?.stage === 'failed' && excuse?.code !== 'shut-down') return undefined

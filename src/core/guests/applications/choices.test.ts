@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
-import { applyChoice, followIdentity } from './choices.ts'
+import { APPLICATION_ORIGINS, APPLICATION_STATES } from '../../state/features/applications.ts'
+import { applyChoice, followIdentity, listConfirmableIds } from './choices.ts'
 import { listUndiscovered, listWatched } from './health.ts'
 
 const { id } = JELLYFIN
@@ -20,6 +21,7 @@ test.each([
   addPort(8096),
   { do: 'confirm', id },
   { do: 'stop-watching', id },
+  { do: 'rename', id, name: 'Films' },
   { do: 'mark-essential', id, isEssential: true },
   { do: 'allow-restart', isAllowed: true },
 ])('the choice $do cannot change what the configuration sets', (choice) => {
@@ -44,6 +46,37 @@ test('marking an application as essential confirms it, and does not end its outa
     applications: [{ origin: 'confirmed', isEssential: true }],
     down: [{ id }],
   })
+})
+
+test('undoing a confirmation removes the mark "essential", and is refused if it would end the watching', () => {
+  const essential = choose(GUEST, { do: 'mark-essential', id, isEssential: true })
+  expect(listWatched(choose(essential, { do: 'unconfirm', id }))).toMatchObject([
+    { origin: 'found', isEssential: false },
+  ])
+  for (const guest of [{ ...essential, policy: { discovers: false, checks: [] } }, choose(GUEST, addPort(8096))])
+    expect(applyChoice(guest, { do: 'unconfirm', id })).toMatchObject({ code: 'not-applicable' })
+})
+
+test('renaming neither confirms an application nor ends its outage, and no name brings back the usual one', () => {
+  const renamed = choose(DOWN, { do: 'rename', id, name: 'Films' })
+  expect(renamed.record).toMatchObject({ applications: [{ name: 'Films', origin: 'found' }], down: [{ id }] })
+  expect(listWatched(choose(renamed, { do: 'rename', id }))).toMatchObject([{ name: 'Jellyfin or Emby' }])
+})
+
+test('only an added application can be deleted, and its outage ends with it', () => {
+  expect(applyChoice(DOWN, { do: 'delete', id })).toMatchObject({ code: 'not-applicable' })
+  expect([addPort(8096), { do: 'delete', id }].reduce(choose, DOWN).record).toMatchObject({
+    applications: [],
+    down: [],
+  })
+})
+
+test('"Confirm all" covers only the found applications that are watched and answer', () => {
+  const applications = APPLICATION_ORIGINS.flatMap((origin) =>
+    APPLICATION_STATES.map((state) => ({ id: `${origin} ${state}`, origin, state })),
+  )
+  expect(listConfirmableIds({ applications })).toEqual(['found up'])
+  expect(listConfirmableIds({ applications, notWatched: { code: 'duplicate' } })).toEqual([])
 })
 
 const LASTING = {

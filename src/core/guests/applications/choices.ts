@@ -1,6 +1,7 @@
 import type { SubjectChange } from '../../cluster/identities.ts'
 import { formatDurationText } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
+import type { ApplicationReport } from '../../state/features/applications.ts'
 import {
   type Application,
   type ApplicationRecord,
@@ -9,7 +10,7 @@ import {
 } from '../../state/features/applications.ts'
 import type { ServiceChange, State } from '../../state/types.ts'
 import { listApplications, listLearning } from './health.ts'
-import { explainForbiddenPort, formatApplication, getApplicationId } from './ports.ts'
+import { COMMON_APPLICATIONS, explainForbiddenPort, formatApplication, getApplicationId } from './ports.ts'
 
 // This file applies the choices that an operator makes on a guest's screen.
 
@@ -24,12 +25,14 @@ export type ApplicationChoice =
       readonly name?: string
     }
   /** `confirm` also watches an application again that was stopped. */
-  | { readonly do: 'confirm' | 'stop-watching'; readonly id: string }
+  | { readonly do: 'confirm' | 'unconfirm' | 'stop-watching' | 'delete'; readonly id: string }
+  /** Without a name, an application that was found gets its usual one back. */
+  | { readonly do: 'rename'; readonly id: string; readonly name?: string }
   | { readonly do: 'mark-essential'; readonly id: string; readonly isEssential: boolean }
   | { readonly do: 'set-down-after'; readonly id: string; readonly downAfterMs?: number }
   | { readonly do: 'allow-restart'; readonly isAllowed: boolean }
 
-export type ChoiceFailure = 'not-found' | 'configured' | 'forbidden-port' | 'too-many'
+export type ChoiceFailure = 'not-found' | 'configured' | 'forbidden-port' | 'too-many' | 'not-applicable'
 
 /** `clause` completes a sentence that begins with the operator's name and ends with the guest's. */
 type ChoiceResult = Result<{ record: ApplicationRecord; clause: string }, CodedFailure<ChoiceFailure>>
@@ -49,6 +52,12 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
   switch (choice.do) {
     case 'confirm':
       return store(guest, { ...application, origin, isIgnored: false }, 'confirmed')
+    case 'unconfirm':
+      return undoConfirmation(guest, application)
+    case 'rename':
+      return rename(guest, application, choice.name)
+    case 'delete':
+      return deleteApplication(guest, application)
     case 'stop-watching':
       return store(guest, { ...application, isIgnored: true }, 'stopped watching')
     case 'set-down-after':
@@ -75,6 +84,57 @@ function addApplication(guest: GuestApplications, choice: Extract<ApplicationCho
   const reason = explainForbiddenPort(choice)
   if (reason !== undefined) return failure('forbidden-port', `The watchdog does not probe this, because ${reason}.`)
   return store(guest, { id: getApplicationId(choice), protocol, port, path, name, origin: 'added' }, 'added')
+}
+
+/** Marking an application as essential confirms it, so that mark ends too. */
+function undoConfirmation(guest: GuestApplications, application: Application): ChoiceResult {
+  if (application.origin === 'configured') return CONFIGURED
+  if (application.origin !== 'confirmed') return failure('not-applicable', 'This application has not been confirmed.')
+  const result = store(guest, { ...application, origin: 'found', isEssential: false }, 'undid the confirmation of')
+  if (result.ok && !isListed({ ...guest, record: result.record }, application))
+    return failure(
+      'not-applicable',
+      'It is watched only because you have confirmed it. Choose "Stop watching" instead.',
+    )
+  return result
+}
+
+function rename(guest: GuestApplications, application: Application, name: string | undefined): ChoiceResult {
+  if (!isListed(guest, application))
+    return failure('not-applicable', 'This application is not watched yet. Confirm it first.')
+  const usual = application.origin === 'added' ? undefined : COMMON_APPLICATIONS.find(({ id }) => id === application.id)
+  return store(guest, { ...application, name: name ?? usual?.name }, `renamed ${formatApplication(application)} to`)
+}
+
+/** Its outage ends with it, and so do its alert and a restart that was announced only for it. */
+function deleteApplication({ record, now }: GuestApplications, application: Application): ChoiceResult {
+  if (application.origin === 'configured') return CONFIGURED
+  if (application.origin !== 'added')
+    return failure('not-applicable', 'This application would be found again. Choose "Stop watching" instead.')
+  const applications = record.applications.filter(({ id }) => id !== application.id)
+  const down = record.down.filter(({ id }) => id !== application.id)
+  const { [application.id]: _, ...logins } = record.logins ?? {}
+  return {
+    ok: true,
+    record: { ...record, applications, down, logins, chosenMs: now.wallMs },
+    clause: `deleted ${formatApplication(application)} from`,
+  }
+}
+
+const isListed = (guest: GuestApplications, { id }: Application) =>
+  listApplications(guest).some((each) => each.id === id)
+
+/** Lists what "Confirm all" covers: the applications that were found, are watched and answer. */
+export function listConfirmableIds({ applications, notWatched }: ApplicationReport): string[] {
+  if (notWatched !== undefined) return []
+  return applications.filter(({ origin, state }) => origin === 'found' && state === 'up').map(({ id }) => id)
+}
+
+export function confirmApplications({ record, now }: GuestApplications, ids: readonly string[]): ApplicationRecord {
+  const applications = record.applications.map(
+    (each): Application => (ids.includes(each.id) ? { ...each, origin: 'confirmed' } : each),
+  )
+  return { ...record, applications, chosenMs: now.wallMs }
 }
 
 function store({ policy, record, now }: GuestApplications, application: Application, verb: string): ChoiceResult {

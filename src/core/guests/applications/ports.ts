@@ -88,3 +88,16 @@ export function formatApplication({ id, name, host }: Application): string {
   const place = host === undefined ? `port ${id}` : id
   return name === undefined ? place : `${name} (${place})`
 }
+
+/** A path for monitors shows nothing to a person, so the link leads to the start page instead. */
+const MONITORING_PATH = /\/(?:api|health\w*|ping|status|ready\w*|alive|metrics)\b/i
+
+/** Returns the URL at which a browser opens an application. The query is left out, because it may hold a secret. */
+export function buildApplicationUrl(application: Application, address: string | undefined): string | undefined {
+  const { protocol, origin, host = address, port } = application
+  if (host === undefined || (protocol === 'tcp' && origin === 'configured')) return undefined
+  // A port that was found is stored as `tcp` only if it speaks TLS, but refuses a handshake without a name.
+  const scheme = protocol === 'http' ? 'http' : 'https'
+  const [path = '/'] = application.path.split(/[?#]/)
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${MONITORING_PATH.test(path) ? '/' : path}`
+}

@@ -1,7 +1,7 @@
 import type { Hold } from '../../codes.ts'
 import type { Application, ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { findDown, isOnlyLooping, isProvenDown, listApplications, listLearning, listWatched } from './health.ts'
-import { formatApplication } from './ports.ts'
+import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer } from './protocols.ts'
 import { mayRestart, type WatchedGuest } from './restart-evidence.ts'
 
@@ -49,6 +49,7 @@ function toStatus(
     ...application,
     protocol: chooseProtocol(watched.record, application),
     title: formatApplication(application),
+    url: buildApplicationUrl(application, watched.observations.address),
     state,
     detail: state === 'unknown' && excuse !== undefined ? excuse.sentence : detail,
     down: findDown(watched, id),

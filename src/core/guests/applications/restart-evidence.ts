@@ -112,7 +112,7 @@ export function listFailedGuests(
 }
 
 function checkOtherGuests(watched: WatchedGuest, { failedGuests }: RestartContext): Hold | undefined {
-  const earliestMs = (findLatestFailureMs(watched) ?? 0) - RELATED_FAILURE_MS
+  const earliestMs = (findLatestFailureMs(watched) ?? watched.now.wallMs) - RELATED_FAILURE_MS
   const other = failedGuests.find(({ guest, sinceMs }) => guest.id !== watched.guest.id && sinceMs >= earliestMs)
   if (other === undefined) return undefined
   return {

@@ -219,6 +219,7 @@ export const SHALLOW_ANSWERS = ['redirect', 'login'] as const
 export type ApplicationStatus = Application & {
   /** A name for people, such as `Jellyfin (port 8096)`. */
   readonly title: string
+  readonly url?: string
   /** `failing` has not lasted for six minutes yet, and `learning` has not answered for an hour yet. */
   readonly state: (typeof APPLICATION_STATES)[number]
   /** The result of the last probe, or why there was none. */
@@ -232,6 +233,9 @@ export type ApplicationStatus = Application & {
   readonly isUnchecked: boolean
   readonly isDownAfterConfigured: boolean
 }
+
+/** Whether the failure of an application would restart its guest now. With `needsOthers`, all others have to fail too. */
+export type RestartOutlook = { readonly needsOthers: boolean; readonly hold?: Hold }
 
 /** The applications of one guest, for alerts and screens. */
 export type ApplicationReport = {

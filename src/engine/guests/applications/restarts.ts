@@ -7,7 +7,6 @@ import { findRebootToStop, getRebootTimeoutS, isRebootOutstanding } from '../../
 import { decideRestart, type RestartDecision } from '../../../core/guests/applications/restart.ts'
 import {
   collectRestartEvidence,
-  listFailedGuests,
   listRecentRestarts,
   mayRestart,
   type RestartContext,
@@ -42,18 +41,13 @@ export class ApplicationRestarts {
     const due: GuestModel[] = []
     let context: RestartContext | undefined
     for (const guest of guests.filter((each) => this.#needsDecision(each))) {
-      context ??= this.#createContext(surroundings)
+      context ??= this.#tracker.createRestartContext(surroundings)
       const decision = this.#decide(guest, context)
       if (decision.action === 'restart') due.push(guest)
       else this.#record(guest, decision)
     }
     for (const guest of guests) await this.#followReboot(guest, surroundings)
     for (const guest of due) await this.#restartAfterFinalCheck(guest)
-  }
-
-  #createContext(surroundings: Surroundings): RestartContext {
-    const guests = surroundings.model.guests.map((guest) => this.#tracker.get(guest))
-    return { ...surroundings, failedGuests: listFailedGuests(guests, surroundings) }
   }
 
   #needsDecision(guest: GuestModel): boolean {
@@ -111,7 +105,7 @@ export class ApplicationRestarts {
   async #restartAfterFinalCheck(guest: GuestModel): Promise<void> {
     const check = await runFinalCheck(this.#deps, guest, { probe: () => this.#checker.recheck(guest) })
     if (check === undefined) return
-    const context = this.#createContext(this.#tracker.getSurroundings())
+    const context = this.#tracker.createRestartContext(this.#tracker.getSurroundings())
     const decision = check.ok
       ? this.#decide(check.guest, context)
       : this.#decide(guest, context, { code: 'last-look', sentence: check.sentence })

@@ -1,16 +1,31 @@
 import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
 import type { GuestModel } from '../../../core/cluster/model-types.ts'
-import { formatGuestName } from '../../../core/format.ts'
-import { type ApplicationChoice, applyChoice } from '../../../core/guests/applications/choices.ts'
+import { formatCount, formatGuestName } from '../../../core/format.ts'
+import {
+  type ApplicationChoice,
+  applyChoice,
+  confirmApplications,
+  listConfirmableIds,
+} from '../../../core/guests/applications/choices.ts'
 import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'
+import { listWatched } from '../../../core/guests/applications/health.ts'
+import { predictRestart } from '../../../core/guests/applications/outlook.ts'
 import { buildApplicationReport } from '../../../core/guests/applications/report.ts'
-import { findLastingBlocker, type WatchedGuest } from '../../../core/guests/applications/restart-evidence.ts'
+import {
+  collectRestartEvidence,
+  findLastingBlocker,
+  listFailedGuests,
+  mayRestart,
+  type RestartContext,
+  type WatchedGuest,
+} from '../../../core/guests/applications/restart-evidence.ts'
 import { failure } from '../../../core/result.ts'
 import {
   type ApplicationObservations,
   type ApplicationRecord,
   type ApplicationReport,
   EMPTY_APPLICATION_RECORD,
+  type RestartOutlook,
 } from '../../../core/state/features/applications.ts'
 import { memoizeByIdentity } from '../../../core/state/memoize.ts'
 import type { ServiceChange, State } from '../../../core/state/types.ts'
@@ -19,6 +34,11 @@ import type { GuestMonitorDeps } from '../deps.ts'
 import type { GuestTracker } from '../tracker.ts'
 
 const NO_OBSERVATIONS: ApplicationObservations = { health: {} }
+const NOT_LEADER = failure('not-leader', 'This instance is not the leader. Make the choice on the one that is.')
+const NOT_SAVED = failure(
+  'store-unavailable',
+  'The choice could not be saved. Check the watchdog’s disk, and try again.',
+)
 
 /** Holds what is known about the applications of one cluster's guests. Records are written only when they change. */
 export class ApplicationTracker implements ApplicationFacts {
@@ -90,6 +110,23 @@ export class ApplicationTracker implements ApplicationFacts {
     return { state: state(), model, facts: applications.facts(), toHoldTarget: (guest) => toHoldTarget(guest, model) }
   }
 
+  createRestartContext(surroundings: Surroundings): RestartContext {
+    const guests = surroundings.model.guests.map((guest) => this.get(guest))
+    return { ...surroundings, failedGuests: listFailedGuests(guests, surroundings) }
+  }
+
+  createRestartPredictor(): (guest: GuestModel) => ReadonlyMap<string, RestartOutlook> {
+    let context: RestartContext | undefined
+    return (guest) => {
+      const watched = this.get(guest)
+      if (!mayRestart(watched)) return new Map()
+      context ??= this.createRestartContext(this.getSurroundings())
+      const evidence = collectRestartEvidence(watched, context)
+      const hold = watched.observations.restartHold ?? this.#deps.findGlobalHold(context.toHoldTarget(guest))
+      return new Map(listWatched(watched).map(({ id }, index) => [id, predictRestart(evidence, index, hold)]))
+    }
+  }
+
   observe({ id }: GuestModel, changes: Partial<ApplicationObservations>): void {
     const observations = { ...(this.#observations.get(id) ?? NO_OBSERVATIONS), ...changes }
     this.#observations.set(id, observations)
@@ -124,18 +161,26 @@ export class ApplicationTracker implements ApplicationFacts {
   }
 
   choose(id: string, choice: ApplicationChoice, by: string): ChoiceOutcome {
-    if (this.#deps.gate?.getRefusalReason() !== undefined)
-      return failure('not-leader', 'This instance is not the leader. Make the choice on the one that is.')
+    if (this.#deps.gate?.getRefusalReason() !== undefined) return NOT_LEADER
     const guest = this.#deps.model().guests.find((each) => each.id === id && !each.template)
     if (guest === undefined) return failure('not-found', `There is no guest ${id}.`)
     const result = applyChoice(this.get(guest), choice)
     if (!result.ok) return result
-    if (!this.commit(guest, result.record))
-      return failure('store-unavailable', 'The choice could not be saved. Check the watchdog’s disk, and try again.')
+    if (!this.commit(guest, result.record)) return NOT_SAVED
     this.observe(guest, { checkedAt: undefined })
     const sentence = `${by} ${result.clause} ${formatGuestName(guest)}.`
     this.#vms.report(guest, { code: 'applications-changed', sentence })
     return { ok: true, sentence }
+  }
+
+  /** Returns the changes that "Confirm all" makes in this cluster, each with the number of its applications. */
+  planConfirmations(): { readonly change: ServiceChange; readonly count: number }[] {
+    return this.#deps.model().guests.flatMap((guest) => {
+      const ids = listConfirmableIds(this.describe(guest))
+      if (ids.length === 0) return []
+      const value = confirmApplications(this.get(guest), ids)
+      return { change: { collection: 'guestApplications', key: this.#vms.keyOf(guest.id), value }, count: ids.length }
+    })
   }
 
   /** Discards what is in memory about a guest whose ID may now belong to another. */
@@ -152,4 +197,22 @@ export class ApplicationTracker implements ApplicationFacts {
       this.#unsaved.get(id) ?? this.#deps.state().guestApplications[this.#vms.keyOf(id)] ?? EMPTY_APPLICATION_RECORD
     )
   }
+}
+
+/** Confirms the applications of all clusters in one write, so that either all are confirmed or none is. */
+export function confirmAllApplications(
+  trackers: readonly ApplicationTracker[],
+  { gate, journal, dispatch }: Pick<GuestMonitorDeps, 'gate' | 'journal' | 'dispatch'>,
+  by: string,
+): ChoiceOutcome {
+  if (gate?.getRefusalReason() !== undefined) return NOT_LEADER
+  const plans = trackers.flatMap((tracker) => tracker.planConfirmations())
+  if (plans.length === 0) return { ok: true, sentence: 'There is nothing to confirm.' }
+  // An unsaved record would overwrite its confirmation later.
+  if (!trackers.every((tracker) => tracker.save())) return NOT_SAVED
+  if (!journal.write(plans.map(({ change }) => change))) return NOT_SAVED
+  const total = plans.reduce((sum, { count }) => sum + count, 0)
+  const sentence = `${by} confirmed ${formatCount(total, 'application')} in ${formatCount(plans.length, 'guest')}.`
+  dispatch({ kind: 'noted', code: 'applications-changed', sentence })
+  return { ok: true, sentence }
 }

@@ -1,0 +1,17 @@
+import type { FailureOutlook } from '../core/guests/applications/outlook.ts'
+import type { ApplicationView, GuestApplicationsView } from './applications.ts'
+
+export type ApplicationRow = ApplicationView & {
+  readonly name?: string
+  /** The address that opens it in a browser. It never has a query. */
+  readonly url?: string
+  readonly outlook: FailureOutlook
+}
+
+export type GuestApplicationRows = Omit<GuestApplicationsView, 'applications'> & {
+  readonly applications: readonly ApplicationRow[]
+  /** How many of them "Confirm all" covers. */
+  readonly confirmableCount: number
+}
+
+export type ApplicationList = { readonly guests: readonly GuestApplicationRows[] }

@@ -1,0 +1,81 @@
+import type { Hold } from '../../codes.ts'
+import type {
+  ApplicationReport,
+  ApplicationStatus,
+  RestartEvidence,
+  RestartOutlook,
+} from '../../state/features/applications.ts'
+import { decideRestart } from './restart.ts'
+
+// This file predicts what the failure of an application would lead to.
+
+const ALREADY_TRIED = { code: 'tried', sentence: 'The restart for this outage has failed or was cancelled.' }
+const UNANNOUNCED = { code: 'unannounced', sentence: 'The warning that announces a restart would reach no channel.' }
+
+/** An application that was only found may have been removed. It rings only if restarts have not helped. */
+export function isWorthRinging({ restart, restartHold }: ApplicationReport, { origin }: ApplicationStatus): boolean {
+  return origin !== 'found' || restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
+}
+
+/** Asks the real decision what would happen if the application at `index` were down. Restarts must be allowed. */
+export function predictRestart(evidence: RestartEvidence, index: number, globalHold: Hold | undefined): RestartOutlook {
+  const needsOthers = evidence.applications.length > 1 && !evidence.applications[index]?.isEssential
+  const stage = evidence.restart?.stage
+  if (stage === 'failed' || stage === 'cancelled') return { needsOthers, hold: ALREADY_TRIED }
+  const applications = evidence.applications.map((each, position) =>
+    needsOthers || position === index ? { ...each, isDown: true, isOverdue: true } : each,
+  )
+  const decision = decideRestart({ ...evidence, applications, restart: undefined }, globalHold)
+  return { needsOthers, hold: 'hold' in decision ? decision.hold : undefined }
+}
+
+export type ApplicationAlertName = 'PveApplicationDown' | 'PveApplicationMissing' | 'PveApplicationRestart'
+
+/** `label` fits into a row, and `sentence` explains it. */
+export type FailureOutlook = { readonly label: string; readonly sentence: string; readonly rings: boolean }
+
+/**
+ * `restart` is undefined unless restarts are allowed. `isDelivered` reports whether an alert would reach a channel.
+ * `PveApplicationDown` rings with either value of `alerts.ring`, and also in dry-run mode and during a pause.
+ */
+export function predictFailure(
+  report: ApplicationReport,
+  application: ApplicationStatus,
+  restart: RestartOutlook | undefined,
+  isDelivered: (name: ApplicationAlertName) => boolean,
+): FailureOutlook {
+  const silence = explainSilence(report, application)
+  if (silence !== undefined) return { label: 'Silent', sentence: silence, rings: false }
+  if (restart === undefined) return describeAlert(isWorthRinging(report, application), isDelivered)
+  const { needsOthers } = restart
+  const hold = restart.hold ?? (isDelivered('PveApplicationRestart') ? undefined : UNANNOUNCED)
+  if (hold === undefined && !needsOthers) {
+    const rings = isDelivered('PveApplicationDown')
+    const sentence = `A failure restarts the guest${rings ? ', and rings if that does not help' : ''}.`
+    return { label: rings ? 'Restarts guest, then rings' : 'Restarts guest', sentence, rings }
+  }
+  const wouldRestartFail = !needsOthers && (hold === UNANNOUNCED || hold?.code === 'daily-budget')
+  const alert = describeAlert(wouldRestartFail || isWorthRinging(report, application), isDelivered)
+  const [label, sentence] =
+    hold === undefined
+      ? ['restarts if all fail', 'The guest is restarted if all its applications are down.']
+      : [
+          hold.code === 'dry-run' ? 'no restart in dry-run' : 'no restart now',
+          `The guest would not be restarted. ${hold.sentence}`,
+        ]
+  return { label: `${alert.label}, ${label}`, sentence: `${alert.sentence} ${sentence}`, rings: alert.rings }
+}
+
+function explainSilence({ excuse, notWatched }: ApplicationReport, { state, isUnchecked }: ApplicationStatus) {
+  if (state === 'ignored') return 'You have stopped watching it.'
+  if (state === 'learning') return 'It is watched once it has answered for an hour, or you confirm it.'
+  if (state === 'down' || state === 'failing') return undefined
+  return (excuse ?? notWatched)?.sentence ?? (isUnchecked ? 'It cannot be probed now.' : undefined)
+}
+
+function describeAlert(rings: boolean, isDelivered: (name: ApplicationAlertName) => boolean): FailureOutlook {
+  if (!isDelivered(rings ? 'PveApplicationDown' : 'PveApplicationMissing'))
+    return { label: 'Silent', sentence: 'Its alert is silenced, ignored or disabled, or has no channel.', rings: false }
+  if (rings) return { label: 'Rings', sentence: 'A failure rings.', rings }
+  return { label: 'Warns', sentence: 'A failure gives one warning. It rings if you confirm the application.', rings }
+}

@@ -1,0 +1,67 @@
+import type { ApplicationList, GuestApplicationRows } from '../../api/page-applications.ts'
+import { BUILT_IN_SOURCE_LABEL } from '../../core/alerts/own/build-update.ts'
+import { BUILT_IN_ALERTS } from '../../core/alerts/own/catalog.ts'
+import { findMatchingSilence, parseSilences } from '../../core/alerts/routing/muting.ts'
+import { checkAlertLabels } from '../../core/checks/catalog.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { listConfirmableIds } from '../../core/guests/applications/choices.ts'
+import { type ApplicationAlertName, predictFailure } from '../../core/guests/applications/outlook.ts'
+import { yieldToTimers } from '../../io/event-loop.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { toApplicationView, toGuestView } from '../views/applications.ts'
+import { currentClusters, getCheckContext } from '../views/cluster-models.ts'
+
+/** A large cluster is listed in steps, so that no round is delayed. */
+const GUESTS_PER_STEP = 100
+
+export async function buildApplicationList(daemon: Daemon): Promise<ApplicationList> {
+  const guests: GuestApplicationRows[] = []
+  for (const { model } of currentClusters(daemon)) {
+    if (!getCheckContext(model).evidence.applications?.isInUse()) continue
+    const buildRows = createApplicationRowBuilder(daemon, model)
+    for (let start = 0; start < model.guests.length; start += GUESTS_PER_STEP) {
+      await yieldToTimers()
+      guests.push(...model.guests.slice(start, start + GUESTS_PER_STEP).flatMap((guest) => buildRows(guest) ?? []))
+    }
+  }
+  return { guests }
+}
+
+/** The rows do not use the cached reports, because they have to show a choice at once. */
+export function createApplicationRowBuilder(daemon: Daemon, model: ClusterModel) {
+  const facts = getCheckContext(model).evidence.applications
+  const predictRestarts = facts?.createRestartPredictor()
+  const isDelivered = createDeliveryCheck(daemon, model.cluster)
+  return (guest: GuestModel): GuestApplicationRows | undefined => {
+    if (facts === undefined || guest.template) return undefined
+    const report = facts.describe(guest)
+    const restarts = predictRestarts?.(guest)
+    const applications = report.applications.map((application) => {
+      const { id, name, url } = application
+      const outlook = predictFailure(report, application, restarts?.get(id), (alert) => isDelivered(alert, guest, id))
+      return { ...toApplicationView(application, model.at), name, url, outlook }
+    })
+    const confirmableCount = listConfirmableIds(report).length
+    return { ...toGuestView(model, { ...report, guest, applications: [] }), applications, confirmableCount }
+  }
+}
+
+/** Returns a function that reports whether an alert about an application would be sent to anyone now. */
+function createDeliveryCheck(daemon: Daemon, cluster: string) {
+  const { alerting } = daemon
+  const silences = parseSilences(alerting?.silences() ?? [])
+  const { disabledAlerts = [] } = daemon.state().policy
+  const nowMs = daemon.now().wallMs
+  return (alertname: ApplicationAlertName, guest: GuestModel, id: string): boolean => {
+    const subject = alertname === 'PveApplicationRestart' ? guest.id : `${guest.vmid}/${id}`
+    const severity = BUILT_IN_ALERTS[alertname]?.severity ?? 'warning'
+    const subjectLabels = checkAlertLabels(alertname, `${cluster}/${subject}`)
+    const labels = { alertname, ...subjectLabels, guest: guest.id, source: BUILT_IN_SOURCE_LABEL }
+    const alert = { labels, severity }
+    return (
+      alerting?.hasChannelFor?.(alert) === true &&
+      !disabledAlerts.includes(alertname) &&
+      !findMatchingSilence(silences, alert, nowMs)
+    )
+  }
+}

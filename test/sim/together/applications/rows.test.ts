@@ -1,0 +1,71 @@
+import { expect, test, vi } from 'vitest'
+import { confirmAllApplications } from '../../../../src/engine/guests/applications/tracker.ts'
+import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
+import { CHECKED, open } from './night.ts'
+
+async function listOutlooks(night): Promise<string[]> {
+  const { guests } = await buildApplicationList(night.daemon())
+  return guests.flatMap(({ applications }) => applications.map(({ outlook }) => outlook.label))
+}
+
+test('a row follows a confirmation, the consent to restarts, a pause and a silence at once', async () => {
+  const night = await open({ discover: true })
+  const silence = (...matchers) =>
+    night.daemon().alerting.createSilence({ matchers, forMs: 60_000, by: 'anna', comment: '' })
+  await night.wait(70)
+  expect(await listOutlooks(night)).toEqual(['Warns', 'Warns'])
+  expect(night.daemon().applicationChoices().confirmAll('anna').sentence).toBe(
+    'anna confirmed 2 applications in 2 guests.',
+  )
+  night.choose({ do: 'allow-restart', isAllowed: true })
+  expect(await listOutlooks(night)).toEqual(['Rings', 'Restarts guest, then rings'])
+  await night.daemon().order({ order: 'pause', target: '*', forMs: 60_000, by: 'anna', reason: 'work' })
+  silence('vmid=101', 'application=80')
+  expect(await listOutlooks(night)).toEqual(['Silent', 'Rings, no restart now'])
+  await night.wait(2)
+  night.choose({ do: 'add', protocol: 'http', port: 8096, path: '/web' })
+  expect(await listOutlooks(night)).toContain('Rings, restarts if all fail')
+  silence('alertname=PveApplicationRestart')
+  expect(await listOutlooks(night)).toContain('Rings, no restart now')
+})
+
+test('in dry-run, a row promises a ring and no restart, and that is what happens', async () => {
+  const night = await open({ guests: [{ ...CHECKED, restart: true }] }, { sections: { mode: 'dry-run' } })
+  await night.wait(3)
+  expect(await listOutlooks(night)).toEqual(['Rings, no restart in dry-run'])
+  night.act('application-die')
+  await night.wait(10)
+  expect(night.levels()).toEqual(['CRITICAL'])
+})
+
+test.each([
+  ['PveApplicationDown', false],
+  ['PveApplicationRestart', true],
+])('deleting an application ends its %s, and the guest is not restarted', async (name, isAllowed) => {
+  const night = await open({})
+  const listFiring = () =>
+    night
+      .daemon()
+      .alerting.list({ status: 'firing', limit: 50 })
+      .map(({ labels }) => labels.alertname)
+  night.choose({ do: 'add', protocol: 'http', port: 8096, path: '/' })
+  night.choose({ do: 'allow-restart', isAllowed })
+  await night.wait(3)
+  night.act('application-die')
+  await night.wait(9)
+  expect(listFiring()).toContain(name)
+  night.choose({ do: 'delete', id: '8096' })
+  await night.wait(8)
+  expect(listFiring()).not.toContain(name)
+  expect(night.requests()).toEqual([])
+})
+
+test('"Confirm all" is one write for all clusters, and is refused if that fails', () => {
+  const trackers = ['home', 'away'].map((change) => ({
+    save: () => true,
+    planConfirmations: () => [{ change, count: 1 }],
+  }))
+  const write = vi.fn(() => false)
+  expect(confirmAllApplications(trackers, { journal: { write } }, 'anna')).toMatchObject({ code: 'store-unavailable' })
+  expect(write.mock.calls).toEqual([[['home', 'away']]])
+})
