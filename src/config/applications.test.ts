@@ -39,6 +39,16 @@ test.each([
   })
 })
 
+test('a guest and a check each have a downAfter, of six minutes to 30 days', () => {
+  const { configuration } = load(['{ vmid: 130, downAfter: 1d, checks: [{ port: 80, downAfter: 6m }] }'])
+  expect(toApplicationPolicy(configuration.applications, 'main').guests.get(130)).toMatchObject({
+    downAfterMs: 86_400_000,
+    checks: [{ downAfterMs: 360_000 }],
+  })
+  expect(listErrors(['{ vmid: 130, downAfter: 5m }'])).toEqual([expect.stringContaining('at least 6m')])
+  expect(listErrors(withChecks('{ port: 80, downAfter: 31d }'))).toEqual([expect.stringContaining('at most')])
+})
+
 test('the consent to restart a guest does not apply to its ID in another cluster', () => {
   const { configuration } = load(['{ vmid: 130, cluster: a, restart: true }', '{ vmid: 130, cluster: b }'], ['a', 'b'])
   const mayRestart = (cluster) => toApplicationPolicy(configuration.applications, cluster).guests.get(130).mayRestart

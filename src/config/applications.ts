@@ -11,8 +11,8 @@ export function toApplicationPolicy(section: ParsedFile['applications'], cluster
   const entries = guests
     .filter((guest) => (guest.cluster ?? cluster) === cluster)
     .map(
-      ({ vmid, restart, checks }) =>
-        [vmid, { discovers, mayRestart: restart, checks: checks.map(toApplication) }] as const,
+      ({ vmid, restart, downAfter, checks }) =>
+        [vmid, { discovers, mayRestart: restart, downAfterMs: downAfter, checks: checks.map(toApplication) }] as const,
     )
   return { discovers, guests: new Map(entries) }
 }
@@ -25,5 +25,6 @@ function toApplication(check: Check): Application {
     name: check.name,
     origin: 'configured',
     isEssential: check.essential,
+    downAfterMs: check.downAfter,
   }
 }

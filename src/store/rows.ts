@@ -402,6 +402,7 @@ const guestApplicationsRowSchema = z.looseObject({
       }),
     )
     .readonly(),
+  absences: z.array(z.looseObject({ id: z.string(), since: timestampSchema })).readonly().optional(),
   protocols: z.record(z.string(), z.enum(APPLICATION_PROTOCOLS)).optional(),
   run: z
     .looseObject({

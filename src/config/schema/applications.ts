@@ -5,8 +5,10 @@ import {
   APPLICATION_PATH,
   APPLICATION_PROTOCOLS,
   type ApplicationEndpoint,
+  DOWN_AFTER_MS,
+  MAX_DOWN_AFTER_MS,
 } from '../../core/state/features/applications.ts'
-import { entryName, port } from '../values.ts'
+import { duration, entryName, port } from '../values.ts'
 import { section } from './section.ts'
 
 const MAX_GUESTS = 5_000
@@ -45,6 +47,8 @@ function areDistinct(checks: readonly CheckTarget[]): boolean {
   return new Set(complete.map((check) => getApplicationId(toEndpoint(check)))).size === complete.length
 }
 
+const downAfterSchema = duration(DOWN_AFTER_MS, MAX_DOWN_AFTER_MS).optional()
+
 const checkSchema = section({
   name: z
     .string()
@@ -67,6 +71,7 @@ const checkSchema = section({
     .optional()
     .describe('A URL to request instead of a port, such as a name behind a proxy. Its certificate is not checked.'),
   essential: z.boolean().default(false).describe('Whether the failure of this application alone justifies a restart.'),
+  downAfter: downAfterSchema.describe('How long it may be off before it counts as down. Default: the guest’s `downAfter`, or 6m.'),
 }).superRefine((check, context) => {
   const message = findCheckError(check)
   if (message !== undefined) context.addIssue({ code: 'custom', message })
@@ -82,6 +87,7 @@ const guestSchema = section({
       'Reboot the guest if all its watched applications are down, or an essential one is. This is announced five minutes ' +
         'ahead. Requires VM.PowerMgmt. By default, the choice on the guest’s screen applies.',
     ),
+  downAfter: downAfterSchema.describe('How long each of its applications may be off before it counts as down. By default, the choice on the page applies, or 6m.'),
   checks: z
     .array(checkSchema)
     .max(MAX_CHECKS)

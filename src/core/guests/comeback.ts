@@ -2,7 +2,7 @@ import { INITIAL_ATTEMPT } from '../actions/attempt.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import { listOomKills } from '../checks/guests/oom-kills.ts'
 import { incompleteTaskListReason } from '../cluster/boot-start.ts'
-import { findLoss } from '../cluster/guest-runs.ts'
+import { findLoss, recallGuest } from '../cluster/guest-runs.ts'
 import { isManagedByHa, toStartStatus } from '../cluster/guest-state.ts'
 import { describeStop } from '../cluster/guest-stops.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
@@ -11,9 +11,14 @@ import { findStartall } from '../cluster/startall.ts'
 import { listNodeStorages } from '../cluster/storage-problems.ts'
 import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
+import { findCondition, findPresence } from '../power/presence/presence.ts'
+import { nodeToHostName } from '../state/node-hosts.ts'
 import { Draft } from '../state/draft.ts'
 import type { LossCause } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
+import { isGuestPending } from '../queries/plan-progress.ts'
+import { activePowerOutage } from '../queries/supply.ts'
+import { guestKey } from '../ups/guests/progress.ts'
 import { isExcludedFromRecovery } from './recover.ts'
 import { isClusterKnown } from './start/lost-guests.ts'
 import { checkStartall, listGuestsAddedByBoot, listRivals } from './start/readiness.ts'
@@ -36,12 +41,14 @@ type Subject = { readonly state: State; readonly context: ClusterContext; readon
 /** Returns undefined for a template, which cannot run. */
 export function predictComeback(state: State, context: ClusterContext, guest: GuestModel): Comeback | undefined {
   if (guest.template) return undefined
-  return { cases: listCases({ state, context, guest }), exemption: describeExemption(guest) }
+  const recalled = recallGuest(guest, context.evidence.guestRuns?.[guest.id])
+  return { cases: listCases({ state, context, guest: recalled }), exemption: describeExemption(recalled) }
 }
 
 function listCases(subject: Subject): Comeback['cases'] {
   const { context, guest } = subject
   const only = (answer: Answer) => [{ title: 'Now', ...answer }]
+  if (isNodeDown(subject)) return [{ title: `While ${guest.node} is down`, ...predictWhileNodeIsDown(subject) }]
   if (!isClusterKnown(context.model) || guest.running === undefined)
     return only({ verdict: 'unknown', sentence: 'Proxmox has not reported its state recently.' })
   const loss = findLoss(context.evidence.guestRuns, guest)
@@ -67,6 +74,39 @@ function listCases(subject: Subject): Comeback['cases'] {
     { title: `After a crash of ${guest.node}`, ...predictAfterCrash(subject) },
     { title: 'After a kill for lack of memory', ...predictAfterKill(subject) },
   ]
+}
+
+function getHostName({ state, context, guest }: Subject): string {
+  return nodeToHostName(state, context.model.cluster, guest.node)
+}
+
+/** A node that has left its cluster but still responds may be running its guests. */
+function isNodeDown(subject: Subject): boolean {
+  const { state, context, guest } = subject
+  const host = getHostName(subject)
+  if (findPresence(state, host)?.evidence === 'runs-watchdog') return false
+  const isOffline = context.model.nodes.some(({ name, online }) => name === guest.node && online === false)
+  return findCondition(state, host) === 'down' || (isOffline && state.liveHosts[host]?.failures !== 0)
+}
+
+/** The record explains a stop only once the node is back. Until then, a guest without a stop task counts as lost. */
+function predictWhileNodeIsDown(subject: Subject): Answer {
+  const { state, context, guest } = subject
+  const { node, onboot } = guest
+  const run = context.evidence.guestRuns?.[guest.id]
+  if (isManagedByHa(guest)) return { verdict: 'ha', sentence: 'HA decides whether and where it is started again.' }
+  if (onboot) return { verdict: 'yes', sentence: `It has "Start at boot", so Proxmox starts it once ${node} is back.` }
+  if (onboot === undefined || run === undefined)
+    return { verdict: 'unknown', sentence: `The watchdog had not seen it before ${node} went down.` }
+  if (run.stop?.cause === 'update') return { verdict: 'held', sentence: 'The update that stopped it starts it again.' }
+  const progress = activePowerOutage(state)?.guests[guestKey({ cluster: context.model.cluster, guest: guest.id })]
+  if (progress !== undefined && !progress.isUnwanted && isGuestPending(progress))
+    return { verdict: 'yes', sentence: `The power failure plan starts it once the power and ${node} are back.` }
+  const loss = findLoss(context.evidence.guestRuns, guest)
+  const wasStopped = run.stop !== undefined || (run.task?.kind ?? 'start') !== 'start'
+  if (loss === undefined && (wasStopped || findPresence(state, getHostName(subject))?.stop !== undefined))
+    return { verdict: 'no', sentence: 'It has no "Start at boot", and no failure is known to have stopped it.' }
+  return askWatchdog(subject, loss?.cause ?? 'node-failure', `The watchdog starts it once ${node} and its storage are back.`)
 }
 
 function predictAfterCrash(subject: Subject): Answer {

@@ -1,7 +1,8 @@
 import type { GuestRun } from '../cluster/guest-runs.ts'
-import type { GuestApplications } from '../state/features/applications.ts'
+import type { Application, GuestApplications } from '../state/features/applications.ts'
 import { type GuestRecord, LIFE_SIGNS, type LifeSign, type SignWait } from '../state/features/guests.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { findAllowanceMs } from './applications/allowances.ts'
 import { listWatched } from './applications/health.ts'
 
 // This file decides which signs of life a guest has, and whether it has yet to show one after a failure.
@@ -52,11 +53,16 @@ export function listApplicationSigns(guest: GuestApplications, maxAgeMs = Infini
   if (!isCurrent || excuse !== undefined) return []
   return listWatched(guest)
     .filter(({ id }) => health[id]?.reply.outcome === 'answered')
-    .map(({ origin }) => (origin === 'found' ? 'found-application' : 'application'))
+    .map((application) => toSign(guest, application))
+}
+
+/** The silence of an application that may be off says as little about its guest as that of one that was only found. */
+function toSign(guest: GuestApplications, { id, origin }: Application): LifeSign {
+  return origin === 'found' || findAllowanceMs(guest, id) !== undefined ? 'found-application' : 'application'
 }
 
 /** Leaves out the signs that the owner has turned off since they worked. */
 export function listEnabledSigns(kinds: readonly LifeSign[], guest: GuestApplications, hasAgent = true): LifeSign[] {
-  const hasApplication = listWatched(guest).some(({ origin }) => origin !== 'found')
+  const hasApplication = listWatched(guest).some((application) => toSign(guest, application) === 'application')
   return kinds.filter((kind) => (kind !== 'agent' || hasAgent) && (kind !== 'application' || hasApplication))
 }

@@ -1,9 +1,8 @@
 import { formatCount, formatDurationText } from '../format.ts'
-import type { RestartEvidence } from '../state/features/applications.ts'
+import { DOWN_AFTER_MS, type RestartEvidence } from '../state/features/applications.ts'
 import type { RecordedReset, ResetEvidence } from '../state/features/guests.ts'
 import { DAY_MS, elapsedMs } from '../time.ts'
 import { hasPanicked, inactiveMs } from './activity.ts'
-import { DOWN_AFTER_MS } from './applications/health.ts'
 import { MAX_DAILY_RESTARTS } from './applications/restart.ts'
 
 /** Lists the evidence for a reset or a restart, or for one that only dry-run mode prevented. No decision reads these lines. */
@@ -17,7 +16,7 @@ export function describeResetBasis({ evidence, heldBy }: RecordedReset): string[
 function describeDeadApplications({ applications, recentRestarts }: RestartEvidence): string[] {
   const down = applications.filter(({ isDown }) => isDown)
   return [
-    `Applications: ${down.length} of ${applications.length} had failed for ${formatDurationText(DOWN_AFTER_MS)}, none of them with a 503.`,
+    `Applications: ${down.length} of ${applications.length} had failed for at least ${formatDurationText(DOWN_AFTER_MS)}, none of them with a 503.`,
     'Guest: it had answered in this run, still had its address, and had no lock, task or pending change.',
     'Cluster: it had quorum, the guest’s storage was active, and no other guest had failed with it.',
     `Earlier restarts: ${recentRestarts} of ${MAX_DAILY_RESTARTS} in 24 hours.`,

@@ -481,6 +481,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...keep('mayRestart', 'chosenMs', 'restarts', 'rebootRequestedS'),
     applications: 'omit',
     address: 'omit',
+    absences: 'omit',
     logins: 'omit',
     protocols: 'omit',
     run: 'omit',

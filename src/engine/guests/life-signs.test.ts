@@ -17,6 +17,7 @@ const AGENT = { agent: true }
 const PING = { address: '192.0.2.7', replying: '192.0.2.7' }
 const [NODE_ADDRESS, SHARED_ADDRESS] = ['192.0.2.11', '192.0.2.12']
 const APPLICATION = { application: 'confirmed' }
+const SLEEPY = { ...APPLICATION, downAfterMs: 60 * MINUTE_MS }
 const FOUND = { application: 'found' }
 
 /** Returns a guest that has shown these signs for two minutes. */
@@ -27,7 +28,7 @@ async function open(signs) {
   const run = { node: 'pve1', upMs: 1 }
   const journal = new MemoryServiceJournal()
   const state = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
-  const checks = signs.application ? [{ id: '80', origin: signs.application }] : []
+  const checks = signs.application ? [{ id: '80', origin: signs.application, downAfterMs: signs.downAfterMs }] : []
   const deps = {
     journal,
     watch: MODEL,
@@ -86,6 +87,9 @@ test.each([AGENT, PING, APPLICATION])(
 test.each([
   ['it had no sign', {}, {}, false],
   ['it had only a found application', FOUND, {}, false],
+  ['it had only an application that may be off', SLEEPY, {}, false],
+  ['an application that may be off answers', { ...AGENT, ...SLEEPY }, SLEEPY, false],
+  ['its agent is silent beside an application that may be off', { ...AGENT, ...SLEEPY }, {}, true],
   ['a found application answers', { ...AGENT, ...FOUND }, FOUND, false],
   ['one of two signs returns', { ...AGENT, ...PING }, PING, false],
   ['it shows a sign that it did not have', AGENT, PING, true],

@@ -94,6 +94,22 @@ test('without the journal, the screen promises nothing after a kill', async () =
   expect(await night.comesBack('minecraft')).toBe(false)
 })
 
+test.each([
+  ['a standalone node', LONE, undefined, 'yes'],
+  ['a node of a cluster', HA, undefined, 'yes'],
+  ['the node of an exempt guest', LONE, tag('minecraft'), 'no'],
+  ['the node of a stopped guest', LONE, (night) => night.act('guest-shutdown', { guest: 'minecraft' }), 'no'],
+])('while %s is down, the screen says whether the guest will come back', async (_, spec, change, verdict) => {
+  const night = await open(spec)
+  const { node } = night.guest('minecraft')
+  change?.(night)
+  await night.wait(2)
+  night.act('hang', { host: node })
+  await night.wait(1)
+  expect((await readScreen(night)).cases).toMatchObject([{ title: `While ${node} is down`, verdict }])
+  expect(await night.comesBack('minecraft', 12)).toBe(verdict === 'yes')
+})
+
 test('a watchdog whose own guest would stay down promises nothing', async () => {
   const prepare = (_, guest) => Object.assign(guest('dogbox'), { onboot: false })
   const night = await open(INSIDE, { prepare })

@@ -1,8 +1,8 @@
 import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { capitalize, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import { isWorthRinging } from '../../guests/applications/outlook.ts'
+import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import type { Check, CheckAlert, ClusterContext, Finding } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
@@ -40,7 +40,20 @@ function describeFailures(
   )
   const place = address === undefined || failed.some(({ host }) => host !== undefined) ? '' : ` at ${address}`
   const doubt = isAddressConfirmed ? '' : ' The guest has not confirmed that it still has this address.'
-  return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${doubt}`
+  return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${describeExcess(failed)}${doubt}`
+}
+
+function describeExcess(failed: readonly ApplicationStatus[]): string {
+  const allowancesMs = failed.flatMap(({ downAfterMs }) => downAfterMs ?? [])
+  if (allowancesMs.length === 0) return ''
+  return ` This has lasted for more than the ${formatDurationText(Math.max(...allowancesMs))} that you allow.`
+}
+
+/** Explains the end of an alert about an application that is still off, and has been given more time. */
+function describeAllowance(guest: GuestModel, applications: readonly ApplicationStatus[]): string | undefined {
+  const off = applications.find(({ state, downAfterMs }) => state === 'failing' && downAfterMs !== undefined)
+  if (off?.downAfterMs === undefined) return undefined
+  return `${formatGuestName(guest)} still does not answer on ${off.title}, which may be off for ${formatDurationText(off.downAfterMs)}.`
 }
 
 function explainNoRestart({ guest, mayRestart, restart, restartHold, isRebootOutstanding }: ReportedGuest): string {
@@ -97,8 +110,8 @@ const applicationDown: CheckAlert = {
   severity: 'critical',
   subjectKind: ['vmid', 'application'],
   description:
-    'An application that you have confirmed, added or configured has failed for six minutes in a running guest or is in a restart loop, or a restart has not cured one.',
-  firstStep: 'Open the guest’s console, and check the application and its log.',
+    'An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one.',
+  firstStep: 'Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} is down`,
@@ -112,7 +125,8 @@ const applicationDown: CheckAlert = {
   describeResolution(subject, context) {
     const { guest, application } = findSubject(subject, context)
     if (guest === undefined) return `Guest ${subject.split('/')[0]} was removed.`
-    if (application?.state !== 'up') return describeRetirement(guest)
+    if (application === undefined) return describeRetirement(guest)
+    if (application.state !== 'up') return describeAllowance(guest, [application]) ?? describeRetirement(guest)
     const { title, name, host } = application
     return `${(name ?? host) === undefined ? capitalize(title) : title} in ${formatGuestName(guest)} answers again.`
   },
@@ -122,8 +136,8 @@ const applicationMissing: CheckAlert = {
   ...applicationDown,
   severity: 'warning',
   description:
-    'An application that the watchdog has found by itself has failed for six minutes in a running guest or is in a restart loop. It may be dead, or it may have been removed.',
-  firstStep: 'Check it in the guest. If you have removed it, choose "Stop watching" in the watchdog’s web UI.',
+    'An application that the watchdog has found by itself has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed.',
+  firstStep: 'Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.',
   isReportedOnce: true,
   summary: (subjectName) => `${subjectName} has stopped answering`,
   findProblems: (context) =>
@@ -182,8 +196,10 @@ const applicationRestart: CheckAlert = {
     const wasRestarted = announcedAt !== undefined && lastRestartMs > announcedAt.wallMs
     if (listUncured(reported, context).length > 0)
       return wasRestarted ? `The restart of ${name} had not helped in time.` : `The restart of ${name} was called off.`
+    const allowance = describeAllowance(guest, applications)
+    if (allowance !== undefined && !wasRestarted) return `The restart was called off. ${allowance}`
     const titles = applications.flatMap(({ state, title }) => (state === 'up' ? title : []))
-    if (titles.length === 0) return describeRetirement(guest)
+    if (titles.length === 0) return allowance ?? describeRetirement(guest)
     return `${name} answers again on ${formatShortList(titles)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
   },
 }

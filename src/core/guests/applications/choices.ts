@@ -146,9 +146,10 @@ function store({ policy, record, now }: GuestApplications, application: Applicat
       `A guest can have ${MAX_APPLICATIONS} applications. List further ones in the configuration.`,
     )
   const down = record.down.filter(({ id }) => id !== application.id || !application.isIgnored)
+  const absences = record.absences?.filter(({ id }) => id !== application.id || !application.isIgnored)
   return {
     ok: true,
-    record: { ...record, applications: [...others, application], down, chosenMs: now.wallMs },
+    record: { ...record, absences, applications: [...others, application], down, chosenMs: now.wallMs },
     clause: `${verb} ${formatApplication(application)} in`,
   }
 }

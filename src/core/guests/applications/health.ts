@@ -1,22 +1,14 @@
 import { STATUS_EXPIRY_S } from '../../cluster/node-times.ts'
 import type { Hold } from '../../codes.ts'
-import type {
-  Application,
-  ApplicationHealth,
-  ApplicationObservations,
-  ApplicationRecord,
-  ApplicationReply,
-  ApplicationRun,
-  DownApplication,
-  GuestApplications,
+import { type Application, type ApplicationAbsence, type ApplicationHealth, type ApplicationObservations, type ApplicationRecord, type ApplicationReply, type ApplicationRun, DOWN_AFTER_MS, type DownApplication, type GuestApplications,
 } from '../../state/features/applications.ts'
 import { addMs, elapsedMs, HOUR_MS, MINUTE_MS } from '../../time.ts'
+import { findAbsence, findAllowanceMs, mayBeOff } from './allowances.ts'
 import { COMMON_APPLICATIONS } from './ports.ts'
-import { findLoopStart, followInstability, STABLE_AFTER_MS } from './restart-loops.ts'
+import { findLoopStart, followInstability, LOOP_WINDOW_MS, STABLE_AFTER_MS } from './restart-loops.ts'
 
 // This file decides from the replies to probes which applications are watched, and which are down.
 
-export const DOWN_AFTER_MS = 6 * MINUTE_MS
 /** An application that has not answered since its guest booted is given this long. */
 const SLOW_START_MS = 15 * MINUTE_MS
 /** One answer does not end an outage, because an application that keeps crashing answers now and then. */
@@ -82,7 +74,7 @@ export function recordReplies(
   return { ...observations, health, excuse: undefined }
 }
 
-/** After an excuse, an application has to fail, or to recover, for the whole time again. */
+/** After an excuse, an application has to fail, or to recover, for the usual time again. Its absence goes on. */
 export function recordExcuse(observations: ApplicationObservations, excuse: Hold): ApplicationObservations {
   const entries = Object.entries(observations.health).map(([id, health]) => [
     id,
@@ -153,11 +145,17 @@ function mayBeStarting(guest: GuestApplications, id: string): boolean {
 
 /** Reports whether the current probes prove that an application is down. */
 export function isProvenDown(guest: GuestApplications, id: string): boolean {
-  return isOverdue(guest, id) || findLoopStart(guest.observations.health[id], guest.now) !== undefined
+  const isLooping = findLoopStart(guest.observations.health[id], guest.now) !== undefined
+  return (hasKeptFailing(guest, id) || isLooping) && !mayBeOff(guest, id)
 }
 
-/** Reports whether an application has failed for six minutes without a break. Only that can justify a restart. */
+/** Reports whether an application is down, and not just in a restart loop. Only that can justify a restart. */
 export function isOverdue(guest: GuestApplications, id: string): boolean {
+  return hasKeptFailing(guest, id) && !mayBeOff(guest, id)
+}
+
+/** Reports whether an application has failed for six minutes without a break. */
+function hasKeptFailing(guest: GuestApplications, id: string): boolean {
   return !mayBeStarting(guest, id) && (measureOutcomeMs(guest, id, 'failed') ?? 0) >= DOWN_AFTER_MS
 }
 
@@ -177,15 +175,35 @@ export function updateRecord(guest: GuestApplications, outagesMs: ReadonlySet<nu
   const hasAnswered = watched.some(
     ({ id, host }) => host === undefined && observations.health[id]?.reply.outcome === 'answered',
   )
+  const down = watched.flatMap(({ id }) => followDown(guest, id, outagesMs) ?? [])
+  const downIds = new Set(down.map(({ id }) => id))
+  const absences = watched
+    .filter(({ id }) => findAllowanceMs(guest, id) !== undefined)
+    .flatMap(({ id }) => (downIds.has(id) ? findAbsence(guest, id) : followAbsence(guest, id)) ?? [])
   return {
     ...record,
     applications: [...record.applications, ...learned],
     address: hasAnswered ? observations.address : record.address,
-    down: watched.flatMap(({ id }) => followDown(guest, id, outagesMs) ?? []),
+    down,
+    absences: absences.length === 0 ? undefined : absences,
   }
 }
 
+/** An absence is stored only once another application would be down, so that a short failure costs no write. */
+function followAbsence(guest: GuestApplications, id: string): ApplicationAbsence | undefined {
+  const health = guest.observations.health[id]
+  const absence = findAbsence(guest, id)
+  const answeredMs = measureOutcomeMs(guest, id, 'answered')
+  if (answeredMs !== undefined) return absence?.isLooping && answeredMs < STABLE_AFTER_MS ? absence : undefined
+  const loopStart = findLoopStart(health, guest.now)
+  const since = absence?.since ?? loopStart ?? (hasKeptFailing(guest, id) ? health?.since : undefined)
+  if (since === undefined) return undefined
+  if ((measureOutcomeMs(guest, id, 'failed') ?? 0) >= LOOP_WINDOW_MS) return { id, since }
+  return { id, since, isLooping: loopStart !== undefined || absence?.isLooping }
+}
+
 function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet<number>): DownApplication | undefined {
+  if (mayBeOff(guest, id)) return undefined
   const { observations, now } = guest
   const down = findDown(guest, id)
   const loopStart = findLoopStart(observations.health[id], now)
@@ -197,7 +215,8 @@ function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet
   const isAddressFresh =
     observations.network !== undefined && elapsedMs(observations.network.at, now) < FRESH_ADDRESS_MS
   if (!isProvenDown(guest, id) || !isAddressFresh) return undefined
-  const sinceMs = Math.round(loopStart?.wallMs ?? now.wallMs - (measureOutcomeMs(guest, id, 'failed') ?? 0))
+  const since = findAbsence(guest, id)?.since ?? loopStart ?? observations.health[id]?.since ?? now
+  const sinceMs = Math.round(now.wallMs - elapsedMs(since, now))
   const outageMs = [...outagesMs].find((startMs) => Math.abs(startMs - sinceMs) <= SAME_OUTAGE_MS) ?? sinceMs
   return { id, sinceMs, outageMs, isLooping }
 }
@@ -205,6 +224,7 @@ function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet
 /** Returns when the latest of a guest's current failures began, whether or not it has lasted for six minutes. */
 export function findLatestFailureMs(guest: GuestApplications): number | undefined {
   const times = listWatched(guest).flatMap(({ id }) => {
+    if (mayBeOff(guest, id)) return []
     const failingMs = measureOutcomeMs(guest, id, 'failed')
     return findDown(guest, id)?.sinceMs ?? (failingMs === undefined ? [] : guest.now.wallMs - failingMs)
   })

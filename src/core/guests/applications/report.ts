@@ -1,5 +1,6 @@
 import type { Hold } from '../../codes.ts'
 import type { Application, ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
+import { findAllowanceMs } from './allowances.ts'
 import { findDown, isOnlyLooping, isProvenDown, listApplications, listLearning, listWatched } from './health.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer } from './protocols.ts'
@@ -55,6 +56,7 @@ function toStatus(
     down: findDown(watched, id),
     watchesOnly: findShallowAnswer(watched, application),
     history: watched.record.history?.[id],
+    downAfterMs: findAllowanceMs(watched, id),
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
     isUnchecked: excuse === undefined && reply?.outcome === 'unknown',

@@ -4,7 +4,7 @@ import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 // This file recognizes an application that keeps crashing, and answers for a while after each of its restarts.
 
 export const STABLE_AFTER_MS = 5 * MINUTE_MS
-const LOOP_WINDOW_MS = 15 * MINUTE_MS
+export const LOOP_WINDOW_MS = 15 * MINUTE_MS
 /** One more restart just after the repair of a long outage is not a loop. */
 const MIN_FAILURES_AFTER_ANSWER = 3
 

@@ -67,6 +67,14 @@ export type DownApplication = {
   readonly isLooping?: true
 }
 
+/** The current failure of an application that may be off for longer than usual. It outlasts excuses and restarts. */
+export type ApplicationAbsence = {
+  readonly id: string
+  readonly since: Instant
+  /** Set during a restart loop, in which a single answer does not end the absence. */
+  readonly isLooping?: true
+}
+
 export const RESTART_STAGES = ['announced', 'cancelled', 'sent', 'failed'] as const
 
 /** The one restart that an outage may have. */
@@ -108,6 +116,7 @@ export type ApplicationRecord = {
   readonly logins?: Readonly<Record<string, 'asked' | 'counted'>>
   /** The protocols of the ports that have been tried with and without TLS, by ID. */
   readonly protocols?: Readonly<Record<string, ApplicationProtocol>>
+  readonly absences?: readonly ApplicationAbsence[]
   readonly run?: ApplicationRun
   readonly down: readonly DownApplication[]
   /** The periods of each application, by ID and oldest first. They are only displayed, and decide nothing. */
@@ -220,7 +229,7 @@ export type ApplicationStatus = Application & {
   /** A name for people, such as `Jellyfin (port 8096)`. */
   readonly title: string
   readonly url?: string
-  /** `failing` has not lasted for six minutes yet, and `learning` has not answered for an hour yet. */
+  /** `failing` has not lasted long enough to be `down`, and `learning` has not answered for an hour yet. */
   readonly state: (typeof APPLICATION_STATES)[number]
   /** The result of the last probe, or why there was none. */
   readonly detail?: string

@@ -99,7 +99,7 @@ export class ApplicationChecker {
     const excuse = findExcuse(guest, surroundings)
     if (excuse === undefined) return false
     this.#tracker.observe(guest, recordExcuse(observations, excuse))
-    if (isRetired(guest, surroundings)) this.#tracker.update(guest, { down: [] })
+    if (isRetired(guest, surroundings)) this.#tracker.update(guest, { down: [], absences: undefined })
     return true
   }
 

@@ -1,0 +1,27 @@
+import { type ApplicationAbsence, DOWN_AFTER_MS, type GuestApplications } from '../../state/features/applications.ts'
+import { addMs, elapsedMs } from '../../time.ts'
+
+// This file knows how long the owner allows an application to be off, and whether that time is over.
+
+/** Returns undefined for an application that has the usual six minutes. */
+export function findAllowanceMs({ policy, record }: GuestApplications, id: string): number | undefined {
+  const check = policy.checks.find((each) => each.id === id)
+  const chosen = check === undefined ? record.applications.find((each) => each.id === id) : undefined
+  const downAfterMs = check?.downAfterMs ?? policy.downAfterMs ?? chosen?.downAfterMs
+  return downAfterMs === DOWN_AFTER_MS ? undefined : downAfterMs
+}
+
+/** If an application was already down when it got its allowance, its absence began with that outage. */
+export function findAbsence({ record, now }: GuestApplications, id: string): ApplicationAbsence | undefined {
+  const stored = record.absences?.find((each) => each.id === id)
+  const down = record.down.find((each) => each.id === id)
+  return stored ?? (down && { id, since: addMs(now, down.sinceMs - now.wallMs), isLooping: down.isLooping })
+}
+
+/** Reports whether an application has an allowance that it has not used up. */
+export function mayBeOff(guest: GuestApplications, id: string): boolean {
+  const allowanceMs = findAllowanceMs(guest, id)
+  if (allowanceMs === undefined) return false
+  const absence = findAbsence(guest, id)
+  return absence === undefined || elapsedMs(absence.since, guest.now) < allowanceMs
+}
