@@ -58,6 +58,7 @@ const guestApplicationsSchema = z.object({
   isAddressConfirmed: z.boolean(),
   notWatched: reasonSchema.optional().describe('why none of its applications is watched'),
   applications: z.array(applicationSchema),
+  downAfterMs: z.number().optional().describe('the guest’s `downAfter` in the configuration'),
   restart: z.object({
     isAllowed: z.boolean(),
     isConfigured: z.boolean().describe('whether the configuration sets `isAllowed`'),

@@ -205,6 +205,7 @@ export type ProblemRow = Pick<
   readonly guestActions?: readonly GuestAction[]
   /** The remedies of its alerts. */
   readonly alertRemedies?: readonly AlertRemedy[]
+  readonly downAfterOffers?: readonly DownAfterOffer[]
 }
 
 export type TimelineRow = StatusMessage & {
@@ -353,6 +354,12 @@ export type ApplicationAction = Omit<ApplicationChoiceRequest, 'by'> & {
   readonly name: string
 }
 
+/** The times for which the owner can allow the application `id` to be off. */
+export type DownAfterOffer = Pick<ApplicationAction, 'cluster' | 'guest' | 'name'> & {
+  readonly id: string
+  readonly choicesMs: readonly number[]
+}
+
 type AlertRemedy =
   | ApplicationAction
   /** Acknowledges the alert `id`, which announces a restart. `name` has the form `CLUSTER/qemu/100`. */
@@ -445,6 +452,7 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary' | 'ign
   readonly acknowledgedBy?: string
   readonly muted?: 'silence' | 'ignore' | 'inhibition'
   readonly remedy?: AlertRemedy
+  readonly downAfterOffers?: readonly DownAfterOffer[]
   /** The matchers that would silence this alert. */
   readonly matchers: readonly string[]
 }

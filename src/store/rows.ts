@@ -402,7 +402,10 @@ const guestApplicationsRowSchema = z.looseObject({
       }),
     )
     .readonly(),
-  absences: z.array(z.looseObject({ id: z.string(), since: timestampSchema })).readonly().optional(),
+  absences: z
+    .array(z.looseObject({ id: z.string(), since: timestampSchema }))
+    .readonly()
+    .optional(),
   protocols: z.record(z.string(), z.enum(APPLICATION_PROTOCOLS)).optional(),
   run: z
     .looseObject({

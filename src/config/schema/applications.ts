@@ -71,7 +71,9 @@ const checkSchema = section({
     .optional()
     .describe('A URL to request instead of a port, such as a name behind a proxy. Its certificate is not checked.'),
   essential: z.boolean().default(false).describe('Whether the failure of this application alone justifies a restart.'),
-  downAfter: downAfterSchema.describe('How long it may be off before it counts as down. Default: the guest’s `downAfter`, or 6m.'),
+  downAfter: downAfterSchema.describe(
+    'How long it may be off before it counts as down. Default: the guest’s `downAfter`, or 6m.',
+  ),
 }).superRefine((check, context) => {
   const message = findCheckError(check)
   if (message !== undefined) context.addIssue({ code: 'custom', message })
@@ -87,7 +89,9 @@ const guestSchema = section({
       'Reboot the guest if all its watched applications are down, or an essential one is. This is announced five minutes ' +
         'ahead. Requires VM.PowerMgmt. By default, the choice on the guest’s screen applies.',
     ),
-  downAfter: downAfterSchema.describe('How long each of its applications may be off before it counts as down. By default, the choice on the page applies, or 6m.'),
+  downAfter: downAfterSchema.describe(
+    'How long each of its applications may be off before it counts as down. By default, the choice on the page applies, or 6m.',
+  ),
   checks: z
     .array(checkSchema)
     .max(MAX_CHECKS)

@@ -12,12 +12,12 @@ import { listNodeStorages } from '../cluster/storage-problems.ts'
 import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
 import { findCondition, findPresence } from '../power/presence/presence.ts'
-import { nodeToHostName } from '../state/node-hosts.ts'
-import { Draft } from '../state/draft.ts'
-import type { LossCause } from '../state/features/guest-repairs.ts'
-import type { State } from '../state/types.ts'
 import { isGuestPending } from '../queries/plan-progress.ts'
 import { activePowerOutage } from '../queries/supply.ts'
+import { Draft } from '../state/draft.ts'
+import type { LossCause } from '../state/features/guest-repairs.ts'
+import { nodeToHostName } from '../state/node-hosts.ts'
+import type { State } from '../state/types.ts'
 import { guestKey } from '../ups/guests/progress.ts'
 import { isExcludedFromRecovery } from './recover.ts'
 import { isClusterKnown } from './start/lost-guests.ts'
@@ -106,7 +106,11 @@ function predictWhileNodeIsDown(subject: Subject): Answer {
   const wasStopped = run.stop !== undefined || (run.task?.kind ?? 'start') !== 'start'
   if (loss === undefined && (wasStopped || findPresence(state, getHostName(subject))?.stop !== undefined))
     return { verdict: 'no', sentence: 'It has no "Start at boot", and no failure is known to have stopped it.' }
-  return askWatchdog(subject, loss?.cause ?? 'node-failure', `The watchdog starts it once ${node} and its storage are back.`)
+  return askWatchdog(
+    subject,
+    loss?.cause ?? 'node-failure',
+    `The watchdog starts it once ${node} and its storage are back.`,
+  )
 }
 
 function predictAfterCrash(subject: Subject): Answer {

@@ -1,5 +1,6 @@
 import type { ApplicationChoiceRequest, ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
 import type { AlertRow } from '../../api/page.ts'
+import { formatDownAfter } from '../../api/text/down-after.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { formatApplication, getApplicationId } from '../../core/guests/applications/ports.ts'
 import { isApplicationAlert } from '../../core/problems/grouping/correlation-rules.ts'
@@ -7,12 +8,14 @@ import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { buildApplicationsView } from '../views/applications.ts'
+import { previewDownAfter } from './down-after.ts'
 import { findGuests } from './guests.ts'
 import type { PreviewDetails } from './preview-order.ts'
 
 // This file offers and previews the page's actions on applications.
 
-const WILL_RING = 'If it fails for six minutes, you will get a critical alert.'
+const describeRing = (downAfterMs: number | undefined) =>
+  `If it fails for ${formatDownAfter(downAfterMs)}, you will get a critical alert.`
 
 function findRecord(state: State, { source, labels }: Incident) {
   const isOwn = source === 'own' && isApplicationAlert(labels.alertname)
@@ -51,7 +54,9 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
   if (choice.do === 'allow-restart') return previewRestartConsent(daemon.state(), view, choice.isAllowed)
   if (choice.do === 'add') {
     const title = formatApplication({ ...choice, id: getApplicationId(choice), origin: 'added' })
-    return { will: [`The watchdog will probe ${title} in ${view.title} about once a minute.`, WILL_RING] }
+    return {
+      will: [`The watchdog will probe ${title} in ${view.title} about once a minute.`, describeRing(view.downAfterMs)],
+    }
   }
   const application = view.applications.find(({ id }) => id === choice.id)
   if (application === undefined)
@@ -59,7 +64,7 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
   const subject = `${application.title} in ${view.title}`
   switch (choice.do) {
     case 'confirm':
-      return { will: [`The watchdog will watch ${subject}.`, WILL_RING] }
+      return { will: [`The watchdog will watch ${subject}.`, describeRing(application.downAfterMs)] }
     case 'unconfirm':
       return previewUndoneConfirmation(subject, application)
     case 'rename':
@@ -71,10 +76,15 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
         will: [`The watchdog will neither probe nor report ${subject}, until you undo this on the guest’s screen.`],
       }
     case 'set-down-after':
-      return { will: [`This changes how long ${subject} may be off.`] }
+      return previewDownAfter(subject, application, choice.downAfterMs)
     case 'mark-essential': {
       const effect = choice.isEssential ? 'will be enough' : 'will no longer be enough'
-      return { will: [`A failure of ${subject} ${effect} to restart the guest, if restarts are allowed.`, WILL_RING] }
+      return {
+        will: [
+          `A failure of ${subject} ${effect} to restart the guest, if restarts are allowed.`,
+          describeRing(application.downAfterMs),
+        ],
+      }
     }
   }
 }

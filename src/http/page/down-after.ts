@@ -19,7 +19,9 @@ export function listDownAfterOffers(daemon: Daemon, { source, labels }: Incident
   if (model === undefined || guest === undefined) return undefined
   const { applications = [] } = getCheckContext(model).evidence.applications?.describe(guest) ?? {}
   return applications
-    .filter(({ id, state, isDownAfterConfigured }) => id === (alertedId ?? id) && state === 'down' && !isDownAfterConfigured)
+    .filter(
+      ({ id, state, isDownAfterConfigured }) => id === (alertedId ?? id) && state === 'down' && !isDownAfterConfigured,
+    )
     .flatMap(({ id, title, downAfterMs = 0 }) => {
       const choicesMs = DOWN_AFTER_CHOICES_MS.filter((ms) => ms > downAfterMs)
       const name = `${title} in guest ${guest.vmid}`
@@ -27,7 +29,11 @@ export function listDownAfterOffers(daemon: Daemon, { source, labels }: Incident
     })
 }
 
-export function previewDownAfter(subject: string, { state }: ApplicationView, downAfterMs: number | undefined): PreviewDetails {
+export function previewDownAfter(
+  subject: string,
+  { state }: ApplicationView,
+  downAfterMs: number | undefined,
+): PreviewDetails {
   const time = formatDownAfter(downAfterMs)
   const isOff = state === 'down' || state === 'failing'
   return {
@@ -36,6 +42,7 @@ export function previewDownAfter(subject: string, { state }: ApplicationView, do
       ...(isOff ? ['It is off now, and the time so far counts.'] : []),
       'A guest that is stopped, hung or lost is reported as soon as before.',
     ],
-    against: downAfterMs === undefined ? [] : [`A real failure of this application will go unreported for ${time} too.`],
+    against:
+      downAfterMs === undefined ? [] : [`A real failure of this application will go unreported for ${time} too.`],
   }
 }

@@ -17,6 +17,7 @@ import { listOutletViews } from '../views/power.ts'
 import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { findApplicationRemedy } from './applications.ts'
+import { listDownAfterOffers } from './down-after.ts'
 import { assessGuests, buildGuestSections } from './guest-tiles.ts'
 import { buildHeadline } from './headline.ts'
 import { buildHostRows } from './hosts.ts'
@@ -195,9 +196,10 @@ function buildAlertingSections(daemon: Daemon, now: Instant): AlertingSections {
     const { alerting } = daemon
     if (alerting === undefined) return ALERTING_UNAVAILABLE
     const status = alerting.status()
-    const alerts = buildAlertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }), (incident) =>
-      findApplicationRemedy(daemon.state(), incident),
-    )
+    const alerts = buildAlertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }), (incident) => ({
+      remedy: findApplicationRemedy(daemon.state(), incident),
+      downAfterOffers: listDownAfterOffers(daemon, incident),
+    }))
     const firingCount = Object.values(status.firing).reduce((sum, count) => sum + count, 0)
     return {
       undelivered: listDeliveryWarnings(toAlertingSummary(status, now)),

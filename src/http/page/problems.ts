@@ -50,6 +50,7 @@ export function buildProblemRows(
       remedy: advised?.remedy ?? findRemedy(problem, status, models),
       guestActions: listGuestActions(problem, models),
       alertRemedies: listAlertRemedies(problem, alerts),
+      downAfterOffers: collectDownAfterOffers(problem, alerts),
     }
   })
 }
@@ -83,6 +84,14 @@ const MAX_ALERT_REMEDIES = 5
 function listAlertRemedies(problem: Problem, alerts: readonly AlertRow[]): ProblemRow['alertRemedies'] {
   const remedies = alerts.flatMap(({ id, remedy }) => (remedy && problem.alerts.includes(id) ? remedy : []))
   return remedies.length === 0 ? undefined : remedies.slice(0, MAX_ALERT_REMEDIES)
+}
+
+function collectDownAfterOffers(problem: Problem, alerts: readonly AlertRow[]): ProblemRow['downAfterOffers'] {
+  const offers = alerts.flatMap(({ id, downAfterOffers }) =>
+    downAfterOffers && problem.alerts.includes(id) ? downAfterOffers : [],
+  )
+  const byName = new Map(offers.map((offer) => [offer.name, offer]))
+  return offers.length === 0 ? undefined : [...byName.values()].slice(0, MAX_ALERT_REMEDIES)
 }
 
 /** If the advice for a failed host names a command, returns the equivalent button and advice that names the button. */

@@ -180,7 +180,7 @@ function buildStorageRows(storages: readonly ClusterStorage[]): ClusterRow['stor
 /** Returns the alert rows. Alerts that are neither acknowledged nor muted come first, ordered by severity. */
 export function buildAlertRows(
   firing: readonly Incident[],
-  findRemedy: (incident: Incident) => AlertRow['remedy'],
+  findRemedies: (incident: Incident) => Pick<AlertRow, 'remedy' | 'downAfterOffers'>,
 ): AlertRow[] {
   const handledRank = ({ acknowledged, muted }: Incident) => Number(acknowledged !== undefined || muted !== undefined)
   return firing
@@ -194,7 +194,7 @@ export function buildAlertRows(
       host: incident.labels.host,
       acknowledgedBy: incident.acknowledged?.by,
       muted: incident.muted?.ignored ? 'ignore' : incident.muted?.by,
-      remedy: findRemedy(incident),
+      ...findRemedies(incident),
       ignorable: findIgnorableSubject(incident),
       matchers: buildSilenceMatchers(incident.labels),
     }))

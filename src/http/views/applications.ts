@@ -45,6 +45,7 @@ export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport):
     isAddressConfirmed,
     notWatched: mapDefined(report.notWatched, toReason),
     applications: report.applications.map((application) => toApplicationView(application, at)),
+    downAfterMs: report.downAfterMs,
     restart: {
       isAllowed: report.mayRestart,
       isConfigured: report.isRestartConfigured,

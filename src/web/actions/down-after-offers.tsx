@@ -12,7 +12,13 @@ export function DownAfterOffers({ offers = [], isNamed }: { offers?: readonly Do
         <ActionButton
           key={downAfterMs}
           label={formatDownAfter(downAfterMs)}
-          action={{ order: 'choose-application', cluster, guest, name, choice: { do: 'set-down-after', id, downAfterMs } }}
+          action={{
+            order: 'choose-application',
+            cluster,
+            guest,
+            name,
+            choice: { do: 'set-down-after', id, downAfterMs },
+          }}
         />
       ))}
     </span>

@@ -3,6 +3,7 @@ import type { Overview, ProblemRow } from '../../api/page.ts'
 import { formatProgressText } from '../../core/problems/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
+import { DownAfterOffers } from '../actions/down-after-offers.tsx'
 import { toRelativeUrl } from '../data/api-client.ts'
 import { formatApproximateAge, getRemainingMs } from '../data/live.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
@@ -189,6 +190,7 @@ function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
       {alertRemedies.map((action) => (
         <ActionButton key={action.name} isNamed={alerts.length > 1} action={action} />
       ))}
+      <DownAfterOffers offers={problem.downAfterOffers} isNamed={alerts.length > 1} />
       {showsDetails && <a href={linkToProblem(problem)}>Details</a>}
       {!showsDetails && link && <SubjectLink {...link} />}
       {runbook && !planned && <a href={toRelativeUrl(`/runbook#${runbook}`)}>Runbook</a>}

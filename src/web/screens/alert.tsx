@@ -83,6 +83,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
             muted={muted?.ignored ? 'ignore' : muted?.by}
             ignorable={alert.ignorable}
             remedy={overview.alerts.find((row) => row.id === id)?.remedy}
+            downAfterOffers={overview.alerts.find((row) => row.id === id)?.downAfterOffers}
             matchers={buildSilenceMatchers(labels)}
           />
         )}

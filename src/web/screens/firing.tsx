@@ -1,6 +1,7 @@
 import type { AlertRow } from '../../api/page.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
+import { DownAfterOffers } from '../actions/down-after-offers.tsx'
 import { formatServerAge } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
@@ -52,10 +53,12 @@ export function AlertButtons({
   matchers,
   ignorable,
   remedy,
-}: Pick<AlertRow, 'id' | 'acknowledgedBy' | 'muted' | 'matchers' | 'ignorable' | 'remedy'>) {
+  downAfterOffers,
+}: Pick<AlertRow, 'id' | 'acknowledgedBy' | 'muted' | 'matchers' | 'ignorable' | 'remedy' | 'downAfterOffers'>) {
   return (
     <div class="row">
       {remedy && <ActionButton action={remedy} />}
+      <DownAfterOffers offers={downAfterOffers} />
       {acknowledgedBy === undefined && muted !== 'ignore' && remedy?.order !== 'cancel-restart' && (
         <ActionButton action={{ order: 'acknowledge', id }} />
       )}

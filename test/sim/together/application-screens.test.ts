@@ -131,6 +131,16 @@ test('ignoring the alert of one application hides its problem, and leaves the gu
   }
 })
 
+test('the problem of an application offers an hour or a day, whether it was found or added', async () => {
+  const offers = (await overview()).problems.flatMap(({ downAfterOffers = [] }) => downAfterOffers)
+  expect(offers).toMatchObject([{ guest: GUEST, id: '8123', choicesMs: [3_600_000, 86_400_000] }])
+  expect((await findAlert('PveApplicationDown')).downAfterOffers).toMatchObject([{ id: '7000/ping' }])
+  const choice = { do: 'set-down-after', id: '7000/ping', downAfterMs: 3_600_000 } as const
+  const action = { order: 'choose-application', cluster: cluster(), guest: GUEST, name: '', choice } as const
+  expect(await act(action)).toContain('until it has been off for an hour')
+  expect(await act({ ...action, choice: { ...choice, downAfterMs: undefined } })).toContain('for six minutes')
+})
+
 test('the problem of an application that was only found ends with its "Stop watching" button', async () => {
   const [remedy] = (await overview()).problems.flatMap(({ alertRemedies = [] }) => alertRemedies)
   expect(await act(remedy!)).toContain('neither probe nor report Home Assistant (port 8123) in app (102)')

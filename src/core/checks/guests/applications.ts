@@ -53,7 +53,7 @@ function describeExcess(failed: readonly ApplicationStatus[]): string {
 function describeAllowance(guest: GuestModel, applications: readonly ApplicationStatus[]): string | undefined {
   const off = applications.find(({ state, downAfterMs }) => state === 'failing' && downAfterMs !== undefined)
   if (off?.downAfterMs === undefined) return undefined
-  return `${formatGuestName(guest)} still does not answer on ${off.title}, which may be off for ${formatDurationText(off.downAfterMs)}.`
+  return `Port ${off.port} in ${formatGuestName(guest)} is still off, which you allow for ${formatDurationText(off.downAfterMs)}.`
 }
 
 function explainNoRestart({ guest, mayRestart, restart, restartHold, isRebootOutstanding }: ReportedGuest): string {
@@ -111,7 +111,8 @@ const applicationDown: CheckAlert = {
   subjectKind: ['vmid', 'application'],
   description:
     'An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one.',
-  firstStep: 'Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.',
+  firstStep:
+    'Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} is down`,
@@ -137,7 +138,8 @@ const applicationMissing: CheckAlert = {
   severity: 'warning',
   description:
     'An application that the watchdog has found by itself has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed.',
-  firstStep: 'Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.',
+  firstStep:
+    'Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.',
   isReportedOnce: true,
   summary: (subjectName) => `${subjectName} has stopped answering`,
   findProblems: (context) =>
@@ -197,7 +199,7 @@ const applicationRestart: CheckAlert = {
     if (listUncured(reported, context).length > 0)
       return wasRestarted ? `The restart of ${name} had not helped in time.` : `The restart of ${name} was called off.`
     const allowance = describeAllowance(guest, applications)
-    if (allowance !== undefined && !wasRestarted) return `The restart was called off. ${allowance}`
+    if (allowance !== undefined && !wasRestarted) return allowance
     const titles = applications.flatMap(({ state, title }) => (state === 'up' ? title : []))
     if (titles.length === 0) return allowance ?? describeRetirement(guest)
     return `${name} answers again on ${formatShortList(titles)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`

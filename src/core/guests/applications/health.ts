@@ -1,6 +1,16 @@
 import { STATUS_EXPIRY_S } from '../../cluster/node-times.ts'
 import type { Hold } from '../../codes.ts'
-import { type Application, type ApplicationAbsence, type ApplicationHealth, type ApplicationObservations, type ApplicationRecord, type ApplicationReply, type ApplicationRun, DOWN_AFTER_MS, type DownApplication, type GuestApplications,
+import {
+  type Application,
+  type ApplicationAbsence,
+  type ApplicationHealth,
+  type ApplicationObservations,
+  type ApplicationRecord,
+  type ApplicationReply,
+  type ApplicationRun,
+  DOWN_AFTER_MS,
+  type DownApplication,
+  type GuestApplications,
 } from '../../state/features/applications.ts'
 import { addMs, elapsedMs, HOUR_MS, MINUTE_MS } from '../../time.ts'
 import { findAbsence, findAllowanceMs, mayBeOff } from './allowances.ts'

@@ -20,6 +20,7 @@ export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Ho
     isAddressConfirmed: address === undefined || network?.addresses.includes(address) === true,
     notWatched: explainNotWatched(watched),
     excuse,
+    downAfterMs: policy.downAfterMs,
     mayRestart: mayRestart(watched),
     isRestartConfigured: policy.mayRestart !== undefined,
     restart: record.restart,

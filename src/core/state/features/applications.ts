@@ -254,6 +254,7 @@ export type ApplicationReport = {
   /** The reason why none of its applications is watched. */
   readonly notWatched?: Hold
   readonly excuse?: Hold
+  readonly downAfterMs?: number
   readonly mayRestart: boolean
   readonly isRestartConfigured: boolean
   readonly isRebootOutstanding?: boolean

@@ -28,10 +28,9 @@ test.each([
   await wait(9)
   choose(allow('8096'))
   await wait(9)
-  expect(guestPosts().at(-1)).toContain('still does not answer')
+  expect(guestPosts().at(-1)).toContain('is still off')
   expect(requests()).toEqual([])
   await wait(5)
-  console.log(guestPosts())
   expect(guestPosts().at(-1)).toContain(level)
 })
 
