@@ -2034,6 +2034,7 @@ paths:
                               downAfterMs: { description: "how long it may be off, if that is more than the usual six minutes", type: number }
                               isDownAfterConfigured: { description: whether only the configuration can change `downAfterMs`, type: boolean }
                             required: [ id, title, protocol, origin, state, isEssential ]
+                        downAfterMs: { description: the guest’s `downAfter` in the configuration, type: number }
                         restart:
                           type: object
                           properties:

@@ -94,6 +94,7 @@ test('on a phone, an operator confirms an application and adds another, but not 
 test('the link in the message about a missing application leads to "Stop watching", which can be undone', async () => {
   openPorts.delete(2283)
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationMissing')}`, { ...SCREENS.phone, as: 'admin' })
+  await shows(page.getByRole('main'), /It may be off for\s*an hour\s*a day/)
   await button(page, 'Stop watching').click()
   await shows(card(page, 'Outcome'), 'stopped watching Immich')
   openPorts.add(2283)

@@ -343,7 +343,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} is down"
-            description: An application that you have confirmed, added or configured has failed for six minutes in a running guest or is in a restart loop, or a restart has not cured one. Open the guest’s console, and check the application and its log.
+            description: An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.
             runbook_url: docs/runbook.md#pveapplicationdown
         - alert: PveApplicationMissing
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationMissing"})
@@ -351,7 +351,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering"
-            description: An application that the watchdog has found by itself has failed for six minutes in a running guest or is in a restart loop. It may be dead, or it may have been removed. Check it in the guest. If you have removed it, choose "Stop watching" in the watchdog’s web UI.
+            description: An application that the watchdog has found by itself has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed. Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.
             runbook_url: docs/runbook.md#pveapplicationmissing
         - alert: PveApplicationRestart
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationRestart"})

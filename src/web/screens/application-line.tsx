@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { ApplicationAction } from '../../api/page.ts'
 import type { ApplicationRow, GuestApplicationRows } from '../../api/page-applications.ts'
-import { DOWN_AFTER_CHOICES_MS, formatDownAfter } from '../../api/text/down-after.ts'
+import { DOWN_AFTER_CHOICES_MS, formatDownAfter, isOffByHabit } from '../../api/text/down-after.ts'
 import { ActionButton, shouldShowActionButtons, startAction } from '../actions/button.tsx'
 import { formatApproximateAge } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
@@ -16,6 +16,7 @@ type Props = { view: GuestApplicationRows; application: ApplicationRow }
 const STATE_BADGES = {
   up: ['ok', 'up'],
   failing: ['warning', 'failing'],
+  off: ['unknown', 'off'],
   down: ['critical', 'down'],
   unknown: ['unknown', 'unknown'],
   learning: ['info', 'just found'],
@@ -47,7 +48,7 @@ export function toAction(
 export function ApplicationLine({ view, application, guestLabel }: Props & { guestLabel?: string }) {
   const { id, title, state, origin, availability, outlook } = application
   const [isOpen, setOpen] = useState(false)
-  const [tone, stateLabel] = STATE_BADGES[state]
+  const [tone, stateLabel] = STATE_BADGES[isOffByHabit(application) ? 'off' : state]
   const isIgnored = state === 'ignored'
   return (
     <li class="application">

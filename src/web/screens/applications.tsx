@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { type Overview, PAGE_PATHS } from '../../api/page.ts'
 import type { ApplicationList, ApplicationRow, GuestApplicationRows } from '../../api/page-applications.ts'
+import { isOffByHabit } from '../../api/text/down-after.ts'
 import { formatCount } from '../../core/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { answeredActionCount } from '../actions/immediate.tsx'
@@ -18,7 +19,7 @@ const MIN_ROWS_FOR_SEARCH = 16
 
 type ListProps = ApplicationList & { labelGuest: (view: GuestApplicationRows) => string }
 
-const rankTrouble = ({ state }: ApplicationRow) => ['failing', 'down'].indexOf(state)
+const rankTrouble = (row: ApplicationRow) => (isOffByHabit(row) ? -1 : ['failing', 'down'].indexOf(row.state))
 
 /** Lists the applications of all guests, and the guests that are not watched. */
 export function ApplicationsScreen({ overview }: { overview: Overview }) {
