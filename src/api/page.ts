@@ -38,6 +38,8 @@ export const PAGE_PATHS = {
   guest: '/api/v1/page/guest',
   /** Returns the `ProblemReport` for the alert in `?alert=ID`. */
   problem: '/api/v1/page/problem',
+  /** Returns the `PastProblems`. */
+  pastProblems: '/api/v1/page/past-problems',
   /** Returns the power failure forecast as a `PowerPlan`. This may take seconds on a large site. */
   plan: '/api/v1/page/plan',
   /**

@@ -127,6 +127,10 @@ export interface Alerting {
   recallProblems?(): ProblemMemory
   /** Returns the stored problems that an incident has been part of, oldest first, with it and their other incidents. */
   getProblems?(id: number): { readonly records: readonly ProblemRecord[]; readonly incidents: readonly Incident[] }
+  /** Returns the problems that have lasted beyond `sinceMs`, with their incidents and the latest others, unless the store fails. */
+  getProblemsSince?(
+    sinceMs: number,
+  ): { readonly records: readonly ProblemRecord[]; readonly incidents: readonly Incident[] } | undefined
   getIncident(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
   acknowledge(id: number, by: string, comment: string): AlertingResponse

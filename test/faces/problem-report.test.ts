@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { AlertUpdate, Labels } from '../../src/core/alert-catalog/types.ts'
 import type { EventCode } from '../../src/core/codes.ts'
-import { MAX_PAST_PROBLEMS, readRecords } from '../../src/engine/alerting/problems/records.ts'
+import { MAX_PAST_PROBLEMS, readProblemsSince, readRecords } from '../../src/engine/alerting/problems/records.ts'
 import { loadProblemReport } from '../../src/http/page/problem-report.ts'
 import { AlertHarness, SkewableClock } from '../support/engine/alert-harness.ts'
 import { alertUpdate, channelPolicy, receiverPolicy } from '../support/engine/alert-samples.ts'
@@ -107,6 +107,14 @@ test('an alert that outlasts its problem is not shown as over, and the ending na
   expect((await open(id)).lines).toContain('Still open: No spare vote.')
   expect(await open(idOf('PveMarginZero'))).toMatchObject({ title: 'No spare vote', tone: 'critical' })
   expect(await story(idOf('PveMarginZero'))).toContain('Power is cut.')
+})
+
+test('a problem is still among the recent ones when its messages need no more updates', async () => {
+  const { recover } = await hang()
+  await recover()
+  await bench.advance(30 * HOUR)
+  await hang()
+  expect(readProblemsSince(bench.store, 0)?.records.filter(({ ending }) => ending)).toHaveLength(1)
 })
 
 test('only the newest past problems are kept, and an older link is answered from its alert and the events', async () => {

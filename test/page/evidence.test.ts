@@ -58,3 +58,16 @@ test('a problem shows what its power cycle rested on, and an operator downloads 
   await shows(card(anonymous, 'Details'), 'pve3 is down')
   expect(await link(anonymous, DOWNLOAD).count()).toBe(0)
 })
+
+test('a problem that has ended is a line on the overview and under Alerts, which opens its screen', async () => {
+  await site().fire({ title: 'The scrub failed', severity: 'warning' })
+  const alerts = await visit('#/alerts', SCREENS.phone)
+  await shows(card(alerts, 'Firing alerts'), 'The scrub failed')
+  await site().fire({ title: 'The scrub failed', severity: 'warning', status: 'resolved' })
+  await shows(card(alerts, 'Past problems'), /In 30 days.*\w{3} \d\d:\d\d The scrub failed, over after.*Past alerts/)
+  expect(await accessibilityProblems(alerts)).toEqual([])
+
+  const page = await visit()
+  await card(page, 'Recent problems').getByText('The scrub failed').click()
+  await shows(card(page, 'What happened'), 'Resolved: The scrub failed')
+})

@@ -39,7 +39,7 @@ import {
   unwrapCommandResult,
 } from './operator-commands.ts'
 import { readDownList } from './problems/down-list.ts'
-import { readIncidentProblems, readRecords, recallOpenProblems } from './problems/records.ts'
+import { readIncidentProblems, readProblemsSince, readRecords, recallOpenProblems } from './problems/records.ts'
 import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
 import { DrillRunner, TestMessageSender } from './proof/drills.ts'
 import {
@@ -298,6 +298,10 @@ export class AlertPath implements Alerting {
   getProblems(id: number) {
     const result = this.#deps.store.transact((rows) => readIncidentProblems(rows, id))
     return result.ok ? result.value : { records: [], incidents: [] }
+  }
+
+  getProblemsSince(sinceMs: number) {
+    return readProblemsSince(this.#deps.store, sinceMs)
   }
 
   getIncident(id: number): IncidentDetail | undefined {

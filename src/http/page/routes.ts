@@ -16,6 +16,7 @@ import { MAX_PAGE_STREAMS, OverviewFeed } from './feed.ts'
 import { buildGuestList, findGuests, loadGuestDetails } from './guests.ts'
 import { buildHostHistory } from './hosts.ts'
 import { createOverviewBuilder } from './overview.ts'
+import { loadPastProblems } from './past-problems.ts'
 import { createForecaster } from './plan.ts'
 import { loadProblemReport } from './problem-report.ts'
 
@@ -87,6 +88,13 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
     return report === undefined
       ? errorResponse(context, 'not-found', `There is no alert ${alert}. Old alerts are deleted after a while.`)
       : compressedJsonResponse(context, report)
+  })
+
+  app.get(PAGE_PATHS.pastProblems, async (context) => {
+    const past = await loadPastProblems(daemon)
+    return past === undefined
+      ? errorResponse(context, 'unavailable', 'The past problems cannot be read.')
+      : compressedJsonResponse(context, past)
   })
 
   app.get(PAGE_PATHS.support, async (context) => {

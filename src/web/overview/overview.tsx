@@ -2,12 +2,11 @@ import type { Overview } from '../../api/page.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { StatusList } from '../parts/text.tsx'
-import { stripProbeDetails } from '../parts/timeline.tsx'
-import { EventList } from '../screens/events.tsx'
 import { ClusterCard } from './cluster.tsx'
 import { DryRunCard } from './dry-run.tsx'
 import { GuestsCard } from './guests.tsx'
 import { HostsCard } from './hosts.tsx'
+import { PastProblemList } from './past-problems.tsx'
 import { PowerStrips } from './power-strip.tsx'
 import { Notices, Problems } from './problems.tsx'
 import { RecoveryCard } from './recovery.tsx'
@@ -15,7 +14,7 @@ import { RisksCard } from './risks.tsx'
 import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
 
-const MAX_EVENTS = 5
+const MAX_RECENT_PROBLEMS = 5
 /**
  * If there are more hosts than this, the host list moves to the bottom of the page. Otherwise, phone users would have
  * to scroll past a long list to reach the Pause button.
@@ -89,8 +88,8 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
           {mode.state === 'dry-run' && <DryRunCard events={events} />}
           <RisksCard {...overview} />
           {patching && <PatchingCard {...patching} />}
-          <Card title="Recent events" aside={renderMoreLink('events', 'All events')}>
-            <EventList events={events.slice(0, MAX_EVENTS).map(stripProbeDetails)} />
+          <Card title="Recent problems" aside={renderMoreLink('alerts', 'All problems')}>
+            <PastProblemList overview={overview} limit={MAX_RECENT_PROBLEMS} />
           </Card>
         </div>
         <div class="stack first">

@@ -6,6 +6,7 @@ import { ActionButton } from '../actions/button.tsx'
 import { describeDrillResults } from '../actions/outcome.ts'
 import { serverNow } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
+import { PastProblemList } from '../overview/past-problems.tsx'
 import { Card } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
 import { joinWithDots, StatusList } from '../parts/text.tsx'
@@ -21,10 +22,13 @@ export function AlertsScreen({ overview }: { overview: Overview }) {
         <div class="stack">
           <FiringAlerts alerts={overview.alerts} total={overview.firing} />
           {overview.silences.length > 0 && <SilencesCard silences={overview.silences} />}
+          <Card title="Past problems">
+            <PastProblemList overview={overview} />
+            <PastAlerts firing={overview.firing} />
+          </Card>
         </div>
         <div class="stack">
           <ChannelsCard />
-          <PastAlerts firing={overview.firing} />
         </div>
       </div>
     </>
@@ -125,10 +129,11 @@ function PastAlerts({ firing }: Pick<Overview, 'firing'>) {
       ),
     }))
   return (
-    <Card title="Past alerts">
+    <details>
+      <summary>Past alerts</summary>
       <FetchedContent state={recent}>
         {() => (entries.length === 0 ? <p class="dim">No recent alerts.</p> : <DatedTimeline entries={entries} />)}
       </FetchedContent>
-    </Card>
+    </details>
   )
 }

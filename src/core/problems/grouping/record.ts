@@ -54,6 +54,8 @@ export type ResolutionSummary = {
   readonly lines: readonly string[]
   /** How long a guest or its applications were down, if the problem was about them. */
   readonly downForMs?: number
+  /** How many guests of the failed hosts had started again, how many had not, and when the last one had. */
+  readonly guests?: { readonly back: number; readonly down: number; readonly backMs?: number }
   /** Whether everything returned to normal. If false, the summary is sent as a warning. */
   readonly isClean: boolean
   /** The consequences that remain, other than the problem's own alerts. */

@@ -88,6 +88,7 @@ export function buildResolutionSummary(
       ...(isOutage(cause) && ending.isClean && missing.length === 0 && !isUnread ? describeRunningGuests(fates) : []),
     ],
     stillOpen,
+    guests: countGuests(cause, goneMs, fates),
     downForMs: findDownForMs(site, record, goneMs),
     writtenMs: site.now.wallMs,
     isFalseAlarm: cause.planned && cause.isPremature,
@@ -111,6 +112,28 @@ export function buildResolutionSummary(
     lines: summary.lines.filter((line) => line !== ALL_CLEAR),
     isClean: false,
     isQuiet: !isUnread && missing.every((fate) => hasOwnAlert(fate) || isLeftDown(fate.guest, fate.context)),
+  }
+}
+
+/** A guest that has run throughout, as on a host that was only out of reach, has not come back. */
+function countGuests(
+  { kind, sinceMs }: Cause,
+  goneMs: number,
+  fates: readonly GuestFate[],
+): ResolutionSummary['guests'] {
+  const hasNodeBooted = ({ guest, context: { model, now } }: GuestFate) =>
+    model.nodes.some(({ name, uptimeS }) => name === guest.node && uptimeS && now.wallMs - uptimeS * 1000 > sinceMs)
+  const backTimesMs = fates.flatMap((fate) => {
+    const { guest, isMoved, upMs = 0 } = fate
+    const hasStarted = isMoved || hasNodeBooted(fate) || (kind === 'power' && upMs > sinceMs)
+    if (!hasStarted || !guest.running || isMissing(fate)) return []
+    // A watchdog that went down too may never have seen the guest stopped.
+    return upMs > sinceMs ? upMs : goneMs
+  })
+  return {
+    back: backTimesMs.length,
+    down: fates.filter((fate) => isMissing(fate) && fate.state === 'down').length,
+    backMs: backTimesMs.length === 0 ? undefined : Math.max(...backTimesMs),
   }
 }
 

@@ -24,7 +24,7 @@ import {
   type ProblemMemory,
 } from '../../../core/problems/grouping/types.ts'
 import type { ProblemAlert } from '../../../core/problems/types.ts'
-import type { AlertRows } from '../../../ports/alert-store.ts'
+import type { AlertRows, AlertStore } from '../../../ports/alert-store.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { refreshDownList } from './down-list.ts'
 
@@ -40,6 +40,8 @@ export const MAX_PROBLEM_RECORDS = 100
 export const MAX_PROBLEM_MEMBERS = 200
 /** How many ended problems are kept for the page, after their messages need no more updates. */
 export const MAX_PAST_PROBLEMS = 300
+/** How many of the latest incidents are searched for those that belong to no problem. */
+const MAX_LATEST_INCIDENTS = 1_000
 
 const GROUP_PREFIX = 'problem/'
 
@@ -71,6 +73,21 @@ export function readIncidentProblems(rows: AlertRows, id: number) {
   )
   const ids = new Set([id, ...records.flatMap(({ members }) => members.map((member) => member.id))])
   return { records, incidents: rows.incidents([...ids]).toSorted((a, b) => a.id - b.id) }
+}
+
+export function readProblemsSince(store: AlertStore, sinceMs: number) {
+  const isRecent = (endMs = sinceMs) => endMs >= sinceMs
+  const latest = store.listIncidents({ limit: MAX_LATEST_INCIDENTS })
+  const result = store.transact((rows) => {
+    const stored = [...readRecords(rows, 'past-problem'), ...readRecords(rows)]
+    const records = stored.filter(({ ending }) => isRecent(ending?.atMs))
+    // The alert about a reboot outlasts its problem, and must not return as a problem of its own.
+    const assigned = new Set(stored.flatMap(({ members }) => members.flatMap(({ id, left }) => (left ? [] : id))))
+    const ids = new Set(records.flatMap(({ members }) => members.map(({ id }) => id)))
+    const others = latest.filter(({ id, endsMs }) => isRecent(endsMs) && !assigned.has(id) && !ids.has(id))
+    return { records, incidents: [...rows.incidents([...ids]), ...others].sort((a, b) => a.id - b.id) }
+  })
+  return result.ok ? result.value : undefined
 }
 
 export function hasCachedRecords(tx: AlertTransaction): boolean {

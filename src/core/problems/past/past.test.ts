@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest'
+import type { Event } from '../../state/types.ts'
+import { MINUTE_MS } from '../../time.ts'
+import { alertToCause } from '../grouping/causes.ts'
+import type { ProblemRecord } from '../grouping/record.ts'
+import type { ProblemAlert, Site } from '../types.ts'
+import { listPastProblems } from './list.ts'
+import { listRepairs } from './repairs.ts'
+import { describePastProblem } from './wording.ts'
+
+const policy = {
+  hosts: [{ name: 'pve1', bootGraceMs: 10 * MINUTE_MS, power: [], outlets: [] }],
+  devices: [],
+  clusters: [],
+}
+const site = { now: { wallMs: 60 * MINUTE_MS }, state: { policy, guestRecords: {} } } as unknown as Site
+
+const event = (minute: number, code: Event['code'], facts: Event['facts'] = {}) =>
+  ({ code, facts, host: 'pve1', at: { wallMs: minute * MINUTE_MS } }) as Event
+
+const alert = (name: string, from: number, to?: number): ProblemAlert => ({
+  id: from,
+  name,
+  fingerprint: name,
+  labels: { host: 'pve1' },
+  severity: 'warning',
+  summary: 'It is down',
+  description: '',
+  status: to === undefined ? 'firing' : 'resolved',
+  startsMs: from * MINUTE_MS,
+  endsMs: to && to * MINUTE_MS,
+})
+
+const cycle = (minute: number, facts?: Event['facts']) => [
+  event(minute, 'outlets-off', facts),
+  event(minute + 1, 'cycle-done'),
+]
+const back = event(23, 'host-recovered')
+const restart = event(5, 'guest-restarting')
+
+test.each<[string, number, Event[], ProblemAlert?]>([
+  ['a second cycle that works', 1, [...cycle(0), ...cycle(20), back]],
+  ['the owner’s cycle after a failed one', 0, [...cycle(15), ...cycle(20, { plannedAs: 'request' }), back]],
+  ['a return long after a cycle', 0, [...cycle(0), back]],
+  ['a boot that fails again', 0, [...cycle(20), back, event(24, 'host-down')]],
+  ['a recovery test', 0, [event(15, 'proof-started'), ...cycle(20), back]],
+  ['a cycle long after a test without a report', 1, [event(-900, 'proof-started'), ...cycle(20), back]],
+  ['a start on request', 0, [event(0, 'guest-order'), event(1, 'guest-started')]],
+  ['a guest that sticks in its boot', 0, [event(0, 'guest-started')], alert('PveGuestStuck', 15)],
+  ['a second reset that works', 1, [event(0, 'guest-recovering'), event(10, 'guest-recovering')]],
+  ['a reset that leaves the VM hung', 0, [event(0, 'guest-recovering')], alert('ProxmoxGuestHung', 10)],
+  ['a reset without a result yet', 0, [event(55, 'guest-recovering')]],
+  ['a restart that works', 1, [restart], alert('PveApplicationRestart', 0, 7)],
+  ['a restart without a result yet', 0, [restart], alert('PveApplicationRestart', 0)],
+  ['a restart in vain', 0, [restart, event(15, 'guest-restart-failed')], alert('PveApplicationRestart', 0, 15)],
+  ['a service that dies again', 0, [event(0, 'service-started')], alert('PveServiceDown', 1)],
+])('%s counts as %i repairs', (_, count, events, setback) => {
+  expect(listRepairs(site, events, setback ? [setback] : [])).toHaveLength(count)
+})
+
+test('an alert without a problem shares its line with the notice of its repair, and a firing one has none', () => {
+  const notice = { ...alert('ProxmoxServiceStarted', 3), status: 'notice' } as const
+  const problems = listPastProblems([], [alert('PveServiceDown', 1, 4), notice, alert('PveStorageFull', 5)], [])
+  expect(problems.map(describePastProblem)).toEqual(['It was down, over after 3 min'])
+})
+
+test('a problem that an earlier release has stored gets a line without guests, unless it was planned', () => {
+  const down = alert('ProxmoxHostDown', 1, 4)
+  const list = (planned: boolean) => {
+    const record: ProblemRecord = {
+      key: 1,
+      cause: { ...alertToCause(down), kind: 'host', hosts: ['pve1'], planned },
+      members: [{ id: 1, role: 'cause' }],
+      guests: [],
+      channels: {},
+      ending: { atMs: 4 * MINUTE_MS, title: '', lines: [], isClean: true },
+    }
+    return listPastProblems([record], [down], []).map(describePastProblem)
+  }
+  expect(list(false)).toEqual(['pve1 stopped responding, back after 3 min'])
+  expect(list(true)).toEqual([])
+})

@@ -1,0 +1,111 @@
+import { formatCount, formatList } from '../../format.ts'
+import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
+import { isApplicationAlert } from '../grouping/correlation-rules.ts'
+import { isOutage, type OutageCause } from '../grouping/types.ts'
+import type { PastProblem } from './list.ts'
+import type { Repair, RepairKind } from './repairs.ts'
+
+/** What each kind of repair brings back, and what the watchdog does for that. */
+const REPAIR_WORDS: Readonly<Record<RepairKind, { readonly noun: string; readonly action: string }>> = {
+  host: { noun: 'host', action: 'power-cycled' },
+  guest: { noun: 'guest', action: 'started' },
+  reset: { noun: 'hung VM', action: 'reset' },
+  application: { noun: 'application', action: 'restarted' },
+  service: { noun: 'service', action: 'started' },
+  network: { noun: 'network connection', action: 'reconnected' },
+  power: { noun: 'power failure', action: 'shut down safely' },
+}
+
+function countByKind(repairs: readonly Repair[]) {
+  return Object.entries(REPAIR_WORDS).flatMap(([kind, { noun, action }]) => {
+    const { length } = repairs.filter((repair) => repair.kind === kind)
+    return length === 0 ? [] : { kind, action, amount: formatCount(length, noun) }
+  })
+}
+
+export function summarizeRepairs(repairs: readonly Repair[], days: number): string {
+  const counts = countByKind(repairs)
+  const things = counts.flatMap(({ kind, amount }) => (kind === 'power' ? [] : amount))
+  const clauses = [
+    ...(things.length === 0 ? [] : [`brought back ${formatList(things)}`]),
+    ...counts.flatMap(({ kind, amount }) => (kind === 'power' ? `handled ${amount}` : [])),
+  ]
+  return `In ${days} days, the watchdog ${clauses.join(', and ') || 'made no repairs'}.`
+}
+
+/** Names the watchdog's main part in a problem, such as `started 2 guests`. */
+export function describeOwnPart({ repairs }: PastProblem): string | undefined {
+  const [first] = countByKind(repairs)
+  return first?.kind === 'guest' ? `${first.action} ${first.amount}` : first?.action
+}
+
+/** Returns a line such as `pve1 crashed, 5 guests back after 2 min`. */
+export function describePastProblem(problem: PastProblem): string {
+  const { record, startMs } = problem
+  const { length } = record?.downtime?.failuresMs.filter((ms) => ms >= startMs) ?? []
+  const isRepeated = length > 1 && problem.cause.kind !== 'power' && (problem.cause.hosts?.length ?? 1) === 1
+  const down = record?.ending?.guests?.down
+  const outcome = isRepeated ? `${length} times in a row` : describeOutcome(problem)
+  return [describeFailure(problem), down ? `${formatCount(down, 'guest')} did not come back` : outcome]
+    .filter(Boolean)
+    .join(', ')
+}
+
+function describeFailure({ cause, lead, alerts }: PastProblem): string {
+  if (lead.name === undefined) return lead.summary || `Alert ${lead.id}`
+  if (cause.kind === 'power') return 'The power failed'
+  if (isOutage(cause)) return describeOutage(cause, alerts)
+  const guests = listGuestTitles(alerts)
+  if (guests.length > 0 && isApplicationAlert(lead.name))
+    return `${guests.length === 1 ? 'An application' : 'Applications'} in ${formatNameList(guests)} went down`
+  // The title of a group names only those that were left at its end.
+  if (cause.kind !== 'group') return toPastTense(cause.title)
+  return toPastTense(lead.summary) + (guests.length > 1 ? ` (and ${guests.length - 1} more)` : '')
+}
+
+function describeOutage({ origin, hosts = [], title }: OutageCause, alerts: PastProblem['alerts']): string {
+  if (origin === 'network') return 'The watchdog lost its network'
+  if (hosts.length === 0) return toPastTense(title)
+  const names = formatNameList(hosts)
+  if (origin === 'blackout') return `${names} lost power`
+  const rebooted = new Set(alerts.flatMap(({ name, labels }) => (name === 'PveNodeRebooted' ? labels.node : [])))
+  if (rebooted.size >= hosts.length) return `${names} crashed`
+  const wasSilent = alerts.some(({ name }) => name === 'ProxmoxHostDown' || name === 'ProxmoxHostWedged')
+  return `${names} ${wasSilent ? 'stopped responding' : 'went offline'}`
+}
+
+function describeOutcome({ cause, record, lead, alerts, repairs, startMs, endMs }: PastProblem): string | undefined {
+  if (record?.ending === undefined && lead.status === 'notice') return undefined
+  const { guests, downForMs, isClean = true, isQuiet, plainTitle } = record?.ending ?? {}
+  const after = (ms: number) => `after ${formatRoundedDuration(ms - startMs)}`
+  if (plainTitle !== undefined || (!isClean && !isQuiet)) return 'not everything recovered'
+  if (guests?.backMs !== undefined) return `${formatCount(guests.back, 'guest')} back ${after(guests.backMs)}`
+  // The problem also covers the wait for stable mains.
+  if (cause.kind === 'power')
+    return `over ${after(alerts.findLast(({ name }) => name === 'UpsOnBattery')?.endsMs ?? endMs)}`
+  // An alert also ends if its guest is deleted, or is no longer watched.
+  const state = isOutage(cause) || repairs.length > 0 ? 'back' : 'over'
+  return `${state} ${after(downForMs === undefined ? (record?.goneMs ?? endMs) : startMs + downForMs)}`
+}
+
+const PAST_FORMS: Readonly<Record<string, string>> = {
+  'is being': 'was',
+  is: 'was',
+  are: 'were',
+  has: 'had',
+  have: 'had',
+  does: 'did',
+  cannot: 'could not',
+  will: 'would',
+  shows: 'showed',
+  needs: 'needed',
+  'should be': 'should have been',
+}
+const PRESENT_FORM_PATTERN = new RegExp(`(?<= )(?:${Object.keys(PAST_FORMS).join('|')})(?= )`, 'g')
+
+/** The summary of an alert is in the present tense, and would read as if the failure still lasted. */
+function toPastTense(summary: string): string {
+  return summary
+    .replace(/ ha(?:s|ve)(?= (?:\w+ed|lost|brought)\b(?! [a-z]+s\b))/, '')
+    .replace(PRESENT_FORM_PATTERN, (form) => PAST_FORMS[form] ?? form)
+}
