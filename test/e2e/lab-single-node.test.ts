@@ -23,6 +23,9 @@ test('a watchdog that dies with its only node restarts and names the lost guests
   await expect.poll(() => lab.out + lab.err).toContain('pve1 and nas are up.')
   await expect.poll(() => command('what-if pve1').catch(String), { interval: 1_000 }).toMatch(/nextcloud \(103\)/)
 
+  expect(await command('lab application jellyfin kill')).toMatch(/^Jellyfin .* is dead/)
+  expect(await command('lab application jellyfin start')).toMatch(/^Jellyfin .* works again/)
+
   await command('lab guest minecraft shutdown')
   await command('lab crash pve1')
   await expect.poll(() => lab.out).toMatch(/dies with its container.*starts with its container/s)
@@ -30,6 +33,6 @@ test('a watchdog that dies with its only node restarts and names the lost guests
 
   await expect
     .poll(() => command('guests'), { interval: 1_000 })
-    .toMatch(/5 running, 1 stopped.*minecraft +pve1 +stopped/s)
+    .toMatch(/8 running, 1 stopped.*minecraft +pve1 +stopped/s)
   expect(messages().join()).not.toContain('minecraft')
 })

@@ -20,6 +20,14 @@ test.each([
   expect(chooseAddress({ ...GUEST, observations: { network } }, RULES)).toMatchObject(choice)
 })
 
+test('a loopback address is probed only if it is that of a guest in the lab', () => {
+  const claiming = (address: string) => ({ record: {}, observations: { network: { addresses: [address] } } })
+  const labRules = { ...RULES, labAddresses: new Set(['127.77.0.20']) }
+  expect(chooseAddress(claiming('127.77.0.20'), RULES).address).toBeUndefined()
+  expect(chooseAddress(claiming('127.77.0.21'), labRules).address).toBeUndefined()
+  expect(chooseAddress(claiming('127.77.0.20'), labRules).address).toBe('127.77.0.20')
+})
+
 test('an address that was stored with a zone is not probed', () => {
   const guest = {
     record: { address: 'fd00::1%eth0' },

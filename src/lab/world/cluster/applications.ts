@@ -16,7 +16,7 @@ export function actOnApplication(world: World, guest: Guest, action: Application
   }
   const ports = guest.applications.filter(isChosen).map(({ port }) => port)
   if (ports.length === 0) return actionRefused('not-possible-now', `${guest.id} has no such application`)
-  const subject = `the application on port ${ports.join(' and ')} of ${guest.id}`
+  const subject = `${guest.webPage?.name ?? 'the application'} on port ${ports.join(' and ')} of ${guest.id}`
   const setFault = (fault: Application['fault']) => {
     guest.applications = guest.applications.map((each) => (isChosen(each) ? { ...each, fault } : each))
   }
@@ -24,7 +24,7 @@ export function actOnApplication(world: World, guest: Guest, action: Application
     case 'application-die': {
       const { how = 'refuse', survivesRestart = false } = action
       setFault({ how, survivesRestart, sinceMs: world.nowMs })
-      return actionSucceeded(`${subject} is dead (${how})`)
+      return actionSucceeded(`${subject} is dead${action.how === undefined ? '' : ` (${how})`}`)
     }
     case 'application-revive':
       setFault(undefined)
