@@ -187,7 +187,7 @@ export class HostArchive implements HostArchiveSource {
 
 const NO_SAMPLES = new Float32Array()
 
-function createEmptyDay(host: string, day: number): HostDay {
+export function createEmptyDay(host: string, day: number): HostDay {
   const samples = new Float32Array(2 * SLOTS_PER_DAY).fill(Number.NaN)
   return { host, day, upMs: 0, downMs: 0, plannedMs: 0, lastSeenMs: 0, samples }
 }

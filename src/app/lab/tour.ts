@@ -2,7 +2,7 @@ import type { EventCode } from '../../core/codes.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Lab } from '../../lab/servers/index.ts'
-import { FAMILIAR_GUESTS } from '../../lab/world/cluster/home-cluster.ts'
+import { FAMILIAR_GUESTS, LAB_UPTIME_MS } from '../../lab/world/cluster/home-cluster.ts'
 import { homeClusterSpec, homeLabWithUps, type WorldSpec } from '../../lab/world/index.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RunningDaemon } from '../daemon.ts'
@@ -38,7 +38,7 @@ export function buildTourLab(): WorldSpec {
   }))
   const lab = homeLabWithUps()
   const hosts = lab.hosts.map((host) => ({ bootMs: NODE_BOOT_MS, ...host }))
-  return { ...lab, hosts, clusters: [{ ...cluster, guests, backupJobs }] }
+  return { ...lab, hosts, clusters: [{ ...cluster, guests, backupJobs, initialUptimeMs: LAB_UPTIME_MS }] }
 }
 
 /**

@@ -130,6 +130,10 @@ export function deleteProblemRecord(tx: AlertTransaction, record: ProblemRecord)
   const { rows } = tx
   getRecordCache(tx).delete(record.key)
   rows.deleteRecord('problem', String(record.key))
+  savePastRecord(rows, record)
+}
+
+export function savePastRecord(rows: AlertRows, record: ProblemRecord): void {
   rows.putRecord('past-problem', String(record.key).padStart(12, '0'), { ...record, channels: {} })
   const keys = rows.listRecords('past-problem').map(([key]) => key)
   for (const key of keys.sort().slice(0, -MAX_PAST_PROBLEMS)) rows.deleteRecord('past-problem', key)

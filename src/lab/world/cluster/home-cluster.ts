@@ -1,3 +1,4 @@
+import { DAY_MS } from '../../../core/time.ts'
 import { homeLab } from '../home-lab.ts'
 import type { WorldSpec } from '../spec.ts'
 import type { ClusterSpec, GuestSpec } from './spec.ts'
@@ -53,6 +54,9 @@ export function homeLabWithUps(): WorldSpec {
   return { ...homeLabWithCluster(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
 }
 
+/** The nodes of the `lab` command have booted since the last failure in their made-up history. */
+export const LAB_UPTIME_MS = 8 * DAY_MS
+
 /** Each port is the usual one plus 20,000, which needs no root and leaves the usual one to this machine's own services. */
 const WEB_PAGES = {
   homeAssistant: { name: 'Home Assistant', port: 28_123 },
@@ -97,6 +101,7 @@ export function singleNodeLab(): WorldSpec {
       {
         name: 'main',
         standalone: true,
+        initialUptimeMs: LAB_UPTIME_MS,
         storages: homeClusterSpec().storages,
         guests: guests.map((guest) => ({ ...guest, node: 'pve1' })),
         backupJobs: [{ id: 'backup-nightly', schedule: '02:00', storage: 'nas' }],
