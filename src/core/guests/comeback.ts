@@ -18,7 +18,6 @@ import { Draft } from '../state/draft.ts'
 import type { LossCause } from '../state/features/guest-repairs.ts'
 import { nodeToHostName } from '../state/node-hosts.ts'
 import type { State } from '../state/types.ts'
-import { guestKey } from '../ups/guests/progress.ts'
 import { isExcludedFromRecovery } from './recover.ts'
 import { isClusterKnown } from './start/lost-guests.ts'
 import { checkStartall, listGuestsAddedByBoot, listRivals } from './start/readiness.ts'
@@ -99,7 +98,7 @@ function predictWhileNodeIsDown(subject: Subject): Answer {
   if (onboot === undefined || run === undefined)
     return { verdict: 'unknown', sentence: `The watchdog had not seen it before ${node} went down.` }
   if (run.stop?.cause === 'update') return { verdict: 'held', sentence: 'The update that stopped it starts it again.' }
-  const progress = activePowerOutage(state)?.guests[guestKey({ cluster: context.model.cluster, guest: guest.id })]
+  const progress = activePowerOutage(state)?.guests[`${context.model.cluster}/${guest.id}`]
   if (progress !== undefined && !progress.isUnwanted && isGuestPending(progress))
     return { verdict: 'yes', sentence: `The power failure plan starts it once the power and ${node} are back.` }
   const loss = findLoss(context.evidence.guestRuns, guest)
