@@ -1,10 +1,12 @@
 // These tests share one lab and run in order.
 import { expect, test, vi } from 'vitest'
+import { PAGE_PATHS } from '../../src/api/page.ts'
 import { ROUTES } from '../../src/api/routes.ts'
 import { COMMON_APPLICATIONS } from '../../src/core/guests/applications/ports.ts'
 import { ApplicationProbes } from '../../src/engine/guests/applications/probes.ts'
 import type { ApplicationTracker } from '../../src/engine/guests/applications/tracker.ts'
 import { GuestProbes } from '../../src/engine/guests/probes.ts'
+import { buildApplicationList } from '../../src/http/page/application-rows.ts'
 import { findGuests } from '../../src/http/page/guests.ts'
 import { getCheckContext } from '../../src/http/views/cluster-models.ts'
 import { accessibilityProblems } from './accessibility.ts'
@@ -70,6 +72,19 @@ test('a viewer sees the applications and the guests that are not watched, and ca
     const response = await page.request.post(new URL(path, site().url).href, { data: {} })
     expect(await response.text()).toContain('only operators')
   }
+})
+
+test('of 1,000 guests, only the rows near the screen are rendered, and a search finds the others', async () => {
+  const view = (await buildApplicationList(site().daemon)).guests.find(({ title }) => title === 'c3 (103)')
+  const guests = Array.from({ length: 1_000 }, (_, index) => ({ ...view, guest: `lxc/${index}`, title: `ct${index}` }))
+  const page = await visit()
+  await page.route(`**${PAGE_PATHS.applications}`, (route) => route.fulfill({ json: { guests } }))
+  await link(page.getByRole('navigation'), 'Applications').click()
+  await link(page, 'ct0').first().waitFor()
+  expect(await card(page, 'Applications').locator('li').count()).toBeLessThan(100)
+  await page.getByLabel('Find an application').fill('ct999')
+  await link(page, 'ct999').first().waitFor()
+  expect(await accessibilityProblems(page)).toEqual([])
 })
 
 test('on a phone, an operator confirms an application and adds another, but not the port of a printer', async () => {
