@@ -1,7 +1,6 @@
 import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { isWorthRinging } from '../../guests/applications/outlook.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import type { Check, CheckAlert, ClusterContext, Finding } from '../frame/check.ts'
@@ -24,6 +23,11 @@ function listTroubledGuests(context: ClusterContext): ReportedGuest[] {
 const listDown = ({ applications }: ReportedGuest) => applications.filter(({ state }) => state === 'down')
 
 const toSubject = ({ guest }: ReportedGuest, { id }: ApplicationStatus) => `${guest.vmid}/${id}`
+
+/** An application that was only found may have been removed. It rings only if restarts have not helped. */
+export function isWorthRinging({ restart, restartHold }: ApplicationReport, { origin }: ApplicationStatus): boolean {
+  return origin !== 'found' || restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
+}
 
 function findSuppression({ restart, excuse }: ReportedGuest, { down, isProvenDown }: ApplicationStatus) {
   if (restart?.stage === 'failed' && excuse?.code !== 'shut-down') return undefined

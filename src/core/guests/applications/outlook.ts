@@ -1,3 +1,4 @@
+import { isWorthRinging } from '../../checks/guests/applications.ts'
 import type { Hold } from '../../codes.ts'
 import type {
   ApplicationReport,
@@ -11,11 +12,6 @@ import { decideRestart } from './restart.ts'
 
 const ALREADY_TRIED = { code: 'tried', sentence: 'The restart for this outage has failed or was cancelled.' }
 const UNANNOUNCED = { code: 'unannounced', sentence: 'The warning that announces a restart would reach no channel.' }
-
-/** An application that was only found may have been removed. It rings only if restarts have not helped. */
-export function isWorthRinging({ restart, restartHold }: ApplicationReport, { origin }: ApplicationStatus): boolean {
-  return origin !== 'found' || restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
-}
 
 /** Asks the real decision what would happen if the application at `index` were down. Restarts must be allowed. */
 export function predictRestart(evidence: RestartEvidence, index: number, globalHold: Hold | undefined): RestartOutlook {
