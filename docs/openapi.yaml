@@ -250,6 +250,7 @@ paths:
                     properties:
                       watched: { type: integer }
                       portOnly: { description: the watched applications whose probe only opens a connection, type: integer }
+                      redirectOrLoginOnly: { description: "the others that answer with a redirect or a login prompt, if any", type: integer }
                       down: { type: integer }
                       unknown: { type: integer, description: the watched applications that are not being probed now }
                       unwatchedGuests: { type: integer, description: the running guests in which no application is watched }

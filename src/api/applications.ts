@@ -73,6 +73,7 @@ export type GuestApplicationsView = z.infer<typeof guestApplicationsSchema>
 export const applicationCountsSchema = z.object({
   watched: z.int(),
   portOnly: z.int().optional().describe('the watched applications whose probe only opens a connection'),
+  redirectOrLoginOnly: z.int().optional().describe('the others that answer with a redirect or a login prompt, if any'),
   down: z.int(),
   unknown: z.int().describe('the watched applications that are not being probed now'),
   unwatchedGuests: z.int().describe('the running guests in which no application is watched'),

@@ -193,6 +193,7 @@ export class RunningDaemon implements Daemon {
         nodeAccess: deps.nodeAccess,
         guestAccess: deps.guestAccess,
         gate: this.pair,
+        watchMarks: this.archive,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
         flushAlerts: () => this.#alerts.path.flush(),

@@ -6,7 +6,7 @@ import type { HostPolicy } from '../core/state/policy.ts'
 import type { Event, EventFacts, State } from '../core/state/types.ts'
 import { DAY_MS, elapsedMs, type Instant } from '../core/time.ts'
 import type { HostSample } from '../ports/daemon.ts'
-import type { ArchivedSample, HostArchiveSource, HostDay, HostDayStore } from '../ports/host-archive.ts'
+import type { ArchivedSample, HostArchiveSource, HostDay, HostDayStore, WatchMarks } from '../ports/host-archive.ts'
 
 export const ARCHIVE_RETENTION_MS = 30 * DAY_MS
 export const ARCHIVE_RETENTION_DAYS = ARCHIVE_RETENTION_MS / DAY_MS
@@ -16,6 +16,7 @@ const SLOTS_PER_DAY = DAY_MS / SLOT_MS
  * The interval between writes. A crash can lose up to this much history, but frequent writes would wear out SD cards.
  */
 const SAVE_EVERY_MS = 15 * 60_000
+const SAVE_ONLY_MARKS_EVERY_MS = DAY_MS / 2
 /** A host that was not observed for longer than this may have restarted, so its uptime is reset. */
 const MAX_OBSERVATION_GAP_MS = 30 * 60_000
 /**
@@ -37,13 +38,15 @@ type HostAccumulator = {
 }
 
 /** Keeps 30 days of availability, response times and power draw for every host, stored as one row per host per day. */
-export class HostArchive implements HostArchiveSource {
+export class HostArchive implements HostArchiveSource, WatchMarks {
   readonly #store: HostDayStore
   readonly #accumulators = new Map<string, HostAccumulator>()
   /** The history of completed days that has not been written yet, keyed by `HOST/DAY`. */
   readonly #unsavedDays = new Map<string, HostDay>()
   /** The absences that the next round adds. A reboot can be reported before the first round. */
   readonly #absences: Absence[] = []
+  /** The marks by cluster. They are saved with the hosts' rows, so that they need no write of their own. */
+  readonly #marks = new Map<string, HostDay | undefined>()
   #lastRound: Instant | undefined
   #savedAt: Instant | undefined
   #hasHostGoneDown = false
@@ -122,16 +125,29 @@ export class HostArchive implements HostArchiveSource {
    */
   saveIfDue(): void {
     if (this.#lastRound === undefined || this.#savedAt === undefined) return
-    if (this.#hasHostGoneDown || elapsedMs(this.#savedAt, this.#lastRound) >= SAVE_EVERY_MS) this.save()
+    const intervalMs = this.#accumulators.size > 0 ? SAVE_EVERY_MS : SAVE_ONLY_MARKS_EVERY_MS
+    if (this.#hasHostGoneDown || elapsedMs(this.#savedAt, this.#lastRound) >= intervalMs) this.save()
   }
 
   save(): void {
     if (this.#lastRound === undefined) return
     const days = [...this.#unsavedDays.values(), ...[...this.#accumulators.values()].map(({ today }) => today)]
+    for (const mark of this.#marks.values()) if (mark !== undefined) days.push(mark)
     this.#savedAt = this.#lastRound
     if (!this.#store.save(days, Math.floor(this.#lastRound.wallMs / DAY_MS) - ARCHIVE_RETENTION_DAYS)) return
     this.#unsavedDays.clear()
     this.#hasHostGoneDown = false
+  }
+
+  getWatchedMs(cluster: string): number {
+    if (!this.#marks.has(cluster)) this.#marks.set(cluster, this.#store.days(toMarkName(cluster), MARK_DAY)[0])
+    return this.#marks.get(cluster)?.lastSeenMs ?? 0
+  }
+
+  markWatched(cluster: string, wallMs: number): void {
+    const row = createEmptyDay(toMarkName(cluster), MARK_DAY)
+    this.#marks.set(cluster, { ...row, lastSeenMs: Math.round(wallMs) })
+    this.saveIfDue()
   }
 
   days(host: string): readonly HostDay[] {
@@ -186,6 +202,10 @@ export class HostArchive implements HostArchiveSource {
 }
 
 const NO_SAMPLES = new Float32Array()
+
+/** A cluster's mark is one row, under a name that no host can have and a day that never expires. */
+const toMarkName = (cluster: string) => `applications/${cluster}`
+const MARK_DAY = Number.MAX_SAFE_INTEGER
 
 export function createEmptyDay(host: string, day: number): HostDay {
   const samples = new Float32Array(2 * SLOTS_PER_DAY).fill(Number.NaN)

@@ -26,6 +26,13 @@ export interface HostDayStore {
   save(days: readonly HostDay[], keepFromDay: number): boolean
 }
 
+/** Remembers until when the applications of each cluster were watched. A crash loses the last 15 minutes of that. */
+export interface WatchMarks {
+  /** Returns a wall clock time, or 0 if none is known. */
+  getWatchedMs(cluster: string): number
+  markWatched(cluster: string, wallMs: number): void
+}
+
 /** The mean measurements of a host in the half hour that starts at `wallMs`. */
 export type ArchivedSample = { readonly wallMs: number; readonly responseTimeMs?: number; readonly watts?: number }
 

@@ -6,6 +6,7 @@ import type { ApplicationRecord, RestartAnnouncement } from '../../core/state/fe
 import type { State } from '../../core/state/types.ts'
 import { toCanonicalAddress } from '../../io/addresses.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
+import type { PairStatus } from '../../ports/pair.ts'
 import { listLocalAddresses } from '../configuration/machine-facts.ts'
 
 const MAX_TIMELINE_ENTRIES = 50
@@ -32,6 +33,13 @@ export function listReservedAddresses(
       .flatMap((each) => each.addresses),
   ]
   return new Set(addresses.map(toCanonicalAddress))
+}
+
+/** Reports whether another instance keeps the history of applications. One of another version may not. */
+export function isLeaderRecording({ name, leader, etcdError, instances }: PairStatus): boolean {
+  if (etcdError !== undefined || leader === undefined || leader.name === name) return false
+  const findVersion = (instance: string) => instances.find((each) => each.name === instance)?.version
+  return findVersion(leader.name) === findVersion(name)
 }
 
 /**

@@ -6,9 +6,10 @@ import type { AlertStore } from '../../ports/alert-store.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
+import type { WatchMarks } from '../../ports/host-archive.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 import type { JournalTailStore } from '../../ports/journal-tails.ts'
-import type { LeaderGate } from '../../ports/pair.ts'
+import type { PairControl } from '../../ports/pair.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
 import type { IgnoreRuleKeeper } from '../alerting/ignore-rules.ts'
 import type { DependencyTracker } from '../dependencies/tracker.ts'
@@ -32,7 +33,8 @@ export type ClusterServiceDeps = {
   readonly guestAccess?: GuestAccess
   readonly dependencies: DependencyTracker
   /** Checks whether this instance is the leader. Undefined if this is the only instance. */
-  readonly gate?: LeaderGate
+  readonly gate?: PairControl
+  readonly watchMarks: WatchMarks
   /** The store for small persistent records. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus

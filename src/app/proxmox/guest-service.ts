@@ -25,12 +25,22 @@ import { findHostForGuest, GuestProbes } from '../../engine/guests/probes.ts'
 import type { ApplicationChoices } from '../../ports/applications.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { listLocalAddresses } from '../configuration/machine-facts.ts'
-import { listReservedAddresses, readAnnouncement } from './application-inputs.ts'
+import { isLeaderRecording, listReservedAddresses, readAnnouncement } from './application-inputs.ts'
 import type { ClusterServiceDeps } from './deps.ts'
 
 type GuestServiceDeps = Pick<
   ClusterServiceDeps,
-  'clock' | 'write' | 'dispatch' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients' | 'store' | 'guestAccess'
+  | 'clock'
+  | 'write'
+  | 'dispatch'
+  | 'state'
+  | 'log'
+  | 'gate'
+  | 'patchRuns'
+  | 'clients'
+  | 'store'
+  | 'guestAccess'
+  | 'watchMarks'
 > & {
   readonly getFacts: (cluster: string) => ExternalFacts | undefined
   readonly configuration: () => Configuration
@@ -125,7 +135,7 @@ export class GuestService {
   }
 
   #createApplicationDeps(cluster: string, signal: AbortSignal): ApplicationDeps {
-    const { configuration, state, store, getFacts, findHostName, guestAccess } = this.#deps
+    const { configuration, state, store, getFacts, findHostName, guestAccess, watchMarks, gate } = this.#deps
     const getPolicy = memoizeByIdentity(({ applications }: Configuration) => toApplicationPolicy(applications, cluster))
     const send: ApplicationDeps['probe'] = (targets) => this.#applicationProbes.probe(targets, signal)
     return {
@@ -141,6 +151,8 @@ export class GuestService {
           otherClusters: new Set(otherGuests.flatMap(({ addresses }) => addresses)),
         }
       },
+      marks: watchMarks,
+      isLeaderRecording: () => gate !== undefined && isLeaderRecording(gate.status()),
       readAnnouncement: ({ id }, record) => readAnnouncement(store, state(), `${cluster}/${id}`, record),
     }
   }

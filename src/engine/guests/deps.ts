@@ -15,6 +15,7 @@ import type { Input, State } from '../../core/state/types.ts'
 import type { VmActionRequest } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { WatchMarks } from '../../ports/host-archive.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
 import type { VmApi } from '../../ports/vms.ts'
@@ -66,5 +67,7 @@ export type ApplicationDeps = {
   readonly labAddresses?: ReadonlySet<string>
   /** Returns the addresses of nodes, power devices and the watchdog, and those of the guests in other clusters. */
   readonly listTakenAddresses: (model: ClusterModel) => Record<'reserved' | 'otherClusters', ReadonlySet<string>>
+  readonly marks?: WatchMarks
+  readonly isLeaderRecording?: () => boolean
   readonly readAnnouncement: (guest: GuestModel, record: ApplicationRecord) => RestartAnnouncement | undefined
 }

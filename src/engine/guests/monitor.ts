@@ -80,12 +80,13 @@ export class GuestMonitor {
   }
 
   async #pollApplications(): Promise<void> {
-    if (!this.isLeader || !this.applications.isInUse()) return
+    if (!this.applications.isInUse()) return
+    if (!this.isLeader) return this.applications.followLeader()
     const surroundings = this.applications.getSurroundings()
     const guests = await this.#checker.runRound(surroundings)
     if (this.deps.signal.aborted || !this.isLeader) return this.applications.forgetAll()
     await this.#restarts.step(guests, surroundings)
-    this.applications.save()
+    this.applications.saveRound(surroundings)
   }
 
   async #pollSigns(): Promise<void> {

@@ -9,6 +9,7 @@ import type { CheckMetric, CheckRow, ClusterContext } from '../frame/check.ts'
 export type GuestReport = ApplicationReport & { readonly guest: GuestModel }
 export type ApplicationCounts = Readonly<Record<'watched' | 'down' | 'unknown' | 'unwatchedGuests', number>> & {
   readonly portOnly?: number
+  readonly redirectOrLoginOnly?: number
 }
 
 export const listGuestReports = memoizeByIdentity(
@@ -25,9 +26,12 @@ const listUnwatchedGuests = (context: ClusterContext) =>
     notWatched === undefined || guest.running === false ? [] : { guest, reason: notWatched.code },
   )
 
-/** Describes the last probe for a screen. An open port says less than an answer, so the text points that out. */
-export function describeLastProbe({ protocol, detail }: ApplicationStatus): string | undefined {
-  return protocol === 'tcp' && detail !== undefined ? `${stripFinalPeriod(detail)}; only the port is watched` : detail
+const SHALLOW_ANSWER_NAMES = { redirect: 'a redirect', login: 'a login prompt' } as const
+
+/** Describes the last probe for a screen, and points out if its success says little about the application. */
+export function describeLastProbe({ protocol, detail, watchesOnly }: ApplicationStatus): string | undefined {
+  const part = protocol === 'tcp' ? 'the port' : watchesOnly && SHALLOW_ANSWER_NAMES[watchesOnly]
+  return part !== undefined && detail !== undefined ? `${stripFinalPeriod(detail)}; only ${part} is watched` : detail
 }
 
 /** A finding marks the row of a dead application as failing. Until then, the row must not read as healthy. */
@@ -78,6 +82,8 @@ export function countApplications(contexts: readonly ClusterContext[]): Applicat
   return {
     watched: watched.length,
     portOnly: watched.filter(({ protocol }) => protocol === 'tcp').length,
+    redirectOrLoginOnly:
+      watched.filter(({ protocol, watchesOnly }) => protocol !== 'tcp' && watchesOnly).length || undefined,
     down: watched.filter(({ state }) => state === 'down').length,
     unknown: watched.filter(({ state }) => state === 'unknown').length,
     unwatchedGuests: contexts.flatMap(listUnwatchedGuests).length,
@@ -87,12 +93,21 @@ export function countApplications(contexts: readonly ClusterContext[]): Applicat
 export function summarizeApplications({
   watched,
   portOnly,
+  redirectOrLoginOnly,
   down,
   unknown,
   unwatchedGuests,
 }: ApplicationCounts): string {
-  const ports = portOnly ? ` (only the port of ${portOnly})` : ''
-  const counts = [`${watched} watched${ports}`, down > 0 && `${down} down`, unknown > 0 && `${unknown} not checked now`]
+  const limits = [
+    portOnly && `only the port of ${portOnly}`,
+    redirectOrLoginOnly && `only a redirect or login prompt of ${redirectOrLoginOnly}`,
+  ].filter(Boolean)
+  const remark = limits.length > 0 ? ` (${limits.join(', ')})` : ''
+  const counts = [
+    `${watched} watched${remark}`,
+    down > 0 && `${down} down`,
+    unknown > 0 && `${unknown} not checked now`,
+  ]
   const guests = formatCount(unwatchedGuests, 'running guest is', 'running guests are')
   return `Applications: ${counts.filter(Boolean).join(', ')}${unwatchedGuests > 0 ? `; ${guests} not watched` : ''}.`
 }

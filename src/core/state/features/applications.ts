@@ -180,6 +180,8 @@ export type ApplicationObservations = {
   readonly addressProblem?: Hold
   /** The reason why its applications are not expected to answer now. */
   readonly excuse?: Hold
+  /** The periods that have not lasted long enough to be recorded, by ID. */
+  readonly pendingPeriods?: Readonly<Record<string, ApplicationPeriod>>
   /** The latest reason not to restart it. */
   readonly restartHold?: Hold
 }

@@ -9,7 +9,9 @@ import {
 } from '../../../core/guests/applications/choices.ts'
 import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import { listWatched } from '../../../core/guests/applications/health.ts'
+import { followHistory } from '../../../core/guests/applications/history.ts'
 import { predictRestart } from '../../../core/guests/applications/outlook.ts'
+import { endHistory, isInterrupted } from '../../../core/guests/applications/periods.ts'
 import { buildApplicationReport } from '../../../core/guests/applications/report.ts'
 import {
   collectRestartEvidence,
@@ -49,6 +51,8 @@ export class ApplicationTracker implements ApplicationFacts {
   readonly #unsaved = new Map<string, ApplicationRecord>()
   /** The guests with an application that could not be probed. */
   readonly #uncheckedIds = new Set<string>()
+  /** The wall clock time since which this instance has watched without a gap. */
+  #resumedMs: number | undefined
   readonly #listStoredTrouble = memoizeByIdentity((records: State['guestApplications']) => {
     const prefix = this.#vms.keyOf('')
     return Object.entries(records)
@@ -82,8 +86,12 @@ export class ApplicationTracker implements ApplicationFacts {
 
   describe(guest: GuestModel): ApplicationReport {
     const { state, watch, applications, gate } = this.#deps
+    const watched = this.get(guest)
+    const { record, now } = watched
+    const watchedMs = this.#getWatchedMs()
+    const history = isInterrupted(watchedMs, now.wallMs) ? endHistory(record.history, watchedMs) : record.history
     const report = buildApplicationReport(
-      this.get(guest),
+      { ...watched, record: { ...record, history } },
       findLastingBlocker(guest, watch.cluster, state(), applications.facts()),
     )
     if (gate?.getRefusalReason() === undefined) return report
@@ -135,7 +143,7 @@ export class ApplicationTracker implements ApplicationFacts {
     else this.#uncheckedIds.delete(id)
   }
 
-  update({ id }: GuestModel, changes: Partial<ApplicationRecord>): void {
+  update({ id }: Pick<GuestModel, 'id'>, changes: Partial<ApplicationRecord>): void {
     const before = this.#getRecord(id)
     const record = { ...before, ...changes }
     if (JSON.stringify(record) !== JSON.stringify(before)) this.#unsaved.set(id, record)
@@ -158,6 +166,45 @@ export class ApplicationTracker implements ApplicationFacts {
     if (changes.length > 0 && !this.#deps.journal.write(changes)) return false
     this.#unsaved.clear()
     return true
+  }
+
+  /** Adds the results of a round to the history, and writes the records that have changed. */
+  saveRound(surroundings: Surroundings): void {
+    const { clock, applications, watch } = this.#deps
+    const { guests } = surroundings.model
+    const now = clock.now()
+    const watchedMs = this.#getWatchedMs()
+    const hasGap = isInterrupted(watchedMs, now.wallMs)
+    if (hasGap || this.#resumedMs === undefined) this.#resumedMs = now.wallMs
+    this.#endHistoriesExcept(hasGap ? [] : guests, watchedMs)
+    for (const guest of guests) {
+      const watched = this.get(guest, now)
+      const { history, pendingPeriods } = followHistory(watched, surroundings, this.#resumedMs)
+      this.observe(guest, { pendingPeriods })
+      if (history !== watched.record.history) this.update(guest, { history })
+    }
+    this.save()
+    applications.marks?.markWatched(watch.cluster, now.wallMs)
+  }
+
+  /** Notes on a standby that the leader is watching, so that a takeover leaves no gap in the history. */
+  followLeader(): void {
+    const { clock, applications, watch } = this.#deps
+    if (applications.isLeaderRecording?.()) applications.marks?.markWatched(watch.cluster, clock.now().wallMs)
+  }
+
+  #getWatchedMs(): number {
+    return this.#deps.applications.marks?.getWatchedMs(this.#deps.watch.cluster) ?? 0
+  }
+
+  #endHistoriesExcept(guests: readonly GuestModel[], untilMs: number): void {
+    const ids = new Set(guests.map(({ id }) => id))
+    const prefix = this.#vms.keyOf('')
+    for (const key of Object.keys(this.#deps.state().guestApplications)) {
+      const id = key.slice(prefix.length)
+      if (key.startsWith(prefix) && !ids.has(id))
+        this.update({ id }, { history: endHistory(this.#getRecord(id).history, untilMs) })
+    }
   }
 
   choose(id: string, choice: ApplicationChoice, by: string): ChoiceOutcome {
