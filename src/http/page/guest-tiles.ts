@@ -6,6 +6,7 @@ import {
   type ProblemRow,
   type Tone,
 } from '../../api/page.ts'
+import { isOffByHabit } from '../../api/text/down-after.ts'
 import { type GuestReport, isWatched, listGuestReports } from '../../core/checks/guests/application-results.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
@@ -51,21 +52,26 @@ function buildTile(row: GuestRow, report: GuestReport | undefined, problem: Prob
   }
 }
 
-const APPLICATION_TONES: Partial<Record<ApplicationStatus['state'], Tone>> = {
+const APPLICATION_TONES: Readonly<Record<string, Tone>> = {
   up: 'ok',
   failing: 'warning',
   down: 'critical',
 }
 
 function toTileApplication(application: ApplicationStatus, isProbed: boolean): GuestTile['applications'][number] {
-  const state = isProbed ? application.state : 'unknown'
+  const probedState = isOffByHabit(application) ? 'off' : application.state
+  const state = isProbed ? probedState : 'unknown'
   return { name: application.name ?? application.title, state, tone: APPLICATION_TONES[state] ?? 'unknown' }
 }
 
+/** Tiles with applications are taller, so they share their rows. */
+function rankTile({ backupProblem, applications }: GuestTile): number {
+  if (backupProblem !== undefined) return 0
+  return applications.length > 0 ? 1 : 2
+}
+
 export function buildGuestSections(guests: readonly AssessedGuest[]): Pick<Overview, 'guests' | 'guestCounts'> {
-  const tiles = guests
-    .map(({ tile }) => tile)
-    .sort((a, b) => Number(b.backupProblem !== undefined) - Number(a.backupProblem !== undefined) || a.vmid - b.vmid)
+  const tiles = guests.map(({ tile }) => tile).sort((a, b) => rankTile(a) - rankTile(b) || a.vmid - b.vmid)
   const { trouble = [], running = [], stopped = [] } = Object.groupBy(tiles, ({ group }) => group)
   return {
     guests: [

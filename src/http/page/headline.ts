@@ -49,7 +49,7 @@ function tally<T>(noun: string, things: readonly T[], isUp: (thing: T) => boolea
 function summarizeSite(site: Site): Headline {
   const { hosts, health } = site.status
   const guests = site.guests.filter(({ tile, isWatched }) => isWatched && tile.group !== 'stopped')
-  const applications = guests.flatMap(({ tile }) => tile.applications)
+  const applications = guests.flatMap(({ tile }) => tile.applications).filter(({ state }) => state !== 'off')
   const tallies = [
     tally('host', hosts, ({ verdict }) => verdict === 'up'),
     tally('guest', guests, ({ isUp }) => isUp),
@@ -80,8 +80,10 @@ function listBlindSpots(site: Site): string[] {
   const running = site.guests.filter(({ isUp }) => isUp)
   const silenced = running.filter(({ isWatched }) => !isWatched).length
   const bare = running.filter(({ tile, isWatched }) => isWatched && tile.applications.length === 0).length
+  const off = running.flatMap(({ tile }) => tile.applications).filter(({ state }) => state === 'off').length
   return [
     unreadClusters.length > 0 && `The state of the guests in ${formatList(unreadClusters)} is unknown.`,
+    off > 0 && `${formatCount(off, 'application is', 'applications are')} off, as you allow.`,
     silenced > 0 && `${formatCount(silenced, 'guest is', 'guests are')} not watched because of a tag.`,
     bare > 0 && `No application is watched in ${formatCount(bare, 'guest')}.`,
   ].filter((sentence) => sentence !== false)

@@ -83,20 +83,20 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       <Notices {...overview} />
       <div class="columns">
         <div class="stack">
-          {strips}
-          {recovery}
-          {mode.state === 'dry-run' && <DryRunCard events={events} />}
-          <RisksCard {...overview} />
-          {patching && <PatchingCard {...patching} />}
           <Card title="Recent problems" aside={renderMoreLink('alerts', 'All problems')}>
             <PastProblemList overview={overview} limit={MAX_RECENT_PROBLEMS} />
           </Card>
+          {recovery}
+          {mode.state === 'dry-run' && <DryRunCard events={events} />}
+          {strips}
+          {!updating && updatesCard}
+          {patching && <PatchingCard {...patching} />}
         </div>
-        <div class="stack first">
+        <div class="stack">
           {clusterCards}
           {upsCard}
-          {!updating && updatesCard}
           {instances}
+          <RisksCard {...overview} />
         </div>
       </div>
       {manyHosts && hostList}

@@ -40,3 +40,15 @@ test('the guests of a dead node are down, and none of their applications is gree
   const tile = (await look()).guests.find(({ name }) => name === 'minecraft')
   expect(tile).toMatchObject({ state: 'down', group: 'trouble', applications: [{ tone: 'unknown' }] })
 })
+
+test('an application that may be off is neither counted as up nor shown as trouble', async () => {
+  const applications = { guests: [{ ...CHECKED, downAfter: '1h' }, OTHER_CHECKED] }
+  const { act, wait, look } = await openPage({ sections: { applications } })
+  act('application-die')
+  await wait(10)
+  expect((await look()).headline).toMatchObject({
+    tone: 'ok',
+    sentence: '1 host, 4 guests and 1 application are up.',
+    note: expect.stringContaining('1 application is off'),
+  })
+})
