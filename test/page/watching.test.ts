@@ -28,6 +28,15 @@ test('a healthy site shows its hosts, strip, cluster and UPS without a click or 
   await shows(card(page, 'UPS'), /on mains.*100 %.*Runtime.*pve1 shuts down/i)
 })
 
+test('a tile opens its guest, and a stopped guest is folded away', async () => {
+  const page = await visit()
+  const guests = card(page, 'Guests')
+  await shows(guests, /web1 running pve1 · backup \d.* ago.*1 stopped$/)
+  await guests.getByText('1 stopped').click()
+  await link(guests, 'old').click()
+  await shows(headline(page), 'old (104)')
+})
+
 test('a phone follows the tour without a reload: healthy, a hang, the power cycle, the recovery', async () => {
   const page = await visit('', SCREENS.phone)
   const pve3 = row(card(page, 'Hosts'), /^pve3/)

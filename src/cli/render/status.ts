@@ -23,6 +23,7 @@ import { formatCount, formatList, limitLines, stripFinalPeriod } from '../../cor
 import { maxValue } from '../../core/large-arrays.ts'
 import { wrap } from '../../core/layout.ts'
 import { formatProgressText, getShownSeverity } from '../../core/problems/format.ts'
+import { DAY_MS } from '../../core/time.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, SEVERITY_STYLE, type Style, VERDICT_STYLE } from '../text/paint.ts'
 import { type Cell, renderTableRows } from '../text/table.ts'
@@ -311,9 +312,10 @@ const RESERVED_LINES = 2
 /**
  * Renders the latest events. On a terminal, the newest event comes first and the list is truncated to fit the screen.
  */
-function recentEventLines({ events }: Status, { paint, columns, rows = 0 }: Canvas, usedRows: number): string[] {
+function recentEventLines({ at, events }: Status, { paint, columns, rows = 0 }: Canvas, usedRows: number): string[] {
   const canvas = { paint, columns: columns === 0 ? 0 : columns - 2 }
-  const lines = events.map((event) => eventLine(event, canvas, 'clock'))
+  const hasOldEvent = events.some((event) => Date.parse(at) - Date.parse(event.at) >= DAY_MS)
+  const lines = events.map((event) => eventLine(event, canvas, hasOldEvent ? 'dated' : 'clock'))
   if (columns === 0) return lines
   let remainingRows = rows === 0 ? Number.POSITIVE_INFINITY : rows - usedRows - RESERVED_LINES
   return lines.reverse().filter((line) => {

@@ -62,6 +62,13 @@ async function revive(): Promise<void> {
   await site.pass(10 * MINUTE_MS)
 }
 
+test('status dates its events once they are older than a day', async () => {
+  const status = await readJson(ROUTES.status.path)
+  const render = (at: string) => renderStatus({ ...status, at }, { paint: (_, text) => text, columns: 0 })
+  expect(render(status.at)).toMatch(/Recent events\s+\d\d:/)
+  expect(render('2099-01-01T00:00:00Z')).toMatch(/Recent events\s+\d{4}-/)
+})
+
 test('the API, the check’s rows and the metrics list what is watched, and why the other guests are not', async () => {
   expect((await readGuest()).applications).toMatchObject([
     { id: '80', origin: 'found', state: 'up' },
