@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
+import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
 import { addMs, DAY_MS, HOUR_MS, MINUTE_MS } from '../../time.ts'
 import { findAllowanceMs } from './allowances.ts'
 import { findLatestFailureMs, isOverdue, recordExcuse, recordReplies, updateRecord } from './health.ts'
@@ -61,4 +61,26 @@ test('a check’s downAfter outranks its guest’s, which outranks the page', ()
   expect(findAllowanceMs({ ...ALLOWED, policy }, id)).toBe(DAY_MS)
   expect(findAllowanceMs({ ...ALLOWED, policy: { ...policy, checks } }, id)).toBeUndefined()
   expect(() => allow({ ...GUEST, policy }, HOUR_MS)).toThrow('in the configuration')
+})
+
+/** Returns the guest as the watchdog finds it after being stopped for some hours. */
+const resume = (guest, hours: number) => ({
+  ...guest,
+  observations: GUEST.observations,
+  now: addMs(guest.now, hours * HOUR_MS),
+})
+
+test.each([1, 16])('with %i h allowed, two absences with an unwatched day in between are not one', (hours) => {
+  const guest = resume(play(allow(GUEST, hours * HOUR_MS), off(20)), 24)
+  expect([-2, 2].map((minutes) => isDown(play(guest, off(hours * 60 + minutes))))).toEqual([false, true])
+})
+
+test('a gap ends no outage, and a long backup at the end of a day’s wait does not begin that wait again', () => {
+  expect(isDown(play(resume(play(ALLOWED, off(62)), 24), off(1)))).toBe(true)
+  expect(isDown(play(resume(play(allow(GUEST, DAY_MS), off(23 * 60)), 5), off(7)))).toBe(true)
+})
+
+test.each(['delete', 'stop-watching'])('"%s" ends an absence', (choice) => {
+  const guest = play(allow(choose(GUEST, addPort(8096)), HOUR_MS), off(50))
+  expect(choose(guest, { do: choice, id }).record.absences).toEqual([])
 })

@@ -1,10 +1,10 @@
 import type { SubjectChange } from '../../cluster/identities.ts'
 import { formatDurationText } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
-import type { ApplicationReport } from '../../state/features/applications.ts'
 import {
   type Application,
   type ApplicationRecord,
+  type ApplicationReport,
   DOWN_AFTER_MS,
   type GuestApplications,
 } from '../../state/features/applications.ts'
@@ -113,10 +113,11 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
     return failure('not-applicable', 'This application would be found again. Choose "Stop watching" instead.')
   const applications = record.applications.filter(({ id }) => id !== application.id)
   const down = record.down.filter(({ id }) => id !== application.id)
+  const absences = record.absences?.filter(({ id }) => id !== application.id)
   const { [application.id]: _, ...logins } = record.logins ?? {}
   return {
     ok: true,
-    record: { ...record, applications, down, logins, chosenMs: now.wallMs },
+    record: { ...record, applications, down, absences, logins, chosenMs: now.wallMs },
     clause: `deleted ${formatApplication(application)} from`,
   }
 }
