@@ -94,6 +94,8 @@ function predictWhileNodeIsDown(subject: Subject): Answer {
   const { node, onboot } = guest
   const run = context.evidence.guestRuns?.[guest.id]
   if (isManagedByHa(guest)) return { verdict: 'ha', sentence: 'HA decides whether and where it is started again.' }
+  const lockText = onboot ? describeLastingLock(subject) : undefined
+  if (lockText !== undefined) return { verdict: 'held', sentence: `It has "Start at boot", but ${lockText}.` }
   if (onboot) return { verdict: 'yes', sentence: `It has "Start at boot", so Proxmox starts it once ${node} is back.` }
   if (onboot === undefined || run === undefined)
     return { verdict: 'unknown', sentence: `The watchdog had not seen it before ${node} went down.` }
@@ -140,12 +142,16 @@ function predictStartAtBoot(subject: Subject): Answer {
   return { verdict: 'yes', sentence: `${promise}, if ${condition} up by then. Otherwise, ${otherwise}` }
 }
 
+/** A node removes backup locks when it boots. */
+function describeLastingLock({ context, guest }: Subject): string | undefined {
+  return guest.lock === 'backup' ? undefined : describeBlockingLock(guest.id, toStartStatus(guest, context.model))
+}
+
 /** Says why the start of a guest at the next boot would fail. */
 function describeBootObstacle(subject: Subject): string | undefined {
   const { context, guest } = subject
   const status = toStartStatus(guest, context.model)
-  // A node removes backup locks when it boots.
-  const lockText = guest.lock === 'backup' ? undefined : describeBlockingLock(guest.id, status)
+  const lockText = describeLastingLock(subject)
   if (lockText !== undefined) return `${lockText}.`
   if (status.missingStorage !== undefined) return `storage ${status.missingStorage} is not active on ${guest.node}.`
   const rival = findEarlierRival(subject)

@@ -228,3 +228,24 @@ test('after the crash of a single node, the link of the message shows the start 
     { sentence: expect.stringContaining('has started it') },
   ])
 })
+
+test.each([
+  ['"Start at boot"', undefined, 'yes'],
+  ['"Start at boot" and a leftover lock', 'snapshot', 'held'],
+])('while its node is down, the screen predicts the return of a guest with %s', async (_, lock, verdict) => {
+  const night = await open(LONE)
+  night.guest('postgres').lock = lock
+  await night.wait(2)
+  night.act('hang', { host: 'pve1' })
+  await night.wait(1)
+  expect((await readScreen(night, 'postgres')).cases).toMatchObject([{ title: 'While pve1 is down', verdict }])
+  expect(await night.comesBack('postgres', 12)).toBe(verdict === 'yes')
+})
+
+test('while its node is down, the screen leaves an HA guest to HA', async () => {
+  const night = await open(HA)
+  const { node } = night.guest('webshop')
+  night.act('hang', { host: node })
+  await night.wait(0.5)
+  expect((await readScreen(night, 'webshop')).cases).toMatchObject([{ title: `While ${node} is down`, verdict: 'ha' }])
+})
