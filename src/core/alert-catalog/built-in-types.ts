@@ -137,6 +137,8 @@ export type AlertFacts = {
   readonly occurrenceId?: string
   /** The start of the outage that an application shares with those that failed together with it. */
   readonly outageMs?: number
+  /** The applications that were down when a restart was announced. */
+  readonly applicationIds?: readonly string[]
 }
 
 /**

@@ -47,6 +47,7 @@ const ALERT_FACTS = {
   serial: 'serial',
   smartdMessages: 'omit',
   occurrenceId: 'omit',
+  applicationIds: 'omit',
   ...keep('outageMs', 'isAsleep'),
 } as const
 const STAGE = {

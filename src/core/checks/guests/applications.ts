@@ -179,10 +179,12 @@ const applicationRestart: CheckAlert = {
     listTroubledGuests(context).flatMap((reported) => {
       const { guest, restart } = reported
       if (restart === undefined || restart.stage === 'failed') return []
+      const { facts } = findAnnouncement(reported, context) ?? {}
+      const announcedIds = facts?.outageMs === restart.outageMs ? facts.applicationIds : undefined
       return {
         subject: guest.id,
         sentence: describeFailures(reported, listDown(reported)),
-        facts: { outageMs: restart.outageMs },
+        facts: { outageMs: restart.outageMs, applicationIds: announcedIds ?? listDown(reported).map(({ id }) => id) },
         occurrenceId: String(restart.announcedMs),
       }
     }),
@@ -196,9 +198,10 @@ const applicationRestart: CheckAlert = {
   describeResolution(subject, context) {
     const reported = withReport(findGuestById(context.model, subject), context)
     if (reported === undefined) return `Guest ${subject} was removed.`
-    const { guest, applications, lastRestartMs = 0 } = reported
+    const { guest, lastRestartMs = 0 } = reported
     const name = formatGuestName(guest)
-    const announcedAt = findAnnouncement(reported, context)?.since
+    const { since: announcedAt, facts } = findAnnouncement(reported, context) ?? {}
+    const applications = reported.applications.filter(({ id }) => facts?.applicationIds?.includes(id) ?? true)
     const wasRestarted = announcedAt !== undefined && lastRestartMs > announcedAt.wallMs
     if (listUncured(reported, context).length > 0)
       return wasRestarted ? `The restart of ${name} had not helped in time.` : `The restart of ${name} was called off.`

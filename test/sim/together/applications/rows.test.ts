@@ -69,3 +69,20 @@ test('"Confirm all" is one write for all clusters, and is refused if that fails'
   expect(confirmAllApplications(trackers, { journal: { write } }, 'anna')).toMatchObject({ code: 'store-unavailable' })
   expect(write.mock.calls).toEqual([[['home', 'away']]])
 })
+
+test.each(['delete', 'stop-watching'])(
+  'after "%s" has ended an announced restart, the answers of another application are no all-clear',
+  async (choice) => {
+    const applications = [{ port: 8096 }, { port: 81 }]
+    const { choose, wait, act, guestPosts } = await open({}, { guest: { applications } })
+    for (const { port } of applications) choose({ do: 'add', protocol: 'http', port, path: '/' })
+    choose({ do: 'mark-essential', id: '8096', isEssential: true })
+    choose({ do: 'allow-restart', isAllowed: true })
+    await wait(3)
+    act('application-die', { port: 8096 })
+    await wait(9)
+    choose({ do: choice, id: '8096' })
+    await wait(6)
+    expect(guestPosts().at(-1)).toContain('is no longer watched')
+  },
+)
