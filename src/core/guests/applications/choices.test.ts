@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
 import { APPLICATION_ORIGINS, APPLICATION_STATES } from '../../state/features/applications.ts'
-import { applyChoice, followIdentity, listConfirmableIds } from './choices.ts'
+import { applyChoice, confirmApplications, followIdentity, listConfirmableIds } from './choices.ts'
 import { listUndiscovered, listWatched } from './health.ts'
 
 const { id } = JELLYFIN
@@ -86,6 +86,7 @@ const LASTING = {
   restarts: [GUEST.now],
   logins: { 9091: 'counted' },
   protocols: { 8000: 'https' },
+  history: { [id]: [{ state: 'up', sinceMs: 1 }] },
 }
 const REMOVAL = { collection: 'guestApplications', key: 'main/lxc/100', value: undefined }
 const to = { cluster: 'main', guest: 'lxc/200' }
@@ -113,4 +114,9 @@ test.each([
 test('the removal of a node, or of the same ID in another cluster, leaves the choices for a guest alone', () => {
   expect(follow({ from: { cluster: 'main', node: 'pve1' } })).toEqual([])
   expect(follow({ from: { cluster: 'other', guest: 'lxc/100' } })).toEqual([])
+})
+
+test('"Confirm all" leaves the other applications of a guest as they are', () => {
+  const { applications } = confirmApplications(choose(GUEST, addPort(81)), [id])
+  expect(applications.map(({ origin }) => origin)).toEqual(['confirmed', 'added'])
 })

@@ -6,7 +6,7 @@ import { recordReplies, updateRecord } from '../../../core/guests/applications/h
 import { sumByDay } from '../../../core/guests/applications/periods.ts'
 import { addMs, DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
 import { computeAvailability } from '../../../http/page/hosts.ts'
-import { ApplicationTracker } from './tracker.ts'
+import { ApplicationTracker, confirmAllApplications } from './tracker.ts'
 
 const ROUND_MS = 4 * MINUTE_MS
 
@@ -16,6 +16,7 @@ function open(fields = {}) {
   const record = { ...GUEST.record, applications: [{ ...JELLYFIN, ...fields }] }
   const state = { ...healthySiteState(), guestApplications: { [guest.id]: record } }
   const model = {
+    cluster: 'main',
     trusted: true,
     guests: [guest],
     nodes: [{ name: 'pve1', online: true }],
@@ -66,7 +67,7 @@ function open(fields = {}) {
   }
   const stepClock = (days) => (site.now = { ...site.now, wallMs: site.now.wallMs + days * DAY_MS })
   pass(1)
-  return Object.assign(site, { guest, model, policy, tracker, pass, bars, stepClock })
+  return Object.assign(site, { state, guest, model, policy, tracker, pass, bars, stepClock })
 }
 
 test('an idle day with a backup of three hours is green and costs no write', () => {
@@ -141,4 +142,27 @@ test.each([-900, 900])('the history of an application survives a clock that is b
   stepClock(-days)
   pass(24)
   expect(bars()).toBe('-+++')
+})
+
+test.each([
+  [
+    'is hung',
+    ({ state, model, guest }) =>
+      (state.alerts = { [`ProxmoxGuestHung/${model.cluster}/${guest.id}`]: { raised: { holds: true } } }),
+  ],
+  ['has panicked', ({ guest }) => (guest.frozen = 'guest-panicked')],
+])('an application that may be off for a day has an outage while its guest %s', (_, fail) => {
+  const site = open({ downAfterMs: DAY_MS })
+  fail(site)
+  site.pass(2, 'unknown')
+  expect(site.bars()).toBe('-')
+})
+
+test.each([
+  ['on a standby', { getRefusalReason: () => 'standby' }, true, 'not-leader'],
+  ['while an earlier change cannot be saved', undefined, false, 'store-unavailable'],
+])('"Confirm all" is refused %s', (_, gate, isSaved, code) => {
+  const tracker = { save: () => isSaved, planConfirmations: () => [{ count: 1 }] }
+  const deps = { gate, journal: { write: () => true }, dispatch() {} }
+  expect(confirmAllApplications([tracker], deps, 'anna')).toMatchObject({ code })
 })
