@@ -42,7 +42,10 @@ export function listPastProblems(
   const problems = records.flatMap((record) => fromRecord(record, alertsById) ?? [])
   const leads = new Set(problems.map(({ lead }) => lead))
   const loose = alerts.filter((alert) => !memberIds.has(alert.id) && !leads.has(alert))
-  problems.push(...loose.filter(isFailureAlert).map(fromAlert))
+  const failures = loose.filter(
+    (alert) => isFailureAlert(alert) && !records.some((record) => explainsSilence(record, alert)),
+  )
+  problems.push(...failures.map(fromAlert))
   for (const notice of loose.filter(({ name }) => REPAIR_NOTICES.has(name))) {
     const problem = problems.find((each) => explainsNotice(each, notice))
     if (problem === undefined) problems.push(fromAlert(notice))
@@ -55,6 +58,12 @@ export function listPastProblems(
 
 function isFailureAlert({ name, severity, muted }: ProblemAlert): boolean {
   return severity !== 'info' && !muted?.ignored && !REPAIR_NOTICES.has(name) && !OWNER_NOTICES.includes(name)
+}
+
+/** A cluster cannot be read while its only node is away. */
+function explainsSilence({ cause, ending }: ProblemRecord, { name, labels, startsMs, endsMs }: ProblemAlert): boolean {
+  if (name !== 'PveViewStale' || cause.kind !== 'work' || cause.cluster !== labels.cluster) return false
+  return startsMs >= cause.sinceMs && ending !== undefined && endsMs !== undefined && endsMs <= ending.atMs + MINUTE_MS
 }
 
 function fromAlert(lead: ProblemAlert): PastProblem {

@@ -53,6 +53,12 @@ test.each<[string, number, Event[], ProblemAlert?]>([
   ['a restart that works', 1, [restart], alert('PveApplicationRestart', 0, 7)],
   ['a restart without a result yet', 0, [restart], alert('PveApplicationRestart', 0)],
   ['a restart in vain', 0, [restart, event(15, 'guest-restart-failed')], alert('PveApplicationRestart', 0, 15)],
+  ['the start that completes a restart', 0, [event(0, 'guest-started', { loss: 'restart' })]],
+  [
+    'a bridged power failure',
+    0,
+    [event(0, 'power-outage-begun'), { ...event(5, 'power-outage-over'), severity: 'info' }],
+  ],
   ['a service that dies again', 0, [event(0, 'service-started')], alert('PveServiceDown', 1)],
 ])('%s counts as %i repairs', (_, count, events, setback) => {
   expect(listRepairs(site, events, setback ? [setback] : [])).toHaveLength(count)
@@ -79,4 +85,40 @@ test('a problem that an earlier release has stored gets a line without guests, u
   }
   expect(list(false)).toEqual(['pve1 stopped responding, back after 3 min'])
   expect(list(true)).toEqual([])
+})
+
+test.each([
+  ['PveApplicationMissing', 'Jellyfin (port 8096) in media (107) has stopped answering', '', 'Jellyfin'],
+  ['PveApplicationDown', 'The application on port 80 in media (107) is down', '', 'Port 80'],
+  ['PveApplicationRestart', '', 'The probes of media (107) fail for Jellyfin (port 8096): HTTP 502.', 'Jellyfin'],
+  ['PveApplicationRestart', 'An application in media (107) is down', '', 'An application'],
+])('the line for %s names the application if it can', (name, summary, description, subject) => {
+  const problems = listPastProblems(
+    [],
+    [{ ...alert(name, 1, 48), summary, description, guestTitle: 'media (107)' }],
+    [],
+  )
+  expect(problems.map(describePastProblem)).toEqual([`${subject} in media (107) was down for 47 min`])
+})
+
+test.each([
+  ['what the owner did', alert('ProxmoxHostShutDown', 1, 4)],
+  ['an ignored alert', { ...alert('PveStorageFull', 1, 4), muted: { ignored: true } } as ProblemAlert],
+])('%s gets no line', (_, harmless) => {
+  expect(listPastProblems([], [harmless], [])).toEqual([])
+})
+
+test('a cluster that is silent during planned work on its node gets a line only if that outlasts the work', () => {
+  const cycle = alert('ProxmoxPowerCycle', 1, 4)
+  const record: ProblemRecord = {
+    key: 1,
+    cause: { ...alertToCause(cycle), kind: 'work', hosts: ['pve1'], cluster: 'main', planned: true },
+    members: [{ id: 1, role: 'step' }],
+    guests: [],
+    channels: {},
+    ending: { atMs: 6 * MINUTE_MS, title: '', lines: [], isClean: true },
+  }
+  const list = (end: number) =>
+    listPastProblems([record], [cycle, { ...alert('PveViewStale', 3, end), labels: { cluster: 'main' } }], [])
+  expect([list(6).length, list(60).length]).toEqual([0, 1])
 })

@@ -1,7 +1,8 @@
-import { formatCount, formatList } from '../../format.ts'
-import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
+import { capitalize, formatCount, formatList } from '../../format.ts'
+import { findGuestNames, formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
 import { isApplicationAlert } from '../grouping/correlation-rules.ts'
 import { isOutage, type OutageCause } from '../grouping/types.ts'
+import type { ProblemAlert } from '../types.ts'
 import type { PastProblem } from './list.ts'
 import type { Repair, RepairKind } from './repairs.ts'
 
@@ -41,7 +42,9 @@ export function describeOwnPart({ repairs }: PastProblem): string | undefined {
 
 /** Returns a line such as `pve1 crashed, 5 guests back after 2 min`. */
 export function describePastProblem(problem: PastProblem): string {
-  const { record, startMs } = problem
+  const { record, lead, startMs } = problem
+  if (isApplicationAlert(lead.name) && !isOutage(problem.cause) && problem.cause.kind !== 'power')
+    return describeDeadApplications(problem)
   const { length } = record?.downtime?.failuresMs.filter((ms) => ms >= startMs) ?? []
   const isRepeated = length > 1 && problem.cause.kind !== 'power' && (problem.cause.hosts?.length ?? 1) === 1
   const down = record?.ending?.guests?.down
@@ -51,13 +54,36 @@ export function describePastProblem(problem: PastProblem): string {
     .join(', ')
 }
 
+function describeDeadApplications(problem: PastProblem): string {
+  const alerts = problem.alerts.filter(({ name }) => isApplicationAlert(name))
+  // A guest that has been deleted since has no title.
+  const guests = [
+    ...new Set(alerts.map(({ guestTitle, summary }) => guestTitle ?? findGuestNames(summary).at(-1) ?? 'a guest')),
+  ]
+  const names = [...new Set(alerts.flatMap((alert) => findApplicationNames(alert, problem.cause.detail)))]
+  const subject = guests.length > 1 ? 'Applications' : capitalize(formatNameList(names) || 'an application')
+  const verb = guests.length > 1 || names.length > 1 ? 'were' : 'was'
+  return `${subject} in ${formatNameList(guests)} ${verb} down for ${formatRoundedDuration(getDownForMs(problem))}`
+}
+
+/** Only the texts of an alert and its problem keep the names that the applications had. */
+function findApplicationNames({ name, summary }: ProblemAlert, detail = ''): string[] {
+  const titles =
+    name === 'PveApplicationRestart'
+      ? [...detail.matchAll(/(?:fail|;) for (.+?): /g)].flatMap(([, list = '']) => list.split(/(?<=[\d)])(?:,| and) /))
+      : (/^(?:The application on )?(.+) in \S+ \(\d+\)/.exec(summary)?.slice(1) ?? [])
+  return titles.map((title) => title.replace(/ \(port .+\)$/, ''))
+}
+
+function getDownForMs({ record, startMs, endMs }: PastProblem): number {
+  return record?.ending?.downForMs ?? (record?.goneMs ?? endMs) - startMs
+}
+
 function describeFailure({ cause, lead, alerts }: PastProblem): string {
   if (lead.name === undefined) return lead.summary || `Alert ${lead.id}`
   if (cause.kind === 'power') return 'The power failed'
   if (isOutage(cause)) return describeOutage(cause, alerts)
   const guests = listGuestTitles(alerts)
-  if (guests.length > 0 && isApplicationAlert(lead.name))
-    return `${guests.length === 1 ? 'An application' : 'Applications'} in ${formatNameList(guests)} went down`
   // The title of a group names only those that were left at its end.
   if (cause.kind !== 'group') return toPastTense(cause.title)
   return toPastTense(lead.summary) + (guests.length > 1 ? ` (and ${guests.length - 1} more)` : '')
@@ -74,9 +100,10 @@ function describeOutage({ origin, hosts = [], title }: OutageCause, alerts: Past
   return `${names} ${wasSilent ? 'stopped responding' : 'went offline'}`
 }
 
-function describeOutcome({ cause, record, lead, alerts, repairs, startMs, endMs }: PastProblem): string | undefined {
+function describeOutcome(problem: PastProblem): string | undefined {
+  const { cause, record, lead, alerts, repairs, startMs, endMs } = problem
   if (record?.ending === undefined && lead.status === 'notice') return undefined
-  const { guests, downForMs, isClean = true, isQuiet, plainTitle } = record?.ending ?? {}
+  const { guests, isClean = true, isQuiet, plainTitle } = record?.ending ?? {}
   const after = (ms: number) => `after ${formatRoundedDuration(ms - startMs)}`
   if (plainTitle !== undefined || (!isClean && !isQuiet)) return 'not everything recovered'
   if (guests?.backMs !== undefined) return `${formatCount(guests.back, 'guest')} back ${after(guests.backMs)}`
@@ -85,7 +112,7 @@ function describeOutcome({ cause, record, lead, alerts, repairs, startMs, endMs 
     return `over ${after(alerts.findLast(({ name }) => name === 'UpsOnBattery')?.endsMs ?? endMs)}`
   // An alert also ends if its guest is deleted, or is no longer watched.
   const state = isOutage(cause) || repairs.length > 0 ? 'back' : 'over'
-  return `${state} ${after(downForMs === undefined ? (record?.goneMs ?? endMs) : startMs + downForMs)}`
+  return `${state} ${after(startMs + getDownForMs(problem))}`
 }
 
 const PAST_FORMS: Readonly<Record<string, string>> = {
