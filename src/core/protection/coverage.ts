@@ -44,8 +44,12 @@ export function findHoldGap(
   return { state: 'blocked', sentence }
 }
 
-/** Sums up the subjects. `repair` completes a sentence that begins like "3 guests are". */
-export function summarizeCoverage(subjects: readonly Subject[], noun: string, repair: string): Coverage {
+/** Sums up the subjects. `repair` completes a sentence that begins like "3 guests are", or words all of it. */
+export function summarizeCoverage(
+  subjects: readonly Subject[],
+  noun: string,
+  repair: string | ((amount: string, isDryRun: boolean) => string),
+): Coverage {
   const dryRun = subjects.find(({ gap }) => gap?.state === 'dry-run')?.gap
   const omitted = subjects.filter(({ gap }) => gap !== undefined && gap.state !== 'dry-run')
   // A fault matters more than something that the owner has left off.
@@ -54,7 +58,9 @@ export function summarizeCoverage(subjects: readonly Subject[], noun: string, re
   if (count === 0) return gap ?? { state: 'unknown', sentence: `There is no running ${noun} to protect.` }
   const verb = dryRun ? 'would be' : count === 1 ? 'is' : 'are'
   const exceptions = gap === undefined ? '' : `, but not ${formatShortList(omitted.map(({ name }) => name))}`
-  const sentence = `${formatCount(count, noun)} ${verb} ${repair}${exceptions}.`
+  const amount = formatCount(count, noun)
+  const claim = typeof repair === 'string' ? `${amount} ${verb} ${repair}` : repair(amount, dryRun !== undefined)
+  const sentence = `${claim}${exceptions}.`
   if (dryRun !== undefined) return { ...dryRun, sentence }
   return { state: gap === undefined ? 'on' : 'partial', sentence, command: gap?.command }
 }

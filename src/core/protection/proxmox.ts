@@ -135,7 +135,11 @@ export function assessServices(inputs: ProtectionInputs): Coverage {
       return { name, gap: findPrivilegeGap(context, 'Sys.Modify', `/nodes/${name}`) ?? holdGaps.get(name) }
     })
   })
-  return summarizeCoverage(nodes, 'node', 'repaired by starting failed services, such as pvestatd')
+  return summarizeCoverage(
+    nodes,
+    'node',
+    (amount, isDryRun) => `Failed Proxmox services ${isDryRun ? 'would be' : 'are'} restarted on ${amount}`,
+  )
 }
 
 /** Lists the subjects of all clusters. A cluster that cannot be read counts as one subject, which is not protected. */

@@ -47,6 +47,7 @@ test('dry-run promises no repair, except by a proved hardware timer', async () =
   const { daemon, line, status } = await open({ nodes: '1', upses: 'one' }, { mode: 'dry-run' })
   expect(line()).toContain('guests, services, hosts and power dry-run (`setup act`)')
   expect(status().protection[0].sentence).toContain('would be restarted')
+  expect(status().protection[2].sentence).toBe('Failed Proxmox services would be restarted on 1 node.')
   const state = { ...daemon.state(), hosts: { pve1: { timer: { state: 'active', proof: { atMs: 0 } } } } }
   expect(assessHosts({ state, now: daemon.now(), clusters: [], risks: [] }).state).toBe('on')
 })
