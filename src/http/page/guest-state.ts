@@ -43,9 +43,11 @@ export function createGuestStateReader(daemon: Daemon, model: ClusterModel): (gu
     if (running && !isNodeDown) return describeRunning(guest)
     if (running === undefined && !isNodeDown) return { state: 'unknown', tone: 'warning' }
     const downBy = downRecords.get(toGuestRecordKey(model.cluster, id))?.by
+    const run = getGuestRuns(model)?.[id]
+    if (downBy === undefined && run?.stop?.cause === 'person') return STOPPED
     if (downBy === 'failure' || failingIds.has(id)) return DOWN
     if (downBy === 'plan') return { state: 'shut down', tone: 'warning' }
-    const wasSeenStopped = running === false || getGuestRuns(model)?.[id]?.stoppedMs !== undefined
+    const wasSeenStopped = running === false || run?.stoppedMs !== undefined
     return wasSeenStopped ? STOPPED : { state: 'node off', tone: 'unknown' }
   }
 }

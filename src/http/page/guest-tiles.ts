@@ -10,6 +10,7 @@ import { isOffByHabit } from '../../api/text/down-after.ts'
 import { type GuestReport, isWatched, listGuestReports } from '../../core/checks/guests/application-results.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
 import type { ApplicationStatus } from '../../core/state/features/applications.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { getCheckContext } from '../views/cluster-models.ts'
@@ -18,8 +19,17 @@ import { buildGuestRows } from './guests.ts'
 /** A larger group of guests is only counted. Of those in trouble, this many still get a tile. */
 export const MAX_GUEST_TILES = 60
 
-/** `isWatched` is false if a tag silences the guest's alerts. */
-export type AssessedGuest = { readonly tile: GuestTile; readonly isUp: boolean; readonly isWatched: boolean }
+export type AssessedGuest = {
+  readonly tile: GuestTile
+  readonly isUp: boolean
+  /** False if a tag silences the guest's alerts. */
+  readonly isWatched: boolean
+  /** True if its applications are not probed for an everyday reason, such as a backup. */
+  readonly isExcused: boolean
+  readonly runsWatchdog: boolean
+}
+
+const EVERYDAY_EXCUSES: readonly unknown[] = ['locked', 'task', 'not-leader']
 
 const isTrouble = ({ tone }: { tone: Tone }) => tone === 'critical' || tone === 'warning'
 const isUp = ({ tone }: GuestRow) => tone === 'ok' || tone === 'info'
@@ -28,10 +38,14 @@ export function assessGuests(daemon: Daemon, model: ClusterModel, problems: read
   const guests = model.guests.filter(({ template }) => !template)
   const reports = new Map(listGuestReports(getCheckContext(model)).map((report) => [report.guest.vmid, report]))
   const problemsByGuest = Map.groupBy(problems.filter(isTrouble), ({ link }) => link?.screen === 'guest' && link.id)
+  const dependencies = getDependencies(daemon.state())
+  const ownGuests = guests.filter(({ id }) => isWatchdogGuest(dependencies, model.cluster, id))
   return buildGuestRows(daemon, model, guests).map((row) => ({
     tile: buildTile(row, reports.get(row.vmid), problemsByGuest.get(row.id)?.[0]),
     isUp: isUp(row),
     isWatched: !isSilenced(row),
+    isExcused: isUp(row) && EVERYDAY_EXCUSES.includes(reports.get(row.vmid)?.excuse?.code),
+    runsWatchdog: ownGuests.some(({ vmid }) => vmid === row.vmid),
   }))
 }
 

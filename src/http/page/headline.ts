@@ -28,11 +28,12 @@ export function buildHeadline(site: Site, problems: readonly ProblemRow[], unlis
     ? formatIsolationNotice(site.status)
     : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]
   if (watchdogWarning !== undefined) return { tone: 'critical', sentence: watchdogWarning }
-  const summary = summarizeSite(site)
-  const note = summary.sentence
   const topProblem =
     problems.find(({ kind, tone }) => kind === 'power' || tone === 'critical' || tone === 'warning') ??
     problems.find(({ kind, planned }) => planned && kind !== 'pause')
+  // On a quiet site, one missed probe is no sign of trouble.
+  const summary = summarizeSite(site, topProblem === undefined ? 1 : 0)
+  const note = summary.sentence
   if (topProblem !== undefined)
     return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id, note }
   if (unlistedAlerts === 0) return summary
@@ -46,12 +47,14 @@ function tally<T>(noun: string, things: readonly T[], isUp: (thing: T) => boolea
   return { noun, up: things.filter(isUp).length, total: things.length }
 }
 
-function summarizeSite(site: Site): Headline {
+function summarizeSite(site: Site, toleratedMisses: number): Headline {
   const { hosts, health } = site.status
   const guests = site.guests.filter(({ tile, isWatched }) => isWatched && tile.group !== 'stopped')
-  const applications = guests.flatMap(({ tile }) => tile.applications).filter(({ state }) => state !== 'off')
+  const applications = guests.flatMap(({ tile, isExcused }) =>
+    tile.applications.filter(({ state }) => state !== 'off' && !(isExcused && state === 'unknown')),
+  )
   const tallies = [
-    tally('host', hosts, ({ verdict }) => verdict === 'up'),
+    tally('host', hosts, ({ verdict, failures }) => verdict === 'up' && failures <= toleratedMisses),
     tally('guest', guests, ({ isUp }) => isUp),
     tally('application', applications, ({ tone }) => tone === 'ok'),
   ].filter(({ total }) => total > 0)
@@ -79,11 +82,16 @@ function listBlindSpots(site: Site): string[] {
   const unreadClusters = listUnreadClusters(site)
   const running = site.guests.filter(({ isUp }) => isUp)
   const silenced = running.filter(({ isWatched }) => !isWatched).length
-  const bare = running.filter(({ tile, isWatched }) => isWatched && tile.applications.length === 0).length
+  const bare = running.filter(
+    ({ tile, isWatched, runsWatchdog }) => isWatched && !runsWatchdog && tile.applications.length === 0,
+  ).length
+  const excused = running.flatMap(({ tile, isExcused }) => (isExcused ? tile.applications : []))
+  const unchecked = excused.filter(({ state }) => state === 'unknown').length
   const off = running.flatMap(({ tile }) => tile.applications).filter(({ state }) => state === 'off').length
   return [
     unreadClusters.length > 0 && `The state of the guests in ${formatList(unreadClusters)} is unknown.`,
     off > 0 && `${formatCount(off, 'application is', 'applications are')} off, as you allow.`,
+    unchecked > 0 && `${formatCount(unchecked, 'application is', 'applications are')} not checked now.`,
     silenced > 0 && `${formatCount(silenced, 'guest is', 'guests are')} not watched because of a tag.`,
     bare > 0 && `No application is watched in ${formatCount(bare, 'guest')}.`,
   ].filter((sentence) => sentence !== false)

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import { CHECKED, OTHER_CHECKED, open } from './night.ts'
 
 async function openPage(options = {}) {
@@ -51,4 +52,46 @@ test('an application that may be off is neither counted as up nor shown as troub
     sentence: '1 host, 4 guests and 1 application are up.',
     note: expect.stringContaining('1 application is off'),
   })
+})
+
+test('a backup leaves the headline green, and the watchdog’s own guest needs no application', async () => {
+  const { site, guest, wait, look } = await openPage({ spec: { nodes: '1', watchdog: 'guest' } })
+  guest.lock = 'backup'
+  site.atThisMoment(() =>
+    addTask(site.world, site.cluster, { node: 'pve1', type: 'vzdump', id: '103', forMs: 600_000 }),
+  )
+  await wait(1.5)
+  expect((await look()).headline).toEqual({
+    tone: 'ok',
+    sentence: '1 host, 5 guests and 1 application are up.',
+    note: '1 application is not checked now. No application is watched in 2 guests.',
+  })
+})
+
+test('a follower does not count the applications that only the leader probes', async () => {
+  const { site } = await open({ guests: [CHECKED] }, { spec: { watchdog: 'pair' } })
+  const overviews = await Promise.all(site.watchdogs.map(({ daemon }) => createOverviewBuilder(daemon)()))
+  expect(overviews.map(({ headline }) => headline)).toMatchObject([{ tone: 'ok' }, { tone: 'ok' }])
+})
+
+test('a host that has missed two probes is not counted as up while its verdict is pending', async () => {
+  const { site, wait, daemon } = await open({})
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(1, () => daemon().state().liveHosts.pve1.failures > 1)
+  expect((await createOverviewBuilder(daemon())()).headline.note).toContain('0 of 1 host')
+})
+
+test('a guest that a crash has left down is not folded away, although restarts are off', async () => {
+  const { site, wait, daemon } = await open({}, { sections: { guests: {} } })
+  site.act({ kind: 'panic', host: 'pve1', rebootsAfterMs: 10_000 })
+  await wait(8)
+  expect((await createOverviewBuilder(daemon())()).guests[0]).toMatchObject({ name: 'minecraft', state: 'down' })
+})
+
+test('a guest that its owner has shut down is stopped, not down, although it has "Start at boot"', async () => {
+  const { site, guest, wait, daemon } = await open({}, { guest: { onboot: true } })
+  site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', type: 'qmshutdown', id: '103', forMs: 0 }))
+  guest.running = false
+  await wait(3)
+  expect((await createOverviewBuilder(daemon())()).guests[0]).toMatchObject({ state: 'stopped', tone: 'warning' })
 })
