@@ -52,7 +52,7 @@ class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files)
     const isLong = ({ moduleId }: TestSpecification) =>
-      /\/test\/(?:e2e|packages|page|patching|peers|power-devices|sim\/together\/(?:ordinary|kept-stories))\b/.test(
+      /\/test\/(?:e2e|packages|page|patching|peers|power-devices|sim\/together\/(?:ordinary|sites\/kept-stories))\b/.test(
         moduleId,
       )
     return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))]

@@ -62,7 +62,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/problems/{newest-message,properties,wording}.test.ts',
   'test/sim/together/open-faults/{presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
-  'test/sim/together/{changing-year,healthy-month,nights,scrambled}.test.ts',
+  'test/sim/together/*/{changing-year,healthy-month,nights,scrambled}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */
@@ -75,20 +75,20 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/peers/updates/boot-loaders.test.ts': { BOOT_LOADERS: '1' },
   'test/power-devices/kasa/recordings.test.ts': { KASA_FIXTURES: join(root, '.cache/python-kasa/tests/fixtures') },
   'test/sim/proofs/every-step.test.ts': { PROOFS_DEEP: '1' },
-  'test/sim/together/healthy-month.test.ts': { HEALTHY_DAYS: '30' },
-  'test/sim/together/odd-guests.test.ts': { ODD_GUESTS: 'all' },
+  'test/sim/together/alerts/healthy-month.test.ts': { HEALTHY_DAYS: '30' },
+  'test/sim/together/power-failures/odd-guests.test.ts': { ODD_GUESTS: 'all' },
   'test/sim/together/ordinary/predictions.test.ts': { PLAY_REMEDIES: '1' },
   'test/sim/problems/properties.test.ts': { PROBLEM_NIGHTS: '30' },
-  'test/sim/together/nights.test.ts': { TOGETHER_NIGHTS: '67' },
-  'test/sim/together/sites.test.ts': { SITE_SEEDS: '10-24,40001-40300' },
+  'test/sim/together/all-features/nights.test.ts': { TOGETHER_NIGHTS: '67' },
+  'test/sim/together/sites/sites.test.ts': { SITE_SEEDS: '10-24,40001-40300' },
   'test/sim/what-if/power.test.ts': { WHAT_IF_NIGHTS: '30' },
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },
   // These need no variable, because only `test:system` samples them.
   'test/sim/together/applications/long-causes.test.ts': {},
-  'test/sim/together/battery-plan.test.ts': {},
-  'test/sim/together/kept-stories.test.ts': {},
+  'test/sim/together/power-failures/battery-plan.test.ts': {},
+  'test/sim/together/sites/kept-stories.test.ts': {},
   'test/sim/together/open-faults/power-failures.test.ts': {},
-  'test/sim/together/stay-up.test.ts': {},
+  'test/sim/together/power-failures/stay-up.test.ts': {},
 }
 
 /** These tests are CPU-bound and have no real-time deadlines. */

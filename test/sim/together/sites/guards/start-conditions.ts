@@ -9,10 +9,10 @@ export type StartCondition = {
 }
 
 const testIn = (file: string) => (title: string) => ({ file, title })
-const ready = testIn('test/sim/together/guest-readiness.test.ts')
-const wanted = testIn('test/sim/together/guest-wanted.test.ts')
-const boots = testIn('test/sim/together/guest-boots.test.ts')
-const restarts = testIn('test/sim/together/guest-restarts.test.ts')
+const ready = testIn('test/sim/together/guests/guest-readiness.test.ts')
+const wanted = testIn('test/sim/together/guests/guest-wanted.test.ts')
+const boots = testIn('test/sim/together/guests/guest-boots.test.ts')
+const restarts = testIn('test/sim/together/guests/guest-restarts.test.ts')
 const missed = testIn('src/core/cluster/missed-starts.test.ts')
 const records = testIn('src/core/cluster/guest-runs.test.ts')
 const readiness = testIn('src/core/guests/start/readiness.test.ts')

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest'
+import { Audience } from '../../problems/audience.ts'
+import { openSite } from '../open-faults/known-failure.ts'
+import type { SiteSpec } from '../sites/traits.ts'
+
+const CRASH = { kind: 'panic', host: 'pve1', rebootsAfterMs: 1_000 }
+
+async function open(spec: SiteSpec, fields: object = { agent: true }, name = 'wiki') {
+  const audience = new Audience()
+  const find = ({ cluster }) => cluster.guests.find((each) => each.name === name)
+  const { site, wait } = await openSite({ nodes: '1', ...spec }, (site) => Object.assign(find(site), fields), audience)
+  const guest = find(site)
+  const act = (action) => expect(site.act({ guest: guest.id, ...action })).toBe(true)
+  const posts = (title: RegExp) =>
+    audience.on('slack').flatMap(({ text }) => (title.test(text.split('\n')[0]) ? text : []))
+  return {
+    ...{ guest, wait, act, posts },
+    /** Lets the guest hang as soon as it has been started again. */
+    async stick() {
+      await wait(20, () => !guest.running)
+      await wait(20, () => guest.running)
+      act({ kind: 'guest-hang' })
+    },
+  }
+}
+
+test('a VM that sticks in its boot after a crash rings once after 15 minutes, and is resolved when it answers', async () => {
+  const { guest, act, wait, stick, posts } = await open({})
+  act(CRASH)
+  await stick()
+  await wait(13)
+  expect(posts(/CRITICAL/)).toEqual([])
+  await wait(4)
+  expect(posts(/CRITICAL|RESOLVED/)).toEqual([expect.stringMatching(/CRITICAL.*wiki.*Open its console/s)])
+  guest.system.frozen = undefined
+  await wait(2)
+  expect(posts(/RESOLVED/)).toHaveLength(1)
+})
+
+test('a VM that HA has moved and that sticks in its boot rings once', async () => {
+  const spec = { nodes: '3', ha: 'yes', storage: 'nas' } as const
+  const { guest, act, wait, stick, posts } = await open(spec, { agent: true, addresses: ['192.0.2.201'] }, 'postgres')
+  act({ kind: 'hang', host: guest.node })
+  await stick()
+  await wait(17)
+  expect(posts(/CRITICAL|RESOLVED/)).toEqual([expect.stringMatching(/CRITICAL.*postgres.*Open its console/s)])
+})
