@@ -96,6 +96,13 @@ describe('the figures in the README', () => {
   })
 })
 
+test('the index leads with at most ten pages, among them "How do I"', () => {
+  const [, firstSection = ''] = text('docs/README.md').split('\n## ')
+  const pages = firstSection.match(/[\w-]+\.md/g)
+  expect(pages).toContain('how-do-i.md')
+  expect(pages?.length).toBeLessThanOrEqual(10)
+})
+
 describe('links to sections', () => {
   test('every link to a section of the manual finds it', () => {
     const pages = globSync(['*.md', 'docs/**/*.md'], { cwd: root })
