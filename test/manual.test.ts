@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { HOMELAB_FAILURES, PLAIN_FAILURES } from './sim/together/ordinary/failures.ts'
 import { PATIENCE_MS } from './sim/together/ordinary/measure.ts'
+import { parseMessages } from './sim/together/ordinary/messages.ts'
 import { NEVER, parseTable, type Row, sumUp } from './sim/together/ordinary/table.ts'
 import { MINUTE_MS } from './sim/together/site.ts'
 import { BATTERY_MINUTES } from './sim/together/sites/build.ts'
@@ -10,14 +11,97 @@ import { HOMELABS } from './sim/together/sites/homelabs.ts'
 import { nodesOf, traitsOf } from './sim/together/sites/traits.ts'
 import { root, text } from './tidy/files.ts'
 
-describe('the figures in the README', () => {
-  const readme = text('README.md')
-  const prose = readme.replaceAll('\n', ' ').replaceAll('**', '')
-  const table = parseTable(text('test/sim/together/ordinary/table.md'))
-  const plain = PLAIN_FAILURES.flatMap(({ name }) => table.get(name) ?? [])
-  const slower = HOMELAB_FAILURES.flatMap(({ name }) => table.get(name) ?? [])
+const table = parseTable(text('test/sim/together/ordinary/table.md'))
+const plain = PLAIN_FAILURES.flatMap(({ name }) => table.get(name) ?? [])
+const slower = HOMELAB_FAILURES.flatMap(({ name }) => table.get(name) ?? [])
+const plainSites = PLAIN_FAILURES.map(({ story }) => story.site)
 
-  /** Each row of the README, with its nights and its words for a prepared Proxmox that does not recover. */
+function select(rows: Row[], pattern: RegExp): Row[] {
+  return rows.filter(({ night }) => pattern.test(night))
+}
+
+function formatSlowest(rows: Row[], column: 'whole' | 'whole, prepared', words = NEVER): string {
+  const cells = rows.map((row) => row[column])
+  return cells.includes(NEVER) ? words : `${Math.ceil(Math.max(...cells.map(Number)))} min`
+}
+
+/** Returns a page as one line, without emphasis and the targets of links. */
+function toProse(page: string): string {
+  return page
+    .replaceAll('\n', ' ')
+    .replaceAll('**', '')
+    .replaceAll(/\[(.+?)\]\(.+?\)/g, '$1')
+}
+
+describe('the README', () => {
+  const readme = text('README.md')
+  const prose = toProse(readme)
+  const messages = parseMessages(text('test/sim/together/ordinary/messages.txt'))
+  const nights = [...plain, ...select([...table.values()], /^(app-dies|worn-battery) .+\//)]
+  const countExtraMinutes = (row: Row) => Number(row.down) - Number(row['down, prepared'])
+  const formatTime = (pattern: RegExp) => formatSlowest(select(nights, pattern), 'whole')
+
+  test('the README opens with a picture, a message, two commands, the warning and the installation', () => {
+    expect(readme).toMatch(
+      /overview\.png.*```text.*npm start.*npm test.*Nothing has run on real hardware.*## Install.*\| what happens/s,
+    )
+  })
+
+  test('the README promises no time for its commands', () => {
+    expect(/```sh\n(.*?)\n## /s.exec(readme)?.[1]).not.toMatch(/minute|second|\d ?(s|min)\b/)
+  })
+
+  test('the message in the README is a silent post of an ordinary night, up to its footer', () => {
+    const [, quoted] = /```text\n(.*?)```/s.exec(readme) ?? []
+    expect(messages.get('hang lone/outside')).toContain(`silent]\n${quoted}Since `)
+  })
+
+  test('the table in the README gives the slowest night of each failure on the plain sites', () => {
+    expect(/^\| what happens .*\n.*\n([\s\S]*?)\n\n/m.exec(readme)?.[1]?.split('\n')).toEqual([
+      `| A node hangs | stays down | back in ${formatTime(/^hang /)} |`,
+      `| After a blackout, the NAS boots last | its guests stay off | back in ${formatTime(/^blackout-10s-nas /)} |`,
+      `| A guest is killed for lack of memory | stays off without HA | back in ${formatTime(/^guest-killed /)} |`,
+      `| An application dies in a running guest | stays dead | guest restarted after ${formatTime(/^app-dies /)}, if you allow it |`,
+      '| The power fails for 7 minutes | keeps running | keeps running |',
+      `| The power fails for 20 minutes | keeps running | guests shut down, back ${formatTime(/^ups-20min/)} after the power |`,
+      '| A worn battery dies while it shows a third | your guests crash | your guests are shut down in time |',
+    ])
+  })
+
+  test.each<[string, RegExp, keyof Row, string]>([
+    ['an application stays dead without the watchdog', /^app-dies /, 'whole, prepared', NEVER],
+    ['upsmon rides out 7 and 20 minutes', /^ups-(7|20)min/, 'down, prepared', '0.0'],
+    ['the watchdog rides out 7 minutes', /^ups-7min /, 'down', '0.0'],
+    ['upsmon misses a worn battery', /^worn-battery /, 'hard stops, prepared', '1'],
+    ['the watchdog is in time for a worn battery', /^worn-battery .*outside/, 'hard stops', '0'],
+  ])('%s, as the README says', (_claim, pattern, column, cell) => {
+    expect(new Set(select(nights, pattern).map((row) => row[column]))).toEqual(new Set([cell]))
+  })
+
+  test('the guests stop minutes before a worn battery dies, also on a node that stays up', () => {
+    for (const row of select(nights, /^worn-battery /)) expect(countExtraMinutes(row), row.night).toBeGreaterThan(5)
+  })
+
+  test('the guests stop about ten minutes earlier than with upsmon, as the README says', () => {
+    expect(prose).toContain('stops your guests about ten minutes before upsmon would')
+    for (const row of select(plain, /^ups-empty /)) {
+      expect(Math.abs(countExtraMinutes(row) - 10), row.night).toBeLessThan(2.5)
+    }
+  })
+
+  test('the README describes the sites that were played', () => {
+    expect(new Set(plainSites.map((site) => traitsOf(site).bootSeconds))).toEqual(new Set(['60']))
+    expect(prose).toContain('assume a boot of one minute')
+    for (const site of plainSites)
+      expect(prose).toContain(`${BATTERY_MINUTES[traitsOf(site).battery]} minutes of battery`)
+  })
+})
+
+describe('the results on the page of the method', () => {
+  const method = text('docs/ordinary-nights.md')
+  const prose = toProse(method)
+
+  /** Each row of the results, with its nights and its words for a prepared Proxmox that does not recover. */
   const ROWS: [title: string, nights: RegExp, plainWords?: string, slowerWords?: string][] = [
     ['A node hangs', /^(hang|first-node-hangs) /, 'stays down', 'stays down'],
     [
@@ -32,13 +116,7 @@ describe('the figures in the README', () => {
     ['The power fails for 20 minutes on a UPS', /^ups-20min/],
     ['The UPS runs empty', /^ups-empty /],
   ]
-  const select = (rows: Row[], pattern: RegExp) => rows.filter(({ night }) => pattern.test(night))
   const formatRange = (values: number[]) => `${Math.min(...values)} to ${Math.max(...values)}`
-
-  function formatSlowest(rows: Row[], column: 'whole' | 'whole, prepared', words = NEVER): string {
-    const cells = rows.map((row) => row[column])
-    return cells.includes(NEVER) ? words : `${Math.ceil(Math.max(...cells.map(Number)))} min`
-  }
 
   test('the table gives the slowest night of each failure, for both players on both kinds of site', () => {
     const expected = ROWS.map(([title, pattern, plainWords, slowerWords]) => {
@@ -47,7 +125,7 @@ describe('the figures in the README', () => {
       const cells = [formatSlowest(fast, 'whole, prepared', plainWords), formatSlowest(fast, 'whole')]
       return `| ${[title, ...cells, slow.length === 0 ? 'not simulated' : both].join(' | ')} |`
     })
-    expect(/^\| failure .*\n.*\n([\s\S]*?)\n\n/m.exec(readme)?.[1]?.split('\n')).toEqual(expected)
+    expect(/^\| failure .*\n.*\n([\s\S]*?)\n\n/m.exec(method)?.[1]?.split('\n')).toEqual(expected)
   })
 
   test('a row says that the prepared Proxmox does not recover only if that holds on every site that it means', () => {
@@ -71,19 +149,15 @@ describe('the figures in the README', () => {
     )
   })
 
-  test('the summed downtime is about the same, as the README says', () => {
+  test('the summed downtime is about the same, as the method says', () => {
     expect(prose).toContain('The summed downtime is about the same')
     expect(Number(sumUp(plain, 'down')) / Number(sumUp(plain, 'down, prepared'))).toBeCloseTo(1, 1)
   })
 
-  test('the README describes the sites that were played', () => {
-    const sites = PLAIN_FAILURES.map(({ story }) => story.site)
+  test('the results describe the sites that were played', () => {
     const homelabs = Object.values(HOMELABS).map(({ homelab }) => homelab)
-    const nodeCounts = [...sites, ...Object.values(HOMELABS)].map((site) => nodesOf(site).length)
+    const nodeCounts = [...plainSites, ...Object.values(HOMELABS)].map((site) => nodesOf(site).length)
     expect(prose).toContain(`sites with ${formatRange(nodeCounts)} nodes`)
-    expect(new Set(sites.map((site) => traitsOf(site).bootSeconds))).toEqual(new Set(['60']))
-    expect(prose).toContain('assume a boot of one minute')
-    for (const site of sites) expect(prose).toContain(`${BATTERY_MINUTES[traitsOf(site).battery]} minutes of battery`)
     expect(prose).toContain(
       `boot in ${formatRange(homelabs.flatMap(({ bootMinutes }) => bootMinutes))} minutes and have ${formatRange(homelabs.map(({ guestCount }) => guestCount))} guests`,
     )

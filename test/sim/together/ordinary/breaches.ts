@@ -9,6 +9,9 @@ export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {
   'brown-out server': ['cut while booting: pve1'],
   'crash rack': ['cut while booting: pve3'],
   'self-fence rack': ['cut while booting: pve3'],
+  // The UPS turns off without a warning, so no last message rings, and the watchdog's own container still runs.
+  'worn-battery lone/outside': ['left without a ring: its machine'],
+  'worn-battery lone/container': ['lost power on battery: pve1', 'left without a ring: pve1'],
   // The journal missed these shutdowns, so a second post warns that the other node would not be recovered.
   'quick-shutdown two/outside no-meter +5s': ['too many posts: 2, limit 1'],
   'quick-shutdown two/outside no-meter +10s': ['too many posts: 2, limit 1'],

@@ -34,6 +34,8 @@ const FAILURES = {
   'ups-1min': { traits: UPS, episodes: () => [[0, 'blackout', '', 1]] },
   'ups-12min': { traits: UPS, episodes: () => [[0, 'blackout', '', 12]] },
   'ups-20min': { traits: UPS, episodes: () => [[0, 'blackout', '', 20]] },
+  // The UPS shows 25 minutes, and turns off after two thirds of them without reporting a low battery.
+  'worn-battery': { traits: { ...UPS, gauge: 'optimistic' }, episodes: () => [[0, 'battery runs out', '', 10]] },
   'blackout-late-nas': {
     traits: NAS,
     episodes: () => [
@@ -122,6 +124,9 @@ export const HOMELAB_FAILURES = [
   fail('hang', 'duo'),
   fail('first-node-hangs', 'ha-nas'),
 ]
+
+/** The plan keeps its reserve for these nights. */
+export const WORN_BATTERIES = [fail('worn-battery', 'lone/outside'), fail('worn-battery', 'lone/container')]
 
 /** A node loses corosync for 90 seconds. It resets itself only on a site with HA. */
 export const SELF_FENCES = [

@@ -1,7 +1,7 @@
 import { MINUTE_MS } from '../site.ts'
 import { APPLICATION_CHORES, APPLICATION_FAILURES } from './application-nights.ts'
 import { listBreaches } from './breaches.ts'
-import { HARDWARE_FAILURES, HOMELAB_FAILURES, PLAIN_FAILURES, SELF_FENCES } from './failures.ts'
+import { HARDWARE_FAILURES, HOMELAB_FAILURES, PLAIN_FAILURES, SELF_FENCES, WORN_BATTERIES } from './failures.ts'
 import type { Intervention } from './interventions.ts'
 import { type Comparison, type Gap, listLeftDown } from './measure.ts'
 import type { OrdinaryNight } from './nights.ts'
@@ -13,6 +13,7 @@ const SECTIONS = {
   'One failure on other hardware': HARDWARE_FAILURES,
   'One failure on a realistic site': HOMELAB_FAILURES,
   'A node fences itself': SELF_FENCES,
+  'The battery is worn': WORN_BATTERIES,
   'Nothing fails': QUIET_NIGHTS,
   'An application dies': APPLICATION_FAILURES,
   'The owner works on an application': APPLICATION_CHORES,
