@@ -16,8 +16,8 @@ import { openSite } from '../sim/together/open-faults/known-failure.ts'
 import { listSchemaBreaks } from './schema-breaks.ts'
 import { missingRelease, unpackRelease } from './unpack.ts'
 
-/** The last two releases: 0.4.0 and 0.5.0. */
-const RELEASES = ['3271dc6', '19f03a5']
+/** These are the releases 0.4.0, 0.5.0 and 0.6.0. */
+const RELEASES = ['3271dc6', '19f03a5', 'ccb64a9']
 
 const folder = mkdtempSync(join(tmpdir(), 'clients-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
