@@ -17,7 +17,8 @@ const UNIT = 'proxmox-watchdog.service'
 const STRIP_AT_HOME = fileURLToPath(new URL('../peers/strip-at-home.ts', import.meta.url))
 const CLUSTER_AT_HOME = fileURLToPath(new URL('../peers/cluster-at-home.ts', import.meta.url))
 const DOCS = readFileSync(new URL('../../docs/install.md', import.meta.url), 'utf8')
-const [, SETUP = 'false'] = /## Debian package.*?```sh\nsudo apt-get install [^\n]+\n(.*?)\n```/s.exec(DOCS) ?? []
+const [, SETUP = 'false'] =
+  /## Debian package.*?```sh\nsha256sum [^\n]+\nsudo apt-get install [^\n]+\n(.*?)\n```/s.exec(DOCS) ?? []
 const password = 'the password of the TP-Link account'
 const [strip, host] = ['192.168.1.205', '192.168.1.105']
 const CONFIGURATION = `mode: dry-run
