@@ -16,6 +16,7 @@ type NodeHistory = {
   readonly predicate: string
   readonly explanation?: string
   readonly awayMs?: number
+  readonly hasLostPower?: true
 }
 
 const pointToEvidence = (node: string) => `For details, run proxmox-watchdog why ${node}.`
@@ -40,15 +41,17 @@ export function describeReboots(site: ProblemContext, cause: Cause, members: rea
   const histories = [...byNode.values()]
     .map((reboots) => buildNodeHistory(site, cause, reboots))
     .sort((a, b) => a.node.localeCompare(b.node))
+  // The summary of a power failure already gives the reason and the duration.
+  const isExplained = cause.kind === 'power' && histories.every(({ hasLostPower }) => hasLostPower)
   const groups = Map.groupBy(histories, ({ predicate, explanation }) => `${predicate} ${explanation}`)
   const lines = [...groups.values()].map((group) => {
     const { predicate, explanation = '' } = group[0] as NodeHistory
     const names = formatNameList(group.map(({ node }) => node))
     // The title of a network outage has its duration.
-    const away = asOutage(cause)?.origin === 'network' ? '' : describeAbsence(group)
+    const away = isExplained || asOutage(cause)?.origin === 'network' ? '' : describeAbsence(group)
     return `${names} ${predicate}${away}. ${explanation}`.trimEnd()
   })
-  return histories[0] === undefined ? [] : [...lines, pointToEvidence(histories[0].node)]
+  return isExplained || histories[0] === undefined ? lines : [...lines, pointToEvidence(histories[0].node)]
 }
 
 /** A node may have run for a while after its last sign of life, so the time is an upper limit. */
@@ -67,7 +70,7 @@ function buildNodeHistory(site: ProblemContext, cause: Cause, reboots: readonly 
   const explanation = verdict && explainVerdict(verdict)
   if (reboots.length > 1) return { node, predicate: `rebooted unexpectedly ${reboots.length} times`, explanation }
   if (verdict?.cause === 'power-loss' || (explanation === undefined && asOutage(cause)?.origin === 'blackout'))
-    return { node, awayMs, predicate: 'probably lost power' }
+    return { node, awayMs, predicate: 'probably lost power', hasLostPower: true }
   if (verdict?.cause === 'quorum-loss-fence' && verdict.confidence === 'certain')
     return { node, awayMs, predicate: 'lost quorum and rebooted (self-fencing)' }
   return {

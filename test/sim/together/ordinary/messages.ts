@@ -7,6 +7,7 @@ const HEADING = '\n\n\n=== '
 
 /** These nights have more to tell than the first one of their kind. */
 const PREFERRED = [
+  'worn-battery lone/container',
   'crash lone/container',
   'blackout-10s three/container',
   'blackout-10s-nas lone/container',
