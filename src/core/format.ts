@@ -85,3 +85,6 @@ export function formatCount(amount: number, singular: string, plural = `${singul
 export function formatRootCommand(command: string, lacksSudo: boolean | undefined): string {
   return lacksSudo ? command : `sudo ${command}`
 }
+
+export const withoutDurations = (text: string) => text.replace(/ \d+ (?:ms|s|min|h)\b/g, '')
+export const withoutFigures = (text: string) => withoutDurations(text).replace(/[\d.]+/g, '')

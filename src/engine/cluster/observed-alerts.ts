@@ -1,6 +1,7 @@
 import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
 import type { OpenAlert, SourceKind } from '../../core/checks/frame/check.ts'
 import type { AlertObservation } from '../../core/checks/frame/evaluate.ts'
+import { withoutDurations, withoutFigures } from '../../core/format.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../core/time.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
 
@@ -108,9 +109,6 @@ export class AlertConditionReporter {
     this.#keysToResend = new Set(this.#reported.keys())
   }
 }
-
-const withoutDurations = (text: string) => text.replace(/ \d+ (?:ms|s|min|h)\b/g, '')
-const withoutFigures = (text: string) => withoutDurations(text).replace(/[\d.]+/g, '')
 
 function keyOf({ name, subject }: { readonly name: string; readonly subject: string }): string {
   return `${name}/${subject}`

@@ -1,6 +1,6 @@
 import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
 import type { DecisionStep } from '../../core/decide.ts'
-import { formatDurationText } from '../../core/format.ts'
+import { formatDurationText, withoutFigures } from '../../core/format.ts'
 import { decideWithMultipleInstances } from '../../core/pair/decide.ts'
 import { isReplicatedChange, toEtcdEntry } from '../../core/pair/rows.ts'
 import { toLocalInstant } from '../../core/pair/shared-clock.ts'
@@ -175,7 +175,9 @@ export class LeadershipCoordinator implements Leadership, PairControl {
     const { alerts, policy } = this.#deps.state()
     const row = alerts[`${name}/${subject}`]
     const isFiring = sentence !== undefined
-    const hasNewMessage = isFiring && row?.state === 'pending' && row.raised?.sentence !== sentence
+    const stored = row?.raised?.sentence ?? ''
+    const hasNewMessage =
+      isFiring && (row?.state === 'pending' ? stored !== sentence : withoutFigures(stored) !== withoutFigures(sentence))
     if (
       policy.disabledAlerts?.includes(name) === true ||
       (isFiring === (row?.raised?.holds === true) && !hasNewMessage)

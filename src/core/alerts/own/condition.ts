@@ -29,6 +29,10 @@ export type Condition = {
   summary(context: AlertContext, subject: string, record: AlertRecord): string
   /** Describes why the alert fires and what is being done about it. */
   describe(context: AlertContext, subject: string, record: AlertRecord): string
+  /** Reports whether `describe` applies to the present state. By default, it does while the condition holds. */
+  canDescribe?(context: AlertContext, subject: string): boolean
+  /** Set if `describe` quotes an event of the decision in which the alert fires, so that it cannot be called later. */
+  readonly quotesEvent?: true
   /** Describes how the alert ended. */
   describeResolution(context: AlertContext, subject: string, record: AlertRecord): string
   /** Replaces the usual message for a result of `ended`, which says that the subject is no longer configured. */

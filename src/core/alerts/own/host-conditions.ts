@@ -55,6 +55,7 @@ export const HOST_ALERTS = {
       return context.isDownDueToPowerOperation(host) || context.wasStoppedCleanly(host) ? 'unsure' : 'holds'
     }),
     summary: ({ state }, host) => `${host} is ${isOwnHostOutOfReach(state, host) ? 'not responding' : 'down'}`,
+    canDescribe: ({ state }, host) => state.liveHosts[host]?.verdict === 'down',
     describe(context, host) {
       const { now } = getHostState(context, host)
       return `The host is unreachable after ${formatCount(now?.failures ?? 0, 'failed check')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()

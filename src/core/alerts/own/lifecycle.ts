@@ -1,7 +1,7 @@
 import type { AlertFacts, AlertRecord } from '../../alert-catalog/built-in-types.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
-import { formatDurationText } from '../../format.ts'
+import { formatDurationText, withoutFigures } from '../../format.ts'
 import { isHostTargeted } from '../../power/managed-elsewhere.ts'
 import { findEventHost } from '../../state/node-hosts.ts'
 import type { HostPolicy } from '../../state/policy.ts'
@@ -69,11 +69,22 @@ export function raiseAlert(
       (existing.raised.sentence !== sentence || existing.raised.facts?.forMs !== facts?.forMs))
   ) {
     context.draft.put('alerts', key, { ...existing, raised })
-  } else if (isCheckAlert(name) && existing.raised.sentence !== sentence && existing.raised.facts !== undefined) {
-    // A firing alert keeps the facts that decisions read. An earlier release stored them only in the sentence.
-    const kept = { ...existing.raised.facts, firstStep: facts?.firstStep, sharedSentence: facts?.sharedSentence }
+  } else if (isNewText(name, existing.raised, sentence)) {
+    // A firing alert keeps the facts that decisions read.
+    const kept = existing.raised.facts && {
+      ...existing.raised.facts,
+      firstStep: facts?.firstStep,
+      sharedSentence: facts?.sharedSentence,
+    }
     context.draft.put('alerts', key, { ...existing, raised: { ...existing.raised, sentence, facts: kept } })
   }
+}
+
+/** Each text costs a write. The checks limit their own, and for other alerts a new figure is not enough. */
+function isNewText(name: ConditionAlertName, stored: NonNullable<AlertRecord['raised']>, sentence: string): boolean {
+  // An earlier release stored the facts of a check only in the sentence.
+  if (isCheckAlert(name)) return stored.facts !== undefined && stored.sentence !== sentence
+  return withoutFigures(stored.sentence) !== withoutFigures(sentence)
 }
 
 /** Marks the condition of an explicitly raised alert as false. `sentence` describes the resolution and may be empty. */
@@ -182,7 +193,7 @@ function fireAlertWhenDue(
   }
   saveAlertRecord(context, { ...record, state: 'firing', fired, ...(flapping ? { flapping } : {}) })
   const description = condition.describe(context, record.subject, record)
-  transitions.fired.push(buildFiringUpdate(fired, flapping ? `${description} ${FLAPPING_NOTE}` : description))
+  transitions.fired.push(buildFiringUpdate(fired, withFlappingNote(description, flapping)))
   const { kind, severity } = registered.alert
   if (kind !== 'observed') return
   context.draft.report('trouble-observed', description, {
@@ -198,6 +209,10 @@ function toEventSubject(context: AlertContext, { host, cluster, node, guest }: L
 }
 
 const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(FLAP_COOLDOWN_MS)}.`
+
+export function withFlappingNote(description: string, isFlapping = false): string {
+  return isFlapping ? `${description} ${FLAPPING_NOTE}` : description
+}
 
 function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord): boolean {
   return resolvedAt.filter((at) => context.elapsedMs(at) < FLAP_WINDOW_MS).length >= FLAP_THRESHOLD

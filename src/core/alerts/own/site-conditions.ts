@@ -50,6 +50,7 @@ export const SITE_ALERTS = {
     hasInputChanged: roundChanged,
     evaluate: ({ state }) => (getRoundState(state).storeOk ? 'over' : 'holds'),
     summary: () => 'The watchdog cannot save its state',
+    quotesEvent: true,
     describe: ({ draft }) =>
       `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No new power cycles will start, but outlets that are off will still be turned back on.`.trim(),
     describeResolution: () => 'The state database is writable again.',

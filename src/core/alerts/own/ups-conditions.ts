@@ -91,6 +91,7 @@ export const POWER_ALERTS = {
     hasInputChanged: outagesChanged,
     evaluate: createOutageHostEvaluator(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} did not shut down in time`,
+    quotesEvent: true,
     describe: (context, host) =>
       lastEventMessage(context, 'power-node-not-off', host) ??
       `The watchdog will keep retrying while the battery lasts, and the rest of the power failure plan will continue.`,
@@ -110,6 +111,7 @@ export const POWER_ALERTS = {
       lateReported === true && step === 'starting' ? 'holds' : 'over',
     ),
     summary: (_context, host) => `${host} has not come back after the power failure`,
+    quotesEvent: true,
     describe: (context, host) =>
       lastEventMessage(context, 'power-node-not-back', host) ??
       'All attempts to start the host have failed. Press its power button.',
@@ -131,6 +133,7 @@ export const POWER_ALERTS = {
       return outage?.phase === 'returning' && outage.notBackReported === true ? 'holds' : 'over'
     },
     summary: () => 'The cluster has not fully recovered after the power failure',
+    quotesEvent: true,
     describe: (context) =>
       lastEventMessage(context, 'power-return-stuck') ?? 'Check the hosts, HA and the guests in Proxmox.',
     describeResolution: (context) => lastEventMessage(context, 'power-outage-over') ?? 'The power failure is over.',

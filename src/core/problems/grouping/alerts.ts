@@ -5,14 +5,13 @@ import { getAlertDescription, getAlertSummary } from '../../alerts/incidents/inc
 import { buildAlertLabels } from '../../alerts/own/build-update.ts'
 import { findAlertCondition, findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { AlertContext } from '../../alerts/own/condition.ts'
-import { isCheckAlert } from '../../checks/catalog.ts'
+import { findFiringRecord, withCurrentDescription } from '../../alerts/own/current-text.ts'
 import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
 import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import { describeBlockedHost } from '../../guards/remedies.ts'
 import { findCondition } from '../../power/presence/presence.ts'
 import { Draft } from '../../state/draft.ts'
-import { memoizeByIdentity } from '../../state/memoize.ts'
 import { withoutFirstStep, withShortGuestNames } from '../../state/released-text.ts'
 import { listAlertRecords } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
@@ -70,9 +69,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
     summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
-    description:
-      describeCurrentHold(incident, site) ??
-      reword(describeCurrentFinding(incident, site) ?? getAlertDescription(incident)),
+    description: describeCurrentHold(incident, site) ?? reword(describeFinding(incident, site)),
     acknowledgedBy: incident.acknowledged?.by,
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
     ...(source === 'own' && site !== undefined && status === 'firing' && assessGuestAlert(site, labels, startsMs)),
@@ -128,21 +125,10 @@ function quoteFailedStart(alert: ProblemAlert, site: ProblemContext | undefined)
   return advice === undefined ? alert : { ...alert, description: `${describeStoppedGuest(guest, context)} ${advice}` }
 }
 
-const indexFiringAlerts = memoizeByIdentity((alerts: State['alerts']) => {
-  const firing = listAlertRecords(alerts).filter(({ state }) => state === 'firing')
-  return new Map(firing.map((record) => [record.fired?.fingerprint, record]))
-})
-
-/** An incident has the text with which it began, and the record of a check's alert has the current one. */
-function describeCurrentFinding(
-  { status, fingerprint }: Incident,
-  site: ProblemContext | undefined,
-): string | undefined {
-  if (site === undefined || status !== 'firing') return undefined
-  const record = indexFiringAlerts(site.state.alerts).get(fingerprint)
-  if (!record?.raised?.holds || record.flapping || !isCheckAlert(record.name)) return undefined
-  const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
-  return findAlertCondition(record.name)?.condition.describe(context, record.subject, record)
+/** A problem words the state of its hosts and UPSes itself, so only the text of a reported finding is followed. */
+function describeFinding(incident: Incident, site: ProblemContext | undefined): string {
+  const isFinding = site !== undefined && findFiringRecord(site.state, incident)?.raised?.holds
+  return getAlertDescription(isFinding ? withCurrentDescription(incident, site) : incident)
 }
 
 function describeAlertGuest(site: ProblemContext, labels: Labels): Partial<ProblemAlert> {

@@ -25,6 +25,7 @@ import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { formatCommands } from '../../../core/problems/wording/commands.ts'
 import type { Message } from '../../../ports/notifier.ts'
+import { withCurrentDescriptions } from '../descriptions.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
 import {
   buildNextProblemMessage,
@@ -342,12 +343,13 @@ function queueResolutionsForMerge(
 }
 
 function loadNotifiedIncidents(
-  { rows }: AlertTransaction,
+  { rows, setup }: AlertTransaction,
   events: readonly AlertEvent[],
   isStatefulChannel: boolean,
 ): readonly NotifiedIncident[] {
   const mainEvents = mostImportantEvents(events)
-  const incidents = new Map(rows.incidents(listIncidentIds(mainEvents)).map((incident) => [incident.id, incident]))
+  const current = withCurrentDescriptions(setup, rows.incidents(listIncidentIds(mainEvents)))
+  const incidents = new Map(current.map((incident) => [incident.id, incident]))
   return mainEvents.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
     const incident = incidents.get(id)
     if (incident === undefined) return []

@@ -533,3 +533,30 @@ test('the announcement of a restart does not count as sent with a message that i
     bench.store.transact((rows) => rows.timeline(id, 50)).value.some(({ kind }) => kind === 'sent')
   expect([1, 2, 3].map(isSent)).toEqual([true, false, false])
 })
+
+test('the API, a webhook and Alertmanager get the current description, whose change notifies nobody', async () => {
+  const alert = own('WatchdogDnsFailing', 'DNS fails', {})
+  const raise = (sentence: string) => {
+    const record = { name: 'WatchdogDnsFailing', subject: '', state: 'firing', since: NOON, fired: alert }
+    state = healthySiteState({ alerts: { 'WatchdogDnsFailing/': { ...record, raised: { holds: true, sentence } } } })
+  }
+  const resent = []
+  const send = async ({ message }) => {
+    resent.push(...message.alerts)
+    return { ok: true }
+  }
+  raise('First.')
+  const bench = await start({ remindEveryMs: HOUR })
+  const webhook = Object.assign(bench.channel('mail'), { type: 'webhook' })
+  Object.assign(bench.channel('chat'), { type: 'alertmanager', servers: [{ missed: 0, forgetsMs: HOUR, send }] })
+  await bench.submitAlerts({ ...alert, annotations: { description: 'First.' } })
+  raise('Second.')
+  await bench.advance(2 * MINUTE)
+  const [{ id, annotations }] = bench.path.list({ limit: 1 })
+  expect(annotations.description).toBe('Second.')
+  expect(bench.path.getIncident(id).incident.annotations.description).toBe('Second.')
+  expect(resent.at(-1).description).toBe('Second.')
+  expect(webhook.acceptedMessages).toHaveLength(1)
+  await bench.advance(HOUR)
+  expect(webhook.acceptedMessages.map(({ alerts }) => alerts[0].description)).toEqual(['First.', 'Second.'])
+})
