@@ -201,3 +201,12 @@ test.each(['UpsForcedShutdown', 'PowerNodeNotOff', 'PowerFailureTrouble'])(
     expect([titleAfter(120_000), titleAfter(30_000)]).toEqual(['Mains power is back', name])
   },
 )
+
+test.each([
+  ['pvescheduler', 5, 2],
+  ['pvescheduler', 0, 1],
+  ['pveproxy', 5, 1],
+])('a dead host and a %s that failed %i minutes ago make %i problems', (service, minutes, count) => {
+  const alert = firing('PveServiceDown', { node: 'pve2', service }, { startsMs: ago(minutes * MINUTE).wallMs })
+  expect(list(withDown(['pve2']), firing('ProxmoxHostDown', { host: 'pve2' }), alert)).toHaveLength(count)
+})

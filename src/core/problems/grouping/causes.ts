@@ -4,6 +4,7 @@ import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { findMissingStorage } from '../../cluster/storage-problems.ts'
+import { API_SERVICES } from '../../cluster/types.ts'
 import { getDependencies, isAt, listServicesAt } from '../../dependencies/queries.ts'
 import { formatCount, formatGuestName } from '../../format.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
@@ -50,6 +51,8 @@ import { findUpdateCause } from './update.ts'
  * alert may precede its cause.
  */
 const MAX_ALERT_LEAD_TIME_MS = 10 * 60_000
+/** A node seems to have failed without one of these, so its alert can be the first sign of the host's problem. */
+const VITAL_SERVICES: readonly unknown[] = [...API_SERVICES, 'corosync']
 
 /** A fault that follows another within this time is part of the same event, given how often disks and HA are polled. */
 const SAME_EVENT_MS = 15 * 60_000
@@ -174,6 +177,7 @@ export function findCause(
   causes: readonly Cause[],
 ): Cause | undefined {
   const { by = [], role, showsHostAlive } = findCorrelationRule(name) ?? {}
+  const isOwnFault = showsHostAlive || (name === 'PveServiceDown' && !VITAL_SERVICES.includes(labels.service))
   // Storage can explain only a VM that was frozen by an I/O error.
   const excludesStorage =
     name === 'PveGuestFrozen' && (findAlertGuest(site, labels)?.frozen ?? 'io-error') !== 'io-error'
@@ -183,7 +187,7 @@ export function findCause(
     const allowedLeadMs = ({ kind }: Cause) => {
       // The start time of a power failure or an update is known exactly, so no margin for detection delay is needed.
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
-      return isExact || (selector === 'host' && showsHostAlive) ? 0 : MAX_ALERT_LEAD_TIME_MS
+      return isExact || (selector === 'host' && isOwnFault) ? 0 : MAX_ALERT_LEAD_TIME_MS
     }
     // Planned work does not explain an unexpected reboot.
     const found = causes.filter(
