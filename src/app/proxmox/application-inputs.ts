@@ -1,5 +1,7 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { AlertRecord } from '../../core/alert-catalog/built-in-types.ts'
+import type { CheckInputs } from '../../core/checks/frame/context.ts'
+import { listNodeAddresses } from '../../core/checks/nodes/bonds.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
 import type { ApplicationRecord, RestartAnnouncement } from '../../core/state/features/applications.ts'
@@ -17,6 +19,7 @@ export function listReservedAddresses(
   state: State,
   models: readonly ClusterModel[],
   findHostName: (cluster: string, node: string) => string | undefined,
+  getCheckInputs: (cluster: string) => CheckInputs | undefined,
 ): ReadonlySet<string> {
   const map = getDependencies(state)
   const nodeHosts = new Set(
@@ -26,6 +29,7 @@ export function listReservedAddresses(
   const addresses = [
     ...listLocalAddresses(),
     ...models.flatMap(({ nodes }) => nodes.flatMap(({ ip }) => ip ?? [])),
+    ...models.flatMap((model) => listNodeAddresses(model, getCheckInputs(model.cluster))),
     ...machines.flatMap(({ name, address }) => map.hostAddresses[name] ?? address),
     ...proxmox.flatMap(({ endpoints }) => endpoints.map(({ url }) => new URL(url).hostname)),
     ...(['power-device', 'watchdog'] as const)

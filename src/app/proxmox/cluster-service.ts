@@ -85,7 +85,7 @@ export class ClusterService {
     this.#guests = new GuestService({
       ...deps,
       configuration: () => this.#configuration,
-      getFacts: (cluster) => this.#monitor?.getCheckInputs(cluster)?.evidence,
+      getCheckInputs: (cluster) => this.#monitor?.getCheckInputs(cluster),
       findHostName: (cluster, node) => this.findHostName(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, journalTails, log })

@@ -1,7 +1,7 @@
 import { toApplicationPolicy } from '../../config/applications.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
-import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
+import type { ClusterInputs } from '../../core/checks/frame/context.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -42,7 +42,7 @@ type GuestServiceDeps = Pick<
   | 'guestAccess'
   | 'watchMarks'
 > & {
-  readonly getFacts: (cluster: string) => ExternalFacts | undefined
+  readonly getCheckInputs: (cluster: string) => ClusterInputs | undefined
   readonly configuration: () => Configuration
   readonly findHostName: (cluster: string, node: string) => string | undefined
 }
@@ -74,7 +74,7 @@ export class GuestService {
     this.#deps = deps
     this.orders = new GuestOrderService({
       ...deps,
-      getReadiness: (cluster) => deps.getFacts(cluster)?.readiness,
+      getReadiness: (cluster) => deps.getCheckInputs(cluster)?.evidence?.readiness,
       watches: () => [...this.#runningMonitors.keys()],
       perform: (action) => deps.clients.actions.perform(action),
       toHoldTarget: this.toHoldTarget,
@@ -135,19 +135,19 @@ export class GuestService {
   }
 
   #createApplicationDeps(cluster: string, signal: AbortSignal): ApplicationDeps {
-    const { configuration, state, store, getFacts, findHostName, guestAccess, watchMarks, gate } = this.#deps
+    const { configuration, state, store, getCheckInputs, findHostName, guestAccess, watchMarks, gate } = this.#deps
     const getPolicy = memoizeByIdentity(({ applications }: Configuration) => toApplicationPolicy(applications, cluster))
     const send: ApplicationDeps['probe'] = (targets) => this.#applicationProbes.probe(targets, signal)
     return {
       policy: () => getPolicy(configuration()),
-      facts: () => getFacts(cluster) ?? {},
+      facts: () => getCheckInputs(cluster)?.evidence ?? {},
       probe: (targets) => guestAccess?.probe(targets, send) ?? send(targets),
       labAddresses: guestAccess?.addresses,
       listTakenAddresses: (model) => {
         const others = this.#monitors().flatMap(({ deps }) => (deps.watch.cluster === cluster ? [] : deps.model()))
         const otherGuests = others.flatMap(({ guests }) => guests.filter(({ running }) => running))
         return {
-          reserved: listReservedAddresses(configuration(), state(), [model, ...others], findHostName),
+          reserved: listReservedAddresses(configuration(), state(), [model, ...others], findHostName, getCheckInputs),
           otherClusters: new Set(otherGuests.flatMap(({ addresses }) => addresses)),
         }
       },

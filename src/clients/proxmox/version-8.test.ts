@@ -93,7 +93,7 @@ test('HA groups apply on Proxmox VE 8.4, which has no rules', async () => {
 
 test('a healthy node of Proxmox VE 8.4 has no stalled container and no missing bond member', async () => {
   expect([...(await read(containerMemoryReading)).values()]).toMatchObject([{ isStalled: false }, { isStalled: false }])
-  expect(await read(bondSettingsReading)).toEqual(new Map())
+  expect((await read(bondSettingsReading)).members).toEqual(new Map())
 })
 
 test('the journal of Proxmox VE 8.4 is read without its cursors', async () => {

@@ -1,7 +1,9 @@
+import type { ClusterModel } from '../../cluster/model-types.ts'
 import { asBoolean, asRows, asText, type Row } from '../../lenient-parse.ts'
 import type { Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { get, type JournalReading, type Reading } from '../frame/reading.ts'
+import type { CheckInputs } from '../frame/context.ts'
+import { get, type JournalReading, type Reading, readingKey } from '../frame/reading.ts'
 import { findNodeByName } from '../frame/subjects.ts'
 import { hasBootedSince, isNodeRemoved, keepFiringUntil, splitNodeSubject } from './persistent-faults.ts'
 import { plannedAbsenceReason } from './planned-downtime.ts'
@@ -56,8 +58,14 @@ function isDeviceMissing(port: string, interfaces: readonly Row[]): boolean {
   return !rows.some(({ exists, active }) => asBoolean(exists) || asBoolean(active))
 }
 
-/** Reads the members of the Linux and Open vSwitch bonds that are in use, keyed by a name such as `bond0/eno1`. */
-export const bondSettingsReading: Reading<ReadonlyMap<string, ConfiguredMember>> = {
+type NetworkSettings = {
+  /** The members of the Linux and Open vSwitch bonds that are in use, keyed by a name such as `bond0/eno1`. */
+  readonly members: ReadonlyMap<string, ConfiguredMember>
+  /** The node's own addresses, which are never probed for a guest. */
+  readonly addresses: readonly string[]
+}
+
+export const bondSettingsReading: Reading<NetworkSettings> = {
   name: 'bond-settings',
   description: 'the network settings',
   scope: 'node',
@@ -79,13 +87,22 @@ export const bondSettingsReading: Reading<ReadonlyMap<string, ConfiguredMember>>
         })
       }
     }
-    return members
+    const addresses = interfaces.flatMap(({ address, address6 }) => [asText(address), asText(address6)])
+    return { members, addresses: addresses.filter((address) => address !== '') }
   },
+}
+
+/** Lists the addresses in the nodes' network settings. A node that is away keeps those that were last read. */
+export function listNodeAddresses({ nodes }: ClusterModel, { readings }: CheckInputs = {}): readonly string[] {
+  return nodes.flatMap(({ name }) => {
+    const settings = readings?.get(readingKey(bondSettingsReading, name))?.last?.value as NetworkSettings | undefined
+    return settings?.addresses ?? []
+  })
 }
 
 function getConfiguredMembers(context: ClusterContext, node: string): ReadonlyMap<string, ConfiguredMember> {
   const reading = context.read(bondSettingsReading, node)
-  return reading.state === 'known' ? reading.value : new Map()
+  return reading.state === 'known' ? reading.value.members : new Map()
 }
 
 /** Returns a phrase for each faulty member of a node's bonds. */
