@@ -135,7 +135,7 @@ export type AlertFacts = {
   readonly sharedSentence?: string
   /** The occurrence that the alert reports, so that a restarted watchdog recognizes the next one. */
   readonly occurrenceId?: string
-  /** The start of the outage that an application shares with those that failed together with it. */
+  /** The start of the outage of a hung VM, or of the applications that failed together. */
   readonly outageMs?: number
   /** The applications that were down when a restart was announced. */
   readonly applicationIds?: readonly string[]

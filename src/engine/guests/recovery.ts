@@ -1,3 +1,4 @@
+import type { AlertFacts } from '../../core/alert-catalog/built-in-types.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
@@ -10,6 +11,7 @@ import {
   type ProbeReplies,
   recordAgentPing,
   recordProbeReplies,
+  stalledMs,
 } from '../../core/guests/activity.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
 import { findReportOnlyReason, isStallExplainedByCluster, shouldReportHang } from '../../core/guests/hang-report.ts'
@@ -247,7 +249,9 @@ export class GuestRecovery {
     const facts =
       reset?.heldBy === 'dry-run' ? { spared: [formatGuestName(guest)], basis: describeResetBasis(reset) } : undefined
     this.#tracks.report(guest, { code: 'guest-hung', sentence, facts, reset })
-    this.#setHungAlert(guest.id, true, sentence, formatGuestName(guest))
+    const now = this.#deps.clock.now()
+    const outageMs = Math.round(now.wallMs - stalledMs(this.#tracks.getState(guest.id), now))
+    this.#setHungAlert(guest.id, true, sentence, { guestTitle: formatGuestName(guest), outageMs })
   }
 
   /**
@@ -283,14 +287,14 @@ export class GuestRecovery {
     )
   }
 
-  #setHungAlert(id: string, isFiring: boolean, sentence: string, guestTitle?: string): void {
+  #setHungAlert(id: string, isFiring: boolean, sentence: string, facts?: AlertFacts): void {
     this.#deps.dispatch({
       kind: 'observed',
       name: 'ProxmoxGuestHung',
       subject: this.#tracks.keyOf(id),
       holds: isFiring,
       sentence,
-      facts: { guestTitle },
+      facts,
     })
   }
 }

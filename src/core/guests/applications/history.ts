@@ -105,11 +105,17 @@ function findGuestFailure(
   periods: Periods,
   surroundings: Surroundings,
 ): Observed | undefined {
-  const { model, facts } = surroundings
+  const { state, model, facts } = surroundings
   if (isSilenced(guest)) return undefined
   const { stop, onboot, failedS } = facts.guestRuns?.[guest.id] ?? {}
   const outage = { state: 'down', sinceMs: now.wallMs } as const
-  if (isLoss(stop) || isHung(guest, surroundings) || (stop === undefined && isOnDeadNode(guest, surroundings)))
+  const hang = state.alerts[`ProxmoxGuestHung/${model.cluster}/${guest.id}`]?.raised
+  if (hang?.holds) return { ...outage, sinceMs: Math.min(hang.facts?.outageMs ?? Infinity, now.wallMs) }
+  if (
+    isLoss(stop) ||
+    CRASHED_RUN_STATES.has(guest.frozen ?? '') ||
+    (stop === undefined && isOnDeadNode(guest, surroundings))
+  )
     return outage
   // A crash looks like `poweroff` from inside, so it counts only for a guest that is meant to run.
   const isUnexplained = stop?.cause === 'ha' || (stop?.cause === 'unknown' && (onboot || origin !== 'found'))
@@ -120,12 +126,6 @@ function findGuestFailure(
   const afterLastOutage = periods[periods.findLastIndex(({ state }) => state === 'down') + 1]
   const isMissed = afterLastOutage !== undefined && afterLastOutage.sinceMs < sinceMs
   return isMissed && ageMs < RECENT_FAILURE_MS ? { state: 'down', sinceMs } : undefined
-}
-
-function isHung({ id, frozen = '' }: GuestModel, { state, model }: Surroundings): boolean {
-  return (
-    CRASHED_RUN_STATES.has(frozen) || state.alerts[`ProxmoxGuestHung/${model.cluster}/${id}`]?.raised?.holds === true
-  )
 }
 
 function isOnDeadNode(guest: GuestModel, { state, model, facts, toHoldTarget }: Surroundings): boolean {

@@ -166,3 +166,12 @@ test.each([
   const deps = { gate, journal: { write: () => true }, dispatch() {} }
   expect(confirmAllApplications([tracker], deps, 'anna')).toMatchObject({ code })
 })
+
+test('the outage of an application begins when its VM stalled, and not when that was reported', () => {
+  const site = open({ downAfterMs: DAY_MS })
+  const { state, guest } = site
+  const outageMs = site.now.wallMs - 5 * MINUTE_MS
+  state.alerts = { [`ProxmoxGuestHung/main/${guest.id}`]: { raised: { holds: true, facts: { outageMs } } } }
+  site.pass(0.1, 'unknown')
+  expect(state.guestApplications[guest.id].history[JELLYFIN.id].at(-1)).toEqual({ state: 'down', sinceMs: outageMs })
+})
