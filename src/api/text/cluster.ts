@@ -78,7 +78,9 @@ export function describeHaStatus(
   const warnings = unexpectedServices.map(({ sid, node, state: actualState, requested }) => {
     return colorize(
       'yellow',
-      sanitizeLine(`${sid} on ${node} is ${actualState}${requested === undefined ? '' : `, should be ${requested}`}`),
+      sanitizeLine(
+        `${sid} on ${node} is in state ${actualState}${requested === undefined ? '' : `, should be ${requested}`}`,
+      ),
     )
   })
   return [[...state, ...masterLabel, serviceCount].join(', '), ...warnings].join('; ')

@@ -192,7 +192,7 @@ test('a cluster shows its quorum margin, and its hosts name their nodes', async 
   const hurt = await look({ watched: [new FakeCluster(nodeDownViews())] })
   expect(hurt.clusters[0]).toMatchObject({
     qdevice: { sentence: 'connected' },
-    ha: { sentence: expect.stringContaining('vm:100 on pve1 is error') },
+    ha: { sentence: expect.stringContaining('vm:100 on pve1 is in state error') },
     storages: [{ sentence: '34 of 252 GiB' }, { usedRatio: 0.13 }, { name: 'local on pve3', tone: 'unknown' }],
   })
   expect(hurt.clusters[0]).toMatchObject({ tone: 'critical', quorum: { tone: 'warning' } })
