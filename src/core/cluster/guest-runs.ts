@@ -26,6 +26,8 @@ export type GuestRun = Pick<GuestModel, 'name' | 'onboot' | 'hostPaths'> &
     readonly companions?: readonly number[]
     /** The IDs of the guests that have run at the same time although they share an address or a device with it. */
     readonly lookalikes?: readonly string[]
+    /** The addresses and devices that it has shared with too many running guests to list them. */
+    readonly commonClaims?: readonly string[]
   }
 export type GuestRuns = Readonly<Record<string, GuestRun | undefined>>
 
@@ -91,6 +93,7 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     hostPaths: guest.onboot === undefined ? run.hostPaths : guest.hostPaths,
     heldBytes: followHeldBytes(guest, run, seenS),
     lookalikes: run.lookalikes,
+    commonClaims: run.commonClaims,
     upMs: (run.node === node ? run.upMs : undefined) ?? nowMs,
     startedMs: (isSameRun ? run.startedMs : undefined) ?? nowMs,
     failedS: followFailure(guest, run, evidence),

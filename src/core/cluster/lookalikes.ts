@@ -9,6 +9,9 @@ import { STATUS_EXPIRY_S } from './node-times.ts'
 
 export type Claim = { readonly kind: 'identity' | 'address' | 'device'; readonly key: string }
 
+/** A claim of more running guests than this is common, so that they are not compared in pairs. */
+const MAX_CLAIMANTS = 50
+
 const listClaims = memoizeByIdentity(
   ({ node, macs = [], uuid, fixedAddresses = [], devices = [] }: GuestModel): readonly Claim[] => [
     ...macs.concat(uuid ?? []).map((key): Claim => ({ kind: 'identity', key })),
@@ -22,9 +25,10 @@ const groupClaimants = memoizeByIdentity((guests: readonly GuestModel[]) => {
   return Map.groupBy(claims, ({ key }) => key)
 })
 
-/** Returns the other guests that share a claim with `guest`, each with the kind of that claim. */
-export function listLookalikes(guest: GuestModel, guests: readonly GuestModel[]) {
-  return listClaims(guest).flatMap(({ kind, key }) =>
+/** Returns the other guests that share a claim with `guest`, other than a common one, each with its kind. */
+export function listLookalikes(guest: GuestModel, guests: readonly GuestModel[], commonClaims: readonly string[] = []) {
+  const claims = listClaims(guest).filter(({ key }) => !commonClaims.includes(key))
+  return claims.flatMap(({ kind, key }) =>
     (groupClaimants(guests).get(key) ?? []).flatMap(({ guest: other }) =>
       other.id === guest.id ? [] : { other, kind },
     ),
@@ -38,17 +42,27 @@ export function recordLookalikes(runs: GuestRuns, { guests, at }: ClusterModel):
     wasStoppedAlone(runs[id]) && at.wallMs - (runs[id]?.stoppedMs ?? 0) > MINUTE_MS
   const isRunning = ({ id, frozen }: GuestModel) => runs[id]?.upMs !== undefined && frozen === undefined
   const changed: Record<string, GuestRun> = {}
-  for (const guest of guests.filter(isRunning)) {
+  const running = guests.filter(isRunning)
+  const isCommon = ({ key }: Claim) => (groupClaimants(running).get(key)?.length ?? 0) > MAX_CLAIMANTS
+  for (const guest of running) {
     const run = runs[guest.id]
     if (run === undefined) continue
+    // A guest whose configuration has not been read keeps its record.
+    const commonClaims =
+      guest.onboot === undefined
+        ? (run.commonClaims ?? [])
+        : listClaims(guest)
+            .filter(isCommon)
+            .map(({ key }) => key)
     const known = run.lookalikes ?? []
     const ids = new Set(known.filter((id) => runs[id] !== undefined))
-    for (const { kind, other } of listLookalikes(guest, guests)) {
+    for (const { kind, other } of listLookalikes(guest, guests, commonClaims)) {
       if (isRunning(other) && areStatusesConcurrent(guest, other)) ids.add(other.id)
       // An owner who has started a copy by mistake stops it again, and may later use it as a stand-in.
       else if (kind !== 'device' && isPutAside(other)) ids.delete(other.id)
     }
-    if ([...ids].join() !== known.join()) changed[guest.id] = { ...run, lookalikes: [...ids] }
+    const isSame = [...ids].join() === known.join() && commonClaims.join() === (run.commonClaims ?? []).join()
+    if (!isSame) changed[guest.id] = { ...run, lookalikes: [...ids], commonClaims }
   }
   return Object.keys(changed).length === 0 ? runs : { ...runs, ...changed }
 }

@@ -2,6 +2,7 @@ import type { DependencyMap } from '../state/features/dependencies.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import type { Startall } from './startall.ts'
 import type { StorageFolder } from './storage-folders.ts'
+import type { GuestConfig } from './types.ts'
 
 /** The facts about a cluster that its model lacks, and that decide whether a guest is ready to start. */
 export type ReadinessFacts = {
@@ -10,6 +11,8 @@ export type ReadinessFacts = {
   /** Undefined until the storage definitions have been read. */
   readonly folders: readonly StorageFolder[] | undefined
   readonly dependencies: DependencyMap
+  /** The configurations that were read for a start because polling has not provided them, by guest ID. */
+  readonly configs?: ReadonlyMap<string, GuestConfig>
 }
 
 /** A boot is recorded once its `startall` has begun. */

@@ -8,6 +8,7 @@ import { getNodeTimes, isStatusFromLastBoot, STATUS_LAG_S } from '../cluster/nod
 import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
+import { withConfigs } from '../guests/start/lost-guests.ts'
 import { listRivals, listUnreadiness } from '../guests/start/readiness.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
 import type {
@@ -31,6 +32,7 @@ export function toPowerPlanCluster(
   const { cluster, at, trusted, margin, ceph } = model
   const hasCeph = ceph !== undefined && ceph.value.health !== 'unknown'
   const lacks = permissions === undefined ? undefined : listMissingPlanPrivileges(permissions, hasCeph, model)
+  const complete = withConfigs(model, readiness?.configs)
   return {
     cluster,
     at,
@@ -44,7 +46,9 @@ export function toPowerPlanCluster(
         votes: model.votes?.find((entry) => entry.node === node.name)?.votes ?? 1,
       }
     }),
-    guests: model.guests.filter(({ template }) => !template).map((guest) => toPowerPlanGuest(guest, model, readiness)),
+    guests: complete.guests
+      .filter(({ template }) => !template)
+      .map((guest) => toPowerPlanGuest(guest, complete, readiness)),
     ha: toPowerPlanHaState(model, lacks),
     lacks,
     ...(margin === undefined

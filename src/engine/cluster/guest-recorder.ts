@@ -15,11 +15,14 @@ import {
   observeGuest,
   type RepairEvidence,
   withConfig,
+  withConfigs,
 } from '../../core/guests/start/lost-guests.ts'
 import { updateNodeRuns } from '../../core/guests/start/node-runs.ts'
 import { checkStartall } from '../../core/guests/start/readiness.ts'
 import { findGuestToConfirm } from '../../core/guests/start/repairs.ts'
 import { asRow } from '../../core/lenient-parse.ts'
+import { isGuestPending } from '../../core/queries/plan-progress.ts'
+import { activePowerOutage } from '../../core/queries/supply.ts'
 import type { LostGuests } from '../../core/state/features/guest-repairs.ts'
 import { elapsedMs, HOUR_S, type Instant, MINUTE_MS } from '../../core/time.ts'
 import type { ReadingStore } from '../../ports/check-source.ts'
@@ -55,7 +58,7 @@ export class GuestRecorder {
   readonly #onChange: () => void
   readonly #closing = new AbortController()
   readonly #inspections = new Map<string, Inspection>()
-  /** The configurations that polling has not provided. They are kept only while a guest is lost. */
+  /** The configurations that polling has not provided. They are kept only while a guest waits for its start. */
   readonly #configs = new Map<string, GuestConfig>()
   /** The inspection that has finished since the last update. */
   #newInspection: Inspection | undefined
@@ -108,7 +111,7 @@ export class GuestRecorder {
     const nodeRuns = isKnown ? updateNodeRuns(this.#nodeRuns, { ...evidence, runs, taskLog }) : this.#nodeRuns
     if (nodeRuns !== this.#nodeRuns) this.#store?.save(NODES_STORE_KEY, nodeRuns)
     this.#nodeRuns = nodeRuns
-    const readiness = { runs, nodeRuns, folders, dependencies: getDependencies(evidence.state) }
+    const readiness = { runs, nodeRuns, folders, dependencies: getDependencies(evidence.state), configs: this.#configs }
     if (isLeader && isKnown) this.#repair({ ...evidence, ...readiness }, inspection)
     return readiness
   }
@@ -131,8 +134,8 @@ export class GuestRecorder {
   #repair(evidence: RepairEvidence, inspection: Inspection | undefined): void {
     const { model } = evidence
     const lost = this.#observeLostGuests(evidence, inspection)
-    if (lost === undefined) this.#configs.clear()
-    else this.#deps.dispatch({ kind: 'guests-lost', lost })
+    if (lost !== undefined) this.#deps.dispatch({ kind: 'guests-lost', lost })
+    else if (!this.#isPlanStartingGuests(model)) this.#configs.clear()
     if (this.#closing.signal.aborted) return
     this.#reading ??= this.#readNext(model, lost)?.finally(() => {
       this.#reading = undefined
@@ -160,17 +163,16 @@ export class GuestRecorder {
       const cause = findLoss(runs, guest)?.cause
       return cause === 'restart' || (cause !== undefined && state.policy.guests !== undefined)
     }
-    const listed = model.guests.filter((guest) => isLost(guest) || repairedIds.has(guest.id))
+    const complete = withConfigs(model, this.#configs)
+    const listed = complete.guests.filter((guest) => isLost(guest) || repairedIds.has(guest.id))
     if (!listed.some(isLost) && repairs.every(({ loss, orderedAt }) => (loss ?? orderedAt) === undefined))
       return undefined
-    const complete = (guest: GuestModel) =>
-      guest.onboot === undefined ? withConfig(guest, this.#configs.get(guest.id)) : guest
-    const completeEvidence = { ...evidence, model: { ...model, guests: model.guests.map(complete) } }
+    const completeEvidence = { ...evidence, model: complete }
     const guests = listed.map((guest) => {
       const inspection = this.#inspections.get(guest.id)
       const ageMs = inspection === undefined ? Infinity : elapsedMs(inspection.at, model.at)
       const config = ageMs < REINSPECT_MS ? inspection?.config : undefined
-      const current = { ...withConfig(complete(guest), config), lock: (config ?? guest).lock }
+      const current = { ...withConfig(guest, config), lock: (config ?? guest).lock }
       const { host, guestHost, patching } = this.#deps.toHoldTarget(guest, model)
       const isConfirmed = inspection === newInspection && ageMs < CONFIRMATION_MS
       return { ...observeGuest(current, completeEvidence, inspection), host, guestHost, patching, isConfirmed }
@@ -186,12 +188,18 @@ export class GuestRecorder {
       return this.#awaitsStartall(next, model) && dueId === undefined
         ? this.#readTaskLog(next)
         : this.#inspect(next, model)
-    if (!lost?.guests.some(({ obstacle, unreadiness }) => (obstacle ?? unreadiness)?.code === 'unread'))
-      return undefined
+    const isAwaited = lost?.guests.some(({ obstacle, unreadiness }) => (obstacle ?? unreadiness)?.code === 'unread')
+    if (!isAwaited && !this.#isPlanStartingGuests(model)) return undefined
     const unread = model.guests.filter(
       ({ id, onboot, running }) => onboot === undefined && running !== undefined && !this.#configs.has(id),
     )
     return unread.length === 0 ? undefined : this.#readConfigs(unread, model)
+  }
+
+  #isPlanStartingGuests({ cluster }: ClusterModel): boolean {
+    const outage = activePowerOutage(this.#deps.state())
+    if (outage?.mainsBackAt === undefined) return false
+    return Object.values(outage.guests).some((guest) => guest.cluster === cluster && isGuestPending(guest))
   }
 
   async #readConfigs(guests: readonly GuestModel[], model: ClusterModel): Promise<void> {

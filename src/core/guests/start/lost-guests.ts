@@ -37,6 +37,14 @@ export function withConfig(guest: GuestModel, config: GuestConfig | undefined): 
   return { ...guest, onboot, order, upS, needs, macs, uuid, devices, hostPaths, fixedAddresses, hasPciDevice }
 }
 
+/** Adds the configurations that polling has not provided. */
+export function withConfigs(model: ClusterModel, configs: ReadinessFacts['configs']): ClusterModel {
+  if (!configs?.size) return model
+  const complete = (guest: GuestModel) =>
+    guest.onboot === undefined ? withConfig(guest, configs.get(guest.id)) : guest
+  return { ...model, guests: model.guests.map(complete) }
+}
+
 /** `reading` is the latest reading of the guest's configuration and its node's task log, which may be incomplete. */
 export function observeGuest(
   guest: GuestModel,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { buildClusterViews, buildGuestConfig, guest, NOW, NOW_S } from '../../../../test/support/core/cluster/lab.ts'
 import { recordLookalikes } from '../../cluster/lookalikes.ts'
 import { buildClusterModel } from '../../cluster/model.ts'
-import { findUnreadiness, listUnreadiness } from './readiness.ts'
+import { findUnreadiness, listRivals, listUnreadiness } from './readiness.ts'
 
 /** Builds a cluster in which VM 101 on pve2 is a copy of VM 100 on pve1. */
 function withCopy(original: object, copy: object) {
@@ -101,4 +101,24 @@ test('a repair still waits for an unseen startall after the patience of the plan
   const model = withCopy({ status: 'stopped' }, { status: 'stopped' })
   const runs = { 'qemu/100': { stop: { cause: 'node-failure', atS: NOW_S - 3_600 } } }
   expect(findUnreadiness(model.guests[0], model, { runs, nodeRuns: {} })?.code).toBe('no-startall')
+})
+
+test.each([
+  [300, 0],
+  [1, 299],
+])('if %i of 300 copies run, no pairs are recorded, and the first has %i rivals', (runningCount, rivalCount) => {
+  const rows = Array.from({ length: 300 }, (_, index) => guest(100 + index, 'pve1'))
+  const configs = Object.fromEntries(rows.map(({ id }) => [id, buildGuestConfig({ macs: ['bc:24:11:00:00:01'] })]))
+  const model = buildClusterModel(buildClusterViews({ guests: rows, configs }), NOW)
+  const running = model.guests.slice(0, runningCount)
+  const runs = recordLookalikes(Object.fromEntries(running.map(({ id }) => [id, { upMs: 0 }])), model)
+  expect(Object.values(runs).flatMap(({ lookalikes = [] }) => lookalikes).length).toBe(0)
+  expect(listRivals(running[0], model.guests, runs)).toHaveLength(rivalCount)
+  expect(recordLookalikes(runs, model)).toBe(runs)
+})
+
+test('a configuration that cannot be read is awaited for two minutes', () => {
+  const model = withCopy({ status: 'stopped' }, { status: 'stopped' })
+  const reasons = listUnreadiness({ ...model.guests[0], onboot: undefined }, model, { runs: {}, nodeRuns: BOOTED })
+  expect(reasons).toMatchObject([{ code: 'unread', patienceMs: 120_000 }])
 })

@@ -66,15 +66,19 @@ test('the plan leaves the guests off if the owner stops startall, and ends at on
   await expectLeftOff(night, 'Somebody stopped pve1', 2)
 })
 
-test('configurations that cannot be read delay the plan by two minutes in all, without an alert', async () => {
+test('on a node without an endpoint, the plan leaves a guest with a rival off, and starts another at once', async () => {
   const night = await openWithUps({ nodes: '3' }, (site, guest) => {
     removeLastEndpoint(site)
-    Object.assign(guest('wiki'), { node: 'pve3', onboot: false })
+    Object.assign(guest('minecraft'), { seed: 'copy' })
+    Object.assign(guest('wiki'), { seed: 'copy', running: false, node: 'pve3' })
+    Object.assign(guest('postgres'), { node: 'pve3', onboot: false })
   })
   await failUntilStopped(night)
   assert(await waitForEvent(night, 'power-node-back: pve3', 15))
-  expect(await night.comesBack('minecraft', 1.3)).toBe(false)
-  expect(await night.comesBack('minecraft', 0.5)).toBe(true)
+  expect(await night.comesBack('postgres', 1)).toBe(true)
+  expect(await waitForEvent(night, 'power-outage-over', 2)).toBe(true)
+  expect(night.runs('minecraft')).toBe(false)
+  expect(night.lines('power-guest-not-back')).toEqual([expect.stringContaining('same MAC address')])
   expect(night.lines('power-guest-held-up')).toEqual([])
 })
 
