@@ -2,7 +2,9 @@ import type { Configuration } from '../config/configuration.ts'
 import { listAlertingTargets } from '../config/risks/alerting.ts'
 import { oldestMajorVersion } from '../core/audit/access/features.ts'
 import { optionalPrivileges } from '../core/audit/access/role-commands.ts'
+import { createClusterContext } from '../core/checks/frame/context.ts'
 import { buildClusterModel } from '../core/cluster/model.ts'
+import { hasSkippedStartall } from '../core/guests/comeback.ts'
 import { findHostPolicy } from '../core/power/arbiter.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
 import type { WhatIfCluster, WhatIfInput, WhatIfResult } from '../core/what-if/types.ts'
@@ -58,7 +60,8 @@ async function buildWhatIfCluster(
   node?: string,
 ): Promise<WhatIfCluster> {
   const model = buildClusterModel(watch.views(), daemon.now(), watch.pollMs)
-  const { readings: polledReadings, evidence } = daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster) ?? {}
+  const inputs = daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster)
+  const { readings: polledReadings, evidence } = inputs ?? {}
   const facts = fresh
     ? await readFailoverFacts(watch.checkSource, model, { polledReadings, node })
     : buildFailoverFactsFromCache(model, polledReadings)
@@ -69,6 +72,7 @@ async function buildWhatIfCluster(
     ...facts,
     views: watch.views(),
     predictRepair: evidence?.predictRepair,
+    hasSkippedStartall: (name) => hasSkippedStartall(name, createClusterContext(model, inputs)),
     grantCommand: watch.checkSource?.grantCommand(requiredPrivileges),
   }
 }

@@ -283,7 +283,7 @@ function findUnknownHosts(
   { hosts, clusters }: DependencySite,
   index: MachineIndex,
   before: Service | undefined,
-): Pick<Service, 'unknownHosts' | 'uncheckedGuests'> {
+): Pick<Service, 'unknownHosts' | 'uncheckedGuests' | 'idleHosts'> {
   const isMissing = kind === 'watchdog' && !providers.some(isRunning)
   // If only `runsIn` says that this is a guest, as with Docker inside LXC, its addresses may not be the guest's either.
   const isNested = isMissing && virtualization !== 'guest'
@@ -309,7 +309,13 @@ function findUnknownHosts(
   const unknownHosts = hosts.filter(
     (host) => host.node !== NOT_A_NODE && (unknown.has(host.name) || isUnmonitored(host)),
   )
-  return { unknownHosts: unknownHosts.map(({ name }) => name), uncheckedGuests }
+  const guests = isNested ? [...index.guestsByCluster.values()].flat() : []
+  const idleHosts = [...new Set(guests.flatMap(({ place }) => place.host ?? []))].filter((host) => !unknown.has(host))
+  return {
+    unknownHosts: unknownHosts.map(({ name }) => name),
+    uncheckedGuests,
+    ...(idleHosts.length > 0 && { idleHosts }),
+  }
 }
 
 /** A reference target is usually the gateway or a name server, so it shares what is known about them. */

@@ -94,8 +94,8 @@ function predictWhileNodeIsDown(subject: Subject): Answer {
   const { node, onboot } = guest
   const run = context.evidence.guestRuns?.[guest.id]
   if (isManagedByHa(guest)) return { verdict: 'ha', sentence: 'HA decides whether and where it is started again.' }
-  const lockText = onboot ? describeLastingLock(subject) : undefined
-  if (lockText !== undefined) return { verdict: 'held', sentence: `It has "Start at boot", but ${lockText}.` }
+  const obstacle = onboot ? describeBootObstacle(subject) : undefined
+  if (obstacle !== undefined) return { verdict: 'held', sentence: `It has "Start at boot", but ${obstacle}` }
   if (onboot) return { verdict: 'yes', sentence: `It has "Start at boot", so Proxmox starts it once ${node} is back.` }
   if (onboot === undefined || run === undefined)
     return { verdict: 'unknown', sentence: `The watchdog had not seen it before ${node} went down.` }
@@ -107,11 +107,8 @@ function predictWhileNodeIsDown(subject: Subject): Answer {
   const wasStopped = run.stop !== undefined || (run.task?.kind ?? 'start') !== 'start'
   if (loss === undefined && (wasStopped || findPresence(state, getHostName(subject))?.stop !== undefined))
     return { verdict: 'no', sentence: 'It has no "Start at boot", and no failure is known to have stopped it.' }
-  return askWatchdog(
-    subject,
-    loss?.cause ?? 'node-failure',
-    `The watchdog starts it once ${node} and its storage are back.`,
-  )
+  const promise = `The watchdog starts it once ${node} and its storage are back.`
+  return withSkippedStartall(subject, askWatchdog(subject, loss?.cause ?? 'node-failure', promise))
 }
 
 function predictAfterCrash(subject: Subject): Answer {
@@ -120,6 +117,10 @@ function predictAfterCrash(subject: Subject): Answer {
   const answer =
     checkWatchdogReturns(subject) ??
     forecast(subject, 'node-failure', `The watchdog starts it once ${node} and its storage are back.`)
+  return withSkippedStartall(subject, answer)
+}
+
+function withSkippedStartall(subject: Subject, answer: Answer): Answer {
   const skipped = answer.verdict === 'yes' ? describeSkippedStartall(subject) : undefined
   if (skipped === undefined) return answer
   return { verdict: 'held', sentence: `The watchdog would not start it after a boot like the last one. ${skipped}` }
@@ -127,7 +128,7 @@ function predictAfterCrash(subject: Subject): Answer {
 
 function predictStartAtBoot(subject: Subject): Answer {
   const { context, guest } = subject
-  const obstacle = describeSkippedStartall(subject) ?? describeBootObstacle(subject)
+  const obstacle = describeBootObstacle(subject)
   if (obstacle !== undefined) return { verdict: 'held', sentence: `It has "Start at boot", but ${obstacle}` }
   const promise = `It has "Start at boot", so Proxmox starts it once ${guest.node} is back`
   const shared = listNodeStorages(guest.node, context.model)
@@ -150,10 +151,13 @@ function describeLastingLock({ context, guest }: Subject): string | undefined {
 /** Says why the start of a guest at the next boot would fail. */
 function describeBootObstacle(subject: Subject): string | undefined {
   const { context, guest } = subject
-  const status = toStartStatus(guest, context.model)
+  const skipped = describeSkippedStartall(subject)
+  if (skipped !== undefined) return skipped
   const lockText = describeLastingLock(subject)
   if (lockText !== undefined) return `${lockText}.`
-  if (status.missingStorage !== undefined) return `storage ${status.missingStorage} is not active on ${guest.node}.`
+  // No storage is active on a node that is down.
+  const missingStorage = isNodeDown(subject) ? undefined : toStartStatus(guest, context.model).missingStorage
+  if (missingStorage !== undefined) return `storage ${missingStorage} is not active on ${guest.node}.`
   const rival = findEarlierRival(subject)
   return rival && `so has ${formatGuestName(rival)}, which would start first and take a PCI device of both.`
 }
@@ -172,8 +176,16 @@ function findEarlierRival({ context: { model, evidence }, guest }: Subject): Gue
     ?.other
 }
 
+/** Reports whether a node has had the time to start its guests since it booted, and has not begun to. */
+export function hasSkippedStartall(node: string, context: ClusterContext): boolean {
+  const guest = context.model.guests.find((each) => each.node === node)
+  if (guest === undefined || !context.boots[node]?.areGuestsDue) return false
+  return describeSkippedStartall({ context, guest }) !== undefined
+}
+
 /** Returns a sentence only if the task list covers the node's current boot, and shows that it has had no `startall`. */
-function describeSkippedStartall({ context: { model, boots, evidence }, guest }: Subject): string | undefined {
+function describeSkippedStartall({ context, guest }: Omit<Subject, 'state'>): string | undefined {
+  const { model, boots, evidence } = context
   const { node } = guest
   const boot = boots[node]
   if (boot === undefined || evidence.readiness === undefined) return undefined

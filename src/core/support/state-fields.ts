@@ -498,7 +498,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     hostAddresses: ['key'],
     services: {
       ...keep('kind', 'isOnSite'),
-      ...keys('name', 'cluster', 'addresses', 'hostNames', 'macs', 'unknownHosts'),
+      ...keys('name', 'cluster', 'addresses', 'hostNames', 'macs', 'unknownHosts', 'idleHosts'),
       providers: PROVIDER,
       uncheckedGuests: ['key'],
     },

@@ -5,7 +5,7 @@ import { formatCount, formatGuestName, formatShortList, stripFinalPeriod } from 
 import { explainFailedFailover, type Failover, predictFailover } from '../placement/failover.ts'
 import type { FailoverContext } from '../placement/failover-context.ts'
 import { formatApproximateDuration } from './power.ts'
-import type { PredictedGuestOutcome, PredictionLine } from './types.ts'
+import type { PredictedGuestOutcome, PredictionLine, WhatIfCluster } from './types.ts'
 
 export type GuestPrediction = PredictedGuestOutcome & { readonly guest: GuestModel; readonly failover?: Failover }
 
@@ -17,6 +17,8 @@ const GUEST_OUTCOME_BY_FAILOVER: Readonly<Record<Failover['outcome'], PredictedG
   'no-node': 'not-restarted',
 }
 
+const SKIPPED_AT_BOOT = { outcome: 'stays-off', reason: 'the node started no guests at its last boot' } as const
+
 /**
  * Predicts what would happen to each running guest if `node` failed. If HA would not recover any guests, `noHaReason`
  * gives the reason.
@@ -25,14 +27,15 @@ export function predictGuests(
   site: FailoverContext,
   node: string,
   noHaReason: string | undefined,
-  predictRepair?: ExternalFacts['predictRepair'],
+  { predictRepair, hasSkippedStartall }: Pick<WhatIfCluster, 'predictRepair' | 'hasSkippedStartall'> = {},
 ): GuestPrediction[] {
+  const skipped = hasSkippedStartall?.(node) ? SKIPPED_AT_BOOT : undefined
   const failovers = new Map(predictFailover(site, node).map((failover) => [failover.guest, failover]))
   return (site.guestsByNode.get(node) ?? []).flatMap((guest): GuestPrediction[] => {
     const failover = failovers.get(guest)
     if (guest.template || (guest.running === false && failover === undefined)) return []
     const identity = { guest, id: guest.id, name: formatGuestName(guest) }
-    if (!isManagedByHa(guest)) return [{ ...identity, ...predictWithoutHa(guest, predictRepair) }]
+    if (!isManagedByHa(guest)) return [{ ...identity, ...(skipped ?? predictWithoutHa(guest, predictRepair)) }]
     if (site.model.ha?.fresh !== true || guest.ha === undefined) {
       return [{ ...identity, outcome: 'uncertain', reason: 'the HA status has not been fetched' }]
     }
@@ -130,9 +133,10 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
       const them = /\bits?\b/i.test(reason ?? '') ? 'them. For each:' : 'them.'
       const refusal =
         reason === undefined ? '' : ` The watchdog would not start ${group.length === 1 ? 'it.' : them} ${reason}.`
+      const cause = reason === SKIPPED_AT_BOOT.reason ? `${reason}.` : `"Start at boot" is not set.${refusal}`
       return buildGuestLine(
         'info',
-        `${formatTruncatedNames(group)} would stay down even after ${host} is back, because "Start at boot" is not set.${refusal}`,
+        `${formatTruncatedNames(group)} would stay down even after ${host} is back, because ${cause}`,
         `${nameOrCount(off)} ${conjugate(off, 'stay')} down`,
       )
     }),

@@ -100,6 +100,7 @@ function simulateFailure({ state, now }: WhatIfInput, failure: SimulatedFailure,
       other === host || lostAddresses.has(other.address) || (losesGateway && findHostSubnet(map, other) === ROUTED),
   )
   for (const other of failedHosts) markDown(draft, other)
+  forgetStoppedGuests(draft, host)
   // The other hosts and the power devices matter only as proof that the network works without the reference targets.
   const needsProof = isLost('reference') || listServices(map, 'gateway').some(({ providers }) => providers.length > 0)
   for (const service of needsProof ? listServices(map, 'power-device') : lost.keys()) {
@@ -154,6 +155,15 @@ function simulateFailure({ state, now }: WhatIfInput, failure: SimulatedFailure,
     })
   }
   return draft.state
+}
+
+/** A failed node no longer shows that its guests are stopped, so the watchdog may be in one of them. */
+function forgetStoppedGuests(draft: Draft, { name }: HostPolicy): void {
+  const map = getDependencies(draft.state)
+  const [own] = listServices(map, 'watchdog')
+  if (!own?.idleHosts?.includes(name)) return
+  const services = map.services.with(map.services.indexOf(own), { ...own, unknownHosts: [...own.unknownHosts, name] })
+  draft.put('dependencies', map.key, { ...map, services })
 }
 
 function buildEvidence(host: string, channel: string, outcome: ProbeOutcome, at: Instant): Evidence {

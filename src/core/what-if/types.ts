@@ -21,6 +21,7 @@ export const RECOVERY_OUTCOMES = ['power-cycle', 'delayed', 'blocked', 'already-
 export type WhatIfCluster = FailoverFacts & {
   readonly views: ClusterViews
   readonly predictRepair?: ExternalFacts['predictRepair']
+  readonly hasSkippedStartall?: (node: string) => boolean
   /** Instructions, including the command to run, for granting the API token access to bridges and resource mappings. */
   readonly grantCommand?: string
 }

@@ -134,7 +134,7 @@ function predictCluster(input: WhatIfInput, cluster: WhatIfCluster, node: string
       : isDisarmed
         ? 'HA is disarmed'
         : undefined
-  const guests = predictGuests(getCachedFailoverContext(cluster), node, noHaReason, cluster.predictRepair)
+  const guests = predictGuests(getCachedFailoverContext(cluster), node, noHaReason, cluster)
   const describedGuests = guests.filter(
     ({ id, failover }) => !(failover?.reason && isGuestIgnored?.(model.cluster, id)),
   )

@@ -60,6 +60,8 @@ export type Service = ServiceIdentity & {
   readonly unknownHosts: readonly string[]
   /** The IDs of those guests, by cluster. A cluster has no entry until its guests have been listed. */
   readonly uncheckedGuests?: Readonly<Record<string, readonly string[]>>
+  /** The hosts that are ruled out only while they report their guests as stopped, and so not once they have failed. */
+  readonly idleHosts?: readonly string[]
 }
 
 export type CephStorage = {

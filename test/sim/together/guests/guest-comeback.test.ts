@@ -192,6 +192,9 @@ test.each([0, 1])('the forecast promises no start while pve-guests is masked, af
       { verdict: 'yes' },
     ])
   expect((await readScreen(night, 'wiki')).cases[0].sentence).not.toContain('Proxmox starts it')
+  await night.wait(1)
+  const prediction = await askPage(night, (daemon) => daemon.whatIf({ host: 'pve1', fresh: false }))
+  expect(JSON.stringify(prediction)).toContain('because the node started no guests at its last boot')
   crashMasked()
   expect(await night.comesBack('minecraft')).toBe(false)
   expect(night.runs('postgres')).toBe(false)
@@ -248,4 +251,33 @@ test('while its node is down, the screen leaves an HA guest to HA', async () => 
   night.act('hang', { host: node })
   await night.wait(0.5)
   expect((await readScreen(night, 'webshop')).cases).toMatchObject([{ title: `While ${node} is down`, verdict: 'ha' }])
+})
+
+test.each([
+  ['a standalone node', LONE],
+  ['a node of a cluster', {}],
+])('while %s is down, the screen considers a rival and a masked pve-guests', async (_, spec) => {
+  const prepare = (_, guest) => {
+    const shared = { devices: { hostpci0: '01:00' }, node: 'pve1', onboot: true }
+    Object.assign(guest('postgres'), shared, { startup: 'order=5' })
+    Object.assign(guest('minecraft'), shared, { startup: 'order=1', running: false })
+    guest('wiki').node = 'pve1'
+  }
+  const night = await open({ ...spec, outlets: 'none' }, { prepare })
+  const read = async (name) => {
+    const [{ title, sentence }] = (await readScreen(night, name)).cases
+    expect(title).toBe('While pve1 is down')
+    return sentence
+  }
+  night.act('hang', { host: 'pve1' })
+  await night.wait(6)
+  expect(await read('postgres')).toContain('take a PCI device')
+  expect(await read('wiki')).toContain('Proxmox starts it')
+  night.act('startall-mask', { host: 'pve1' })
+  night.act('hold-power-button', { host: 'pve1' })
+  night.act('press-power-button', { host: 'pve1' })
+  await night.wait(4)
+  night.act('hang', { host: 'pve1' })
+  await night.wait(6)
+  expect(await read('wiki')).toContain('may be masked')
 })

@@ -30,7 +30,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const routerNode = findAddressOwner(cluster, surroundings.gateway).node
   const routerHost = routerNode?.host
 
-  const subjectGuests = cluster.guests.filter(({ node }) => node === subject)
   const { mainsFailedAtMs } = chronicle
   const all: Record<Circumstance, boolean> = {
     'database damaged in a power failure': chronicle.wasDamagedInPowerFailure,
@@ -105,11 +104,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       absence?.isShutdown === true &&
       mainsFailedAtMs > absence.atMs &&
       mainsFailedAtMs - absence.atMs < SAME_BLACKOUT_MS,
-    'pod, and a node with only stopped guests':
-      spec.watchdog === 'pod' &&
-      absence !== undefined &&
-      subjectGuests.length > 0 &&
-      subjectGuests.every((guest) => (chronicle.absenceOf(guest)?.atMs ?? Infinity) < absence.atMs),
     'upsd down before the power failure':
       !world.mainsOn && chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === false,
     'reset by hand': chronicle.resetInMorning.has(subject),

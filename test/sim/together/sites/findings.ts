@@ -47,7 +47,6 @@ export type Circumstance =
   | 'other node hung just after its cut'
   | 'spare lost power'
   | 'blackout just after its shutdown'
-  | 'pod, and a node with only stopped guests'
   | 'upsd down before the power failure'
   | 'spare hung without a meter'
   | 'reset by HA without quorum'

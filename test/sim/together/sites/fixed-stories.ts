@@ -888,4 +888,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [21.548, 'blackout', '', 7],
     ],
   },
+  'a pod does not promise the cut of a node whose guests are all stopped': {
+    site: { nodes: '5', version: '7.4', ha: 'yes', watchdog: 'pod' },
+    episodes: [
+      [0.045, 'start cancelled', 'minecraft', 25],
+      [2.424, 'panic', 'pve5'],
+      [7.972, 'hang', 'pve5'],
+    ],
+  },
 }

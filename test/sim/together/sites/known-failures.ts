@@ -333,18 +333,4 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'started against its owner', 'blackout just after its shutdown') &&
       finding.sentence.includes('woken'),
   },
-  {
-    title: 'a pod promises to power-cycle a node whose guests are all stopped, and then fears that it runs there',
-    story: {
-      site: { nodes: '5', version: '7.4', ha: 'yes', watchdog: 'pod' },
-      episodes: [
-        [0.045, 'start cancelled', 'minecraft', 25],
-        [2.424, 'panic', 'pve5'],
-        [7.972, 'hang', 'pve5'],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'cycle promised', 'pod, and a node with only stopped guests') ||
-      is(finding, 'blocked in silence', 'pod, and a node with only stopped guests'),
-  },
 ]
