@@ -1,4 +1,4 @@
-import { hash, timingSafeEqual } from 'node:crypto'
+import { constantTimeEquals } from '../../accounts/secrets.ts'
 import type { AlertingConfiguration, HooksConfiguration } from '../../config/alerting.ts'
 import { MissingSecretError, type Revealable } from '../../config/secret.ts'
 import type { WebhookAuth } from '../../ports/alerting.ts'
@@ -48,26 +48,16 @@ function matchesBasicAuth(header: string | undefined, username: string, password
   const colon = credentials.indexOf(':')
   if (colon < 0) return false
   const passwordMatches = matchesSecret(credentials.slice(colon + 1), password)
-  return constantTimeEqual(credentials.slice(0, colon), username) && passwordMatches
+  return constantTimeEquals(credentials.slice(0, colon), username) && passwordMatches
 }
 
 function matchesSecret(actual: string | undefined, secret: Revealable): boolean {
   if (actual === undefined) return false
   try {
     const expected = secret.reveal()
-    return expected !== '' && constantTimeEqual(actual, expected)
+    return expected !== '' && constantTimeEquals(actual, expected)
   } catch (error) {
     if (error instanceof MissingSecretError) return false
     throw error
   }
 }
-
-/**
- * Compares two strings in constant time. They are hashed first, because `timingSafeEqual` requires inputs of equal
- * length.
- */
-function constantTimeEqual(actual: string, expected: string): boolean {
-  return timingSafeEqual(digest(actual), digest(expected))
-}
-
-const digest = (text: string) => hash('sha256', text, 'buffer')

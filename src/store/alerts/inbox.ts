@@ -44,38 +44,36 @@ function decodeInboxRow(row: Row): InboxRow | DecodeFailure {
   return { id: row.id as number, receivedAtMs: row.received_ms as number, incoming: decoded.incoming }
 }
 
-/** These schemas check the fields that the dispatcher relies on. Unknown fields are preserved. */
+/** These schemas check the fields that the dispatcher relies on. Only their verdict is used, so other fields stay. */
 const labelsSchema = z.custom<Labels>(isStringRecord)
-const inboxItemsSchema = z
-  .array(
-    z.discriminatedUnion('kind', [
-      z.looseObject({
-        kind: z.literal('alert'),
-        source: z.enum(ALERT_SOURCES),
-        status: z.enum(['firing', 'resolved', 'notice']),
-        fingerprint: z.string(),
-        labels: labelsSchema,
-        annotations: labelsSchema,
-        severity: z.enum(ALERT_SEVERITIES),
-        startsMs: z.number(),
-        endsMs: z.number().optional(),
-        link: z.string().optional(),
-        extra: z.custom<Readonly<Record<string, unknown>>>(isRecord).optional(),
-      }),
-      z.looseObject({
-        kind: z.literal('note'),
-        host: z.string().optional(),
-        device: z.string().optional(),
-        code: z.string(),
-        sentence: z.string(),
-        atMs: z.number(),
-      }),
-    ]),
-  )
-  .readonly()
+const inboxItemsSchema = z.array(
+  z.discriminatedUnion('kind', [
+    z.object({
+      kind: z.literal('alert'),
+      source: z.enum(ALERT_SOURCES),
+      status: z.enum(['firing', 'resolved', 'notice']),
+      fingerprint: z.string(),
+      labels: labelsSchema,
+      annotations: labelsSchema,
+      severity: z.enum(ALERT_SEVERITIES),
+      startsMs: z.number(),
+      endsMs: z.number().optional(),
+      link: z.string().optional(),
+      extra: z.custom<Readonly<Record<string, unknown>>>(isRecord).optional(),
+    }),
+    z.object({
+      kind: z.literal('note'),
+      host: z.string().optional(),
+      device: z.string().optional(),
+      code: z.string(),
+      sentence: z.string(),
+      atMs: z.number(),
+    }),
+  ]),
+)
 
 /** A compile-time check that the schema accepts every value that the core can produce. */
-const schemaTypeCheck: readonly InboxItem[] extends z.input<typeof inboxItemsSchema> ? true : false = true
+const schemaTypeCheck: InboxItem[] extends z.input<typeof inboxItemsSchema> ? true : false = true
 void schemaTypeCheck
 
 /**
@@ -102,7 +100,11 @@ function decodeInboxItems(text: unknown): { readonly incoming: readonly InboxIte
   return reason === undefined ? { incoming: json.value as readonly InboxItem[] } : { unreadable: reason }
 }
 
+/** Every alert is checked twice, and the compiled schema does that without building a copy. */
+const compiledItemsSchema = z.compile(inboxItemsSchema)
+
 function validationError(value: unknown): string | undefined {
+  if (compiledItemsSchema.validate(value)) return undefined
   const issue = inboxItemsSchema.safeParse(value).error?.issues[0]
   return issue === undefined ? undefined : `${issue.path.join('.')}: ${issue.message}`
 }
