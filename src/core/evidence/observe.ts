@@ -116,8 +116,9 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
   const latest: Record<string, Evidence> = {}
   for (const result of results) latest[result.channel] = result
   const { lastLifeAt, lastUserlandLifeAt } = lastReplyTimes(results, before)
-  const after: LiveHostState = {
-    ...before,
+  // Naming every field is much faster than spreading `before`, and the compiler checks that none is missing.
+  const after: LiveHostState & Record<keyof LiveHostState, unknown> = {
+    host: before.host,
     lastLifeAt,
     lastUserlandLifeAt,
     latest,
@@ -133,6 +134,12 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
     returnedAt: verdict === 'up' && before.verdict === 'down' ? draft.now : before.returnedAt,
     wasSeenUp: roundResult === 'up' || before.wasSeenUp,
     healthySince: verdict !== 'up' || roundResult !== 'up' ? undefined : (before.healthySince ?? draft.now),
+    earlierWatts: before.earlierWatts,
+    timedBoot: before.timedBoot,
+    refusals: before.refusals,
+    refusedSince: before.refusedSince,
+    holdReported: before.holdReported,
+    abandoned: before.abandoned,
   }
   draft.put('liveHosts', host.name, after)
   reportHostChanges(draft, host, before, after, results)

@@ -100,20 +100,22 @@ type PeerViewSource =
   | { readonly kind: 'unheard'; readonly sentence: string }
   | { readonly kind: 'peers'; readonly view: ClusterPeerStatus; readonly quorate: boolean }
 
+const NO_PEERS: PeerViewSource = { kind: 'nobody' }
+
 function findPeerView(context: GuardContext): PeerViewSource {
   const { state, host, now } = context
-  if (host.node === NOT_A_NODE) return { kind: 'nobody' }
+  if (host.node === NOT_A_NODE) return NO_PEERS
   const unmatchedReason = getUnmatchedReason(state, host.name)
   if (unmatchedReason !== undefined) return { kind: 'unheard', sentence: unmatchedReason }
   const { peers, peersConfigured } = getClusterFeeds(state)
   const view = peers[host.cluster]
   if (view === undefined) {
-    if (!peersConfigured.includes(host.cluster)) return { kind: 'nobody' }
+    if (!peersConfigured.includes(host.cluster)) return NO_PEERS
     if (isSingleNode(context) || isLastNode(context)) return { kind: 'alone', view }
     return { kind: 'unheard', sentence: 'Proxmox is configured, but no node has reported the cluster status yet.' }
   }
   // A machine that is not a node of the cluster has no peers.
-  if (!view.nodes.includes(host.name)) return { kind: 'nobody' }
+  if (!view.nodes.includes(host.name)) return NO_PEERS
   if (view.size === 1) return { kind: 'alone', view }
   const report = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
   const ageMs = report.at === undefined ? undefined : elapsedMs(report.at, now)

@@ -3,6 +3,7 @@ import { GUARDS, type GuardCode, type Hold } from '../codes.ts'
 import { getPresence } from '../power/presence/presence.ts'
 import { isRecoveryTestPowerCut, type PowerOperation, type RequestPurpose } from '../state/features/power.ts'
 import { getHostRecord } from '../state/initial.ts'
+import { memoizeByIdentity } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
@@ -40,7 +41,14 @@ const SWITCH_PURPOSE_BY_REQUEST_PURPOSE: Readonly<Record<RequestPurpose, SwitchP
 }
 
 const isMultiInstance = (state: State) => state.liveRound.now?.pair !== undefined
-const applicableGuards = (state: State) => (isMultiInstance(state) ? MULTI_INSTANCE_GUARDS : SINGLE_INSTANCE_GUARDS)
+const applicableGuards = (state: State) =>
+  groupByPurpose(isMultiInstance(state) ? MULTI_INSTANCE_GUARDS : SINGLE_INSTANCE_GUARDS)
+
+const groupByPurpose = memoizeByIdentity((guards: readonly Guard[]) => {
+  const groups: Record<RequestPurpose, Guard[]> = { operator: [], maintenance: [], ups: [], update: [], recovery: [] }
+  for (const guard of guards) for (const purpose of guard.purposes) groups[purpose].push(guard)
+  return groups
+})
 
 /**
  * Returns the holds (reasons not to act) that block cutting the power of `host` for `purpose`. They come from the
@@ -83,8 +91,8 @@ export function appliesToRecoveryTest({ code }: Hold<GuardCode>): boolean {
 function evaluateBlockingGuards(context: GuardContext, skippedCode?: GuardCode): Hold<GuardCode>[] {
   const { state, host, purpose, now } = context
   const holds: Hold<GuardCode>[] = []
-  for (const { code, purposes, check } of applicableGuards(state)) {
-    const sentence = code !== skippedCode && purposes.includes(purpose) ? check(context) : undefined
+  for (const { code, check } of applicableGuards(state)[purpose]) {
+    const sentence = code !== skippedCode ? check(context) : undefined
     if (sentence !== undefined) holds.push({ code, sentence })
   }
   return holds.concat(listActiveHolds(state, SWITCH_PURPOSE_BY_REQUEST_PURPOSE[purpose], { host: host.name }, now))

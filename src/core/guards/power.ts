@@ -1,6 +1,6 @@
 import { describeLookalikeGuests, getDependencies, runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount, formatDurationText } from '../format.ts'
-import { findOutletConflictAtLevel, listReachableOutletLevels } from '../power/level.ts'
+import { findOutletConflictAtLevel, isLevelReachable, listReachableOutletLevels } from '../power/level.ts'
 import type { OutletConflict } from '../power/outlet-conflicts.ts'
 import { describeTurnOffCause } from '../power/outlet-faults.ts'
 import { findOutletPolicy } from '../power/outlets.ts'
@@ -98,8 +98,9 @@ function checkDeviceIdentity({ state, host }: GuardContext): string | undefined 
 }
 
 function checkDeviceReachable({ state, host, ownOperation }: GuardContext): string | undefined {
-  if (host.levels.length === 0 || listReachableOutletLevels(state, host, ownOperation?.level ?? 0).length > 0)
-    return undefined
+  if (host.levels.length === 0) return undefined
+  for (let level = ownOperation?.level ?? 0; level < host.levels.length; level += 1)
+    if (isLevelReachable(state, host, level)) return undefined
   const devices = [...new Set(listHostOutlets(host).map(({ device }) => device))]
   const reasons = devices.map((device) => {
     const error = state.liveDevices[device]?.lastError
@@ -170,6 +171,9 @@ function outletConflictMessage(
   { state, host, purpose, ownOperation }: GuardContext,
   code: OutletConflict['code'],
 ): string | undefined {
+  // The first choice is usually fine, and the fallbacks then make no difference.
+  const first = ownOperation?.level ?? 0
+  if (isLevelReachable(state, host, first) && !findOutletConflictAtLevel(state, host, first, purpose)) return undefined
   const usableLevels = listReachableOutletLevels(state, host, 0)
   const levels =
     ownOperation !== undefined ? [ownOperation.level] : usableLevels.length > 0 ? usableLevels : [...host.levels.keys()]

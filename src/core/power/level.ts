@@ -13,9 +13,13 @@ import { findOutletConflict, type OutletConflict } from './outlet-conflicts.ts'
 export function listReachableOutletLevels(state: State, host: HostPolicy, from: number): number[] {
   const levels: number[] = []
   for (let level = from; level < host.levels.length; level += 1) {
-    if (host.levels[level]?.every(({ device }) => state.liveDevices[device]?.reachable === true)) levels.push(level)
+    if (isLevelReachable(state, host, level)) levels.push(level)
   }
   return levels
+}
+
+export function isLevelReachable({ liveDevices }: State, host: HostPolicy, level: number): boolean {
+  return host.levels[level]?.every(({ device }) => liveDevices[device]?.reachable === true) === true
 }
 
 /**

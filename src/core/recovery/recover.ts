@@ -246,10 +246,9 @@ function lockOutIfCycleLimitReached(
   host: HostPolicy,
   refusals: readonly Hold<GuardCode>[],
 ): readonly Hold<GuardCode>[] {
-  const codes = refusals.map(({ code }) => code)
-  const record = getHostRecord(draft.state, host.name)
   const limit = refusals.find(({ code }) => code === 'cycle-limit')
-  if (limit === undefined || codes.includes('boot-grace') || record.lockout !== undefined) return refusals
+  if (limit === undefined || refusals.some(({ code }) => code === 'boot-grace')) return refusals
+  if (getHostRecord(draft.state, host.name).lockout !== undefined) return refusals
   const sentence = `${limit.sentence} It will not be power-cycled again until the lockout is cleared.`
   draft.updateHostRecord(host.name, { lockout: { at: draft.now, sentence } })
   draft.report('cycle-limit', sentence, { host: host.name })

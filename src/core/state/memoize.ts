@@ -12,13 +12,17 @@ let editCount = 0
 export function memoizeByCollection<Rows extends object, Result>(
   compute: (rows: Rows) => Result,
 ): (rows: Rows) => Result {
+  // A loop over the hosts asks for the same collection each time, which needs no lookup.
+  let last: { rows: Rows; editCount: number; result: Result } | undefined
   return (rows) => {
+    if (last?.rows === rows && last.editCount === editCount) return last.result
     const cache = derivedValueCache.get(rows) ?? new Map<unknown, unknown>()
     if (!cache.has(compute)) {
       derivedValueCache.set(rows, cache)
       cache.set(compute, compute(rows))
     }
-    return cache.get(compute) as Result
+    last = { rows, editCount, result: cache.get(compute) as Result }
+    return last.result
   }
 }
 

@@ -7,6 +7,7 @@ import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { Verdict } from '../../state/features/evidence.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { DevicePolicy, HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import { getAlertFacts } from '../../state/released-text.ts'
@@ -69,7 +70,12 @@ export function createExplicitCondition(summary: ObservedAlert['summary'], resol
 }
 
 /** Maps each unhealthy host state to the alert that reports it. */
-const ALERT_NAME_BY_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
+/** The keys are reused, because a new string would have to be hashed again for each lookup in the state. */
+const getAlertKeysByVerdict = memoizeByIdentity(({ name }: HostPolicy) => ({
+  down: `ProxmoxHostDown/${name}`,
+  wedged: `ProxmoxHostWedged/${name}`,
+  unknown: `ProxmoxHostUnknown/${name}`,
+}))
 
 /** The context in which alerts are evaluated. It holds the state before and after the core processed an input. */
 export class AlertContext {
@@ -101,7 +107,8 @@ export class AlertContext {
   }
 
   verdictAlertKey(name: string, verdict: Verdict): string | undefined {
-    return verdict === 'up' || this.host(name) === undefined ? undefined : `${ALERT_NAME_BY_VERDICT[verdict]}/${name}`
+    const host = this.host(name)
+    return verdict === 'up' || host === undefined ? undefined : getAlertKeysByVerdict(host)[verdict]
   }
 
   device(name: string): DevicePolicy | undefined {

@@ -75,10 +75,11 @@ export const SIGNS = {
     find({ state, host, live, record, meter: { shows, isPowered } }) {
       const isOff =
         isKeptOffOnRequest(state, host) || isTurnedOffManually(state, host) || (shows === 'off' && !isPowered)
+      if (!isOff) return undefined
       const [outlet] = (host.levels[0] ?? []).map((ref) => state.outlets[outletKey(ref)])
       const since =
         outlet?.offOnPurpose?.at ?? outlet?.manuallyOffSince ?? findTargetOperation(state, host.name)?.allOffAt
-      return isOff && { since: since ?? live.lastLifeAt, isGuess: record.mappingSuspect !== undefined }
+      return { since: since ?? live.lastLifeAt, isGuess: record.mappingSuspect !== undefined }
     },
   },
   reboot: { reason: 'it has announced a reboot', find: findReboot },
