@@ -8,6 +8,7 @@ import { describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
 import { isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import type { Instant } from '../../core/time.ts'
+import { mapInSteps } from '../../io/event-loop.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toAlertingSummary } from '../views/alerts.ts'
@@ -53,7 +54,7 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
     | {
         readonly sources: readonly unknown[]
         readonly at: Instant
-        readonly site: Promise<ReturnType<typeof buildSiteOverview>>
+        readonly site: ReturnType<typeof buildSiteOverview>
       }
     | undefined
   return async () => {
@@ -84,7 +85,7 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   }
 }
 
-function buildSiteOverview(
+async function buildSiteOverview(
   daemon: Daemon,
   clusters: readonly WatchedClusterModel[],
   { alerts, firing }: Pick<Overview, 'alerts' | 'firing'>,
@@ -96,7 +97,7 @@ function buildSiteOverview(
   const models = clusters.map(({ model }) => model)
   const problems = buildProblemRows(status, models, alerts, now)
   const hosts = buildHostRows(daemon, status, models, now)
-  const guests = models.flatMap((model) => assessGuests(daemon, model, problems))
+  const guests = (await mapInSteps(models, (model) => assessGuests(daemon, model, problems))).flat()
   const shownRequests = new Set(problems.map((problem) => findProblemRequest(problem, status.requests)))
   return {
     headline: buildHeadline({ status, models, guests }, problems, firing - alerts.length),
