@@ -52,10 +52,11 @@ export function chooseClusterWidePoller(
   now: Instant,
   pollMs: number,
 ): EndpointPoller | undefined {
+  const hasQuorum = ({ readings: { status } }: EndpointPoller) =>
+    status?.value.quorate === true && elapsedMs(status.at, now) <= MAX_STATUS_AGE_POLLS * pollMs
+  if (current?.up && hasQuorum(current) && activePollersByNode.get(current.node ?? '') === current) return current
   const reachablePollers = [...activePollersByNode.values()].filter(({ up }) => up)
-  const quoratePollers = reachablePollers.filter(({ readings: { status } }) => {
-    return status?.value.quorate === true && elapsedMs(status.at, now) <= MAX_STATUS_AGE_POLLS * pollMs
-  })
+  const quoratePollers = reachablePollers.filter(hasQuorum)
   const candidates = quoratePollers.length > 0 ? quoratePollers : reachablePollers
   return current !== undefined && candidates.includes(current) ? current : candidates[0]
 }

@@ -111,6 +111,7 @@ class PollingClusterWatch implements WritableCluster {
         },
         onStatus: () => {
           this.#roles = undefined
+          this.#views = undefined
         },
         configuredNode: endpoint.node,
       })

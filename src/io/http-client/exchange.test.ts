@@ -1,6 +1,8 @@
 import { once } from 'node:events'
 import { Agent, createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { Duplex } from 'node:stream'
+import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { type ExchangeOptions, exchange } from './exchange.ts'
 
@@ -51,4 +53,32 @@ test('a request that is reported as not sent is not written to a kept-alive conn
   await get('/last')
   expect(end).toMatchObject({ cause: 'aborted', wasSent: false })
   expect([asked, seen.paths]).toEqual([false, ['/first', '/last']])
+})
+
+/** Gets a compressed body over a connection that confirms a write only after the response, as TLS can. */
+async function getCompressed(body: Buffer, options?: Partial<ExchangeOptions>) {
+  const socket = new Duplex({
+    read() {},
+    writev(_chunks, done) {
+      this.push(`HTTP/1.1 200 OK\r\ncontent-encoding: gzip\r\ncontent-length: ${body.length}\r\n\r\n`)
+      this.push(body)
+      setImmediate(done)
+    },
+  })
+  const open = () => request({ createConnection: () => socket, headers: { connection: 'keep-alive' } })
+  const result = await exchange(open, { maxBytes: 3_000_000, acceptsGzip: true, ...options })
+  return { ...result, isOpen: !socket.destroyed }
+}
+
+test('a connection stays open if the response arrives before the write is confirmed', async () => {
+  expect(await getCompressed(gzipSync('häh'))).toMatchObject({ text: 'häh', isOpen: true })
+})
+
+test('a small compressed body is held to the limits, and fails if it is damaged', async () => {
+  const body = gzipSync('x'.repeat(2_000_000))
+  expect(await getCompressed(body)).toHaveProperty('text.length', 2_000_000)
+  expect(await getCompressed(body, { maxBytes: 100 })).toMatchObject({ cause: 'too-large' })
+  const tail = await getCompressed(gzipSync('x'.repeat(100_000)), { maxTailBytes: 100 })
+  expect(tail.ok && tail.droppedBytes).toBeGreaterThan(80_000)
+  expect(await getCompressed(body.subarray(0, 100))).toMatchObject({ cause: 'truncated' })
 })

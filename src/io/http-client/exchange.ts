@@ -1,18 +1,13 @@
 import type { ClientRequest, IncomingMessage } from 'node:http'
-import type { Readable } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import type { Pin } from '../tls/pinning.ts'
+import { type BodyOptions, type ResponseBody, readBody } from './read-body.ts'
 
-export type ExchangeOptions = {
+export type ExchangeOptions = BodyOptions & {
   readonly body?: string | Uint8Array
   /** The timeout for the whole exchange, including reading the response body. */
   readonly timeoutMs?: number
   readonly signal?: AbortSignal
-  /** The maximum size of the response body, measured after `decode`. The exchange fails if the body is larger. */
-  readonly maxBytes: number
-  /** If set, only the end of the body is kept: at least this many bytes, rounded up to whole chunks. */
-  readonly maxTailBytes?: number
-  readonly decode?: (incoming: IncomingMessage) => Readable
   /** How to verify the server's certificate. Each new connection is verified before anything is sent. */
   readonly pin?: Pin
   /** Called once the connection is established. Nothing is sent if it returns false. */
@@ -21,13 +16,10 @@ export type ExchangeOptions = {
   readonly onAbandon?: () => void
 }
 
-export type ExchangeResponse = {
+export type ExchangeResponse = ResponseBody & {
   readonly ok: true
   readonly incoming: IncomingMessage
-  readonly text: string
   readonly wireBytes: number
-  /** The number of bytes that were dropped from the start of the body because of the `maxTailBytes` option. */
-  readonly droppedBytes: number
 }
 
 export type ExchangeError = {
@@ -56,7 +48,7 @@ export function exchange(
   open: () => ClientRequest,
   options: ExchangeOptions,
 ): Promise<ExchangeResponse | ExchangeError> {
-  const { signal, timeoutMs, pin, canSend, maxBytes, maxTailBytes = Number.POSITIVE_INFINITY } = options
+  const { signal, timeoutMs, pin, canSend } = options
   const { promise, resolve } = Promise.withResolvers<ExchangeResponse | ExchangeError>()
   let outgoing: ClientRequest | undefined
   let wasSent = false
@@ -82,24 +74,20 @@ export function exchange(
   const timer = timeoutMs === undefined ? undefined : setTimeout(() => fail('timeout'), timeoutMs)
 
   const receive = (incoming: IncomingMessage) => {
-    const body = options.decode?.(incoming) ?? incoming
-    const chunks: Buffer[] = []
-    let bytes = 0
-    let droppedBytes = 0
     incoming.on('data', (chunk: Buffer) => {
       wireBytes += chunk.length
     })
-    for (const stream of new Set([incoming, body]))
-      stream.on('error', (error) => fail('truncated', getErrorCode(error)))
-    body.on('data', (chunk: Buffer) => {
-      bytes += chunk.length
-      if (bytes > maxBytes) return fail('too-large')
-      chunks.push(chunk)
-      while (bytes - droppedBytes - (chunks[0] as Buffer).length >= maxTailBytes) {
-        droppedBytes += (chunks.shift() as Buffer).length
-      }
+    readBody(incoming, options, {
+      onTooLarge: () => fail('too-large'),
+      onError: (error) => fail('truncated', getErrorCode(error)),
+      onEnd: ({ text, droppedBytes }) => {
+        const response = { ok: true, incoming, text, wireBytes, droppedBytes } as const
+        // A quick response can arrive before Node has noted that the request was written. The connection returns to
+        // its pool only after that, and would be closed by finishing now.
+        if (outgoing?.writableFinished) finish(response)
+        else setImmediate(finish, response)
+      },
     })
-    body.on('end', () => finish({ ok: true, incoming, text: `${Buffer.concat(chunks)}`, wireBytes, droppedBytes }))
   }
 
   const start = (request: ClientRequest) => {

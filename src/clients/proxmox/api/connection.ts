@@ -1,7 +1,5 @@
-import type { IncomingMessage } from 'node:http'
 import { Agent, type RequestOptions, request } from 'node:https'
-import type { Readable } from 'node:stream'
-import { createGunzip } from 'node:zlib'
+import { urlToHttpOptions } from 'node:url'
 import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import type { Failure } from '../../../core/result.ts'
 import { lookup } from '../../../io/dns/address-book.ts'
@@ -52,7 +50,7 @@ export type ExchangeFailure = Failure<{
  * How long an idle connection is kept open. This is shorter than pveproxy's idle timeout of 5 s, so that the client
  * never reuses a connection that the server is closing.
  */
-const IDLE_TIMEOUT_MS = 4_000
+const IDLE_TIMEOUT_MS = 4_500
 const MAX_SOCKETS = 8
 const READ_LIMIT_FACTOR = 16
 const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
@@ -65,14 +63,14 @@ const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_T
  * reused. The client then cannot tell whether the request arrived, and a write is not safe to repeat.
  */
 export class Connection {
-  readonly #base: URL
+  readonly #address: Pick<RequestOptions, 'hostname' | 'port'>
   readonly #tls: TlsSettings | undefined
   // TLS sessions are not cached, so the server presents its certificate on each connection.
   #agent = createAgent()
   #pin: Pin | undefined
 
   constructor(base: URL, tls: TlsSettings | undefined) {
-    this.#base = base
+    this.#address = urlToHttpOptions(base)
     this.#tls = tls
   }
 
@@ -98,14 +96,17 @@ export class Connection {
   }
 
   #sendOnce(exchange: OutgoingRequest, reuseConnection: boolean): Promise<ExchangeResponse | ExchangeError> {
-    const { target, body, signal, limit } = exchange
-    const open = () => request(new URL(target, this.#base), this.#buildRequestOptions(exchange, reuseConnection))
+    const { body, signal, limit } = exchange
+    const open = () => request(this.#buildRequestOptions(exchange, reuseConnection))
     const maxTailBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
-    return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: getReadLimit(limit), maxTailBytes })
+    return send(open, { body, signal, pin: this.#pin, acceptsGzip: true, maxBytes: getReadLimit(limit), maxTailBytes })
   }
 
   #buildRequestOptions(exchange: OutgoingRequest, reuseConnection: boolean): RequestOptions {
     return {
+      host: this.#address.hostname,
+      port: this.#address.port,
+      path: exchange.target,
       method: exchange.method,
       agent: reuseConnection ? this.#agent : false,
       lookup,
@@ -180,8 +181,4 @@ function toExchangeFailure(error: ExchangeError, limit: BodyLimit, tls: TlsSetti
 
 function failure(code: ApiFailure, sentence: string, mayHaveArrived: boolean): ExchangeFailure {
   return { ok: false, code, sentence, mayHaveArrived }
-}
-
-function decompress(incoming: IncomingMessage): Readable {
-  return /^(?:x-)?gzip$/i.test(incoming.headers['content-encoding'] ?? '') ? incoming.pipe(createGunzip()) : incoming
 }

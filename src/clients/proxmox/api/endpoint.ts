@@ -306,15 +306,13 @@ function describeInvalidJson(text: string): string {
  */
 const MIN_REAL_TIME_TIMEOUT_MS = 1_000
 
-/** Provides a signal that aborts when the timeout expires or when any of the parent signals aborts. */
+/** Provides a signal that aborts when the timeout expires, a parent signal aborts, or `end` is called. */
 class Deadline {
   readonly ms: number
   readonly #abortController = new AbortController()
-  readonly #timerController = new AbortController()
   readonly #parentSignals: readonly AbortSignal[]
   readonly #abort = () => this.#abortController.abort()
   #timedOut = false
-  #ended = false
 
   constructor(clock: Clock, ms: number, parentSignals: readonly (AbortSignal | undefined)[]) {
     this.ms = ms
@@ -324,8 +322,8 @@ class Deadline {
       parentSignal.addEventListener('abort', this.#abort, { once: true })
     }
     const limitMs = Math.max(ms, Math.min(ms, MIN_REAL_TIME_TIMEOUT_MS) * clock.pace)
-    void clock.sleep(limitMs, this.#timerController.signal).then(() => {
-      if (this.#ended || this.#abortController.signal.aborted) return
+    void clock.sleep(limitMs, this.signal).then(() => {
+      if (this.signal.aborted) return
       this.#timedOut = true
       this.#abortController.abort()
     })
@@ -341,10 +339,9 @@ class Deadline {
   }
 
   end(): void {
-    this.#ended = true
     for (const parentSignal of this.#parentSignals) parentSignal.removeEventListener('abort', this.#abort)
     // Pass an abort reason, because Node.js would otherwise create an exception with a stack trace on every API call.
-    this.#timerController.abort('ended')
+    this.#abortController.abort('ended')
   }
 }
 

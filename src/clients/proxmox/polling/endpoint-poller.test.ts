@@ -108,6 +108,28 @@ describe('a responding node', () => {
     await poller.close()
   })
 
+  test('a healthy node announces each batch of polls once', async () => {
+    const { clock, poller, changes } = polling(pveNodeScript('pve1'), { once: false })
+    await clock.advance(61_000)
+    const before = changes()
+    await clock.advance(10 * POLL_MS)
+    // The quick and the slow lane have ten batches each, and the steady lane five.
+    expect(changes() - before).toBe(25)
+    await poller.close()
+  })
+
+  test('a changed status is announced even while the next request hangs', async () => {
+    const { clock, endpoint, poller, changes } = polling(pveNodeScript('pve1'), { once: false })
+    await clock.advance(61_000)
+    const before = changes()
+    const alone = { data: [{ type: 'node', name: 'pve1', online: 1, local: 1 }] }
+    endpoint.script = ({ path }) => (path === '/cluster/status' ? alone : HANGS)
+    await clock.advance(POLL_MS)
+    // The other announcement comes from the slow lane, which has nothing to request.
+    expect(changes() - before).toBe(2)
+    await poller.close()
+  })
+
   test('a section that hangs does not delay the quick sections', async () => {
     const slow = (asked: ReceivedRequest) => (/storage|replication|services/.test(asked.path) ? HANGS : undefined)
     const { clock, poller } = polling(pveNodeScript('pve1', slow))

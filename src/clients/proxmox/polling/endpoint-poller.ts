@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { withChangeTimes } from '../../../core/cluster/change-times.ts'
 import { POLL_LANES, type PollLane } from '../../../core/cluster/sections.ts'
 import type {
@@ -162,12 +163,24 @@ export class EndpointPoller {
       const jitterFactor = 1 - BATCH_WINDOW_RATIO * this.#deps.random()
       let changed = false
       for (const task of this.#dueTasks(tasks)) {
+        const previousStatus = this.#getHealthyStatus()
         changed = (await this.#pollIfInScope(task, jitterFactor)) || changed
-        if (changed && task.reader.section === 'status') this.#deps.onChange()
+        // A status that only confirms a healthy cluster is announced together with the rest of its batch.
+        if (task.reader.section === 'status' && !this.#confirms(previousStatus)) this.#deps.onChange()
         if (this.#closed) return
       }
       if (changed) this.#deps.onChange()
     }
+  }
+
+  /** Returns the status if its last request succeeded and showed quorum and every member online. */
+  #getHealthyStatus(): ClusterStatus | undefined {
+    const status = this.#errors.status === undefined ? this.#readings.status?.value : undefined
+    return status?.quorate && status.members.every(({ online }) => online) ? status : undefined
+  }
+
+  #confirms(previousStatus: ClusterStatus | undefined): boolean {
+    return previousStatus !== undefined && isDeepStrictEqual(previousStatus, this.#getHealthyStatus())
   }
 
   #timeUntilNextPollMs(tasks: readonly PollTask[]): number {
