@@ -202,8 +202,8 @@ export class ClusterService {
 
   #createMonitor(): ClusterMonitor {
     const { clock, dispatch, state } = this.#deps
-    const listHosts = (matches: (presence: Presence) => boolean) =>
-      state().policy.hosts.flatMap((host) => (matches(getPresence(state(), host, clock.now())) ? host.name : []))
+    const listHosts = (now: Instant, matches: (presence: Presence) => boolean) =>
+      state().policy.hosts.flatMap((host) => (matches(getPresence(state(), host, now)) ? host.name : []))
     return new ClusterMonitor(
       {
         clock,
@@ -221,11 +221,13 @@ export class ClusterService {
           listServices(getDependencies(state()), 'watchdog').flatMap(({ providers }) =>
             providers.flatMap(({ guest, node, ...place }) => (guest && place.cluster === cluster && node) || []),
           ),
-        listHostsOutOfService: () =>
-          listHosts(({ excuse }) => excuse !== undefined).filter((host) => !isMerelyLeased(state(), host)),
-        listHostsLeftOff: () => listHosts(({ excuse }) => excuse === 'left-off'),
-        findGateTimeoutMs: (cluster, node) =>
-          findGateTimeoutMs(this.#configuration.nodes, this.findHostName(cluster, node) ?? node),
+        listHostsOutOfService: (now) =>
+          listHosts(now, ({ excuse }) => excuse !== undefined).filter((host) => !isMerelyLeased(state(), host)),
+        listHostsLeftOff: (now) => listHosts(now, ({ excuse }) => excuse === 'left-off'),
+        findGateTimeoutMs: (cluster, node) => {
+          const { nodes } = this.#configuration
+          return nodes && findGateTimeoutMs(nodes, this.findHostName(cluster, node) ?? node)
+        },
         powerFailure: (cluster) => findPowerPlanImpact(state(), cluster),
         state,
         toHoldTarget: this.#guests.toHoldTarget,

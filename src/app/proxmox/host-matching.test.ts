@@ -21,11 +21,27 @@ it('hosts are matched by resolved address, which is kept while DNS is down and u
     () => site,
     async () => answers.shift() ?? [],
   )
+  const views = buildClusterViews()
   for (const expected of ['attic', 'attic', undefined]) {
     await matching.resolve()
-    expect(matching.findHostName('home', 'pve2', buildClusterViews())).toBe(expected)
+    expect(matching.findHostName('home', 'pve2', views)).toBe(expected)
     await clock.advance(60_000)
   }
+})
+
+it('nodes are matched again only when the views or the configuration change', () => {
+  let configuration = site
+  const matching = new HostNodeMatcher(
+    new ManualClock(),
+    () => configuration,
+    async () => [],
+  )
+  const listHosts = vi.spyOn(matching, 'listClusterHosts')
+  const [first, second] = [buildClusterViews(), buildClusterViews()]
+  for (const views of [first, first, second]) expect(matching.findHostName('home', 'pve3', views)).toBe('pve1')
+  expect(listHosts).toHaveBeenCalledTimes(2)
+  configuration = { ...site, hosts: [attic] }
+  expect(matching.findHostName('home', 'pve3', second)).toBeUndefined()
 })
 
 it('an SSH action for a node goes to its matched host, not to another host with the same name', () => {

@@ -12,6 +12,13 @@ const RESOLVE_INTERVAL_MS = 60_000
 
 type Host = Pick<Configuration['hosts'][number], 'name' | 'address' | 'cluster' | 'node' | 'levels'>
 type HostsAndClusters = { readonly hosts: readonly Host[]; readonly proxmox: readonly { readonly cluster: string }[] }
+type Matching = {
+  readonly configuration: HostsAndClusters
+  readonly views: ClusterViews | undefined
+  readonly nodes: readonly { readonly name: string; readonly ip?: string }[]
+  readonly hosts: readonly ClusterHost[]
+  readonly hostByNode: ReadonlyMap<string, string>
+}
 
 /** Matches configured hosts to Proxmox nodes, using the addresses that their DNS names resolve to. */
 export class HostNodeMatcher {
@@ -19,6 +26,7 @@ export class HostNodeMatcher {
   readonly #getConfiguration: () => HostsAndClusters
   readonly #lookup: AddressLookup
   readonly #addressesByName = new Map<string, readonly string[]>()
+  readonly #matchingByCluster = new Map<string, Matching>()
   #lastResolution: { readonly hostsAndClusters: HostsAndClusters; readonly resolvedAt: Instant } | undefined
   #pendingResolution: Promise<void> | undefined
 
@@ -48,15 +56,27 @@ export class HostNodeMatcher {
    * host name. This is needed because the power failure plan uses a host's name when its node name is unknown.
    */
   findHostName(cluster: string, node: string, views: ClusterViews | undefined): string | undefined {
+    void this.resolve()
+    const { nodes, hosts, hostByNode } = this.#match(cluster, views)
+    if (hostByNode.has(node) || nodes.some(({ name }) => name === node)) return hostByNode.get(node)
+    const hostByName = hosts.find((host) => host.name === node && host.node !== NOT_A_NODE)
+    return matchNodesToHosts([...nodes, { name: node }], hosts).get(node) ?? hostByName?.name
+  }
+
+  /** The result is kept until its inputs change, because a round asks for the host of every guest. */
+  #match(cluster: string, views: ClusterViews | undefined): Matching {
+    const configuration = this.#getConfiguration()
+    const known = this.#matchingByCluster.get(cluster)
+    if (known?.configuration === configuration && known.views === views) return known
     const ips = new Map<string, string | undefined>()
     for (const { status } of Object.values(views?.views ?? {})) {
       for (const { name, ip } of status?.value.members ?? []) ips.set(name, ip ?? ips.get(name))
     }
     const nodes = [...ips].map(([name, ip]) => ({ name, ip }))
     const hosts = this.listClusterHosts(cluster)
-    if (ips.has(node)) return matchNodesToHosts(nodes, hosts).get(node)
-    const hostByName = hosts.find((host) => host.name === node && host.node !== NOT_A_NODE)
-    return matchNodesToHosts([...nodes, { name: node }], hosts).get(node) ?? hostByName?.name
+    const matching = { configuration, views, nodes, hosts, hostByNode: matchNodesToHosts(nodes, hosts) }
+    this.#matchingByCluster.set(cluster, matching)
+    return matching
   }
 
   /** Resolves the DNS names of the hosts, unless they were resolved recently. The returned promise never rejects. */
@@ -82,6 +102,7 @@ export class HostNodeMatcher {
       // Keep the previous addresses if the lookup fails, because the DNS server may run on a host that has just gone
       // down.
       if (addresses.length > 0) this.#addressesByName.set(host.address, addresses)
+      this.#matchingByCluster.clear()
     }
   }
 

@@ -2,7 +2,7 @@ import { memoizeByIdentity } from '../state/memoize.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import { areReadingsConcurrent, memberFactKey } from './change-times.ts'
 import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
-import type { ClusterViews, NodeView } from './types.ts'
+import type { ClusterStatus, ClusterViews, NodeView } from './types.ts'
 import { type ComparableView, findViewDifferences, type ViewDifference } from './view-differences.ts'
 
 /**
@@ -65,16 +65,21 @@ export function compareViews(views: ClusterViews, now: Instant, pollMs = DEFAULT
 
 function rateView({ node, status }: NodeView, now: Instant, pollMs: number): RatedView {
   if (status === undefined) return { node, viewQuality: 'silent', visibleNodes: [] }
-  const { quorate, members } = status.value
+  const { quorate } = status.value
   return {
     node,
     viewQuality: !isFresh('status', status, now, pollMs) ? 'stale' : quorate ? 'fresh' : 'no-quorum',
     at: status.at,
     ageMs: elapsedMs(status.at, now),
     quorate,
-    visibleNodes: members.filter(({ online }) => online).map(({ name }) => name),
+    visibleNodes: listOnlineMembers(status.value),
   }
 }
+
+const listOnlineMembers = memoizeByIdentity(({ members }: ClusterStatus): readonly string[] =>
+  members.filter(({ online }) => online).map(({ name }) => name),
+)
+const toSet = memoizeByIdentity((names: readonly string[]): ReadonlySet<string> => new Set(names))
 
 function freshestQuorateNode(ratedViews: readonly RatedView[]): string | undefined {
   let best: RatedView | undefined
@@ -94,7 +99,7 @@ function toComparableView(
 ): ComparableView[] {
   const read = view?.status
   if (read === undefined || (viewQuality !== 'fresh' && viewQuality !== 'no-quorum')) return []
-  return [{ node, status: read.value, quorate: read.value.quorate, visibleNodes: new Set(visibleNodes), read }]
+  return [{ node, status: read.value, quorate: read.value.quorate, visibleNodes: toSet(visibleNodes), read }]
 }
 
 function detectSplitBrain(comparables: readonly ComparableView[]): string | undefined {

@@ -152,13 +152,16 @@ function listGuestsExemptFromBootStart(
   const currentIds = guests
     .filter((guest) => hasRun(guest) || hasRecordedStop(guest) || stoppedOrMovedVmids.has(String(guest.vmid)))
     .map(({ id }) => id)
-  const ids = new Set([...before.filter((id) => guests.some((guest) => guest.id === id)), ...currentIds])
+  const listedIds = new Set(guests.map(({ id }) => id))
+  const ids = new Set([...before.filter((id) => listedIds.has(id)), ...currentIds])
   return [...ids].sort()
 }
 
 function listOnbootGuestsSinceBoot(before: readonly string[] | undefined, { guests }: ClusterModel): readonly string[] {
   const onbootIds = guests.filter((guest) => guest.onboot !== false).map(({ id }) => id)
-  return before === undefined ? onbootIds : before.filter((id) => onbootIds.includes(id))
+  if (before === undefined) return onbootIds
+  const current = new Set(onbootIds)
+  return before.filter((id) => current.has(id))
 }
 
 /**
@@ -184,6 +187,7 @@ function listGuestsUsedSinceBoot(
         name !== node && (onbootGuestIds.includes(guest.id) || guestIdsUsedSinceBoot.includes(guest.id)),
     ) ||
     wasStartedStoppedOrMovedSince(guest, bootedS, tasks)
-  const newlyUsedGuests = guests.filter((guest) => !retainedIds.includes(guest.id) && isInUse(guest))
+  const retained = new Set(retainedIds)
+  const newlyUsedGuests = guests.filter((guest) => !retained.has(guest.id) && isInUse(guest))
   return [...retainedIds, ...newlyUsedGuests.map(({ id }) => id)]
 }

@@ -58,7 +58,7 @@ function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
     lrm,
     inMaintenance: isInHaMaintenance(name, lastKnownHaStatus, isPresent),
     isPresent,
-    stopping: inferShutdownKindFromLrmMode(name, lastKnownHaStatus, isPresent, isLeavingMaintenance(name, viewContext)),
+    stopping: inferShutdownKindFromLrmMode(name, lastKnownHaStatus, isPresent, viewContext),
     resourceRow,
     ...selfReportedFields(viewContext, view, online, resourceRow?.uptimeS),
     errors: view?.errors ?? {},
@@ -110,7 +110,7 @@ function inferShutdownKindFromLrmMode(
   name: string,
   ha: HaStatus | undefined,
   isPresent: boolean | undefined,
-  isLeaving: boolean,
+  viewContext: TrustedViewContext,
 ): NodeModel['stopping'] {
   const lrm = ha && findLrm(name, ha)
   if (lrm === undefined) return undefined
@@ -120,8 +120,9 @@ function inferShutdownKindFromLrmMode(
   if (mode === 'restart' || /\bre(?:start|boot) mode\b/.test(statusText)) return 'rebooting'
   if (mode === 'shutdown' || /\bshutdown (?:mode|request)\b/.test(statusText)) return 'shut-down'
   const maintenanceNodes = ha?.maintenanceWanted
-  if (maintenanceNodes === undefined || maintenanceNodes.includes(name) || isLeaving) return undefined
-  return mode === 'maintenance' || state.startsWith('maintenance') ? 'rebooting' : undefined
+  if (maintenanceNodes === undefined || maintenanceNodes.includes(name)) return undefined
+  const isInMaintenance = mode === 'maintenance' || state.startsWith('maintenance')
+  return isInMaintenance && !isLeavingMaintenance(name, viewContext) ? 'rebooting' : undefined
 }
 
 /**

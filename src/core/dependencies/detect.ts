@@ -291,9 +291,10 @@ function findUnknownHosts(
   const unknown = new Set<string | undefined>()
   for (const { name } of clusters) {
     const earlier = before?.uncheckedGuests?.[name]
+    const earlierIds = earlier && new Set(earlier)
     const unchecked = index.guestsByCluster.get(name)?.filter(({ guest }) => {
       if (guest === undefined || guest.running === false) return false
-      return isNested || (guest.configAgeMs === undefined && (earlier?.includes(guest.id) ?? true))
+      return isNested || (guest.configAgeMs === undefined && (earlierIds?.has(guest.id) ?? true))
     })
     const ids = unchecked?.flatMap(({ guest }) => guest?.id ?? []) ?? earlier
     if (ids !== undefined) uncheckedGuests[name] = ids

@@ -9,6 +9,7 @@ import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { DependencyCluster } from '../../core/dependencies/detect.ts'
 import type { ClusterFeeds, Input, State } from '../../core/state/types.ts'
+import type { Instant } from '../../core/time.ts'
 import type { ReadingStore } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -47,8 +48,8 @@ export type ClusterMonitorDeps = {
   /** Returns the nodes of a cluster that run the watchdog's guest. */
   readonly listOwnNodes?: (cluster: string) => readonly string[]
   /** Returns the hosts that are expected to be away, and those among them that their owners have left off. */
-  readonly listHostsOutOfService?: () => readonly string[]
-  readonly listHostsLeftOff?: () => readonly string[]
+  readonly listHostsOutOfService?: (now: Instant) => readonly string[]
+  readonly listHostsLeftOff?: (now: Instant) => readonly string[]
   /** Returns what the power failure plan has taken out of service in a cluster, or undefined if it is not running. */
   readonly powerFailure?: (cluster: string) => ExternalFacts['powerFailure']
   /** Returns how long the boot gate of a node waits at most, or undefined if it has none. */

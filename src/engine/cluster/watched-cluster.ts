@@ -191,7 +191,7 @@ export class WatchedCluster {
     if (isReached(this.#identitiesDueAt, model.at)) this.#updateIdentities(model)
     const journalStops = withStopProgress(deps.cleanStops?.(name) ?? {}, this.#shutdownIndicators)
     const facts = deps.evidence?.(name)
-    const hostsExpectedAway = deps.listHostsOutOfService?.() ?? []
+    const hostsExpectedAway = deps.listHostsOutOfService?.(model.at) ?? []
     const oomKills = listWitnessedOomKills(this.#journals, model)
     const folders = this.#getLastValue(clusterSettingsReading, model)?.folders
     const readiness = this.#guests.update(
@@ -230,7 +230,7 @@ export class WatchedCluster {
         endpoints: this.#cluster.watch.endpoints(),
         hostsExpectedAway,
         nodesExpectedDown: listNodeNamesForHosts(hostsExpectedAway, model.nodes, hosts),
-        nodesLeftOff: listNodeNamesForHosts(deps.listHostsLeftOff?.() ?? [], model.nodes, hosts),
+        nodesLeftOff: listNodeNamesForHosts(deps.listHostsLeftOff?.(model.at) ?? [], model.nodes, hosts),
         powerFailure: deps.powerFailure?.(name),
       },
       readings: this.#poller?.records,
