@@ -2,7 +2,14 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { isComputing, isTimeCritical, listTestFiles, SUITE_VARIABLE } from './scripts/test/suites.ts'
+import {
+  CONTRACT_TEST_FILE,
+  isComputing,
+  isQuick,
+  isTimeCritical,
+  listTestFiles,
+  SUITE_VARIABLE,
+} from './scripts/test/suites.ts'
 import { HOUR_MS } from './src/core/time.ts'
 import { CAPPED } from './test/limits/capped-files.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
@@ -12,10 +19,12 @@ import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
  * files share a process, so that each module is loaded once.
  */
 function needsOwnProcess(file: string): boolean {
+  const source = readFileSync(new URL(file, import.meta.url), 'utf8')
+  if (/process\.env\.\w+ = |process\.(?:on|once|emit)\(/.test(source) || file === CONTRACT_TEST_FILE) return true
+  // Vitest removes spies after each file, and quick files restore the variables that they stub.
+  if (isQuick(file)) return /\bvi\.(?!fn|waitFor|spyOn|stubEnv|unstubAllEnvs)/.test(source)
   if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !isComputing(file))) return true
-  return /\bvi\.(?!fn|waitFor)|process\.env\.\w+ =|process\.(?:on|once|emit)\(/.test(
-    readFileSync(new URL(file, import.meta.url), 'utf8'),
-  )
+  return /\bvi\.(?!fn|waitFor)/.test(source)
 }
 
 function projectName(file: string): string {
@@ -37,6 +46,15 @@ function getSchedule(name: string) {
   if (name.startsWith('time-critical')) return { sequence: { groupOrder: 2 }, maxWorkers: 2 }
   return { sequence: { groupOrder: 3 }, maxWorkers: process.env[SUITE_VARIABLE] === 'system' ? 7 : 4 }
 }
+
+/** Quick tests run most code only briefly, so optimizing it early would cost more CPU time than it saves. */
+const QUICK_V8_FLAGS = [
+  '--invocation-count-for-maglev=1000',
+  '--invocation-count-for-turbofan=30000',
+  '--no-flush-bytecode',
+  '--min-semi-space-size=32',
+  '--single-threaded-gc',
+]
 
 function project([name, include]: [string, string[]]) {
   const schedule = getSchedule(name)
@@ -67,6 +85,7 @@ export default defineConfig({
     // Node runs the source directly, as it does for users. Vite's runner turns each import into a getter, which slows
     // simulations.
     experimental: { viteModuleRunner: false, nodeLoader: false },
+    execArgv: process.env[SUITE_VARIABLE] === 'quick' ? QUICK_V8_FLAGS : [],
     setupFiles: ['scripts/test/seeded.ts', 'scripts/test/skip-reasons.ts', 'scripts/test/no-dns.ts'],
     // Tests wait for conditions, so only a test that hangs reaches this timeout, even on a slow or busy machine.
     testTimeout: 900_000,

@@ -25,13 +25,12 @@ const forwardedSignals = ['SIGINT', 'SIGTERM'] as const
 let receivedSignal: (typeof forwardedSignals)[number] | undefined
 
 /**
- * These checks run in parallel before the quick suite. The summary reports each check as one test. tsc runs
- * single-threaded because more threads would double its CPU time.
+ * These checks run in parallel before the quick suite. The summary reports each check as one test. The page has
+ * its own check, because the files that it shares with the daemon must also compile without Node's types.
  */
 const STATIC_CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
-  'type check': ['tsc', '--singleThreaded'],
-  'type check of the page': ['tsc', '--singleThreaded', '-p', 'src/web'],
-  'type check of the browser tests': ['tsc', '--singleThreaded', '-p', 'test/page'],
+  'type check': ['node', 'scripts/check-types.ts', '.', 'test/page'],
+  'type check of the page': ['node', 'scripts/check-types.ts', 'src/web'],
   lint: ['biome', 'check', '.'],
 }
 
@@ -42,8 +41,8 @@ type ToolOptions = { readonly env?: Record<string, string>; readonly isBackgroun
 /** Runs a development tool on this Node version, forwards signals to it, and waits until it exits. */
 function runTool(name: string, args: readonly string[], { env, isBackground }: ToolOptions = {}): Promise<ToolResult> {
   if (receivedSignal) return Promise.resolve({ exitCode: 1, reason: receivedSignal })
-  const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH ?? ''}`
-  const child = spawn(join(root, 'node_modules/.bin', name), args, {
+  const path = [dirname(process.execPath), join(root, 'node_modules/.bin'), process.env.PATH ?? ''].join(delimiter)
+  const child = spawn(name, args, {
     cwd: root,
     stdio: 'inherit',
     env: { ...process.env, ...env, PATH: path },

@@ -1,5 +1,5 @@
 import { globSync, readFileSync } from 'node:fs'
-import { dirname, join, matchesGlob } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CAPPED } from '../../test/limits/capped-files.ts'
 
@@ -110,11 +110,25 @@ const TIME_CRITICAL_TEST_PATTERNS = [
   'test/power-devices/bmc/ipmi.test.ts',
 ]
 
-const matchesAnyGlob = (file: string, patterns: readonly string[]) =>
-  patterns.some((pattern) => matchesGlob(file, pattern))
+function memoize<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
+  const cache = new Map<Key, Value>()
+  return (key) => {
+    const value = cache.get(key) ?? compute(key)
+    cache.set(key, value)
+    return value
+  }
+}
+
+// Node's `matchesGlob` would compile each pattern again for every file.
+const findMatches = memoize((patterns: readonly string[]) => new Set(globSync(patterns, { cwd: root })))
+const matchesAnyGlob = (file: string, patterns: readonly string[]) => findMatches(patterns).has(file)
 
 export const isComputing = (file: string) => matchesAnyGlob(file, COMPUTING_TEST_PATTERNS)
 export const isTimeCritical = (file: string) => matchesAnyGlob(file, TIME_CRITICAL_TEST_PATTERNS)
+export const isQuick = (file: string) =>
+  matchesAnyGlob(file, QUICK_TEST_PATTERNS) &&
+  !matchesAnyGlob(file, SLOW_TEST_PATTERNS) &&
+  !needsThirdPartyPrograms(file)
 
 /**
  * Returns the test files of a suite, or all of them, relative to the repository root. The `system` suite contains every
@@ -125,13 +139,14 @@ export function listTestFiles(suite?: string): string[] {
   if (!suite) return allFiles
   const isDeepOnly = (file: string) => matchesAnyGlob(file, DEEP_ONLY_TEST_PATTERNS)
   if (suite === 'deep') return allFiles.filter((file) => isDeepOnly(file) || file in DEEP_TEST_FILES)
-  const isQuick = (file: string) =>
-    matchesAnyGlob(file, QUICK_TEST_PATTERNS) &&
-    !matchesAnyGlob(file, SLOW_TEST_PATTERNS) &&
-    !needsThirdPartyPrograms(file)
   const isInSuite = (file: string) => (suite === 'quick' ? isQuick(file) : !isQuick(file) && !isDeepOnly(file))
   return allFiles.filter((file) => file === CONTRACT_TEST_FILE || isInSuite(file))
 }
+
+const listImportedTestCode = memoize((file: string) => {
+  const imports = readFileSync(join(root, file), 'utf8').matchAll(/^(?:import|export|\}).* '(\..*\.ts)'$/gm)
+  return [...imports].map(([, path = '']) => join(dirname(file), path)).filter((path) => path.startsWith('test/'))
+})
 
 /**
  * Reports whether a test file needs a third-party program, either directly or through the test helpers that it imports.
@@ -139,12 +154,7 @@ export function listTestFiles(suite?: string): string[] {
 export function needsThirdPartyPrograms(file: string): boolean {
   const visited = new Set([file])
   for (const importer of visited) {
-    for (const [, path = ''] of readFileSync(join(root, importer), 'utf8').matchAll(
-      /^(?:import|export|\}).* '(\..*\.ts)'$/gm,
-    )) {
-      const imported = join(dirname(importer), path)
-      if (imported.startsWith('test/')) visited.add(imported)
-    }
+    for (const imported of listImportedTestCode(importer)) visited.add(imported)
   }
   return visited.has('test/peers/find-peer.ts')
 }

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { alertingWithProblems, delivery, incident, LEGS } from '../../../test/faces/alert-situation.ts'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
@@ -22,13 +22,11 @@ import {
 } from './alerts.ts'
 import { alertSummaryLine } from './status.ts'
 
-const zone = process.env.TZ
 beforeAll(() => {
-  process.env.TZ = 'UTC'
+  vi.stubEnv('TZ', 'UTC')
 })
 afterAll(() => {
-  if (zone === undefined) delete process.env.TZ
-  else process.env.TZ = zone
+  vi.unstubAllEnvs()
 })
 
 const paint = createPainter(false)

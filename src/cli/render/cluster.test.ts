@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
@@ -12,13 +12,11 @@ import { createPainter } from '../text/paint.ts'
 import { renderCluster } from './cluster.ts'
 import { renderGuests } from './guests.ts'
 
-const zone = process.env.TZ
 beforeAll(() => {
-  process.env.TZ = 'UTC'
+  vi.stubEnv('TZ', 'UTC')
 })
 afterAll(() => {
-  if (zone === undefined) delete process.env.TZ
-  else process.env.TZ = zone
+  vi.unstubAllEnvs()
 })
 
 const paint = createPainter(false)

@@ -1,17 +1,15 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { type History, historySchema } from '../../api/cluster.ts'
 import { summarizeSamples } from '../../core/history/series.ts'
 import { createPainter } from '../text/paint.ts'
 import { type HistoryCanvas, renderHistory } from './history.ts'
 
-const zone = process.env.TZ
 beforeAll(() => {
-  process.env.TZ = 'UTC'
+  vi.stubEnv('TZ', 'UTC')
 })
 afterAll(() => {
-  if (zone === undefined) delete process.env.TZ
-  else process.env.TZ = zone
+  vi.unstubAllEnvs()
 })
 
 const paint = createPainter(false)

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { busyAlertingStatus } from '../../../test/faces/alert-situation.ts'
 import { ago, ahead, HOUR, MINUTE, SECOND } from '../../../test/faces/clock.ts'
 import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
@@ -19,13 +19,11 @@ import { renderExplanation } from './explain.ts'
 import { deviceLines, renderOutletTable } from './power.ts'
 import { renderStatus } from './status.ts'
 
-const zone = process.env.TZ
 beforeAll(() => {
-  process.env.TZ = 'UTC'
+  vi.stubEnv('TZ', 'UTC')
 })
 afterAll(() => {
-  if (zone === undefined) delete process.env.TZ
-  else process.env.TZ = zone
+  vi.unstubAllEnvs()
 })
 
 const paint = createPainter(false)

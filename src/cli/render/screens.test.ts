@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
 import type { AuditFinding, NodeWatchdogStatusResponse } from '../../api/audit.ts'
@@ -20,13 +20,11 @@ import { renderProxmoxCheck } from './proxmox.ts'
 import { renderUps, renderUpsHistory } from './ups.ts'
 import { renderUpsPlan } from './ups-plan.ts'
 
-const zone = process.env.TZ
 beforeAll(() => {
-  process.env.TZ = 'UTC'
+  vi.stubEnv('TZ', 'UTC')
 })
 afterAll(() => {
-  if (zone === undefined) delete process.env.TZ
-  else process.env.TZ = zone
+  vi.unstubAllEnvs()
 })
 
 const iso = (ms: number) => new Date(ago(ms).wallMs).toISOString()

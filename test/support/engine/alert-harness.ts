@@ -9,7 +9,7 @@ import { alertPolicy } from './alert-samples.ts'
 import { MemoryAlertStore } from './alert-store.ts'
 import { ManualClock } from './manual-clock.ts'
 
-const EVENT_LOOP_ITERATIONS = 60
+const MAX_EVENT_LOOP_ITERATIONS = 60
 
 export type AlertHarnessOptions = Partial<Omit<AlertPathDeps, 'policy' | 'store' | 'clock'>> & {
   readonly policy?: Partial<AlertPolicy>
@@ -28,11 +28,14 @@ export class SkewableClock extends ManualClock {
   }
 
   /**
-   * Waits for additional event loop iterations, so that long chains of asynchronous work finish before the clock
-   * advances.
+   * Waits until no work is scheduled for the next event loop iteration, so that long chains of asynchronous work finish
+   * before the clock advances.
    */
   override async settle(): Promise<void> {
-    for (let turn = 0; turn < EVENT_LOOP_ITERATIONS; turn += 1) await setImmediate()
+    for (let turn = 0; turn < MAX_EVENT_LOOP_ITERATIONS; turn += 1) {
+      await setImmediate()
+      if (!process.getActiveResourcesInfo().includes('Immediate')) return
+    }
   }
 }
 
