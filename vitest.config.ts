@@ -2,14 +2,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import {
-  CONTRACT_TEST_FILE,
-  isComputing,
-  isQuick,
-  isTimeCritical,
-  listTestFiles,
-  SUITE_VARIABLE,
-} from './scripts/test/suites.ts'
+import { isComputing, isQuick, isTimeCritical, listTestFiles, SUITE_VARIABLE } from './scripts/test/suites.ts'
 import { HOUR_MS } from './src/core/time.ts'
 import { CAPPED } from './test/limits/capped-files.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
@@ -20,7 +13,7 @@ import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
  */
 function needsOwnProcess(file: string): boolean {
   const source = readFileSync(new URL(file, import.meta.url), 'utf8')
-  if (/process\.env\.\w+ = |process\.(?:on|once|emit)\(/.test(source) || file === CONTRACT_TEST_FILE) return true
+  if (/process\.env\.\w+ = |process\.(?:on|once|emit)\(/.test(source)) return true
   // Vitest removes spies after each file, and quick files restore the variables that they stub.
   if (isQuick(file)) return /\bvi\.(?!fn|waitFor|spyOn|stubEnv|unstubAllEnvs)/.test(source)
   if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !isComputing(file))) return true

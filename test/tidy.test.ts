@@ -26,6 +26,10 @@ describe.skipIf(reason)('files and folders', () => {
     expect(files.filter((path) => vague.test(path))).toEqual([])
   })
 
+  test('every simulation of a whole site is in the folder of its feature', () => {
+    expect(files.filter((path) => /^test\/sim\/together\/[^/]+\.test\.ts$/.test(path))).toEqual([])
+  })
+
   test('the code has no leftover markers or focused tests', () => {
     expect(places(code.filter(own), /\b(?:TODO|FIXME|XXX)\b|(?<!') not implemented/)).toEqual([])
     expect(places(code.filter(own), /\b(?:test|it|describe|suite)\.only\b/)).toEqual([])

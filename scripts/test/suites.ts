@@ -34,23 +34,30 @@ const SLOW_TEST_PATTERNS = [
   ...CAPPED,
   'src/cli/*',
   'src/app/configuration/read-in-child.test.ts',
+  'src/app/proxmox/backup-servers.test.ts',
   'src/config/{load,yaml/document}.test.ts',
   'src/core/plan/ups/forecast.test.ts',
   'src/engine/reboots/reading-journals.test.ts',
   'src/http/{access/access,hooks/hooks-fuzz}.test.ts',
-  'src/drivers/channels/{text-parts,ntfy/notifier,webhook/notifier}.test.ts',
-  'src/clients/proxmox/client/asking.test.ts',
+  'src/drivers/channels/text-parts.test.ts',
+  'src/drivers/channels/{ntfy,pushover,telegram,webhook}/notifier.test.ts',
+  'src/clients/proxmox/{watch,client/asking}.test.ts',
   'src/store/{open,**/*.property}.test.ts',
   'test/golden/config/released.test.ts',
   'test/power-devices/kasa/protocols.test.ts',
   'test/released/clients.test.ts',
+  'test/sim/dependencies/stories.test.ts',
 ]
 
-/**
- * The contract tests for power device drivers, which run in two suites. The `system` suite tests the drivers that need
- * a third-party program, and the `quick` suite tests the rest.
- */
-export const CONTRACT_TEST_FILE = 'test/power-devices/contract.test.ts'
+/** These files run in two suites, and divide their tests with `selectForSuite`. */
+export const SPLIT_TEST_FILES = ['test/power-devices/contract.test.ts', 'test/sim/power/stories.test.ts']
+
+/** Returns the quick rows in a whole run of `npm test`, the others in one of `test:system`, and otherwise all. */
+export function selectForSuite<Row>(rows: readonly Row[], isQuickRow: (row: Row) => boolean): readonly Row[] {
+  const suite = process.env[SUITE_VARIABLE]
+  if (suite === 'quick') return rows.filter(isQuickRow)
+  return suite === 'system' ? rows.filter((row) => !isQuickRow(row)) : rows
+}
 
 /** These files are slow and rarely fail, so only `npm run test:deep` runs them. */
 const DEEP_ONLY_TEST_PATTERNS = [
@@ -140,7 +147,7 @@ export function listTestFiles(suite?: string): string[] {
   const isDeepOnly = (file: string) => matchesAnyGlob(file, DEEP_ONLY_TEST_PATTERNS)
   if (suite === 'deep') return allFiles.filter((file) => isDeepOnly(file) || file in DEEP_TEST_FILES)
   const isInSuite = (file: string) => (suite === 'quick' ? isQuick(file) : !isQuick(file) && !isDeepOnly(file))
-  return allFiles.filter((file) => file === CONTRACT_TEST_FILE || isInSuite(file))
+  return allFiles.filter((file) => SPLIT_TEST_FILES.includes(file) || isInSuite(file))
 }
 
 const listImportedTestCode = memoize((file: string) => {

@@ -1,13 +1,13 @@
 import { describe, expect, type TestContext, test } from 'vitest'
-import { SUITE_VARIABLE } from '../../scripts/test/suites.ts'
+import { selectForSuite } from '../../scripts/test/suites.ts'
 import { REGISTRIES } from '../../src/app/registry.ts'
 import { advanceTo } from '../../src/lab/world/index.ts'
 import { HOLD_MS, Rig, type RigOptions } from './rig.ts'
 import { SUBJECTS as ALL_SUBJECTS, LOGIN, type Subject } from './subjects.ts'
 
-// The subjects that need a test peer belong to the system suite, and the others to the quick one.
-const suite = process.env[SUITE_VARIABLE]
-const SUBJECTS = ALL_SUBJECTS.filter((subject) => !suite || suite === ('missing' in subject ? 'system' : 'quick'))
+// Together, the quick subjects have every trait.
+const QUICK_TITLES = ['Kasa HS300', 'Shelly Gen 2', 'Home Assistant']
+const SUBJECTS = selectForSuite(ALL_SUBJECTS, ({ title }) => QUICK_TITLES.includes(title))
 
 const ONE_CYCLE = ['0 off by command', '0 on by command']
 const OTHER_DEVICE = { kind: 'swap-identity', strip: 'strip', deviceId: 'B2'.repeat(20) } as const

@@ -2,20 +2,32 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import {
-  CONTRACT_TEST_FILE,
   DEEP_TEST_FILES,
   listTestFiles,
   needsThirdPartyPrograms,
+  SPLIT_TEST_FILES,
+  SUITE_VARIABLE,
+  selectForSuite,
 } from '../../scripts/test/suites.ts'
 
 const root = join(import.meta.dirname, '../..')
 
-test('every test file is in a suite, and CI runs only the driver contracts twice', () => {
+test('every test file is in a suite, and CI runs only the split files twice', () => {
   const inCi = [...listTestFiles('quick'), ...listTestFiles('system')]
   const deepOnly = listTestFiles('deep').filter((file) => !inCi.includes(file))
-  expect([...inCi, ...deepOnly].sort()).toEqual([...listTestFiles(), CONTRACT_TEST_FILE].sort())
+  expect([...inCi, ...deepOnly].sort()).toEqual([...listTestFiles(), ...SPLIT_TEST_FILES].sort())
+})
+
+test.for([
+  ['quick', [1]],
+  ['system', [2, 3]],
+  ['', [1, 2, 3]],
+] as const)('the suite "%s" runs the rows %j of a split file', ([suite, rows], context) => {
+  vi.stubEnv(SUITE_VARIABLE, suite)
+  context.onTestFinished(() => void vi.unstubAllEnvs())
+  expect(selectForSuite([1, 2, 3], (row) => row === 1)).toEqual(rows)
 })
 
 test('the deep suite runs every file of which the system suite plays only a sample', () => {

@@ -205,10 +205,10 @@ describe('an acknowledgement', () => {
   })
 
   test('no reminder is sent for an alert that has not been delivered yet', async () => {
-    const site = await bench({}, { policy: { remindEveryMs: 4 * HOUR } })
+    const site = await bench({}, { policy: { remindEveryMs: 20 * MINUTE } })
     for (const name of ['chat', 'mail', 'phone']) site.channel(name).respond = () => fakeSendFailure('unreachable')
     await site.submitAlerts(alertUpdate('HostDown', { startsMs: site.wallMs }))
-    await site.advance(13 * HOUR)
+    await site.advance(65 * MINUTE)
     expect(site.path.deliveries({ limit: 99 })).toHaveLength(3)
     await site.stop()
   })
