@@ -3,19 +3,19 @@
 import { spawnSync } from 'node:child_process'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { API, type Program } from 'typescript/unstable/sync'
+import { API, type Program } from 'typescript/unstable/async'
 
 const TSC = fileURLToPath(new URL('../node_modules/.bin/tsc', import.meta.url))
 
-function hasErrors(program: Program, files: readonly string[]): boolean {
+async function hasErrors(program: Program, files: readonly string[]): Promise<boolean> {
   const diagnostics = [
-    ...program.getConfigFileParsingDiagnostics(),
-    ...program.getProgramDiagnostics(),
-    ...program.getSyntacticDiagnostics(),
-    ...files.flatMap((file) => program.getSemanticDiagnostics(file)),
-    ...program.getGlobalDiagnostics(),
+    await program.getConfigFileParsingDiagnostics(),
+    await program.getProgramDiagnostics(),
+    await program.getSyntacticDiagnostics(),
   ]
-  return diagnostics.length > 0
+  for (const file of files) diagnostics.push(await program.getSemanticDiagnostics(file))
+  diagnostics.push(await program.getGlobalDiagnostics())
+  return diagnostics.flat().length > 0
 }
 
 // The compiler is written in Go. More threads and frequent garbage collections would cost it more CPU time.
@@ -23,16 +23,17 @@ Object.assign(process.env, { GOMAXPROCS: '1', GOGC: '400', GOMEMLIMIT: '2GiB' })
 
 const configs = process.argv.slice(2).map((folder) => resolve(folder, 'tsconfig.json'))
 const api = new API()
-const snapshot = api.updateSnapshot({ openProjects: configs })
+const snapshot = await api.updateSnapshot({ openProjects: configs })
 const checkedFiles = new Set<string>()
 const failedConfigs: string[] = []
 for (const config of configs) {
   const program = snapshot.getProject(config)?.program
-  const files = program?.getSourceFileNames().filter((file) => !checkedFiles.has(file)) ?? []
+  if (program === undefined) throw new Error(`${config} could not be loaded.`)
+  const files = (await program.getSourceFileNames()).filter((file) => !checkedFiles.has(file))
   for (const file of files) checkedFiles.add(file)
-  if (program === undefined || hasErrors(program, files)) failedConfigs.push(config)
+  if (await hasErrors(program, files)) failedConfigs.push(config)
 }
-api.close()
+await api.close()
 
 // The API cannot format errors, so `tsc` prints them.
 for (const config of failedConfigs) spawnSync(TSC, ['--singleThreaded', '-p', config], { stdio: 'inherit' })
