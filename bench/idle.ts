@@ -11,7 +11,13 @@ import { rowWithCalibratedLimit } from './calibration.ts'
 import { type BenchModule, rowWithAbsoluteLimit, rowWithMaxRatio } from './row.ts'
 
 /** The flags and the environment with which bin/proxmox-watchdog starts Node. */
-const NODE_FLAGS = ['--memory-saver-mode', '--no-maglev', '--min-semi-space-size=3', '--max-semi-space-size=3']
+const NODE_FLAGS = [
+  '--memory-saver-mode',
+  '--no-maglev',
+  '--heap-growing-percent=50',
+  '--min-semi-space-size=3',
+  '--max-semi-space-size=3',
+]
 const MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_TRIM_THRESHOLD_: '65536', MALLOC_MMAP_THRESHOLD_: '65536' }
 /** Both sites run at this multiple of real time, so that the measurement takes less than two minutes. */
 const PACE = 2

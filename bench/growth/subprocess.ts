@@ -19,7 +19,7 @@ export function createSubprocessBenchmark(name: 'hosts' | 'clusters' | 'alerts' 
 function readHeapFlags(): readonly string[] {
   return (
     readFileSync(binPath('proxmox-watchdog'), 'utf8').match(
-      /--(?:memory-saver-mode|no-maglev|m\w+-semi-space-size=\d+)/g,
+      /--(?:memory-saver-mode|no-maglev|heap-growing-percent=\d+|m\w+-semi-space-size=\d+)/g,
     ) ?? []
   )
 }
