@@ -82,6 +82,18 @@ test('on a node without an endpoint, the plan leaves a guest with a rival off, a
   expect(night.lines('power-guest-held-up')).toEqual([])
 })
 
+test('the plan starts lookalikes that ran side by side, although the node of one has no endpoint', async () => {
+  const night = await openWithUps({ nodes: '3' }, (site, guest) => {
+    removeLastEndpoint(site)
+    Object.assign(guest('minecraft'), { seed: 'copy' })
+    Object.assign(guest('wiki'), { seed: 'copy', node: 'pve1' })
+  })
+  await failUntilStopped(night)
+  assert(await waitForEvent(night, 'power-outage-over', 15))
+  expect(night.lines('power-guest-not-back')).toEqual([])
+  expect([night.runs('minecraft'), night.runs('wiki')]).toEqual([true, true])
+})
+
 test('the plan waits ten minutes for a share that a container with "Start at boot" may not need', async () => {
   const spec = { watchdog: 'guest', timing: undefined, primary: 'upsmon', bindMount: 'storage' }
   const night = await openWithUps(spec, (_, guest) =>
