@@ -8,11 +8,13 @@ const QUICK_STORIES = [
   'a short power failure',
   'a clean shutdown',
   'a paused host',
+  'a host in maintenance is shut down',
   'a UPS',
   'HA on two nodes',
   'Ceph keeps the flag',
   'the plan does not start',
   'in a power failure, a host',
+  'in a power failure, a node that only',
   'in a power failure, a dead host',
   'in a power failure, dry-run',
 ]

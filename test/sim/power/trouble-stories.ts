@@ -134,9 +134,12 @@ about('in a power failure,', () => {
 
   story('a node that only the watchdog cannot reach does not count as off while it is still a cluster member', () => {
     const site = cutOff()
+    // A reading of its uptime would be a sign of life by itself.
+    site.peersSay = () => ({ boots: {} })
     expect(site.until(() => site.has('power-node-not-off', 'pve3'), 15 * MINUTE)).toBe(true)
     expect(site.has('power-node-off', 'pve3')).toBe(false)
     site.unreached.clear()
+    site.peersSay = () => ({})
     comesBack(site)
   })
 

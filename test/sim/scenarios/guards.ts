@@ -122,6 +122,24 @@ const viewScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: 'ha-transition: no outlet is off while the watchdog’s node is about to fence itself',
+    run: (under) => {
+      const sim = site(under)
+      const providers = [{ host: 'pve3', knownBy: 'name' }] as const
+      const watchdog = { kind: 'watchdog', name: '', addresses: [], providers, unknownHosts: [] } as const
+      const value = { key: 'site', services: [watchdog], subnets: [], hostAddresses: {} } as const
+      sim.deliver({ kind: 'service-changes', changes: [{ collection: 'dependencies', key: 'site', value }] })
+      let selfFencing = ['pve3']
+      feeding(sim, () => ({ selfFencing }))
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
+      demandHeld(sim, 'pve1', 0, 'ha-transition')
+      selfFencing = []
+      untilCut(sim)
+      selfFencing = ['pve3']
+      wait(sim, MINUTE, 'the cut ends early', () => sim.has('cycle-cut-short', 'pve1') && sim.isOn('strip', 0))
+    },
+  },
+  {
     name: 'the guards are checked again if a cluster view arrives between the decision and the OFF',
     run: (under) => {
       const sim = site(under)
