@@ -69,8 +69,10 @@ export function createExplicitCondition(summary: ObservedAlert['summary'], resol
   }
 }
 
-/** Maps each unhealthy host state to the alert that reports it. */
-/** The keys are reused, because a new string would have to be hashed again for each lookup in the state. */
+/**
+ * Maps each unhealthy host state to the alert that reports it. The keys are reused, because a new string would have to be
+ * hashed again for each lookup in the state.
+ */
 const getAlertKeysByVerdict = memoizeByIdentity(({ name }: HostPolicy) => ({
   down: `ProxmoxHostDown/${name}`,
   wedged: `ProxmoxHostWedged/${name}`,
