@@ -140,7 +140,8 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     [describeProofs(state), describeUnrecoverableHosts(input), describeTimers(input), ...describeBatteries(state)],
     outlook?.sentences.slice(0, 1) ?? [],
     [describeBackups(input), describeUpdates(input.nodes), summarizeContainers(input.containers)],
-    [input.applications && summarizeApplications(input.applications)],
+    // The report has to stay short, so only `status` and the page point out redirects and login prompts.
+    [input.applications && summarizeApplications({ ...input.applications, redirectOrLoginOnly: undefined })],
     [`This week: ${describeEvents(input.events)}.`],
   ].flatMap((sentences) => sentences.filter(Boolean).join(' ') || [])
   const verdict =
