@@ -27,20 +27,23 @@ const QUICK_TEST_PATTERNS = [
 ]
 
 /**
- * These tests start the program many times, or spend more than five seconds of CPU time on large or generated inputs.
+ * These tests start the program many times, or spend several seconds of CPU time on large or generated inputs.
  */
 const SLOW_TEST_PATTERNS = [
   // The resource limit tests are slow because they process oversized inputs with a small heap.
   ...CAPPED,
   'src/cli/*',
   'src/app/configuration/read-in-child.test.ts',
-  'src/app/proxmox/backup-servers.test.ts',
+  'src/app/{images/docker-hosts,proxmox/backup-servers}.test.ts',
   'src/config/{load,yaml/document}.test.ts',
-  'src/core/plan/ups/forecast.test.ts',
+  'src/core/{growth,plan/ups/forecast,ups/hosts/start-pacing}.test.ts',
   'src/engine/reboots/reading-journals.test.ts',
   'src/http/{access/access,hooks/hooks-fuzz}.test.ts',
   'src/drivers/channels/text-parts.test.ts',
-  'src/drivers/channels/{ntfy,pushover,telegram,webhook}/notifier.test.ts',
+  'src/drivers/channels/{command,email,gotify,ntfy,pushover,telegram,webhook}/notifier.test.ts',
+  'src/drivers/channels/*/{compose,layout}.test.ts',
+  'src/http/{certificate,openapi}.test.ts',
+  'src/lab/{servers/pve/pve-api,world/cluster/any-night}.test.ts',
   'src/clients/proxmox/{watch,client/asking}.test.ts',
   'src/store/{open,**/*.property}.test.ts',
   'test/golden/config/released.test.ts',
@@ -50,7 +53,11 @@ const SLOW_TEST_PATTERNS = [
 ]
 
 /** These files run in two suites, and divide their tests with `selectForSuite`. */
-export const SPLIT_TEST_FILES = ['test/power-devices/contract.test.ts', 'test/sim/power/stories.test.ts']
+export const SPLIT_TEST_FILES = [
+  'test/power-devices/contract.test.ts',
+  'test/sim/power/stories.test.ts',
+  'test/sim/short.test.ts',
+]
 
 /** Returns the quick rows in a whole run of `npm test`, the others in one of `test:system`, and otherwise all. */
 export function selectForSuite<Row>(rows: readonly Row[], isQuickRow: (row: Row) => boolean): readonly Row[] {
