@@ -120,6 +120,8 @@ const TIME_CRITICAL_TEST_PATTERNS = [
   'test/e2e/{guest-watchdog,hung-host,quorum-mail,read-only-disk,reboots}.test.ts',
   'test/e2e/power-{faults,kill,outage}.test.ts',
   'test/e2e/pair/{life-cycle,mixed-versions}.test.ts',
+  // The page's forecast runs at a low priority, and has a timeout.
+  'test/page/screens.test.ts',
   'test/peers/fence-ipmilan.test.ts',
   'test/power-devices/bmc/ipmi.test.ts',
 ]
