@@ -1,7 +1,8 @@
 import { MissingSecretError, type Revealable } from '../config/secret.ts'
+import { constantTimeEquals } from '../io/constant-time.ts'
 import type { AuthenticationResult, Credentials } from '../ports/access.ts'
 import { type RoleGroups, resolveRole } from './roles.ts'
-import { constantTimeEquals, deriveSecret } from './secrets.ts'
+import { deriveSecret } from './secrets.ts'
 
 export type ProxySettings = RoleGroups & {
   readonly secret: Revealable

@@ -1,4 +1,5 @@
-import { createHmac, hash, randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
+import { createHmac, hash, randomBytes, scrypt } from 'node:crypto'
+import { constantTimeEquals } from '../io/constant-time.ts'
 
 /** The prefix distinguishes API tokens from bearer tokens that proxies add, and lets secret scanners detect them. */
 export const TOKEN_PREFIX = 'pmwd_'
@@ -11,10 +12,6 @@ export const digest = (secret: string): string => hash('sha256', secret, 'base64
 /** Derives a separate secret for each `purpose`, using an HMAC. The result does not reveal `secret`. */
 export function deriveSecret(secret: string, purpose: string): string {
   return createHmac('sha256', secret).update(purpose).digest('base64url')
-}
-
-export function constantTimeEquals(actual: string, expected: string): boolean {
-  return timingSafeEqual(Buffer.from(digest(actual)), Buffer.from(digest(expected)))
 }
 
 /**

@@ -1,6 +1,6 @@
-import { constantTimeEquals } from '../../accounts/secrets.ts'
 import type { AlertingConfiguration, HooksConfiguration } from '../../config/alerting.ts'
 import { MissingSecretError, type Revealable } from '../../config/secret.ts'
+import { constantTimeEquals } from '../../io/constant-time.ts'
 import type { WebhookAuth } from '../../ports/alerting.ts'
 
 const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024

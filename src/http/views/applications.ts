@@ -13,7 +13,7 @@ import { sumByDay } from '../../core/guests/applications/periods.ts'
 import type { ApplicationStatus } from '../../core/state/features/applications.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { computeAvailability } from '../page/hosts.ts'
+import { computeAvailability } from './availability.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from './timestamps.ts'
 

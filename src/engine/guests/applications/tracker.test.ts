@@ -5,7 +5,7 @@ import { isLeaderRecording } from '../../../app/proxmox/application-inputs.ts'
 import { recordReplies, updateRecord } from '../../../core/guests/applications/health.ts'
 import { sumByDay } from '../../../core/guests/applications/periods.ts'
 import { addMs, DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
-import { computeAvailability } from '../../../http/page/hosts.ts'
+import { computeAvailability } from '../../../http/views/availability.ts'
 import { ApplicationTracker, confirmAllApplications } from './tracker.ts'
 
 const ROUND_MS = 4 * MINUTE_MS

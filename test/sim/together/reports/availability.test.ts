@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { computeAvailability } from '../../../../src/http/page/hosts.ts'
+import { computeAvailability } from '../../../../src/http/views/availability.ts'
 import { MINUTE } from '../../setup.ts'
 import { INSIDE, open } from '../guest-night.ts'
 
