@@ -11,8 +11,7 @@ import { ARCHIVE_RETENTION_DAYS, HostArchive } from '../../engine/host-archive.t
 import { SqliteHostDayStore } from '../../store/host-days.ts'
 import { loadBundledMigrations, migrate } from '../../store/migrate.ts'
 import { Writer } from '../../store/writer.ts'
-import { computeAvailability } from '../views/availability.ts'
-import { buildHostHistory } from './hosts.ts'
+import { buildHostHistory, computeAvailability } from './hosts.ts'
 
 const DAY = 24 * HOUR
 const INTERVAL = 30 * MINUTE

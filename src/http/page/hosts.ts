@@ -22,6 +22,8 @@ import { computeAvailability } from '../views/availability.ts'
 import { mapDefined } from '../views/timestamps.ts'
 import { roundedRatio, toStableTimestamp } from './rows.ts'
 
+export { computeAvailability }
+
 export function buildHostRows(
   daemon: Daemon,
   status: Status,
