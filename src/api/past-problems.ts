@@ -5,7 +5,7 @@ export type PastProblemRow = {
   readonly id: number
   readonly at: ServerTimeMs
   readonly sentence: string
-  /** What the watchdog did, if it has helped. */
+  /** The watchdog’s repair, if it has helped. */
   readonly repair?: string
 }
 

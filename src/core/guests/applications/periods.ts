@@ -6,7 +6,7 @@ import { DAY_MS, MINUTE_MS } from '../../time.ts'
 const HISTORY_DAYS = 30
 /** Joining leaves at most three periods a day, so this has room for further ones. */
 export const MAX_PERIODS = 4 * HISTORY_DAYS
-/** What a round has seen counts for this long, even if the watchdog is killed right afterwards. */
+/** The result of a round counts for this long, even if the watchdog is killed right afterwards. */
 const MIN_PERIOD_MS = 30_000
 /** A shorter time without probes, as in a reboot, does not end a period. */
 export const MAX_GAP_MS = 5 * MINUTE_MS

@@ -6,7 +6,7 @@ import type { ProblemAlert } from '../types.ts'
 import type { PastProblem } from './list.ts'
 import type { Repair, RepairKind } from './repairs.ts'
 
-/** What each kind of repair brings back, and what the watchdog does for that. */
+/** Each kind of repair has a noun for its subject, and a verb for its action. */
 const REPAIR_WORDS: Readonly<Record<RepairKind, { readonly noun: string; readonly action: string }>> = {
   host: { noun: 'host', action: 'power-cycled' },
   guest: { noun: 'guest', action: 'started' },
