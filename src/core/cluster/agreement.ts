@@ -63,6 +63,11 @@ export function compareViews(views: ClusterViews, now: Instant, pollMs = DEFAULT
   }
 }
 
+/** Reports whether the node of `view` has reported `node` as a member. */
+export function seesNode(view: RatedView, node: string): boolean {
+  return toSet(view.visibleNodes).has(node)
+}
+
 function rateView({ node, status }: NodeView, now: Instant, pollMs: number): RatedView {
   if (status === undefined) return { node, viewQuality: 'silent', visibleNodes: [] }
   const { quorate } = status.value

@@ -40,6 +40,7 @@ export function withChangeTimes<T>(
   const extractFacts = FACT_EXTRACTORS[section] as ((value: T) => Readonly<Record<string, unknown>>) | undefined
   if (extractFacts === undefined) return reading
   if (before === undefined) return { ...reading, since: { [FIRST_READ_KEY]: reading.at } }
+  if (before.value === reading.value && before.since !== undefined) return { ...reading, since: before.since }
   const previousFacts = extractFacts(before.value)
   const since = Object.entries(extractFacts(reading.value)).flatMap(([factKey, factValue]): [string, Instant][] => {
     const at = previousFacts[factKey] === factValue ? before.since?.[factKey] : reading.at

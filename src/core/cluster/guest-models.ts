@@ -30,7 +30,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
   const runningTasks = tasks.filter(isRunning)
   return resources.value.guests
     .map((row): GuestModel => {
-      const service = services.get(toHaServiceId(row))
+      const service = services.size === 0 ? undefined : services.get(toHaServiceId(row))
       const { id, vmid, type, name, node, template, tags, lock } = row
       const configEntry = configs.get(id)
       const hasProcess = isGuestRunning(row, sources)

@@ -1,6 +1,6 @@
 import type { PeerReports, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
-import { listViewsNewestFirst, type RatedView } from './agreement.ts'
+import { listViewsNewestFirst, type RatedView, seesNode } from './agreement.ts'
 import { FIRST_READ_KEY, memberFactKey } from './change-times.ts'
 import type { ClusterModel } from './model-types.ts'
 import { computeExpectedVotes } from './quorum-margin.ts'
@@ -35,7 +35,7 @@ export function summarizePeerReports(
   return {
     at: newest?.at,
     quorate: quorateViews.length > 0,
-    seenBy: respondingViews.filter(({ visibleNodes }) => visibleNodes.includes(node)).map((view) => view.node),
+    seenBy: respondingViews.filter((view) => seesNode(view, node)).map((view) => view.node),
     elsewhere: unreachableVotes,
   }
 }
@@ -68,10 +68,7 @@ function countUnreachableVotes(
   const { neededVotes, votesOf, qdeviceVotes } = computeExpectedVotes([...names], votes, device)
   // A node is treated as present only if all responding nodes list it as a member. Otherwise it may be on the other
   // side of a network partition.
-  const isPresent = (name: string) =>
-    respondingViews.every(
-      ({ node: reportingNode, visibleNodes }) => reportingNode === name || visibleNodes.includes(name),
-    )
+  const isPresent = (name: string) => respondingViews.every((view) => view.node === name || seesNode(view, name))
   const isOff = (name: string) =>
     isCleanlyStopped(name) || respondingNodeViews.some((view) => wasOfflineBeforeQuorumLoss(view, name))
   const missingNodes = [...names].filter((name) => name === node || !isPresent(name))

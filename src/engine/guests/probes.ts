@@ -22,8 +22,9 @@ export function findHostForGuest(
   guest: Guest,
   knownAddresses: readonly string[],
 ): Host | undefined {
+  const guestName = guest.name.toLowerCase()
   return (
-    hosts.find(({ name }) => name.toLowerCase() === guest.name.toLowerCase()) ??
+    hosts.find(({ name }) => name.toLowerCase() === guestName) ??
     hosts.find(({ address }) => guest.addresses.includes(address) || knownAddresses.includes(address))
   )
 }

@@ -92,7 +92,7 @@ async function buildSiteOverview(
 ) {
   const now = daemon.now()
   const state = daemon.state()
-  const status = buildStatusView(daemon, [])
+  const status = buildStatusView(daemon, [], clusters)
   const { version, started, round, health } = status
   const models = clusters.map(({ model }) => model)
   const problems = buildProblemRows(status, models, alerts, now)

@@ -11,9 +11,9 @@ import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './timestam
  */
 const MAX_ALERTS = 200
 
-export function listProblemViews(daemon: Daemon): Problem[] {
+export function listProblemViews(daemon: Daemon, watched = currentClusters(daemon)): Problem[] {
   const now = daemon.now()
-  const clusters = currentClusters(daemon).map(({ model }) => model)
+  const clusters = watched.map(({ model }) => model)
   const { firing, silences, memory } = readAlerts(daemon)
   const problems = listProblems(
     {

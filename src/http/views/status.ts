@@ -5,6 +5,7 @@ import { toUnprotectedJson } from '../../core/risk-catalog/released.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { toAlertingSummary } from './alerts.ts'
+import type { WatchedClusterModel } from './cluster-models.ts'
 import { toEventsView } from './events.ts'
 import { createViewContext, isHealthy, toHostView, type ViewContext } from './hosts.ts'
 import { toPairView } from './instances.ts'
@@ -17,14 +18,18 @@ import { mapDefined, toIsoTimestamp, toPastTime } from './timestamps.ts'
 /** The number of recent events that the status includes. */
 export const STATUS_EVENT_COUNT = 10
 
-export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEvent[]): Status {
+export function buildStatusView(
+  daemon: Daemon,
+  recentEvents: readonly StoredEvent[],
+  clusters?: readonly WatchedClusterModel[],
+): Status {
   const context = createViewContext(daemon)
   const { state, now } = context
   const round = state.liveRound.now
   const hosts = state.policy.hosts.map((host) =>
     toHostView(host, isHealthy(host.name, context) ? undefined : daemon.explain(host.name), context),
   )
-  const problems = listProblemViews(daemon)
+  const problems = listProblemViews(daemon, clusters)
   const risks = daemon.risks?.()
   return {
     version: daemon.info.version,

@@ -180,7 +180,7 @@ export class EndpointPoller {
   }
 
   #confirms(previousStatus: ClusterStatus | undefined): boolean {
-    return previousStatus !== undefined && isDeepStrictEqual(previousStatus, this.#getHealthyStatus())
+    return previousStatus !== undefined && previousStatus === this.#getHealthyStatus()
   }
 
   #timeUntilNextPollMs(tasks: readonly PollTask[]): number {
@@ -255,7 +255,10 @@ export class EndpointPoller {
     if (outcome.partialFailure !== undefined)
       this.#errors = { ...this.#errors, [section]: toReadError(outcome.partialFailure) }
     const previous = this.#readings[section] as TimedReading<unknown> | undefined
-    const reading = withChangeTimes(section, previous, { at: outcome.at, value: outcome.value })
+    // An unchanged status keeps its identity, so that whatever was derived from it can be reused.
+    const isSame = section === 'status' && isDeepStrictEqual(previous?.value, outcome.value)
+    const value = isSame ? previous?.value : outcome.value
+    const reading = withChangeTimes(section, previous, { at: outcome.at, value })
     this.#readings = { ...this.#readings, [section]: reading }
   }
 

@@ -81,7 +81,9 @@ export class StaleNodes {
     const guests = value.guests.map((row) => {
       const own = findReport(row.node)?.guests.get(row.id)
       // Tags and locks come from the configuration, and are current in the list.
-      return own === undefined ? row : { ...row, ...own, tags: row.tags, lock: row.lock }
+      if (own === undefined) return row
+      const { tags, lock, pool, haState } = row
+      return { ...row, ...own, tags, lock, pool, haState, hostMemoryBytes: own.hostMemoryBytes ?? row.hostMemoryBytes }
     })
     const nodes = value.nodes.map((row) => {
       const report = findReport(row.node)

@@ -72,10 +72,10 @@ function parseGuestRow(
       netOutBytes: numberOrZero(row.netout),
       diskReadBytes: numberOrZero(row.diskread),
       diskWriteBytes: numberOrZero(row.diskwrite),
-      ...optional('hostMemoryBytes', maybeNumber(row.memhost)),
-      ...optional('lock', maybeText(row.lock)),
-      ...optional('pool', maybeText(row.pool)),
-      ...optional('haState', maybeText(row.hastate)),
+      hostMemoryBytes: maybeNumber(row.memhost),
+      lock: maybeText(row.lock),
+      pool: maybeText(row.pool),
+      haState: maybeText(row.hastate),
     },
   ]
 }
@@ -114,7 +114,5 @@ function parseStorageRow(row: Row): StorageRow {
 
 /** Splits a tag list. Proxmox separates tags with semicolons, but also accepts commas and spaces. */
 export function parseTags(value: unknown): readonly string[] {
-  return asText(value)
-    .split(/[;,\s]+/)
-    .filter((tag) => tag !== '')
+  return asText(value).match(/[^;,\s]+/g) ?? []
 }
