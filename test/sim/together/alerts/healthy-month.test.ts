@@ -223,17 +223,21 @@ test('backups, migrations, scrubs, reboots, updates and a power failure raise no
     // The checks were not blind: a fault is still noticed.
     site.act({ kind: 'disk-fail', host: 'pve1', disk: 'sdb' })
     site.act({ kind: 'guest-disk-full', guest: 'app' })
-    for (const guest of ['app', 'web']) site.act({ kind: 'application-die', guest, how: 503 })
+    for (const guest of ['app', 'db']) site.act({ kind: 'application-die', guest, how: 503 })
+    // This application asks for a login, so only its port is watched.
+    site.act({ kind: 'application-die', guest: 'web' })
     vault.faults.add('verify-fail')
     const expected = [
       'PveZfs',
       'PveGuestDiskFull',
       'PbsVerificationFailed',
       'PveApplicationDown',
-      'PveApplicationMissing',
+      'PveApplicationMissing/main/100',
+      'PveApplicationMissing/main/101',
     ]
     const isNoticed = (name: string) => warnings().some((each) => each.startsWith(name))
-    expect(await site.pass(60 * MINUTE_MS, () => expected.every(isNoticed))).toBe(true)
+    await site.pass(60 * MINUTE_MS, () => expected.every(isNoticed))
+    expect(expected.filter((name) => !isNoticed(name))).toEqual([])
   } finally {
     site.watchdog.close()
   }

@@ -120,8 +120,10 @@ test('after each change in a year, the watchdog reports what a new installation 
   const expectNoRowsAbout = async (gone: RegExp) => {
     const rows = await year.listStoredRows()
     expect(rows.filter((row) => gone.test(row))).toEqual([])
+    // The list of what is down has one row from the first failure on, which must be empty by now.
+    const others = rows.filter((row) => !/ down list .*"records":\[\]/.test(row))
     // The identity of the strip that had another name stays pinned.
-    expect(rows.length).toBeLessThanOrEqual(rowCount + 1)
+    expect(others.length).toBeLessThanOrEqual(rowCount + 1)
   }
 
   for (const [change, work] of Object.entries(CHANGES)) {
