@@ -8,16 +8,10 @@ import { LAB_API_TOKEN, type Lab, startLab } from '../src/lab/servers/index.ts'
 import type { GuestSpec, WorldSpec } from '../src/lab/world/index.ts'
 import { EPHEMERAL_PORTS, reserveSubnet } from '../test/support/lab/network.ts'
 import { rowWithCalibratedLimit } from './calibration.ts'
+import { NODE_FLAGS } from './node-flags.ts'
 import { type BenchModule, rowWithAbsoluteLimit, rowWithMaxRatio } from './row.ts'
 
-/** The flags and the environment with which bin/proxmox-watchdog starts Node. */
-const NODE_FLAGS = [
-  '--memory-saver-mode',
-  '--no-maglev',
-  '--heap-growing-percent=50',
-  '--min-semi-space-size=3',
-  '--max-semi-space-size=3',
-]
+/** The environment in which bin/proxmox-watchdog starts Node. */
 const MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_TRIM_THRESHOLD_: '65536', MALLOC_MMAP_THRESHOLD_: '65536' }
 /** Both sites run at this multiple of real time, so that the measurement takes less than two minutes. */
 const PACE = 2
