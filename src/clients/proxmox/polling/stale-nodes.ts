@@ -80,8 +80,8 @@ export class StaleNodes {
     }
     const guests = value.guests.map((row) => {
       const own = findReport(row.node)?.guests.get(row.id)
-      // Tags and locks come from the configuration, and are current in the list.
       if (own === undefined) return row
+      // These fields do not come from pvestatd, and are current in the list.
       const { tags, lock, pool, haState } = row
       return { ...row, ...own, tags, lock, pool, haState, hostMemoryBytes: own.hostMemoryBytes ?? row.hostMemoryBytes }
     })
