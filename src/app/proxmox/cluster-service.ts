@@ -242,7 +242,7 @@ export class ClusterService {
               .filter((service) => service.cluster === cluster && service.name === storage)
               .flatMap(({ providers }) => providers.flatMap(({ host }) => host ?? [])),
           wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
-          findSignWait: this.#isLeader() ? this.#guests.getMonitor(cluster)?.findSignWait : undefined,
+          findSignWait: this.#guests.getMonitor(cluster)?.getSignWaitFinder(),
           mayBeOff: (node) =>
             getPolicyIndex(state().policy).host(this.findHostName(cluster, node) ?? '')?.mayBeOff === true,
           isBooting: (node) => state().liveHosts[this.findHostName(cluster, node) ?? '']?.bootingSince !== undefined,

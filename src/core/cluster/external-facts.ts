@@ -6,7 +6,7 @@ import type { SignWait } from '../state/features/guests.ts'
 import type { Instant } from '../time.ts'
 import type { GuestRun, GuestRuns } from './guest-runs.ts'
 import type { ClusterHost } from './host-matching.ts'
-import type { GuestModel } from './model-types.ts'
+import type { ClusterModel, GuestModel } from './model-types.ts'
 import type { ReadinessFacts } from './readiness-facts.ts'
 import type { Feature } from './sections.ts'
 import type { BackupServerFacts } from './server-storages.ts'
@@ -76,8 +76,8 @@ export type ExternalFacts = {
   readonly predictRepair?: (guest: GuestModel, cause: LossCause) => RepairOutlook
   /** Reports whether `ProxmoxGuestHung` has been firing for a VM, or its wait for a sign of life has ended, since `since`. */
   readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
-  /** Returns the signs of life that a guest owes since its last failure. Only the leader knows. */
-  readonly findSignWait?: (guestId: string, run: GuestRun | undefined) => SignWait | undefined
+  /** Returns the signs of life that a guest owes since its last failure. A detached instance does not know. */
+  readonly findSignWait?: (guestId: string, run: GuestRun | undefined, model: ClusterModel) => SignWait | undefined
   /** When this process began to watch the cluster. */
   readonly watchedSince?: Instant
   /** True if `journals` is turned off in the configuration. */

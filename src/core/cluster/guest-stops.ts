@@ -308,7 +308,19 @@ function explainNodeStop({ node }: GuestModel, atS: number, evidence: StopEviden
     atS <= toNodeTimeS(model, node, outage.mainsBackAt ?? model.at)
   const reboot = findLastReboot(node, evidence)
   const isInJournal = reboot?.verdict.wasOnBattery === true && Math.abs(reboot.lastLifeS - atS) < NODE_SHUTDOWN_S
-  return { cause: isDuringOutage || isInJournal ? 'power-failure' : 'node-stop', atS }
+  const wasOnBattery = isDuringOutage || isInJournal || wasShutDownByPlan(node, atS, evidence)
+  return { cause: wasOnBattery ? 'power-failure' : 'node-stop', atS }
+}
+
+/** In a cluster without quorum, a power failure can be over before any guest is seen stopped. */
+function wasShutDownByPlan(node: string, atS: number, { state, model }: StopEvidence): boolean {
+  return Object.values(state.powerOutages).some(({ dryRun, hosts }) => {
+    const host = Object.values(hosts).find((each) => each.cluster === model.cluster && each.node === node)
+    if (dryRun || host?.shutdownAt === undefined) return false
+    const fromS = toNodeTimeS(model, node, host.shutdownAt)
+    const toS = toNodeTimeS(model, node, host.offAt ?? host.shutdownAt)
+    return fromS - SAME_EVENT_S < atS && atS < toS + SAME_EVENT_S
+  })
 }
 
 /** Returns the verdict on the reboot that began a node's current boot, once there is one. */

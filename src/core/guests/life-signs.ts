@@ -1,6 +1,10 @@
 import type { GuestRun } from '../cluster/guest-runs.ts'
+import { indexGuestsById } from '../cluster/guest-state.ts'
+import type { ClusterModel } from '../cluster/model-types.ts'
+import { getNodeTimes, STATUS_LAG_S } from '../cluster/node-times.ts'
 import type { Application, GuestApplications } from '../state/features/applications.ts'
 import { type GuestRecord, LIFE_SIGNS, type LifeSign, type SignWait } from '../state/features/guests.ts'
+import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { findAllowanceMs } from './applications/allowances.ts'
 import { listWatched } from './applications/health.ts'
@@ -9,6 +13,9 @@ import { listWatched } from './applications/health.ts'
 
 /** A sign that has been missing for this long without an explanation is no longer expected. */
 const EXPIRY_MS = 10 * MINUTE_MS
+
+/** By this time after a guest's start, the leader of a pair has either ended the wait for it or reported it. */
+const LEADER_VERDICT_MS = 16 * MINUTE_MS
 
 export type MissingSigns = Readonly<Partial<Record<LifeSign, Instant>>>
 
@@ -30,6 +37,28 @@ export function findSignWait({ signs }: GuestRecord, run: GuestRun | undefined):
   const { failedS = 0 } = run ?? {}
   const sinceS = signs.resetS ?? (failedS > signs.atS ? failedS : undefined)
   return sinceS === undefined ? undefined : { sinceS, kinds: signs.kinds }
+}
+
+/**
+ * Infers the leader's wait on a follower. Each instance dates a failure by its own polls, so a follower takes any sign
+ * since the guest's start for the end of the wait.
+ */
+export function inferSignWait(
+  state: Pick<State, 'alerts' | 'guestRecords'>,
+  model: ClusterModel,
+  id: string,
+  run: GuestRun | undefined,
+): SignWait | undefined {
+  const key = `${model.cluster}/${id}`
+  const record = state.guestRecords[key]
+  const guest = indexGuestsById(model.guests).get(id)
+  if (record?.signs === undefined || guest === undefined) return undefined
+  const wait = findSignWait(record, run)
+  if (wait === undefined || state.alerts[`PveGuestStuck/${key}`]?.raised?.holds) return wait
+  const uptimeMs = guest.row.uptimeS * 1000 + guest.ageMs
+  const startedS = getNodeTimes(model, guest.node).nowS - uptimeMs / 1000 - STATUS_LAG_S
+  const isRecent = uptimeMs < LEADER_VERDICT_MS && (startedS - wait.sinceS) * 1000 < LEADER_VERDICT_MS
+  return isRecent && record.signs.atS < startedS ? wait : undefined
 }
 
 /** Adds the signs that a guest shows now to the known ones, and drops those that have expired. */

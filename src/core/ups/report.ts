@@ -83,6 +83,13 @@ export function isFullyRestored(outage: PowerOutage): boolean {
   return listUnrestoredResources(outage).length === 0
 }
 
+/** Returns the record of a power failure in which the guests with these keys count as restored. */
+export function withRunningGuests(outage: PowerOutage, keys: ReadonlySet<string>): PowerOutage {
+  const guests = { ...outage.guests }
+  for (const [key, guest] of Object.entries(guests)) if (keys.has(key)) guests[key] = { ...guest, step: 'running' }
+  return { ...outage, guests }
+}
+
 /** Lists the hosts, guests and settings that were not restored. */
 export function listUnrestoredResources({ hosts, guests, clusters }: PowerOutage): readonly string[] {
   return [

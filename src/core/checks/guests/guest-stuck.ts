@@ -22,9 +22,9 @@ const SIGN_NAMES: Readonly<Record<LifeSign, string>> = {
   'found-application': 'its applications',
 }
 
-function findWait(guest: GuestModel, { evidence }: ClusterContext): SignWait | undefined {
+function findWait(guest: GuestModel, { evidence, model }: ClusterContext): SignWait | undefined {
   const run = evidence.guestRuns?.[guest.id]
-  return isSilenced(guest) || wasTurnedOff(run) ? undefined : evidence.findSignWait?.(guest.id, run)
+  return isSilenced(guest) || wasTurnedOff(run) ? undefined : evidence.findSignWait?.(guest.id, run, model)
 }
 
 /** Reports whether a guest runs again after a failure, but has shown none of the signs of life that it had before. */

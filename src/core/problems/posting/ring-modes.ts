@@ -82,7 +82,8 @@ function decideByNeed(context: NotificationContext): PostDecision {
       ? isDayOld && !news.includes('day') && members.length > 0 && !built.acknowledgedBy
       : isReminderDue(context)
   const quietText = { ...built, isReminder, severity: WHEN_NEEDED.lower(built.severity) }
-  const changes = isNeeded && !hasReason ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded)
+  const changes =
+    isNeeded && !hasReason ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded, postedMs)
   // An alert that has outlasted another problem begins this one with a reminder.
   const isRing = rings.length > 0 || (hasReason && isReminder && postedMs > 0 && !cause.mayBeIntended)
   const isPost =

@@ -48,12 +48,13 @@ export function listSignificantChangeKeys(context: MessageContext): readonly str
 }
 
 /** Returns the changes that are worth a quiet post. The steps of a repair are not, and a shutdown is posted only once. */
-export function listMilestoneKeys(context: MessageContext, isNeeded: boolean): readonly string[] {
+export function listMilestoneKeys(context: MessageContext, isNeeded: boolean, postedMs: number): readonly string[] {
   const { cause, members } = context
   const { kind, milestones = [] } = cause
   if (kind === 'group' || isCauseHidden(context)) return listSignificantChangeKeys(context)
   if (!isNeeded && members.some((member) => isLeftBehind(member, cause) && member.alert.isHeldUp)) return ['held-up']
-  if (kind !== 'power') return [...(isNeeded ? milestones : []), ...listHangKeys(context)]
+  if (kind !== 'power')
+    return [...(isNeeded ? milestones : []), ...listHangKeys(context), ...listStuckKeys(context, postedMs)]
   return [
     ...(isUneventful(context) ? [] : milestones).map((key) => (key === 'urgent' ? 'shutdown' : key)),
     ...members.filter(({ role }) => role === 'person').map(toAlertKey),
@@ -70,6 +71,12 @@ function listHangKeys({ members, record }: MessageContext): readonly string[] {
   return listNamed('ProxmoxHostDown')
     .filter((member) => isOngoing(member) && wedgedHosts.has(member.alert.labels.host))
     .map(toAlertKey)
+}
+
+/** An owner who was called for a host has no reason to look at its guests once it is back, unless a post says so. */
+function listStuckKeys({ members, record }: MessageContext, postedMs: number): readonly string[] {
+  const isUntold = ({ alert: { name, downMs = 0 } }: ProblemMember) => name === 'PveGuestStuck' && downMs > postedMs
+  return record.calls !== undefined && members.some(isUntold) ? ['stuck'] : []
 }
 
 /** A power failure that has stopped nothing, and has not called for the owner, needs only its first and its last post. */

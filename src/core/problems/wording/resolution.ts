@@ -4,7 +4,8 @@ import { formatCount, formatGuestName } from '../../format.ts'
 import { findPresence } from '../../power/presence/presence.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { RebootCause } from '../../reboots/types.ts'
-import { ALL_CLEAR, isFullyRestored, summarizeOutageBriefly } from '../../ups/report.ts'
+import type { PowerOutage } from '../../state/features/ups.ts'
+import { ALL_CLEAR, isFullyRestored, summarizeOutageBriefly, withRunningGuests } from '../../ups/report.ts'
 import { findCheckContext, findClusterModel, hostToNodeName } from '../down/site.ts'
 import { describeHeldCycle, formatUtcTime } from '../dry-run.ts'
 import {
@@ -271,9 +272,17 @@ function describeRunningGuests(fates: readonly GuestFate[]): readonly string[] {
   return [`${['Its guest is', 'Both guests are'][length - 1] ?? `All ${length} guests are`} running.`]
 }
 
-function summarizePowerFailure({ state }: ProblemContext, { kind, sinceMs }: Cause): string | undefined {
-  const outages = kind === 'power' ? Object.values(state.powerOutages) : []
-  const outage = outages.findLast(({ endedAt }) => endedAt !== undefined && endedAt.wallMs >= sinceMs)
+/** Lists the power failures that have ended in a problem. A guest that the plan gave up on may have come back since. */
+function listEndedOutages(site: ProblemContext, cause: Cause): readonly PowerOutage[] {
+  if (cause.kind !== 'power') return []
+  const runningKeys = new Set(listGuestFates(site, cause).flatMap(({ key, state }) => (state === 'running' ? key : [])))
+  return Object.values(site.state.powerOutages)
+    .filter(({ endedAt }) => endedAt !== undefined && endedAt.wallMs >= cause.sinceMs)
+    .map((outage) => withRunningGuests(outage, runningKeys))
+}
+
+function summarizePowerFailure(site: ProblemContext, cause: Cause): string | undefined {
+  const outage = listEndedOutages(site, cause).at(-1)
   return outage && summarizeOutageBriefly(outage)
 }
 
@@ -313,21 +322,15 @@ function isCauseFiring(members: readonly ProblemMember[]): boolean {
   return members.some(({ alert, role }) => role === 'cause' && alert.status === 'firing')
 }
 
-function hasEndedCleanly(
-  { state }: ProblemContext,
-  { kind, sinceMs }: Cause,
-  members: readonly ProblemMember[],
-): boolean {
+function hasEndedCleanly(site: ProblemContext, cause: Cause, members: readonly ProblemMember[]): boolean {
+  const { kind } = cause
   if (isCauseFiring(members)) return false
   if (kind === 'update')
     return !members.some(({ alert }) => RUN_REPORT_ALERTS.includes(alert.name) && alert.severity !== 'info')
   // When the power failure plan takes over a failed host, the host's own problem is closed. This does not mean that the
   // host has recovered.
-  if (kind === 'host') return activePowerOutage(state) === undefined
-  if (kind !== 'power') return true
-  return Object.values(state.powerOutages).every(
-    (outage) => (outage.endedAt?.wallMs ?? 0) < sinceMs || isFullyRestored(outage),
-  )
+  if (kind === 'host') return activePowerOutage(site.state) === undefined
+  return listEndedOutages(site, cause).every(isFullyRestored)
 }
 
 /** The verdicts of the `why` command which show that a host did not come back by itself. */

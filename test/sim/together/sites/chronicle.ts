@@ -33,6 +33,8 @@ export type Absence = {
   readonly isWithNode?: boolean
   /** Whether a guest was stopped by a reboot or shutdown of its node that the owner ordered on mains power. */
   readonly isInOwnersShutdown?: boolean
+  /** Whether a guest stopped while upsd was still silent after it had last reported the battery. */
+  readonly isMainsUnknown?: boolean
 }
 
 /** A node as it was before the latest change of the world. */
@@ -261,7 +263,15 @@ export class Chronicle {
     const isWithNode = node?.host.state !== 'up'
     const isOnMains = world.mainsOn && !this.absenceOf(node)?.isOnBattery
     const isInOwnersShutdown = by === 'owner' && node?.host.state === 'shutting-down' && isOnMains
-    this.#absences.set(guest, { by, atMs: world.nowMs, isOnBattery: !world.mainsOn, isWithNode, isInOwnersShutdown })
+    const isMainsUnknown = this.wasUpsdSilentOnBattery && world.upses.some(({ fault }) => fault === 'silent')
+    this.#absences.set(guest, {
+      by,
+      atMs: world.nowMs,
+      isOnBattery: !world.mainsOn,
+      isWithNode,
+      isInOwnersShutdown,
+      isMainsUnknown,
+    })
   }
 
   /** Whatever took a guest down, it is the owner's doing once they have prevented its start. */

@@ -109,6 +109,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'reset by hand': chronicle.resetInMorning.has(subject),
     'upsd lost on battery': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === true,
     'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
+    'stopped while upsd was still silent':
+      chronicle.absenceOf(cluster.guests.find(({ name }) => name === subject))?.isMainsUnknown === true,
     'only its power devices in reach': network.isSwitchDown,
     'several subnets': spec.subnets !== undefined,
     'firmware stays off':

@@ -84,6 +84,7 @@ export type Circumstance =
   | 'watchdog in a guest under HA fencing'
   | 'upsd lost on battery'
   | 'upsd silent on battery'
+  | 'stopped while upsd was still silent'
   | 'only its power devices in reach'
   | 'switch just back'
   | 'several subnets'

@@ -896,4 +896,44 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [7.972, 'hang', 'pve5'],
     ],
   },
+  'a former leader gives no all-clear while the new one waits for a stuck VM': {
+    site: { watchdog: 'pair', upses: 'one', agent: 'webshop' },
+    episodes: [
+      [0, 'guest sticks', 'webshop'],
+      [13.185, 'blackout', '', 40],
+    ],
+  },
+  'the guests of a node that the plan shut down without quorum come back once quorum does': {
+    site: { router: 'guest', upses: 'one' },
+    episodes: [
+      [0.376, 'shutdown', 'pve2'],
+      [1.15, 'stop watchdog', '', 8],
+      [3.223, 'shutdown', 'pve1'],
+      [8.104, 'blackout', '', 40],
+    ],
+  },
+  'an application that does not come up after a long outage of its node rings 15 minutes after the boot': {
+    site: { nodes: '1', hub: 'guest', application: { guest: 'postgres', restart: false } },
+    episodes: [
+      [0, 'application breaks', 'postgres'],
+      [0.234, 'pveproxy fails', 'pve1', 15],
+      [11.237, 'hang', 'pve1'],
+    ],
+  },
+  'an application whose start a second blackout has interrupted rings 15 minutes after the last boot': {
+    site: { application: { guest: 'webshop', restart: false } },
+    episodes: [
+      [0, 'application breaks', 'webshop'],
+      [0.1, 'blackout', '', 17],
+      [32.29, 'blackout', '', 40],
+    ],
+  },
+  'a VM that sticks in its boot gets a post, although the owner was woken for its node': {
+    site: { nodes: '2', application: { guest: 'wiki', restart: false } },
+    episodes: [
+      [0, 'guest sticks', 'wiki'],
+      [2.549, 'database is damaged'],
+      [3.982, 'hang', 'pve2'],
+    ],
+  },
 }

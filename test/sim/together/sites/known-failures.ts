@@ -333,4 +333,18 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'started against its owner', 'blackout just after its shutdown') &&
       finding.sentence.includes('woken'),
   },
+  {
+    title: 'a shutdown on mains power counts as one on battery if upsd has been silent since it reported the battery',
+    story: {
+      site: { nodes: '2', watchdog: 'guest', upses: 'one', upsSetUp: 'later', on: { watchdog: 'pve2' } },
+      episodes: [
+        [0.1, 'blackout', '', 2],
+        [0.649, 'upsd silent', '', 45],
+        [6.111, 'shutdown', 'pve2'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'started against its owner', 'stopped while upsd was still silent') &&
+      finding.sentence.includes('shut down its node'),
+  },
 ]

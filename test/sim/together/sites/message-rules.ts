@@ -4,7 +4,7 @@ import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
 import type { Cluster, ClusterNode, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { APPLICATION_ALERTS, hasDeadApplication } from './applications.ts'
+import { APPLICATION_ALERTS, hasDeadApplication, mayBeStarting } from './applications.ts'
 import { isProvider, NAS, serviceAddress } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
@@ -35,6 +35,8 @@ type Fault = {
   /** The words that a post needs to report the fault, if naming it is not enough. */
   readonly told?: RegExp
   readonly isVisible: boolean
+  /** Whether the fault may still be a slow start. Its deadline does not run out meanwhile. */
+  readonly isInGrace?: boolean
 }
 type OpenFault = Fault & { readonly sinceMs: number; waitedMs: number; isPosted: boolean }
 
@@ -113,7 +115,8 @@ export class MessageRules {
       open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs) || this.#isKnownToBeDown(open.subject)
       if (!canSend(this.#site) || !this.#isAwaited(open)) continue
       open.waitedMs += nowMs - this.#inspectedAtMs
-      if (isQuietTime(this.#spec, nowMs)) open.waitedMs = Math.min(open.waitedMs, DEADLINE_MS - LAG_MS)
+      if (open.isInGrace || isQuietTime(this.#spec, nowMs))
+        open.waitedMs = Math.min(open.waitedMs, DEADLINE_MS - LAG_MS)
       if (open.waitedMs > DEADLINE_MS)
         this.#report('not reported', open.subject, `${open.subject} ${open.state}, and no post says so`)
     }
@@ -234,13 +237,14 @@ export class MessageRules {
       }
     }
     for (const guest of cluster.guests.filter(hasDeadApplication))
-      add(
-        `the application of ${guest.name}`,
-        'is dead',
-        word(guest.name),
-        APPLICATION_ALERTS,
-        !chronicle.absenceOf(guest),
-      )
+      faults.push({
+        subject: `the application of ${guest.name}`,
+        state: 'is dead',
+        words: word(guest.name),
+        alerts: APPLICATION_ALERTS,
+        isVisible: !chronicle.absenceOf(guest),
+        isInGrace: mayBeStarting(guest, world.nowMs),
+      })
     // Ceph reports errors anyway while the plan has its nodes off.
     const isWhole = cluster.nodes.every((node) => chronicle.absenceOf(node)?.by !== 'watchdog')
     const hasQuorum = cluster.nodes.some(({ quorate }) => quorate)

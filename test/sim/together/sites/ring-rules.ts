@@ -1,7 +1,7 @@
 import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { isApplicationDown } from './applications.ts'
+import { isApplicationDown, mayBeStarting } from './applications.ts'
 import { isRing, isUnresolved } from './arrivals.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
@@ -66,6 +66,8 @@ export class RingRules {
     if (isOwnersChoice || this.#spec.ring === 'critical' || !world.mainsOn || !canSend(this.#site)) return
 
     outage.waitedMs += time.nowMs - this.#inspectedAtMs
+    if ('vmid' in subject && this.#lacksApplication(subject) && mayBeStarting(subject, time.nowMs))
+      outage.waitedMs = Math.min(outage.waitedMs, deadlineMs - LAG_MS)
     // If the problem that rang earlier is resolved, the watchdog needs a moment to ring for what is still down.
     if (this.#hasRung(outage)) outage.waitedMs = Math.min(outage.waitedMs, deadlineMs - LAG_MS)
     else if (outage.waitedMs <= deadlineMs) this.isRingDue = true
