@@ -51,6 +51,13 @@ test('a text without its title begins with a capital, unless it begins with a na
   ])
 })
 
+test('guests that share a sentence are listed by VMID, whichever node reported first', () => {
+  const alerts = [1000, 105, 101].map((vmid) =>
+    alert({ labels: { guest: `qemu/${vmid}` }, guestTitle: `vm (${vmid})`, description: `vm (${vmid}) is in no job.` }),
+  )
+  expect(mergeGuestDescriptions(alerts)).toEqual(['Each of vm (101), vm (105) and vm (1000) is in no job.'])
+})
+
 test('guests share a sentence only if it says the same about each', () => {
   const failed = (guestTitle: string, place: string, reason: string) =>
     alert({

@@ -80,7 +80,9 @@ export function stripTitlePrefix(text: string, title: string): string {
   return isRepeated ? text.slice(title.length + 2).replace(OPENING_WORD_PATTERN, capitalize) : text
 }
 
-/** Returns the alerts' descriptions. Those that differ only in their guest become one that lists all the guests. */
+const getVmid = ({ labels }: ProblemAlert) => Number(labels.guest?.split('/').at(-1) ?? 0)
+
+/** Returns the alerts' descriptions. Those that differ only in their guest become one that lists the guests by VMID. */
 export function mergeGuestDescriptions(alerts: readonly ProblemAlert[]): readonly string[] {
   const describe = ({ description, summary }: ProblemAlert) => description || `${summary}.`
   const withGuests = (alert: ProblemAlert, guests: string) => {
@@ -90,7 +92,7 @@ export function mergeGuestDescriptions(alerts: readonly ProblemAlert[]): readonl
       : text
   }
   return [...Map.groupBy(alerts, (alert) => withGuests(alert, '')).values()].flatMap((group) => {
-    const guests = [...new Set(group.flatMap(({ guestTitle }) => guestTitle ?? []))]
+    const guests = listGuestTitles(group.toSorted((a, b) => getVmid(a) - getVmid(b)))
     return group
       .slice(0, 1)
       .map((first) => (guests.length > 1 ? withGuests(first, formatNameList(guests)) : describe(first)))
