@@ -75,6 +75,7 @@ export async function playStory(
     if (spec.timer !== undefined) void owner.fitTimers(spec.timer === 'fragile')
     await site.pass(DUSK_MS)
     const warnings = [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
+    chronicle.isPredictedToStayOff = owner.isWarnedOfStayingOff()
 
     const idleEpisodeCount = await playEpisodes(site, story, chronicle, owner)
     const episodesEndedAtMs = site.time.nowMs

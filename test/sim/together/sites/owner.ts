@@ -30,16 +30,22 @@ export class Owner {
 
   /** Reads `config check`, and "Not protected yet" in `status`. */
   readWarnings(): string[] {
+    const risks = this.#listRisks()
+    for (const { sentence } of risks) this.#site.note(`WARNING ${sentence}`)
+    return risks.map(describeRisk)
+  }
+
+  /** Reports whether those warnings say that the site may stay off after a power failure. */
+  isWarnedOfStayingOff(): boolean {
+    return this.#listRisks().some(({ topic, severity }) => topic === 'return' && severity !== 'info')
+  }
+
+  #listRisks() {
     const { watchdog } = this.#site
-    const warnings = watchdog.inProcess(() => [
+    return watchdog.inProcess(() => [
       ...findConfigurationRisks(watchdog.configuration(), inspectMachine()),
       ...(watchdog.daemon?.risks() ?? []),
     ])
-    for (const { sentence } of warnings) this.#site.note(`WARNING ${sentence}`)
-    this.#chronicle.isPredictedToStayOff = warnings.some(
-      ({ topic, severity }) => topic === 'return' && severity !== 'info',
-    )
-    return warnings.map(describeRisk)
   }
 
   /** Gives each node a timer that has passed its test, and looks at it with `node-watchdog hardware`. */
