@@ -4,9 +4,10 @@ import { buildClusterViews, guest, NOW } from '../../../../test/support/core/clu
 import { addMs } from '../../../core/time.ts'
 import { StaleNodes } from './stale-nodes.ts'
 
-function setUp() {
+function setUp(listed = {}) {
   let now = NOW
   const asked: string[] = []
+  const rows = []
   const answers = {
     status: { ok: true, value: { uptime: 900 } },
     qemu: { ok: true, value: [{ vmid: 100, status: 'running', qmpstatus: 'paused' }] },
@@ -22,15 +23,16 @@ function setUp() {
     const statuses = []
     for (const uptimeS of uptimes) {
       now = addMs(now, 15_000)
-      const all = buildClusterViews({ nodes: ['pve1'], guests: [guest(100, 'pve1')], now })
+      const all = buildClusterViews({ nodes: ['pve1'], guests: [guest(100, 'pve1', listed)], now })
       all.views.pve1.resources.value.nodes[0].uptimeS = uptimeS
       nodes.follow(all.views.pve1.resources, () => true)
       await setImmediate()
-      statuses.push(nodes.correct(all).views.pve1.resources.value.guests[0].status)
+      rows.push(nodes.correct(all).views.pve1.resources.value.guests[0])
+      statuses.push(rows.at(-1).status)
     }
     return statuses
   }
-  return { poll, asked, answers }
+  return { poll, asked, answers, rows }
 }
 
 test('a node is asked for its guests only while its uptime in the list stands still or is missing', async () => {
@@ -45,4 +47,11 @@ test('a list of guests that hangs is not requested again at once, and the last a
   answers.qemu = { ok: false, code: 'timeout' }
   expect((await poll(100, 100, 100, 100)).at(-1)).toBe('running')
   expect(asked.slice(3)).toEqual(['status', 'qemu'])
+})
+
+test('a corrected guest keeps the fields that its node does not report', async () => {
+  const listed = { tags: ['no-recover'], lock: 'backup', pool: 'shop', haState: 'started', hostMemoryBytes: 1_024 }
+  const { poll, rows } = setUp(listed)
+  await poll(100, 100)
+  expect(rows.at(-1)).toMatchObject({ ...listed, status: 'paused' })
 })

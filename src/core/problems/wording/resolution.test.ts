@@ -66,3 +66,18 @@ test('the ending in dry-run takes the return of a host from its outage, as the r
   const cause = { ...CAUSE, wouldCycleMs: recoveredAt.wallMs - 10 * MINUTE }
   expect(buildResolutionSummary({ ...site, state }, { ...goneFor(0), cause }, []).lines[0]).toContain('needless')
 })
+
+test.each([
+  ['running', true],
+  ['stopped', false],
+  ['unknown', false],
+])('a guest that the power failure plan gave up on counts as restored only if it runs now: %s', (status, isClean) => {
+  const site = siteWith(withStatus(status))
+  const guests = { 'home/qemu/100': { name: 'g100', guest: 'qemu/100', step: 'given-up' } }
+  const outage = { phase: 'over', startedAt: NOON, endedAt: NOON, units: {}, hosts: {}, clusters: {}, guests }
+  const state = { ...site.state, powerOutages: { outage } }
+  const cause = { ...CAUSE, id: 'power', kind: 'power' }
+  const summary = buildResolutionSummary({ ...site, state }, { ...goneFor(0), cause }, [])
+  expect(summary.isClean).toBe(isClean)
+  expect(summary.lines.some((line) => line.includes('g100 (100)'))).toBe(!isClean)
+})
