@@ -12,6 +12,7 @@ import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import { findQdeviceProvider } from '../../core/dependencies/order.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
 import { followIdentity } from '../../core/guests/applications/choices.ts'
+import { inferSignWait } from '../../core/guests/life-signs.ts'
 import { describeBlackout } from '../../core/power/blackout.ts'
 import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
@@ -242,7 +243,11 @@ export class ClusterService {
               .filter((service) => service.cluster === cluster && service.name === storage)
               .flatMap(({ providers }) => providers.flatMap(({ host }) => host ?? [])),
           wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
-          findSignWait: this.#guests.getMonitor(cluster)?.getSignWaitFinder(),
+          findSignWait: (id, run, model) => {
+            // The first evaluation begins before the guests have a monitor.
+            const monitor = this.#guests.getMonitor(cluster)
+            return monitor?.isLeader ? monitor.findSignWait(id, run) : inferSignWait(state(), model, id, run)
+          },
           mayBeOff: (node) =>
             getPolicyIndex(state().policy).host(this.findHostName(cluster, node) ?? '')?.mayBeOff === true,
           isBooting: (node) => state().liveHosts[this.findHostName(cluster, node) ?? '']?.bootingSince !== undefined,

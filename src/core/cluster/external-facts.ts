@@ -76,7 +76,7 @@ export type ExternalFacts = {
   readonly predictRepair?: (guest: GuestModel, cause: LossCause) => RepairOutlook
   /** Reports whether `ProxmoxGuestHung` has been firing for a VM, or its wait for a sign of life has ended, since `since`. */
   readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
-  /** Returns the signs of life that a guest owes since its last failure. A detached instance does not know. */
+  /** Returns the signs of life that a guest owes since its last failure. */
   readonly findSignWait?: (guestId: string, run: GuestRun | undefined, model: ClusterModel) => SignWait | undefined
   /** When this process began to watch the cluster. */
   readonly watchedSince?: Instant

@@ -5,7 +5,7 @@ import { getNodeTimes, STATUS_LAG_S } from '../cluster/node-times.ts'
 import type { Application, GuestApplications } from '../state/features/applications.ts'
 import { type GuestRecord, LIFE_SIGNS, type LifeSign, type SignWait } from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
-import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { elapsedMs, type Instant, MINUTE_MS, MINUTE_S } from '../time.ts'
 import { findAllowanceMs } from './applications/allowances.ts'
 import { listWatched } from './applications/health.ts'
 
@@ -15,7 +15,7 @@ import { listWatched } from './applications/health.ts'
 const EXPIRY_MS = 10 * MINUTE_MS
 
 /** By this time after a guest's start, the leader of a pair has either ended the wait for it or reported it. */
-const LEADER_VERDICT_MS = 16 * MINUTE_MS
+const LEADER_VERDICT_S = 16 * MINUTE_S
 
 export type MissingSigns = Readonly<Partial<Record<LifeSign, Instant>>>
 
@@ -40,11 +40,11 @@ export function findSignWait({ signs }: GuestRecord, run: GuestRun | undefined):
 }
 
 /**
- * Infers the leader's wait on a follower. Each instance dates a failure by its own polls, so a follower takes any sign
- * since the guest's start for the end of the wait.
+ * Infers the leader's wait from its stored records. Each instance dates a failure by its own polls, so any sign since the
+ * guest's start counts as the end of the wait.
  */
 export function inferSignWait(
-  state: Pick<State, 'alerts' | 'guestRecords'>,
+  state: State,
   model: ClusterModel,
   id: string,
   run: GuestRun | undefined,
@@ -53,12 +53,14 @@ export function inferSignWait(
   const record = state.guestRecords[key]
   const guest = indexGuestsById(model.guests).get(id)
   if (record?.signs === undefined || guest === undefined) return undefined
+  const { kinds, atS, resetS } = record.signs
   const wait = findSignWait(record, run)
-  if (wait === undefined || state.alerts[`PveGuestStuck/${key}`]?.raised?.holds) return wait
-  const uptimeMs = guest.row.uptimeS * 1000 + guest.ageMs
-  const startedS = getNodeTimes(model, guest.node).nowS - uptimeMs / 1000 - STATUS_LAG_S
-  const isRecent = uptimeMs < LEADER_VERDICT_MS && (startedS - wait.sinceS) * 1000 < LEADER_VERDICT_MS
-  return isRecent && record.signs.atS < startedS ? wait : undefined
+  if (state.alerts[`PveGuestStuck/${key}`]?.raised?.holds) return { sinceS: atS, kinds, ...wait, isInferred: true }
+  if (wait === undefined) return undefined
+  const { nowS } = getNodeTimes(model, guest.node)
+  const startedS = resetS ?? nowS - guest.ageMs / 1000 - guest.row.uptimeS - STATUS_LAG_S
+  const isRecent = nowS - startedS < LEADER_VERDICT_S && startedS - wait.sinceS < LEADER_VERDICT_S
+  return isRecent && atS < startedS ? { ...wait, isInferred: true } : undefined
 }
 
 /** Adds the signs that a guest shows now to the known ones, and drops those that have expired. */

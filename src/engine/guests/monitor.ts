@@ -1,12 +1,12 @@
 import { oldestMajorVersion, type ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { hasPrivilegesOnGuest } from '../../core/audit/access/privileges.ts'
-import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import { isLockInUse } from '../../core/cluster/guest-locks.ts'
+import type { GuestRun } from '../../core/cluster/guest-runs.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { isSampleDue, selectGuestsToPoll } from '../../core/guests/activity.ts'
 import { ROUND_INTERVAL_MS } from '../../core/guests/applications/schedule.ts'
-import { findSignWait, inferSignWait } from '../../core/guests/life-signs.ts'
+import { findSignWait } from '../../core/guests/life-signs.ts'
 import { wasResetInLastDay } from '../../core/guests/recover.ts'
 import {
   classifyUnexplainedRestart,
@@ -139,14 +139,8 @@ export class GuestMonitor {
     else this.#vmsWithWatchdog.delete(id)
   }
 
-  /** Returns undefined on an instance that is not the leader, and has no current copy of the leader's records. */
-  getSignWaitFinder(): ExternalFacts['findSignWait'] {
-    const { alerts, applications, journal } = this.deps
-    if (this.isLeader) return (id, run) => findSignWait(this.guestStates.getState(id).record, run)
-    if (!applications.isLeaderRecording?.()) return undefined
-    return (id, run, model) =>
-      inferSignWait({ alerts: alerts(), guestRecords: journal.state().guestRecords }, model, id, run)
-  }
+  readonly findSignWait = (id: string, run: GuestRun | undefined) =>
+    findSignWait(this.guestStates.getState(id).record, run)
 
   wasReportedHung(id: string, since: Instant): boolean {
     const { hangEndedAt } = this.guestStates.getState(id).observations

@@ -32,6 +32,11 @@ export function awaitsSignOfLife(guest: GuestModel, context: ClusterContext): bo
   return guest.running === true && findWait(guest, context) !== undefined
 }
 
+/** Like `awaitsSignOfLife`, but only if this instance asks the guest itself, and may therefore raise an alarm. */
+export function isSilentWhenAsked(guest: GuestModel, context: ClusterContext): boolean {
+  return awaitsSignOfLife(guest, context) && !findWait(guest, context)?.isInferred
+}
+
 /** Reports whether a firing alert about a guest's failure has to go on, although the guest is running. */
 export function isProlongedByBoot(alert: CheckAlertName, id: string, context: ClusterContext): boolean {
   const guest = findGuestById(context.model, id)
@@ -57,7 +62,7 @@ export function hasHadTimeToBoot({ row }: GuestModel): boolean {
 }
 
 function isStuck(guest: GuestModel, context: ClusterContext): boolean {
-  if (!awaitsSignOfLife(guest, context)) return false
+  if (!isSilentWhenAsked(guest, context)) return false
   return context.now.wallMs - findWaitStartMs(guest, context) >= STUCK_AFTER_MS - CONFIRMATION_MS
 }
 

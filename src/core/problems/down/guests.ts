@@ -1,5 +1,5 @@
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { awaitsSignOfLife } from '../../checks/guests/guest-stuck.ts'
+import { isSilentWhenAsked } from '../../checks/guests/guest-stuck.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { type GuestStop, isLoss } from '../../cluster/guest-stops.ts'
@@ -73,7 +73,7 @@ function indexReports(site: Site, alerts: readonly ProblemAlert[]): ReadonlyMap<
 function isBack(guest: GuestModel, { site, context, downHost, known }: Evidence): boolean {
   const { model, evidence } = context
   if (guest.running === undefined) return isWatchdogGuest(getDependencies(site.state), model.cluster, guest.id)
-  if (!guest.running || guest.frozen === 'io-error' || awaitsSignOfLife(guest, context)) return false
+  if (!guest.running || guest.frozen === 'io-error' || isSilentWhenAsked(guest, context)) return false
   if (downHost?.host !== undefined && findCondition(site.state, downHost.host) === 'down') return false
   return known === undefined || evidence.guestRuns?.[guest.id]?.upMs !== undefined
 }

@@ -1,7 +1,7 @@
 import { compareSeverity } from '../../alert-catalog/severity.ts'
 import { buildFailoverFacts } from '../../checks/cluster/failover-readings.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { awaitsSignOfLife, hasHadTimeToBoot } from '../../checks/guests/guest-stuck.ts'
+import { awaitsSignOfLife, hasHadTimeToBoot, isSilentWhenAsked } from '../../checks/guests/guest-stuck.ts'
 import { awaitsGatedStart, findOutlook, isLeftDown } from '../../checks/guests/losses.ts'
 import { isSurelyRunning, recallGuest, wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
@@ -176,8 +176,9 @@ function describeOutlook({ outlook }: GuestFate): readonly [one: string, many?: 
   }
 }
 
-function describeBoot({ guest }: GuestFate): Wording {
+function describeBoot({ guest, context }: GuestFate): Wording {
   if (!hasHadTimeToBoot(guest)) return ['warning', '# is booting', '# are booting']
+  if (!isSilentWhenAsked(guest, context)) return ['warning', '# may still be booting', '# may still be booting']
   return [
     'critical',
     '# was started, but shows no sign of life. Open its console in Proxmox',

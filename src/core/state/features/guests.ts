@@ -94,7 +94,12 @@ export type LifeSigns = {
 }
 
 /** The wait for one of these signs, after a failure at `sinceS`. */
-export type SignWait = { readonly sinceS: number; readonly kinds: readonly LifeSign[] }
+export type SignWait = {
+  readonly sinceS: number
+  readonly kinds: readonly LifeSign[]
+  /** Set on an instance that does not ask the guest itself. Such a wait holds an all-clear back, but raises no alarm. */
+  readonly isInferred?: true
+}
 
 /** The stored record of a VM. That of a container uses only `signs`. */
 export type GuestRecord = {

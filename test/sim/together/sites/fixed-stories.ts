@@ -936,4 +936,21 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
       [3.982, 'hang', 'pve2'],
     ],
   },
+  'a restart of the watchdog gives no all-clear while a VM is stuck in its boot': {
+    site: { agent: 'wiki' },
+    episodes: [
+      [0, 'guest sticks', 'wiki'],
+      [1, 'hang', 'pve2'],
+      [7, 'restart'],
+    ],
+  },
+  'a minute without etcd gives no all-clear while a VM is stuck in its boot': {
+    site: { watchdog: 'pair', upses: 'one', agent: 'webshop' },
+    episodes: [
+      [0, 'guest sticks', 'webshop'],
+      [1, 'blackout', '', 40],
+      [53, 'etcd fails', '', 1],
+      [66, 'reload'],
+    ],
+  },
 }
