@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
+import { playStory } from '../sites/night.ts'
 import type { SiteSpec } from '../sites/traits.ts'
 
 const CRASH = { kind: 'panic', host: 'pve1', rebootsAfterMs: 1_000 }
@@ -44,4 +45,18 @@ test('a VM that HA has moved and that sticks in its boot rings once', async () =
   await stick()
   await wait(17)
   expect(posts(/CRITICAL|RESOLVED/)).toEqual([expect.stringMatching(/CRITICAL.*postgres.*Open its console/s)])
+})
+
+test('a pair rings once for a stuck VM, although both instances have posted about its power failure', async () => {
+  const { diary, findings } = await playStory({
+    site: { watchdog: 'pair', upses: 'one', agent: 'wiki' },
+    episodes: [
+      [0, 'guest sticks', 'wiki'],
+      [1, 'blackout', '', 17],
+      [15, 'restart'],
+      [40, 'reload'],
+    ],
+  })
+  expect(findings).toEqual([])
+  expect(diary.filter((line) => /SLACK post.*CRITICAL/.test(line))).toEqual([expect.stringContaining('wiki (102)')])
 })
