@@ -60,6 +60,8 @@ async function buildWhatIfCluster(
   node?: string,
 ): Promise<WhatIfCluster> {
   const model = buildClusterModel(watch.views(), daemon.now(), watch.pollMs)
+  // On a large site, building the model has already taken long. `readFailoverFacts` yields by itself.
+  if (!fresh) await yieldToTimers()
   const inputs = daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster)
   const { readings: polledReadings, evidence } = inputs ?? {}
   const facts = fresh
