@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import { MINUTE } from '../../setup.ts'
 import { AS_CONTAINER, HA, INSIDE, LONE, NAS, open, removeLastEndpoint } from '../guest-night.ts'
 
@@ -49,6 +50,17 @@ describe('what a person has done', () => {
   test('a guest stays off if its node crashed in a stopall that had not reached it', async () => {
     const night = await open(LONE)
     night.addTask({ type: 'stopall', id: '', forMs: 10 * MINUTE })
+    await night.wait(1)
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(false)
+  })
+
+  test('a guest stays off if the journal shows that its node crashed in a stopall', async () => {
+    const night = await open(LONE)
+    const { site } = night
+    site.kill(4 * MINUTE)
+    night.addTask({ type: 'stopall', id: '', forMs: 10 * MINUTE })
+    site.atThisMoment(() => appendJournal(site.world, site.cluster, site.cluster.nodes[0], 'pvestatd', 'status update'))
     await night.wait(1)
     night.crash()
     expect(await night.comesBack('minecraft')).toBe(false)
