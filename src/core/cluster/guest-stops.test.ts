@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { buildRebootVerdict } from '../../../test/support/core/cluster/fixtures.ts'
 import {
   ago,
   buildClusterViews,
@@ -34,4 +35,12 @@ test.each([
   const history = { node: 'pve3', seenS: NOW_S - 4_000, task: { kind: 'node-stop', startS: NOW_S - agoS } }
   const evidence = { state, model, tasks: [], missedGuestIds: new Set(), oomKills: [] }
   expect(explainStop(model.guests[0], history, evidence).cause).toBe(cause)
+})
+
+test('a lost guest is still lost after a clean reboot, even if no task shows the boot in between', () => {
+  const state = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
+  const reboots = { pve3: { at: ago(300), verdict: buildRebootVerdict('clean-reboot') } }
+  const evidence = { state, model, tasks: [], missedGuestIds: new Set(), oomKills: [], reboots }
+  const update = (stop) => explainStop(model.guests[0], { node: 'pve3', seenS: NOW_S - 4_000, stop }, evidence)
+  expect(update(update({ cause: 'node-failure', atS: NOW_S - 3_000 })).cause).toBe('node-failure')
 })

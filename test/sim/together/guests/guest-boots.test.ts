@@ -35,6 +35,14 @@ describe('the end of the boot in which a guest ran', () => {
     expect(await night.comesBack('minecraft')).toBe(true)
   })
 
+  test('a guest that was seen to outlive a bulk stop of others is lost in a crash without a journal', async () => {
+    const night = await open(LONE)
+    night.addTask({ type: 'stopall', id: '' })
+    await night.wait(1.5)
+    night.crash()
+    expect(await night.comesBack('minecraft')).toBe(true)
+  })
+
   test('a guest is lost in a hang that a bulk stop of others has caused', async () => {
     const night = await open(LONE)
     night.addTask({ type: 'stopall', id: '' })

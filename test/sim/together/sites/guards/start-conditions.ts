@@ -15,6 +15,7 @@ const boots = testIn('test/sim/together/guests/guest-boots.test.ts')
 const restarts = testIn('test/sim/together/guests/guest-restarts.test.ts')
 const missed = testIn('src/core/cluster/missed-starts.test.ts')
 const records = testIn('src/core/cluster/guest-runs.test.ts')
+const stops = testIn('src/core/cluster/guest-stops.test.ts')
 const readiness = testIn('src/core/guests/start/readiness.test.ts')
 const starter = testIn('src/core/guests/start/starter.test.ts')
 const folders = testIn('src/core/cluster/storage-folders.test.ts')
@@ -76,7 +77,7 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
     ['HA is asked to run it', "(ha?.requestState ?? 'started') !== 'started'", 'false', wanted('its owner disables')],
     ['it ran until the boot', '&& !wasStoppedBeforeBoot', '', restarts('before the crash stays off')],
     ['it has not been moved', '|| history.node !== guest.node', '', wanted('moved while no watchdog ran')],
-    ['a reboot ends no loss', 'if (current.isCarriedOver)', 'if (false)', wanted('waits for its storage')],
+    ['a reboot ends no loss', 'if (current.isCarriedOver)', 'if (false)', stops('after a clean reboot')],
   ],
   'cluster/guest-runs.ts': [
     ['it outlived a bulk stop', 'wasSpared ||', '', boots('bulk stop of others')],
