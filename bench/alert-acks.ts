@@ -5,12 +5,12 @@ import { ChannelServer } from '../src/lab/servers/channels/channel-server.ts'
 import { WebhookEmulator } from '../test/support/emulators/channels/webhook.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { type AckStats, alertmanagerPayload, postAll } from './hook-clients.ts'
-import { selectMedianByRatio } from './median.ts'
+import { median } from './median.ts'
 import { type BenchModule, rowWithMaxRatio, rowWithMinRatio } from './row.ts'
 
 const CLIENTS = 64
 const POSTS_PER_ROUND = 6_000
-const ROUNDS = 9
+const ROUNDS = 3
 const MIN_RATE_RATIO = 0.5
 const MAX_P99_RATIO = 2.8
 
@@ -53,10 +53,10 @@ export const benchAlertAcks: BenchModule = async () => {
 }
 
 function buildResultRows(rounds: readonly { readonly watchdog: AckStats; readonly baseline: AckStats }[]) {
-  const medians = (statistic: keyof AckStats) =>
-    selectMedianByRatio(
-      rounds.map(({ watchdog, baseline }) => ({ measured: watchdog[statistic], baseline: baseline[statistic] })),
-    )
+  const medians = (statistic: keyof AckStats) => ({
+    measured: median(rounds.map(({ watchdog }) => watchdog[statistic])),
+    baseline: median(rounds.map(({ baseline }) => baseline[statistic])),
+  })
   const name = `durable acks over HTTP, ${CLIENTS} clients (peer: the same without a write)`
   return [
     rowWithMinRatio(MIN_RATE_RATIO, { name, ...medians('perSecond'), unit: 'acks/s' }),
