@@ -162,7 +162,7 @@ function oldestCriticalDeliveryMs(sql: AlertSql, state: 'queued' | 'sending'): n
   return sql.selectNumber(
     `select created_ms from (
        select created_ms, notification from delivery indexed by ${index}
-       where id > 0 and state = '${state}' and severity in ('critical', 'emergency') order by id limit ?
+       where id > 0 and state = '${state}' and severity in ('critical', 'emergency') order by id limit +?
      ) as waits
      where not exists (
        select 1 from delivery as taken

@@ -75,14 +75,14 @@ export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly De
   const { states, channel, incident } = query
   if (incident !== undefined) return listIncidentDeliveries(sql, incident, query)
   if (states === undefined && channel === undefined) {
-    return sql.rows('select * from delivery where id < ? order by id desc limit ?', beforeId, limit).map(decodeDelivery)
+    return sql.rows('select * from delivery where id < ? order by id desc limit +?', beforeId, limit).map(decodeDelivery)
   }
   const channelClause = channel === undefined ? '' : 'channel = ? and '
   const channelParams: SQLInputValue[] = channel === undefined ? [] : [channel]
   return [...new Set(states ?? DELIVERY_STATES)]
     .flatMap((state) =>
       sql.rows(
-        `select * from delivery where ${channelClause}state = ? and id < ? order by id desc limit ?`,
+        `select * from delivery where ${channelClause}state = ? and id < ? order by id desc limit +?`,
         ...channelParams,
         state,
         beforeId,
@@ -102,7 +102,7 @@ function listIncidentDeliveries(sql: AlertSql, incident: number, query: Delivery
   return sql
     .rows(
       `select * from delivery where id in (select delivery from delivery_event where incident = ?) and id < ?
-       and channel = coalesce(?, channel) and state in (select value from json_each(?)) order by id desc limit ?`,
+       and channel = coalesce(?, channel) and state in (select value from json_each(?)) order by id desc limit +?`,
       incident,
       beforeId,
       channel,
@@ -174,7 +174,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
     listQueuedDeliveries: (channel, limit) =>
       sql
         .rows(
-          `select * from delivery where channel = ? and state = 'queued' order by id limit ?`,
+          `select * from delivery where channel = ? and state = 'queued' order by id limit +?`,
           channel,
           clampPageSize(limit),
         )
@@ -185,7 +185,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
           `select * from delivery where state = 'queued' and id <> ? and id in (
              select delivery from delivery_event
              where incident in (select value from json_each(?)) and channel = ? and told_by is null
-           ) order by id limit ?`,
+           ) order by id limit +?`,
           excludedId,
           encodeIds(incidents),
           channel,
@@ -197,7 +197,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
     listExpiredDeliveries: (nowMs, limit) =>
       sql
         .rows(
-          `select * from delivery indexed by delivery_expiry where state = 'queued' and expires_ms <= ? order by expires_ms, id limit ?`,
+          `select * from delivery indexed by delivery_expiry where state = 'queued' and expires_ms <= ? order by expires_ms, id limit +?`,
           nowMs,
           clampPageSize(limit),
         )

@@ -8,7 +8,6 @@ import {
   type AlertSql,
   clampPageSize,
   type DecodeFailure,
-  encodeIds,
   isStringRecord,
   parseJsonColumn,
   type Row,
@@ -29,11 +28,11 @@ export function createInboxAccessors(sql: AlertSql): Pick<AlertRows, 'inbox' | '
       sql.readable(
         'inbox',
         decodeInboxRow,
-        'select * from inbox where id > 0 order by id limit ?',
+        'select * from inbox where id > 0 order by id limit +?',
         clampPageSize(limit),
       ),
     removeInboxRows(ids) {
-      sql.run('delete from inbox where id in (select value from json_each(?))', encodeIds(ids))
+      for (const id of ids) sql.run('delete from inbox where id = ?', id)
     },
   }
 }

@@ -51,7 +51,7 @@ const INSERT = insertStatement('incident', [...COLUMNS, 'made_ms'])
 const UPDATE = updateStatement('incident', COLUMNS)
 const REMINDERS_DUE_CLAUSE = `indexed by incident_reminder
   where status = 'firing' and told = 1 and acknowledged_by is null and muted_by is null and remind_at_ms <= ?
-  order by remind_at_ms, id limit ?`
+  order by remind_at_ms, id limit +?`
 const STATUSES = ['firing', 'resolved', 'notice'] as const
 
 type IncidentAccessors = Pick<
@@ -84,14 +84,14 @@ export function createIncidentAccessors(sql: AlertSql): IncidentAccessors {
     findLatestIncident: (fingerprint) => select('where fingerprint = ? order by id desc limit 1', fingerprint)[0],
     incidents: (ids) => select('where id in (select value from json_each(?)) order by id', encodeIds(ids)),
     firingIncidents: (afterId, limit) =>
-      select(`where status = 'firing' and id > ? order by id limit ?`, afterId, clampPageSize(limit)),
+      select(`where status = 'firing' and id > ? order by id limit +?`, afterId, clampPageSize(limit)),
     findWatchdogIncidents({ host, device }) {
       const matches = [...selectOwnByLabel('host', host), ...selectOwnByLabel('device', device)]
       return [...new Map(matches.map((incident) => [incident.id, incident])).values()].sort((a, b) => a.id - b.id)
     },
     listMutedIncidents: (afterId, limit) =>
       select(
-        `indexed by incident_muted where status = 'firing' and muted_by is not null and id > ? order by id limit ?`,
+        `indexed by incident_muted where status = 'firing' and muted_by is not null and id > ? order by id limit +?`,
         afterId,
         clampPageSize(limit),
       ),
@@ -117,14 +117,14 @@ export function listIncidents(sql: AlertSql, { status, limit, beforeId }: Incide
     ? sql.readable(
         'incident',
         decodeIncident,
-        'select * from incident where id < ? order by id desc limit ?',
+        'select * from incident where id < ? order by id desc limit +?',
         idLimit,
         clampPageSize(limit),
       )
     : sql.readable(
         'incident',
         decodeIncident,
-        'select * from incident where status = ? and id < ? order by id desc limit ?',
+        'select * from incident where status = ? and id < ? order by id desc limit +?',
         status,
         idLimit,
         clampPageSize(limit),
@@ -235,7 +235,7 @@ export function createTimelineAccessors(sql: AlertSql): Pick<AlertRows, 'addTime
     },
     timeline: (incident, limit) =>
       sql
-        .rows('select * from timeline where incident = ? order by id desc limit ?', incident, clampPageSize(limit))
+        .rows('select * from timeline where incident = ? order by id desc limit +?', incident, clampPageSize(limit))
         .map(decodeTimelineEntry)
         .reverse(),
   }

@@ -57,7 +57,7 @@ export function createNotificationAccessors(sql: AlertSql): NotificationAccessor
     listDueNotifications: (nowMs, limit) =>
       sql
         .rows(
-          `select * from notification where state = 'open' and next_step_ms <= ? order by next_step_ms, id limit ?`,
+          `select * from notification where state = 'open' and next_step_ms <= ? order by next_step_ms, id limit +?`,
           nowMs,
           clampPageSize(limit),
         )

@@ -1,4 +1,4 @@
-import { DatabaseSync } from 'node:sqlite'
+import { constants, DatabaseSync } from 'node:sqlite'
 import { expect, test } from 'vitest'
 import {
   alertUpdate,
@@ -120,5 +120,34 @@ test('no statement scans a whole table, and every index is used', async () => {
     .all()
     .map(({ name }) => name)
   expect(indexes.filter((name) => !used.has(String(name)))).toEqual([])
+  database.close()
+})
+
+test('no statement is compiled again when it is reused', () => {
+  const database = new DatabaseSync(':memory:')
+  migrate(database, loadBundledMigrations())
+  let authorizationCount = 0
+  // SQLite calls the authorizer only while it compiles a statement.
+  database.setAuthorizer(() => {
+    authorizationCount += 1
+    return constants.SQLITE_OK
+  })
+  const writer = new Writer(database, 'in memory')
+  const store = new SqliteAlertStore(writer, { wallMs: () => 1, onUnreadable: () => undefined })
+  const listCallsThatCompile = () => {
+    const names: string[] = []
+    database.exec('delete from incident')
+    const result = store.transact((rows) => {
+      for (const [name, call] of Object.entries(CALLS)) {
+        authorizationCount = 0
+        call(rows)
+        if (authorizationCount > 0) names.push(name)
+      }
+    })
+    expect(result).toMatchObject({ ok: true })
+    return names
+  }
+  expect(listCallsThatCompile()).toContain('inbox')
+  expect(listCallsThatCompile()).toEqual([])
   database.close()
 })

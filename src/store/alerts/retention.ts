@@ -109,7 +109,7 @@ export class AlertRetention {
   ): readonly number[] {
     const rows = this.#sql.rows(
       `select id from ${table} where id > ? and id < ? and ${finishedCondition}
-       and (id < ? or (id < ? and ${lastUsedSql} not between ? and ?)) order by id limit ?`,
+       and (id < ? or (id < ? and ${lastUsedSql} not between ? and ?)) order by id limit +?`,
       afterId,
       Math.max(minIdByCount, minIdByAge),
       minIdByCount,
@@ -137,7 +137,7 @@ export class AlertRetention {
     if (!isClockStable) return { ok: true, value: { removed: 0, hasMore: false } }
     const result = this.#writer.write('Could not delete old silences', () =>
       this.#sql.run(
-        'delete from silence where id in (select id from silence where ends_ms < ? order by ends_ms limit ?)',
+        'delete from silence where id in (select id from silence where ends_ms < ? order by ends_ms limit +?)',
         now.wallMs - this.#limits.retentionMs,
         BATCH_SIZE,
       ),

@@ -6,7 +6,12 @@ import { append } from '../../core/large-arrays.ts'
 /** An unreadable row of an alert table that was moved to the `quarantine` table. */
 export type QuarantinedAlertRow = { readonly table: string; readonly id: number; readonly reason: string }
 
-/** Runs SQL statements on the alert tables and caches the prepared statements. All methods throw SQLite errors. */
+/**
+ * Runs SQL statements on the alert tables and caches the prepared statements. All methods throw SQLite errors.
+ *
+ * Write a variable limit as `limit +?`. Without the plus sign, SQLite's planner reads the value, and so compiles the
+ * statement again on every call.
+ */
 export class AlertSql {
   readonly #database: DatabaseSync
   readonly #wallMs: () => number
