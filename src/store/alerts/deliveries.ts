@@ -75,7 +75,9 @@ export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly De
   const { states, channel, incident } = query
   if (incident !== undefined) return listIncidentDeliveries(sql, incident, query)
   if (states === undefined && channel === undefined) {
-    return sql.rows('select * from delivery where id < ? order by id desc limit +?', beforeId, limit).map(decodeDelivery)
+    return sql
+      .rows('select * from delivery where id < ? order by id desc limit +?', beforeId, limit)
+      .map(decodeDelivery)
   }
   const channelClause = channel === undefined ? '' : 'channel = ? and '
   const channelParams: SQLInputValue[] = channel === undefined ? [] : [channel]

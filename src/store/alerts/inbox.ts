@@ -4,14 +4,7 @@ import { isRecord } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows, InboxRow } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import {
-  type AlertSql,
-  clampPageSize,
-  type DecodeFailure,
-  isStringRecord,
-  parseJsonColumn,
-  type Row,
-} from './sql.ts'
+import { type AlertSql, clampPageSize, type DecodeFailure, isStringRecord, parseJsonColumn, type Row } from './sql.ts'
 
 /** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeInboxItems`. */
 export function insertInboxRow(sql: AlertSql, json: string, receivedMs: number): void {
