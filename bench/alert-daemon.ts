@@ -5,13 +5,12 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { getBuiltProgramPath } from './built-program.ts'
 
-const PROGRAM_PATH = fileURLToPath(new URL('../bin/proxmox-watchdog', import.meta.url))
 export const TOKEN = 'token-of-the-bench'
 export const PORT = 18_994
 
-/** Runs the real daemon with its alert webhook endpoints enabled and one outgoing webhook channel. */
+/** Runs the built daemon with its alert webhook endpoints enabled and one outgoing webhook channel. */
 export class AlertDaemon {
   readonly directory: string
   readonly #child: ChildProcess
@@ -42,7 +41,7 @@ export class AlertDaemon {
     ]
     writeFileSync(file, `${lines.join('\n')}\n`)
     const env = { ...process.env, HOOK_TOKEN: TOKEN }
-    const child = spawn(PROGRAM_PATH, ['run', '--config', file], { env, stdio: 'ignore' })
+    const child = spawn(getBuiltProgramPath(), ['run', '--config', file], { env, stdio: 'ignore' })
     const daemon = new AlertDaemon(directory, child)
     while (!(await daemon.#isHealthy())) await sleep(50)
     return daemon
