@@ -12,7 +12,7 @@ import {
   transactOrThrow,
 } from '../test/support/store/alerts/samples.ts'
 import { rowWithCalibratedLimit } from './calibration.ts'
-import { median } from './median.ts'
+import { selectMedianByRatio } from './median.ts'
 import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const QUEUED_DELIVERIES = 100_000
@@ -83,28 +83,30 @@ function measureStartup(directory: string): BenchRow {
   )
 }
 
-/** Returns the median milliseconds to find a channel's next delivery, postpone it, and query the next due time. */
-function medianDispatchMs(directory: string): number {
-  const store = openStoreOrThrow(directory)
-  const dispatchOnce = () =>
-    transactOrThrow(store.alerts, (rows) => {
-      const next = rows.findNextDueDelivery('discord', Date.now())
-      if (next !== undefined) rows.updateDelivery({ ...next, attempts: 1, dueMs: Date.now() + 60_000 })
-      rows.nextDeliveryAtMs('discord')
-      rows.listDueHeldEvents(Date.now(), 100)
-      rows.nextDueAtMs(Date.now())
-    })
-  const times = Array.from({ length: DISPATCH_ITERATIONS }, () => {
-    const startMs = performance.now()
-    dispatchOnce()
-    return performance.now() - startMs
+/** Returns the milliseconds to find a channel's next delivery, postpone it, and query the next due time. */
+function measureDispatchMs(store: Store): number {
+  const startMs = performance.now()
+  transactOrThrow(store.alerts, (rows) => {
+    const next = rows.findNextDueDelivery('discord', Date.now())
+    if (next !== undefined) rows.updateDelivery({ ...next, attempts: 1, dueMs: Date.now() + 60_000 })
+    rows.nextDeliveryAtMs('discord')
+    rows.listDueHeldEvents(Date.now(), 100)
+    rows.nextDueAtMs(Date.now())
   })
-  store.close()
-  return median(times)
+  return performance.now() - startMs
 }
 
+/** The two stores take turns, so that a busy disk affects both. */
 function compareDispatchTimes(smallStoreDir: string, largeStoreDir: string): BenchRow {
-  const [measured, baseline] = [medianDispatchMs(largeStoreDir), medianDispatchMs(smallStoreDir)]
+  const smallStore = openStoreOrThrow(smallStoreDir)
+  const largeStore = openStoreOrThrow(largeStoreDir)
+  const pairs = Array.from({ length: DISPATCH_ITERATIONS }, () => ({
+    measured: measureDispatchMs(largeStore),
+    baseline: measureDispatchMs(smallStore),
+  }))
+  smallStore.close()
+  largeStore.close()
+  const { measured, baseline } = selectMedianByRatio(pairs)
   const name = 'one turn of a worker with 100,000 queued (peer: with 2,000)'
   return rowWithMaxRatio(MAX_DISPATCH_SLOWDOWN, { name, measured, baseline, unit: 'ms' })
 }

@@ -6,11 +6,12 @@ import type { PowerOperation } from '../src/core/state/features/power.ts'
 import { openStore } from '../src/store/open.ts'
 import { sampleEvent, samplePowerOperation } from '../test/support/store/samples.ts'
 import { rowWithCalibratedLimit } from './calibration.ts'
-import { selectMedianByRatio } from './median.ts'
+import { median, selectMedianByRatio } from './median.ts'
 import { type BenchRow, rowWithMinRatio } from './row.ts'
 
 const COMMITS = 500
-const ROUNDS = 5
+const ROUNDS = 21
+const OPEN_RUNS = 5
 const EVENTS = 200_000
 /**
  * The minimum commit rate, as a fraction of the rate of plain single-row inserts. Each commit writes a power operation,
@@ -105,14 +106,17 @@ export function benchStore(): BenchRow[] {
  * interrupted power cycle cannot turn its outlet back on until the store is open.
  */
 function measureStoreOpen(directory: string): BenchRow {
-  const startMs = performance.now()
-  const result = openStore({ directory, now })
-  const ours = performance.now() - startMs
-  if (!result.ok) throw new Error(result.sentence)
-  result.store.close()
+  const durationsMs = Array.from({ length: OPEN_RUNS }, () => {
+    const startMs = performance.now()
+    const result = openStore({ directory, now })
+    const durationMs = performance.now() - startMs
+    if (!result.ok) throw new Error(result.sentence)
+    result.store.close()
+    return durationMs
+  })
   return rowWithCalibratedLimit(
-    `opening and checking a state with ${EVENTS.toLocaleString('en')} events`,
-    ours,
+    `opening and checking a state with ${EVENTS.toLocaleString('en')} events, median of ${OPEN_RUNS}`,
+    median(durationsMs),
     MAX_OPEN_RATIO,
   )
 }
