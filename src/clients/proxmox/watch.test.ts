@@ -146,6 +146,23 @@ describe('three nodes', () => {
     expect(before.views.pve1?.status).toBe(status)
   })
 
+  test('the view has a new status while the rest of its batch hangs', async () => {
+    const each = await site([pveNodeScript('pve1')])
+    await settled(each, ['pve1'])
+    await pass(each, 5_000)
+    const [server] = each.servers
+    const { promise, resolve } = Promise.withResolvers()
+    server.script = ({ path }) =>
+      path === '/cluster/status' ? { data: buildClusterStatus('pve1'), delayUntil: promise } : HANGS
+    const countRequests = (path) => server.getRequestsForPath(path).length
+    const [statusCount, resourcesCount] = ['/cluster/status', '/cluster/resources'].map(countRequests)
+    while (countRequests('/cluster/status') === statusCount) await pass(each, 250)
+    const before = each.watch.views().views.pve1.status
+    resolve()
+    await until(each, () => countRequests('/cluster/resources') > resourcesCount)
+    expect(each.watch.views().views.pve1.status.at.monoMs).toBeGreaterThan(before.at.monoMs)
+  })
+
   test('a guest keeps its name and stays a template when Proxmox no longer reports them', async () => {
     const bare = { type: 'qemu', vmid: 102, node: 'pve3', status: 'unknown' }
     let row: object = { ...bare, status: 'stopped', name: 'base', template: 1 }

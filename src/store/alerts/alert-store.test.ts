@@ -64,7 +64,7 @@ describe('accepting alerts', () => {
     expect(inbox()).toEqual(JSON.parse(JSON.stringify(rows)))
     expect(transactOrThrow(store.alerts, (all) => all.inbox(1))).toHaveLength(1)
     expect(store.alerts.inboxSize()).toBe(2)
-    transactOrThrow(store.alerts, (all) => all.removeInboxRows([1, 99]))
+    transactOrThrow(store.alerts, (all) => all.removeInboxRows([99, 1]))
     expect(inbox().map(({ id }) => id)).toEqual([2])
     transactOrThrow(store.alerts, (all) => all.removeInboxRows([2]))
     expect(store.alerts.inboxSize()).toBe(0)

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { fakeEndpoint } from '../../../../test/support/clients/proxmox/fake-endpoint.ts'
-import { pveNodeScript } from '../../../../test/support/clients/proxmox/pve-node.ts'
+import { buildClusterStatus, pveNodeScript } from '../../../../test/support/clients/proxmox/pve-node.ts'
 import type {
   ReceivedRequest,
   ResponseScript,
@@ -126,6 +126,18 @@ describe('a responding node', () => {
     endpoint.script = ({ path }) => (path === '/cluster/status' ? alone : HANGS)
     await clock.advance(POLL_MS)
     // The other announcement comes from the slow lane, which has nothing to request.
+    expect(changes() - before).toBe(2)
+    await poller.close()
+  })
+
+  test('an unchanged status with a missing member is announced even while the next request hangs', async () => {
+    const degraded = { data: buildClusterStatus('pve1', {}, ['pve3']) }
+    const status = ({ path }: ReceivedRequest) => (path === '/cluster/status' ? degraded : undefined)
+    const { clock, endpoint, poller, changes } = polling(pveNodeScript('pve1', status), { once: false })
+    await clock.advance(61_000)
+    const before = changes()
+    endpoint.script = (request) => status(request) ?? HANGS
+    await clock.advance(POLL_MS)
     expect(changes() - before).toBe(2)
     await poller.close()
   })
