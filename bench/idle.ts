@@ -13,10 +13,11 @@ import { type BenchModule, rowWithAbsoluteLimit, rowWithMaxRatio } from './row.t
 
 /** The environment in which bin/proxmox-watchdog starts Node. */
 const MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_TRIM_THRESHOLD_: '65536', MALLOC_MMAP_THRESHOLD_: '65536' }
-/** Both sites run at this multiple of real time, so that the measurement takes less than two minutes. */
+/** Both sites run at this multiple of real time, so that the measurement takes less than five minutes. */
 const PACE = 2
 const WARM_UP_MINUTES = 1.5
-const MINUTES = 2
+/** Over two minutes, the ratio between the sites varies by a third from run to run. */
+const MINUTES = 8
 /** Each node is polled about four times a minute. A lower rate means that the machine could not keep up. */
 const MIN_POLLS_PER_MINUTE = 3.6
 /** This is just under 100 ms at a calibration of 36 ms, and less at a faster one. */
