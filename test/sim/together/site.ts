@@ -56,6 +56,8 @@ export class Site {
   readonly diary: string[] = []
   readonly faults: string[] = []
   readonly refusals: Refusal[] = []
+  /** Every change that a watchdog has sent, such as `wake pve1`. */
+  readonly changes: string[] = []
   /** The last time at which a watchdog has read the journal of each node. */
   readonly journalReadAtMs = new Map<string, number>()
   readonly #watchers: (() => void)[] = []
@@ -160,6 +162,7 @@ export class Site {
 
   sent(change: string): void {
     this.note(`SENT ${change}`)
+    this.changes.push(change)
     this.observer.change(change)
     this.coverage.note(change)
   }

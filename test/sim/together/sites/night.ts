@@ -6,6 +6,7 @@ import { describeEpisode } from './episodes.ts'
 import { findException } from './exceptions.ts'
 import { Faults } from './faults.ts'
 import type { Finding } from './findings.ts'
+import { isStartedBy } from './guest-rules.ts'
 import { followProviderBoots } from './homelabs.ts'
 import { WorldJudge } from './judge.ts'
 import { findOutcome, type Outcome } from './outcome.ts'
@@ -32,6 +33,10 @@ export type Night = {
   readonly stillDown: readonly string[]
   /** The posts on the channel that cannot edit, until the owner gets up. */
   readonly posts: readonly Arrival[]
+  /** The host of each cut by a watchdog. */
+  readonly cuts: readonly string[]
+  /** The hosts that a watchdog has tried to wake, and the guest of each start that it has requested. */
+  readonly starts: readonly string[]
   readonly outcome: Outcome
   readonly refusals: readonly Refusal[]
   readonly hasCutDeadHost: boolean
@@ -103,6 +108,8 @@ export async function playStory(
       warnings,
       stillDown,
       posts,
+      cuts: site.world.cuts.filter(({ by }) => by === 'command').map(({ host }) => host),
+      starts: listStarts(site),
       outcome,
       refusals: site.refusals,
       hasCutDeadHost: site.world.cuts.some((cut) => cut.by === 'command' && cut.previousHostState !== 'standby'),
@@ -112,6 +119,12 @@ export async function playStory(
   } finally {
     for (const watchdog of site.watchdogs) watchdog.close()
   }
+}
+
+function listStarts({ cluster, changes }: Site): string[] {
+  const nodes = cluster.nodes.filter(({ name }) => changes.includes(`wake ${name}`))
+  const guests = changes.flatMap((change) => cluster.guests.filter((guest) => isStartedBy(change, guest)))
+  return [...nodes, ...guests].map(({ name }) => name)
 }
 
 /** Plays a story without a watchdog, which needs neither a judge nor a morning. Returns the diary. */

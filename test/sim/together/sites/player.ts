@@ -1,11 +1,14 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import type { Edit } from '../../mutant.ts'
 import type { Comparison } from '../ordinary/measure.ts'
 import type { OrdinaryNight } from '../ordinary/nights.ts'
 import type { Night } from './night.ts'
 import type { Story } from './story.ts'
+
+export const ROOT = join(import.meta.dirname, '../../../..')
 
 export type Play = (story: Story) => Promise<Night>
 export type Job =
@@ -17,10 +20,10 @@ export class Player implements Disposable {
   readonly #child: ChildProcess
   readonly #ended = new AbortController()
 
-  /** The process loads the source with these edits. */
-  constructor(edits: readonly Edit[] = []) {
+  /** The process loads the source of the tree at `root`, with these edits. */
+  constructor(edits: readonly Edit[] = [], root = ROOT) {
     const env = { ...process.env, TZ: 'UTC', SOURCE_EDITS: JSON.stringify(edits) }
-    this.#child = fork(new URL('player-process.ts', import.meta.url), { env, execArgv: [] })
+    this.#child = fork(join(root, 'test/sim/together/sites/player-process.ts'), { env, execArgv: [] })
     this.#child.once('exit', (code, signal) => this.#ended.abort(`The simulation ended with ${signal ?? code}.`))
   }
 

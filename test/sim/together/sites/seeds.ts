@@ -1,4 +1,4 @@
-/** Parses a list such as `100-120` or `7,31-33`, which is the value of the environment variable `variable`. */
+/** Parses a list such as `100-120` or `7,31-33`, which is the value of the environment variable or option `variable`. */
 export function parseSeeds(variable: string, text: string): number[] {
   return text.split(',').flatMap((range) => {
     const [, first = '', last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? []

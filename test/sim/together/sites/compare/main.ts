@@ -1,0 +1,90 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { constants, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { missingRelease, unpackRelease } from '../../../../released/unpack.ts'
+import { SENTENCES } from '../episodes.ts'
+import { Player, ROOT } from '../player.ts'
+import { parseSeeds } from '../seeds.ts'
+import { drawStory, FIRST_COMMON_SEED, type Story } from '../story.ts'
+import { type Difference, findDifference } from './differences.ts'
+
+// `npm run compare` plays the same nights with this source and with that of a commit. CONTRIBUTING.md explains the list.
+const USAGE = 'Usage: npm run compare -- COMMIT [--seeds 7,100-120 | --story JSON | --story FILE] [--diaries]'
+const DEFAULT_SEEDS = `${FIRST_COMMON_SEED}-${FIRST_COMMON_SEED + 59}`
+const OPTIONS = {
+  seeds: { type: 'string' },
+  story: { type: 'string' },
+  diaries: { type: 'boolean', default: false },
+  help: { type: 'boolean' },
+} as const
+
+function readStory(text: string): Story {
+  const story: Story = JSON.parse(text.trimStart().startsWith('{') ? text : readFileSync(text, 'utf8'))
+  if (typeof story.site !== 'object' || !Array.isArray(story.episodes))
+    throw new Error('A story needs "site" and "episodes", as in {"site":{},"episodes":[[0,"hang","pve3"]]}.')
+  const unknown = story.episodes.find((episode) => !(episode[1] in SENTENCES))
+  if (unknown !== undefined) throw new Error(`${JSON.stringify(unknown)} is not an episode. episodes.ts lists them.`)
+  return story
+}
+
+function selectStories({ seeds, story }: { seeds?: string; story?: string }): Map<string, Story> {
+  if (seeds !== undefined && story !== undefined) throw new Error('Give either --seeds or --story.')
+  if (story !== undefined) return new Map([['The story', readStory(story)]])
+  return new Map(parseSeeds('--seeds', seeds ?? DEFAULT_SEEDS).map((seed) => [`Seed ${seed}`, drawStory(seed)]))
+}
+
+/** Returns a temporary tree with the commit's program and today's lab and harness, so that both meet the same world. */
+function unpackProgram(commit: string): string {
+  const missing = missingRelease(commit)
+  if (missing !== undefined) throw new Error(`The ${missing}. Check its name, or fetch it.`)
+  const root = mkdtempSync(join(tmpdir(), 'compare-'))
+  process.on('exit', () => rmSync(root, { recursive: true, force: true }))
+  unpackRelease(commit, root, ['src', 'deploy'])
+  for (const path of ['src/lab', 'test', 'scripts']) cpSync(join(ROOT, path), join(root, path), { recursive: true })
+  return root
+}
+
+async function compare(commit: string, stories: ReadonlyMap<string, Story>, printsDiaries: boolean) {
+  using oldPlayer = new Player([], unpackProgram(commit))
+  using newPlayer = new Player()
+  const differences: (Difference & { name: string })[] = []
+  for (const [name, story] of stories) {
+    const play = (player: Player, source: string) =>
+      player.play(story).catch(() => {
+        throw new Error(`${name} could not be played with ${source}. The simulation's error is above.`)
+      })
+    const [before, now] = await Promise.all([play(oldPlayer, commit), play(newPlayer, 'this source')])
+    const difference = findDifference(before, now)
+    console.error(`${name}: ${difference?.verdict ?? 'the same'}`)
+    if (difference !== undefined) differences.push({ name, ...difference })
+    if (printsDiaries && (difference !== undefined || stories.size === 1)) {
+      console.log([`\n=== ${name} with ${commit}`, ...before.diary].join('\n'))
+      console.log([`\n=== ${name} with this source`, ...now.diary].join('\n'))
+    }
+  }
+  return differences.toSorted((a, b) => a.rank - b.rank)
+}
+
+async function main(): Promise<void> {
+  const { values: options, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true })
+  if (options.help) return console.log(USAGE)
+  const [commit] = positionals
+  if (commit === undefined || positionals.length > 1) throw new Error('Name one commit.')
+  const stories = selectStories(options)
+  const differences = await compare(commit, stories, options.diaries)
+  for (const { name, verdict, lines } of differences) console.log([`\n${name} is ${verdict}:`, ...lines].join('\n  '))
+  const count = (verdict: string) => differences.filter((each) => each.verdict === verdict).length
+  const counts = ['worse', 'different', 'better'].map((verdict) => `${count(verdict)} ${verdict}`)
+  console.log(`\nAgainst ${commit}: ${counts.join(', ')}, ${stories.size - differences.length} the same`)
+  process.exitCode = count('worse') > 0 ? 1 : 0
+}
+
+// Without a handler, a signal would leave the temporary tree behind.
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.on(signal, () => process.exit(128 + constants.signals[signal]))
+
+await main().catch((error: Error) => {
+  console.error(`${error.message}\n${USAGE}`)
+  process.exitCode = 2
+})
