@@ -6,12 +6,12 @@ import { describeFinding } from './findings.ts'
 import type { Night } from './night.ts'
 import { onEveryCore } from './player.ts'
 import { parseSeeds } from './seeds.ts'
-import { drawStory } from './story.ts'
+import { drawStory, FIRST_COMMON_SEED } from './story.ts'
 import { summarize } from './summary.ts'
 import { countVariants } from './traits.ts'
 
 function drawSeedRange(count: number): string {
-  const first = randomInt(1_000, 1_000_000_000)
+  const first = randomInt(FIRST_COMMON_SEED, 1_000_000_000)
   return `${first}-${first + count - 1}`
 }
 

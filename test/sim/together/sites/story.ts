@@ -141,13 +141,25 @@ const FOR_GOOD = Number.POSITIVE_INFINITY
 const RECOVERY_MINUTES = 14
 const RESTORE_CHANCE = 0.2
 
+/** From this seed on, every third site is the commonest one, and batteries may sag. Lower seeds keep their stories. */
+export const FIRST_COMMON_SEED = 1_000_001
+const COMMONEST_SITE = { nodes: '1', watchdog: 'guest' } as const
+const SAG_CHANCE = 0.3
+
 /** The complications have their own random stream, so a change to them leaves the rest of each story as it is. */
 export function drawStory(seed: number): Story {
-  return complicate(drawPlainStory(seededRandom(seed)), seededRandom(~seed))
+  const random = seededRandom(seed)
+  return complicate(drawPlainStory(drawSiteOfSeed(seed, random), random), seededRandom(~seed))
 }
 
-function drawPlainStory(random: () => number): Story {
-  const site = drawSite(random)
+function drawSiteOfSeed(seed: number, random: () => number): SiteSpec {
+  if (seed < FIRST_COMMON_SEED) return drawSite(random)
+  const isCommonest = (seed - FIRST_COMMON_SEED) % 3 === 0
+  const gauge = random() < SAG_CHANCE ? 'sagging' : undefined
+  return drawSite(random, { ...(isCommonest && COMMONEST_SITE), gauge })
+}
+
+function drawPlainStory(site: SiteSpec, random: () => number): Story {
   const pick = <T>(all: readonly T[]) => all[Math.floor(random() * all.length)] as T
   // Nobody could tell the crash of a guest that does not start at boot from its shutdown.
   const guests = guestsOf(site).filter(({ onboot }) => onboot)

@@ -106,7 +106,7 @@ export type SiteSpec = Partial<Traits> & {
   readonly on?: Partial<Record<Service, string>>
   /** Older configurations have no `runsIn`, so the watchdog has to find its guest. Random sites do not draw this. */
   readonly runsIn?: 'missing'
-  /** How the UPSes lie. Random sites do not draw this either. */
+  /** How the UPSes lie. Random sites draw only `sagging`. */
   readonly gauge?: UpsGauge
   /** Older configurations ring for every critical alert. Random sites do not draw this. */
   readonly ring?: 'critical'
@@ -146,9 +146,10 @@ export function pickWeighted<Key extends string>(random: () => number, weights: 
   throw new Error('There is nothing to pick from.')
 }
 
-export function drawSite(random: () => number): SiteSpec {
+/** Draws every trait that is not `given`. */
+export function drawSite(random: () => number, given: SiteSpec = {}): SiteSpec {
   const drawn = Object.entries(VARIANTS).map(([trait, weights]) => [trait, pickWeighted<string>(random, weights)])
-  const spec: SiteSpec = Object.fromEntries(drawn)
+  const spec: SiteSpec = { ...Object.fromEntries(drawn), ...given }
   const nodes = nodesOf(spec)
   const on = SERVICES.map((service) => [service, nodes[Math.floor(random() * nodes.length)]])
   return normalize({ ...spec, on: Object.fromEntries(on) })
@@ -189,7 +190,7 @@ export function normalize(spec: SiteSpec): SiteSpec {
   const site: SiteSpec = {
     ...Object.fromEntries(kept),
     ...(spec.runsIn && { runsIn: spec.runsIn }),
-    ...(spec.gauge && { gauge: spec.gauge }),
+    ...(spec.gauge && upses !== 'none' && { gauge: spec.gauge }),
     ...(spec.ring && { ring: spec.ring }),
     ...(spec.application && { application: spec.application }),
     ...(spec.agent && { agent: spec.agent }),
