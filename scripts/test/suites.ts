@@ -94,13 +94,14 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/together/ordinary/predictions.test.ts': { PLAY_REMEDIES: '1' },
   'test/sim/problems/properties.test.ts': { PROBLEM_NIGHTS: '30' },
   'test/sim/together/all-features/nights.test.ts': { TOGETHER_NIGHTS: '67' },
-  'test/sim/together/sites/sites.test.ts': { SITE_SEEDS: '10-24,40001-40300' },
+  'test/sim/together/sites/sites.test.ts': { SITE_SEEDS: '10-24,40001-40300,1000001-1000150' },
   'test/sim/what-if/power.test.ts': { WHAT_IF_NIGHTS: '30' },
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },
   // These need no variable, because only `test:system` samples them.
   'test/sim/together/applications/long-causes.test.ts': {},
   'test/sim/together/power-failures/battery-plan.test.ts': {},
   'test/sim/together/sites/kept-stories.test.ts': {},
+  'test/sim/together/ordinary/table.test.ts': {},
   'test/sim/together/open-faults/power-failures.test.ts': {},
   'test/sim/together/power-failures/stay-up.test.ts': {},
 }

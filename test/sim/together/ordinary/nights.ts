@@ -24,6 +24,8 @@ export type OrdinaryNight = {
   readonly story: Story
   readonly course: Course
   readonly quiet?: Quiet
+  /** Whether a chore begins some seconds later, to meet another phase of the polls. */
+  readonly isShifted: boolean
 }
 
 /** Something that happens to a site, with the traits that it needs. `nodes` begins with the last node. */
@@ -108,5 +110,6 @@ export function buildNight(event: string, happening: Happening, setting: Setting
   const phase = quiet === undefined ? '' : ` +${delaySeconds}s`
   const course =
     COURSES[name + phase] ?? COURSES[name] ?? happening.course ?? (quiet === undefined ? 'repaired' : 'seen')
-  return { name: name + phase, story: { site: spec, episodes }, course, quiet }
+  const isShifted = quiet !== undefined && delaySeconds > 0
+  return { name: name + phase, story: { site: spec, episodes }, course, quiet, isShifted }
 }

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
 import { HOUR_MS } from '../../../../src/core/time.ts'
+import { sample } from '../../../support/sampling.ts'
 import { describeFinding } from '../sites/findings.ts'
 import { onEveryCore } from '../sites/player.ts'
 import { KNOWN_BREACHES, listBreaches } from './breaches.ts'
@@ -12,7 +13,8 @@ const FILE = new URL('table.md', import.meta.url)
 const MESSAGES_FILE = new URL('messages.txt', import.meta.url)
 const { NIGHTS = '', DIARY, UPDATE_GOLDEN } = process.env
 
-const CHOSEN = selectNights(NIGHTS)
+/** CI leaves the shifted nights to `test:deep`, except for one night of each chore. */
+const CHOSEN = sample(selectNights(NIGHTS), ({ name, isShifted }) => !isShifted || QUOTED_NIGHTS.includes(name))
 if (CHOSEN.length === 0) throw new Error(`NIGHTS=${NIGHTS} matches no night of table.md.`)
 
 const rows = parseTable(readFileSync(FILE, 'utf8'))

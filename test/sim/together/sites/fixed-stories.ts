@@ -1,8 +1,13 @@
+import type { Finding } from './findings.ts'
 import type { Story } from './story.ts'
 
+/** `broke` is the gravest kind of finding that the story guards against. It decides whether CI plays the story. */
+type FixedStory = Story & { readonly broke: Finding['kind'] }
+
 /** Stories that once broke a rule. Each must end without a finding, except for known failures. */
-export const FIXED_STORIES: Readonly<Record<string, Story>> = {
+export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
   'the plan does not start a node that its owner shut down just before the power failure': {
+    broke: 'started against its owner',
     site: { upses: 'one', timing: 'clock', outlets: 'unmetered' },
     episodes: [
       [0, 'shutdown', 'pve1'],
@@ -10,6 +15,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'no power cycle is promised, and the owner is warned, if the watchdog’s node would reset itself first': {
+    broke: 'cycle promised',
     site: { ha: 'yes', storage: 'nas', watchdog: 'guest', on: { watchdog: 'pve3' } },
     episodes: [
       [0, 'shutdown', 'pve2'],
@@ -17,6 +23,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'while one node waits for its power cycle, the risks say that a second failure would not be recovered': {
+    broke: 'blocked in silence',
     site: { watchdog: 'pair' },
     episodes: [
       [0.2, 'hang', 'pve1'],
@@ -24,6 +31,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'as soon as Ceph reports an error, the risks say that a hung node would not be recovered': {
+    broke: 'blocked in silence',
     site: { storage: 'ceph 3/2' },
     episodes: [
       [0.214, 'ceph fails'],
@@ -31,6 +39,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a shutdown belongs to the owner although its journal line is read on battery': {
+    broke: 'started against its owner',
     site: { version: '8.4', ha: 'yes', upses: 'one', timing: 'clock' },
     episodes: [
       [0, 'shutdown', 'pve1'],
@@ -38,6 +47,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that its owner shuts down right after an update has rebooted it is left off': {
+    broke: 'started against its owner',
     site: { nodes: '2', qdevice: 'outside', outlets: 'unmetered' },
     episodes: [
       [0.1, 'update'],
@@ -45,6 +55,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the owner is told of a damaged database while the name server is down': {
+    broke: 'not reported',
     site: { nameServer: 'guest' },
     episodes: [
       [0, 'guest crashes', 'pihole', 30],
@@ -52,6 +63,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that its owner shut down is left off by the instance that takes over': {
+    broke: 'started against its owner',
     site: { watchdog: 'pair', outlets: 'unmetered' },
     episodes: [
       [0, 'shutdown', 'pve3'],
@@ -59,6 +71,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that its owner has just started is not cut as soon as the hub of its outlet is back': {
+    broke: 'cut while booting',
     site: { upses: 'one', timing: 'clock', outlets: 'unmetered', hub: 'guest', bootSeconds: '590' },
     episodes: [
       [0, 'blackout', '', 17],
@@ -66,46 +79,57 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'an update does not reboot a node that a Ceph pool needs': {
+    broke: 'storage stopped',
     site: { storage: 'ceph 2/2' },
     episodes: [[0, 'update']],
   },
   'the plan keeps the watchdog’s container on a node of the first stage': {
+    broke: 'not restored',
     site: { upses: 'one', timing: 'clock', watchdog: 'guest', ha: 'yes', upsSetUp: 'later', on: { watchdog: 'pve3' } },
     episodes: [[0, 'blackout', '', 30]],
   },
   'the plan starts the other nodes while the router’s guest still waits for quorum': {
+    broke: 'not restored',
     site: { upses: 'one', timing: 'clock', router: 'guest', outlets: 'unmetered', on: { router: 'pve2' } },
     episodes: [[0, 'blackout', '', 20]],
   },
   'a hub that an update shuts down is not called critical': {
+    broke: 'called critical',
     site: { hub: 'guest', on: { hub: 'pve3' } },
     episodes: [[0, 'update']],
   },
   'a guest without "start at boot" that went down with its node is named, also when the node is back': {
+    broke: 'consequence not named',
     site: {},
     episodes: [[0, 'hang', 'pve3']],
   },
   'an HA guest on a local disk is neither promised to be moved nor called moved': {
+    broke: 'untrue',
     site: { ha: 'yes', bootSeconds: '360' },
     episodes: [[0, 'hang', 'pve3']],
   },
   'a guest that was lost together with the watchdog is named after their node has been restarted': {
+    broke: 'not reported',
     site: { nodes: '1', watchdog: 'guest' },
     episodes: [[0, 'hang', 'pve1']],
   },
   'the last running node is not called down after its owner has shut it down': {
+    broke: 'called critical',
     site: { nodes: '1' },
     episodes: [[0, 'shutdown', 'pve1']],
   },
   'the last running node is not power-cycled after such a shutdown, although it has no meter': {
+    broke: 'started against its owner',
     site: { nodes: '1', outlets: 'unmetered' },
     episodes: [[0, 'shutdown', 'pve1']],
   },
   'a guest that a blackout left off is named although Proxmox has forgotten its name': {
+    broke: 'not reported',
     site: {},
     episodes: [[0, 'blackout', '', 7]],
   },
   'a late message does not ask the owner to restart a host that is already booting': {
+    broke: 'unclear',
     site: {
       version: '7.4',
       ha: 'yes',
@@ -124,6 +148,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest is named although the database was lost while its node was down': {
+    broke: 'not reported',
     site: { outlets: 'unmetered' },
     episodes: [
       [0, 'hang', 'pve3'],
@@ -131,6 +156,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node is not called down by a watchdog that has not probed it since its own restart': {
+    broke: 'untrue',
     site: {
       version: '8.4',
       ha: 'yes',
@@ -149,14 +175,17 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest is named although the outage of its node is noticed only after the node has booted': {
+    broke: 'not reported',
     site: { version: '8.4', ha: 'yes', subnets: 'all nodes apart', bootSeconds: '120' },
     episodes: [[0, 'blackout', '', 10]],
   },
   'a single host is not cut while it boots after a blackout that only the on-time of its outlet shows': {
+    broke: 'cut while booting',
     site: { nodes: '1', watchdog: 'laptop', outlets: 'unmetered', bootSeconds: '590' },
     episodes: [[0, 'blackout', '', 0.2]],
   },
   'a new leader repeats what a stopped update needs from the owner': {
+    broke: 'not restored',
     site: {
       nodes: '1',
       version: '8.4',
@@ -176,6 +205,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'guests that started during a short return of mains are stopped again before their Ceph': {
+    broke: 'storage stopped',
     site: { storage: 'ceph 3/2', upses: 'one', timing: 'clock', battery: 'small', outlets: 'none' },
     episodes: [
       [0, 'blackout', '', 45],
@@ -183,10 +213,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the owner is told when the database of one instance of a pair is damaged': {
+    broke: 'not reported',
     site: { watchdog: 'pair' },
     episodes: [[0, 'database is damaged']],
   },
   'a node that its owner shuts down seconds after the plan has started it stays off': {
+    broke: 'started against its owner',
     site: { nodes: '4', version: '8.4', router: 'guest', upses: 'one', timing: 'clock', on: { router: 'pve3' } },
     episodes: [
       [2, 'blackout', '', 17],
@@ -196,6 +228,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a hung node without a meter is not cut when its owner, who was asked to, resets it along with another node': {
+    broke: 'cut while booting',
     site: {
       nodes: '2',
       qdevice: 'outside',
@@ -211,6 +244,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the plan does not cut a node without a meter again after it has asked the owner to press its button': {
+    broke: 'cut while booting',
     site: {
       nodes: '1',
       version: '8.4',
@@ -232,6 +266,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the guests of a node behind a failed router are not called down while the other nodes still see it': {
+    broke: 'untrue',
     site: {
       nodes: '2',
       version: '8.4',
@@ -256,6 +291,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that hangs after its owner has started it, while the plan waits for stable mains, is recovered': {
+    broke: 'not recovered',
     site: { nodes: '4', upses: 'one', timing: 'clock', battery: 'too small', upsd: 'guest', bootSeconds: '30' },
     episodes: [
       [0, 'blackout', '', 17],
@@ -264,6 +300,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'neither a node nor its guests are called down while the watchdog is cut off from all nodes': {
+    broke: 'untrue',
     site: {
       nodes: '2',
       qdevice: 'outside',
@@ -279,6 +316,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a reboot is reported although the watchdog, which went down with the node, is back only an hour later': {
+    broke: 'not reported',
     site: { nodes: '2', ha: 'yes', qdevice: 'guest', watchdog: 'guest', on: { watchdog: 'pve2' } },
     episodes: [
       [0, 'shutdown', 'pve1'],
@@ -286,6 +324,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node behind a router whose own node has failed is not called down': {
+    broke: 'untrue',
     site: {
       nodes: '4',
       version: '8.4',
@@ -313,6 +352,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest that crashed just before its storage failed is named': {
+    broke: 'not reported',
     site: { storage: 'nas guest', on: { nas: 'pve2' } },
     episodes: [
       [0, 'guest crashes', 'webshop', 30],
@@ -320,6 +360,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'nodes behind a router that is in maintenance are called neither down nor dead': {
+    broke: 'untrue',
     site: {
       version: '8.4',
       ha: 'yes',
@@ -340,6 +381,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the end of a power failure notifies of a guest that was lost just before it began': {
+    broke: 'not reported',
     site: {
       nodes: '2',
       qdevice: 'outside',
@@ -360,6 +402,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the last running node is recovered while the other one is shut down': {
+    broke: 'not recovered',
     site: { nodes: '2', qdevice: 'outside' },
     episodes: [
       [0, 'shutdown', 'pve2'],
@@ -367,14 +410,17 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the last running node is not cut while it boots after it has fenced itself': {
+    broke: 'cut while booting',
     site: { nodes: '2', ha: 'yes', storage: 'nas', bootSeconds: '360' },
     episodes: [[0, 'shutdown', 'pve1']],
   },
   'the HA maintenance of a drain that has ended does not hold a hung node': {
+    broke: 'not recovered',
     site: { storage: 'nas', ha: 'yes' },
     episodes: [[0, 'drain and bad boot', 'pve3']],
   },
   'the title of an ending does not say that a guest is down': {
+    broke: 'untrue',
     site: { upses: 'two', timing: 'clock', battery: 'small', outlets: 'unmetered', bootSeconds: '30' },
     episodes: [
       [0, 'disk fails', 'pve3'],
@@ -384,6 +430,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node is not called shut down before its first probe after a blackout': {
+    broke: 'untrue',
     site: {
       ha: 'yes',
       watchdog: 'guest',
@@ -403,6 +450,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest that was started while the watchdog was down is not called down': {
+    broke: 'untrue',
     site: {
       nodes: '2',
       qdevice: 'node',
@@ -417,6 +465,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node whose boot hangs after the plan has started it is recovered': {
+    broke: 'not recovered',
     site: { upses: 'one', timing: 'clock' },
     episodes: [
       [0, 'blackout', '', 9],
@@ -424,6 +473,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that its owner has shut down, or a guest on it, is not called critical': {
+    broke: 'called critical',
     site: { nodes: '2', qdevice: 'outside' },
     episodes: [
       [0, 'shutdown', 'pve2'],
@@ -431,6 +481,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'no power cycle is announced while no instance can lead': {
+    broke: 'untrue',
     site: { watchdog: 'pair' },
     episodes: [
       [0, 'etcd fails', '', 8],
@@ -438,10 +489,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a spare that hangs is recovered, although it draws only 6 W': {
+    broke: 'not recovered',
     site: { spare: 'yes', watts: '0.5 and 6' },
     episodes: [[0, 'hang', 'pve3']],
   },
   'a node that draws 8 W when off is recovered if it hangs in its boot after a power failure': {
+    broke: 'not recovered',
     site: { upses: 'one', timing: 'clock', watts: '8 and 45' },
     episodes: [
       [0, 'boot hangs', 'pve2'],
@@ -449,6 +502,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a hung node is recovered while the router’s node stays down, because its peers report it lost': {
+    broke: 'not recovered',
     site: { nodes: '5', router: 'guest' },
     episodes: [
       [0, 'shutdown', 'pve1'],
@@ -456,14 +510,17 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'without outlets, the owner is warned that nothing can wake the nodes behind a router that is their own guest': {
+    broke: 'not restored',
     site: { router: 'guest', subnets: 'all nodes apart', upses: 'one', timing: 'clock', outlets: 'none' },
     episodes: [[0, 'blackout', '', 17]],
   },
   'a node that was shut down is not reported as critical because of a meter that is named after another node': {
+    broke: 'called critical',
     site: { mapping: 'swapped, named' },
     episodes: [[0.2, 'shutdown', 'pve2']],
   },
   'a running node behind a router that has stopped is not called down when the router returns': {
+    broke: 'untrue',
     site: {
       nodes: '2',
       version: '7.4',
@@ -486,6 +543,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a new leader knows that the former one has power-cycled a node': {
+    broke: 'untrue',
     site: {
       nodes: '2',
       watchdog: 'pair',
@@ -501,14 +559,17 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'an update does not shut down a guest that may be the watchdog’s own': {
+    broke: 'not restored',
     site: { nodes: '1', watchdog: 'pod' },
     episodes: [[0, 'update']],
   },
   'a watchdog that does not know its node warns that the site may stay off after a power failure': {
+    broke: 'not restored',
     site: { nodes: '1', watchdog: 'pod', upses: 'one', timing: 'clock', primary: 'upsmon' },
     episodes: [[0, 'blackout', '', 17]],
   },
   'the owner is warned that the watchdog’s UPS is not turned off by a primary on the other UPS': {
+    broke: 'not restored',
     site: {
       nodes: '4',
       ha: 'yes',
@@ -526,6 +587,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0.418, 'blackout', '', 17]],
   },
   'nobody is left to post if the watchdog’s own node hangs in its boot after a power failure': {
+    broke: 'not restored',
     site: { nodes: '1', watchdog: 'guest', upses: 'one', timing: 'clock', battery: 'too small', bootSeconds: '590' },
     episodes: [
       [0, 'boot hangs', 'pve1'],
@@ -533,10 +595,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a shutdown that only the peers saw does not get the neighbour on a swapped cable cut': {
+    broke: 'cut while healthy',
     site: { mapping: 'swapped', guestStop: 'quickest' },
     episodes: [[0.05, 'shutdown', 'pve3']],
   },
   'a server that draws 14 W when off is started after a shutdown on battery that only its peers saw': {
+    broke: 'not started',
     site: { upses: 'one', timing: 'clock', watts: '14 and 90', guestStop: 'quickest' },
     episodes: [
       [0, 'blackout', '', 4],
@@ -544,10 +608,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a spare that sleeps at nearly its idle draw is left asleep': {
+    broke: 'started against its owner',
     site: { spare: 'yes', watts: '6.5 and 9' },
     episodes: [[0, 'sleep', 'pve3']],
   },
   'the last node is left off if it was shut down while the watchdog was stopped': {
+    broke: 'started against its owner',
     site: { nodes: '2', qdevice: 'outside', outlets: 'unmetered' },
     episodes: [
       [0.083, 'shutdown', 'pve2'],
@@ -556,6 +622,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a working node whose pveproxy fails after a reboot is called neither dead nor shut down': {
+    broke: 'untrue',
     site: {},
     episodes: [
       [0, 'reboot', 'pve2'],
@@ -563,6 +630,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that hangs after its dead pveproxy has been posted gets a new post': {
+    broke: 'not reported',
     site: { nodes: '1', outlets: 'none' },
     episodes: [
       [0.2, 'pveproxy fails', 'pve1', 15],
@@ -570,6 +638,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the router keeps running on the node that stays up, so the owner hears of nodes that stay off': {
+    broke: 'not restored',
     site: {
       watchdog: 'guest',
       upses: 'one',
@@ -581,6 +650,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     episodes: [[0, 'blackout', '', 8]],
   },
   'the owner is told of a reboot that hangs after only the peers saw the node leave': {
+    broke: 'not reported',
     site: { guestStop: 'quickest' },
     episodes: [
       [0, 'boot hangs', 'pve3'],
@@ -588,6 +658,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the owner is told of a last node that hung while the watchdog was stopped': {
+    broke: 'not reported',
     site: { nodes: '2', qdevice: 'outside' },
     episodes: [
       [0.1, 'shutdown', 'pve2'],
@@ -596,6 +667,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a hung node is recovered while the router’s node is wedged, if the other three have lost it': {
+    broke: 'not recovered',
     site: { nodes: '5', router: 'guest' },
     episodes: [
       [0.2, 'wedge', 'pve1'],
@@ -603,6 +675,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a spare that hangs during packet loss is reported, although its hub cannot rule out a blackout': {
+    broke: 'not reported',
     site: { spare: 'yes', hub: 'outside' },
     episodes: [
       [0, 'packet loss', '', 18],
@@ -610,22 +683,27 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a spare that falls asleep does not get its running neighbour cut if their cables are swapped': {
+    broke: 'cut while healthy',
     site: { spare: 'yes', mapping: 'swapped' },
     episodes: [[0.1, 'sleep', 'pve3']],
   },
   'a node that answers ping after a power cycle is not called down while its pveproxy fails': {
+    broke: 'untrue',
     site: { nodes: '1', onWedged: 'cycle' },
     episodes: [[0.1, 'pveproxy fails', 'pve1', 25]],
   },
   'a node that has lost its address is not cut through a hub that runs on it': {
+    broke: 'cut while healthy',
     site: { nodes: '1', router: 'guest', hub: 'guest' },
     episodes: [[0.2, 'address lost', 'pve1', 12]],
   },
   'a guest without "start at boot" is reported if it is killed for lack of memory': {
+    broke: 'not reported',
     site: { nodes: '1' },
     episodes: [[0.2, 'guest killed', 'minecraft']],
   },
   'a guest without "start at boot" is not forgotten if blackouts stop the watchdog again and again': {
+    broke: 'not reported',
     site: { version: '8.4', watts: '25 and 140', rescue: 'installed', hub: 'guest' },
     episodes: [
       [0.375, 'packet loss', '', 15],
@@ -635,6 +713,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a short silence is not said to have ended with the power cycle of an earlier hang': {
+    broke: 'untrue',
     site: {},
     episodes: [
       [0.2, 'hang', 'pve3'],
@@ -642,10 +721,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the guest of a silent spare is not said to stay down, because the spare may turn out to have failed': {
+    broke: 'untrue',
     site: { nodes: '2', spare: 'yes', outlets: 'unmetered' },
     episodes: [[0.2, 'sleep', 'pve2']],
   },
   'a hung node that the plan has power-cycled is not said to have come back without a power cycle': {
+    broke: 'untrue',
     site: {
       nodes: '2',
       qdevice: 'outside',
@@ -660,6 +741,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a queued message does not call a node down that came back while the watchdog was stopped': {
+    broke: 'untrue',
     site: { nodes: '1', router: 'guest', upses: 'one', timing: 'clock', upsd: 'node', bootSeconds: '360' },
     episodes: [
       [0.056, 'hang', 'pve1'],
@@ -667,6 +749,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'an old repair is not announced again when another guest of that failure is refused once more': {
+    broke: 'untrue',
     site: {
       version: '8.4',
       ha: 'yes',
@@ -687,6 +770,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a summary does not say that a guest was brought back if it has been lost again': {
+    broke: 'resolved too early',
     site: {
       nodes: '2',
       ha: 'yes',
@@ -703,6 +787,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a single node’s shutdown is remembered if the watchdog restarts while the guests are stopping': {
+    broke: 'started against its owner',
     site: { nodes: '1', guestStop: 'slow', outlets: 'unmetered' },
     episodes: [
       [0.1, 'shutdown', 'pve1'],
@@ -710,6 +795,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node whose pveproxy did not return from a reboot stays off when its owner then shuts it down': {
+    broke: 'started against its owner',
     site: { watts: '32 and 140', bootSeconds: '360' },
     episodes: [
       [0.499, 'reboot', 'pve3'],
@@ -718,6 +804,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a single node that was shut down while the watchdog was stopped stays off': {
+    broke: 'started against its owner',
     site: { nodes: '1', watts: '14 and 90' },
     episodes: [
       [0, 'stop watchdog', '', 5],
@@ -725,26 +812,32 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'an update does not wait for the vote of a QDevice whose guest it has shut down': {
+    broke: 'not restored',
     site: { nodes: '4', qdevice: 'guest', on: { qdevice: 'pve2' } },
     episodes: [[0.5, 'update']],
   },
   'a shutdown is not called unfinished if the node draws 6.5 W in standby and 9 W while it runs': {
+    broke: 'called critical',
     site: { watts: '6.5 and 9', guestStop: 'slow' },
     episodes: [[0.9, 'shutdown', 'pve3']],
   },
   'a container is not started on the empty mount point of a late share': {
+    broke: 'started on an empty mount',
     site: { nodes: '1', bindMount: 'storage' },
     episodes: [[0.2, 'blackout', '', 2]],
   },
   'a container is not started on the empty folder of a directory storage': {
+    broke: 'started on an empty mount',
     site: { nodes: '1', bindMount: 'directory' },
     episodes: [[0.2, 'blackout', '', 2]],
   },
   'a container that binds a path of unknown origin waits for the shares': {
+    broke: 'started on an empty mount',
     site: { nodes: '1', bindMount: 'other path' },
     episodes: [[0.2, 'blackout', '', 2]],
   },
   'the plan does not start a container on an empty mount': {
+    broke: 'started on an empty mount',
     site: { nodes: '1', upses: 'one', timing: 'clock', bindMount: 'storage' },
     episodes: [
       [0, 'nas is slow', '', 25],
@@ -752,6 +845,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the plan does not start a guest that its owner was shutting down when its stage began': {
+    broke: 'started against its owner',
     site: { upses: 'one', timing: 'clock', guestStop: 'slow' },
     episodes: [
       [0, 'blackout', '', 10],
@@ -759,6 +853,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest is not started if Proxmox has given its memory to another one': {
+    broke: 'started without room',
     site: { nodes: '1', memory: 'tight' },
     episodes: [
       [0.2, 'memory given away'],
@@ -766,6 +861,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'no guest is started in a boot in which the owner has masked pve-guests': {
+    broke: 'started against its owner',
     site: { nodes: '1' },
     episodes: [
       [0, 'guests masked', 'pve1'],
@@ -773,6 +869,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'no guest is started after the owner has stopped the bulk start': {
+    broke: 'started against its owner',
     site: { nodes: '1' },
     episodes: [
       [0, 'bulk start stopped', 'pve1', 8],
@@ -780,6 +877,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest that a crash took down is still lost if its node reboots cleanly before the watchdog runs again': {
+    broke: 'not reported',
     site: {},
     episodes: [
       [0, 'stop watchdog', '', 8],
@@ -788,6 +886,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'no guest is started while the boot gate waits': {
+    broke: 'started before the gate',
     site: { nodes: '1', bindMount: 'folder', bootGate: 'installed' },
     episodes: [
       [0, 'nas is slow', '', 12],
@@ -795,6 +894,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a container is not started beside a copy with its fixed address': {
+    broke: 'started twice',
     site: { address: 'fixed' },
     episodes: [
       [0.2, 'hang', 'pve3'],
@@ -802,6 +902,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a VM that its owner had paused stays off after a crash': {
+    broke: 'started against its owner',
     site: { nodes: '1' },
     episodes: [
       [0.2, 'guest paused', 'minecraft'],
@@ -809,6 +910,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a start that the owner has cancelled is not tried again': {
+    broke: 'started against its owner',
     site: { nodes: '1' },
     episodes: [
       [0, 'start cancelled', 'minecraft', 8],
@@ -816,6 +918,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest that was powered off while pvestatd was dead stays off after a crash': {
+    broke: 'started against its owner',
     site: { nodes: '1' },
     episodes: [
       [0.2, 'pvestatd dies', 'pve1'],
@@ -824,6 +927,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that reboots after a panic is left to boot if its meter has seen a slow boot before': {
+    broke: 'cut while booting',
     site: { nodes: '1', bootSeconds: '240' },
     episodes: [
       [0, 'reboot', 'pve1'],
@@ -831,6 +935,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a wedged node that HA has reset is left to boot if its meter has seen a slow boot before': {
+    broke: 'cut while booting',
     site: { ha: 'yes', bootSeconds: '120' },
     episodes: [
       [0, 'reboot', 'pve3'],
@@ -838,10 +943,12 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a guest with "start at boot" that its owner has shut down is not called critical': {
+    broke: 'called critical',
     site: { nodes: '1' },
     episodes: [[15, 'guest shutdown', 'postgres']],
   },
   'a shutdown that the watchdog missed in a network outage is told as a part of that outage': {
+    broke: 'called critical',
     site: { ha: 'yes', watchdog: 'guest' },
     episodes: [
       [0.164, 'network fails', '', 15],
@@ -849,6 +956,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a node that hangs while the problem of a blackout is still open is reported': {
+    broke: 'not reported',
     site: { meter: 'slow', mapping: 'swapped, named', bootSeconds: '360' },
     episodes: [
       [0.103, 'blackout', '', 2],
@@ -856,6 +964,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'no node fences itself if two UPSes report the return of mains power one after the other': {
+    broke: 'fenced itself',
     site: {
       nodes: '4',
       version: '7.4',
@@ -880,6 +989,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a later blackout does not restart the clock of a guest that waits for its start': {
+    broke: 'not rung',
     site: { guestStop: 'slow', outlets: 'unmetered', firmware: 'stays off', memory: 'tight' },
     episodes: [
       [0.449, 'memory given away'],
@@ -889,6 +999,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a pod does not promise the cut of a node whose guests are all stopped': {
+    broke: 'cycle promised',
     site: { nodes: '5', version: '7.4', ha: 'yes', watchdog: 'pod' },
     episodes: [
       [0.045, 'start cancelled', 'minecraft', 25],
@@ -897,6 +1008,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a former leader gives no all-clear while the new one waits for a stuck VM': {
+    broke: 'resolved too early',
     site: { watchdog: 'pair', upses: 'one', agent: 'webshop' },
     episodes: [
       [0, 'guest sticks', 'webshop'],
@@ -904,6 +1016,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'the guests of a node that the plan shut down without quorum come back once quorum does': {
+    broke: 'not restored',
     site: { router: 'guest', upses: 'one' },
     episodes: [
       [0.376, 'shutdown', 'pve2'],
@@ -913,6 +1026,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'an application that does not come up after a long outage of its node rings 15 minutes after the boot': {
+    broke: 'not rung',
     site: { nodes: '1', hub: 'guest', application: { guest: 'postgres', restart: false } },
     episodes: [
       [0, 'application breaks', 'postgres'],
@@ -921,6 +1035,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'an application whose start a second blackout has interrupted rings 15 minutes after the last boot': {
+    broke: 'not rung',
     site: { application: { guest: 'webshop', restart: false } },
     episodes: [
       [0, 'application breaks', 'webshop'],
@@ -929,6 +1044,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a VM that sticks in its boot gets a post, although the owner was woken for its node': {
+    broke: 'not reported',
     site: { nodes: '2', application: { guest: 'wiki', restart: false } },
     episodes: [
       [0, 'guest sticks', 'wiki'],
@@ -937,6 +1053,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a restart of the watchdog gives no all-clear while a VM is stuck in its boot': {
+    broke: 'resolved too early',
     site: { agent: 'wiki' },
     episodes: [
       [0, 'guest sticks', 'wiki'],
@@ -945,6 +1062,7 @@ export const FIXED_STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   'a minute without etcd gives no all-clear while a VM is stuck in its boot': {
+    broke: 'resolved too early',
     site: { watchdog: 'pair', upses: 'one', agent: 'webshop' },
     episodes: [
       [0, 'guest sticks', 'webshop'],
