@@ -8,12 +8,13 @@ import { CutRules } from './cut-rules.ts'
 import type { Finding, Report } from './findings.ts'
 import { checkGuestStarts, checkHarmfulStarts } from './guest-rules.ts'
 import { LastMessageRules } from './last-message-rules.ts'
-import { MessageRules, saysTrouble } from './message-rules.ts'
+import { MessageRules } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
 import { isQuietTime } from './quiet-hours.ts'
 import { RingRules } from './ring-rules.ts'
 import type { SiteSpec } from './traits.ts'
+import { saysTrouble } from './wording.ts'
 
 /** Something that the watchdog has stopped or set, with the words that would tell the owner that it is still so. */
 type Leftover = { readonly subject: string; readonly state: string; readonly words: RegExp; readonly sinceMs: number }

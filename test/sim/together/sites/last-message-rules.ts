@@ -7,8 +7,9 @@ import { serviceAddress } from './build.ts'
 import type { Absence, Chronicle, Cut } from './chronicle.ts'
 import { UNSEEN_MS } from './cut-rules.ts'
 import type { Report } from './findings.ts'
-import { CHANNELS, canSend, isStanding, word } from './message-rules.ts'
+import { CHANNELS, canSend, isStanding } from './message-rules.ts'
 import { type SiteSpec, traitsOf } from './traits.ts'
+import { word } from './wording.ts'
 
 const POWER_FAILURE = /power fail|battery|mains/i
 

@@ -1,7 +1,7 @@
 import type { MessageAlert } from '../../../../src/core/alerts/message.ts'
 import { findAlertDefinition } from '../../../../src/core/alerts/own/catalog.ts'
 import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
-import type { Cluster, ClusterNode, Host } from '../../../../src/lab/world/index.ts'
+import type { Cluster, ClusterNode, Guest, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { APPLICATION_ALERTS, hasDeadApplication, mayBeStarting } from './applications.ts'
@@ -11,6 +11,7 @@ import type { Report } from './findings.ts'
 import { isQuietTime } from './quiet-hours.ts'
 import { LAG_MS, StatementRules } from './statement-rules.ts'
 import type { SiteSpec } from './traits.ts'
+import { listCountedGuests, saysTrouble, word } from './wording.ts'
 
 /** A fault must be posted within this time, counting only while a watchdog runs, can see it and has a route out. */
 const DEADLINE_MS = 20 * MINUTE_MS
@@ -40,22 +41,14 @@ type Fault = {
 }
 type OpenFault = Fault & { readonly sinceMs: number; waitedMs: number; isPosted: boolean }
 
-export const word = (name: string) => new RegExp(`\\b${name}\\b`)
-const TROUBLE =
-  'down|off|dead|hung|wedged|frozen|stuck|no sign of life|stopped|was killed|rebooted|restarted|fenced|lost|left|not (?:\\w+ )?(?:respond|com|start|run|back)|power-cycl|cannot|given up'
-
-/** Matches a sentence which says that something is wrong with a node or guest. Naming it as a place is not enough. */
-export function saysTrouble(name: string): RegExp {
-  const subject = `(?<!\\b(?:(?<!given up )on|from|to|via) )\\b${name}\\b`
-  const sameSentence = '(?:(?!\\. )[^\\n])*'
-  return new RegExp(`${subject}${sameSentence}\\b(?:${TROUBLE})|\\b(?:${TROUBLE})${sameSentence}${subject}`, 'i')
-}
-
 const textOf = ({ summary, description }: MessageAlert) => `${summary}\n${description}`
 /** The manual says that an HA guest without another node is reported, even after a clean shutdown. */
 const isManaged = ({ guests, ha }: Cluster, name: string) =>
   guests.some((guest) => guest.name === name && ha.services.some((service) => service.guest === guest.id))
 export const isStanding = ({ labels }: MessageAlert) => STANDING.test(labels.alertname ?? '')
+const listReports = ({ message }: Arrival) =>
+  message.alerts.filter((alert) => !alert.planned && !isStanding(alert)).map(textOf)
+const says = (post: Arrival, words: RegExp) => listReports(post).some((text) => words.test(text))
 
 /** Reports whether a watchdog runs and has a route out. */
 export function canSend({ network, watchdogs }: Site): boolean {
@@ -72,6 +65,8 @@ export class MessageRules {
   readonly #upsd: string
   readonly #statements: StatementRules
   readonly #faults = new Map<string, OpenFault>()
+  /** The guests that each post has counted as "N more". */
+  readonly #countedGuests = new Map<Arrival, readonly Guest[]>()
   readonly #ranAtMs = new Map<string, number>()
   /** A failed disk stays on this list when it drops off its node's. */
   readonly #failedDisks = new Map<Disk, string>()
@@ -96,10 +91,18 @@ export class MessageRules {
 
   /** Reports whether the readers of both channels were notified, since a time, by a message with these words. */
   wasPosted(words: RegExp, sinceMs: number): boolean {
-    const says = ({ atMs, message }: Arrival) =>
-      atMs >= sinceMs &&
-      message.alerts.some((alert) => !alert.planned && !isStanding(alert) && words.test(textOf(alert)))
-    return CHANNELS.every((channel) => this.#audience.on(channel, 'post').some(says))
+    return this.#hasPost(sinceMs, (post) => says(post, words))
+  }
+
+  #hasPost(sinceMs: number, isMatch: (post: Arrival) => boolean): boolean {
+    return CHANNELS.every((channel) =>
+      this.#audience.on(channel, 'post').some((post) => post.atMs >= sinceMs && isMatch(post)),
+    )
+  }
+
+  #wasReported({ subject, words, told = words, sinceMs }: OpenFault): boolean {
+    const counts = (post: Arrival) => this.#countedGuests.get(post)?.some(({ name }) => name === subject) === true
+    return this.#hasPost(sinceMs, (post) => says(post, told) || counts(post)) || this.#isKnownToBeDown(subject)
   }
 
   inspect(): void {
@@ -112,7 +115,7 @@ export class MessageRules {
     for (const fault of current) {
       const open = { sinceMs: nowMs, waitedMs: 0, isPosted: false, ...earlier.get(fault.subject), ...fault }
       this.#faults.set(fault.subject, open)
-      open.isPosted ||= this.wasPosted(open.told ?? open.words, open.sinceMs) || this.#isKnownToBeDown(open.subject)
+      open.isPosted ||= this.#wasReported(open)
       if (!canSend(this.#site) || !this.#isAwaited(open)) continue
       open.waitedMs += nowMs - this.#inspectedAtMs
       if (open.isInGrace || isQuietTime(this.#spec, nowMs))
@@ -123,6 +126,8 @@ export class MessageRules {
     this.#inspectedAtMs = nowMs
     this.#statements.inspect()
     for (const arrival of this.#audience.arrivals.slice(this.#readCount)) {
+      const down = this.#site.cluster.guests.filter(({ name }) => this.#faults.has(name))
+      this.#countedGuests.set(arrival, listCountedGuests(listReports(arrival).join('\n'), down))
       for (const alert of arrival.message.alerts) {
         this.#statements.check(alert)
         this.#checkAdvice(alert)
@@ -199,11 +204,8 @@ export class MessageRules {
     const faults: Fault[] = []
     const add = (subject: string, state: string, words: RegExp, alerts: RegExp, isVisible = true) =>
       faults.push({ subject, state, words, alerts, isVisible })
-    // A post counts the guests beyond five.
-    const orCount = (name: string) =>
-      cluster.guests.some((guest) => guest.name === name) ? `(?:${name}|\\d+ more(?! alert))` : name
     const addAbsence = (name: string, state: string, alerts: RegExp, isVisible: boolean) =>
-      faults.push({ subject: name, state, words: word(name), told: saysTrouble(orCount(name)), alerts, isVisible })
+      faults.push({ subject: name, state, words: word(name), told: saysTrouble(name), alerts, isVisible })
     const isFaulty = (by = '') => by === 'fault' || by === 'power'
     for (const node of cluster.nodes) {
       const { name, host, quorate, health } = node

@@ -5,9 +5,10 @@ import { isApplicationDown, mayBeStarting } from './applications.ts'
 import { isRing, isUnresolved } from './arrivals.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
-import { CHANNELS, canSend, word } from './message-rules.ts'
+import { CHANNELS, canSend } from './message-rules.ts'
 import { LAG_MS } from './statement-rules.ts'
 import { type SiteSpec, traitsOf } from './traits.ts'
+import { word } from './wording.ts'
 
 /** Only the time counts in which the mains are on and a message can leave. */
 const DEADLINE_MS = 20 * MINUTE_MS
