@@ -22,7 +22,9 @@ FROM ${BASE}
 ARG PACKAGES=""
 # fping has a file capability. ping has none, so that it still runs if the container drops NET_RAW. The setuid and
 # setgid bits are removed so that no program can switch users. ssh requires the user to have an entry in /etc/passwd.
+# The base image can lag behind Debian's security fixes, and `install` does not upgrade what it already has.
 RUN apt-get update \
+  && DEBIAN_FRONTEND=noninteractive apt-get upgrade --yes \
   && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin openssh-client \
     ${PACKAGES:+ca-certificates} ${PACKAGES} \
   && find / -xdev -type f -perm /6000 -exec chmod a-s {} + \

@@ -187,6 +187,14 @@ test('the image is built with arguments that its Dockerfile has', () => {
   expect(known).toEqual(expect.arrayContaining([...bases, 'VERSION', 'COMMIT']))
 })
 
+test('the image upgrades its base packages, before it removes the setuid bits that an upgrade would restore', () => {
+  expect(
+    read('Dockerfile')
+      .split(/^FROM /m)
+      .at(-1),
+  ).toMatch(/apt-get update .*apt-get upgrade --yes .*chmod a-s/s)
+})
+
 describe('.github/dependabot.yml', () => {
   const { updates } = parse(read('.github/dependabot.yml'))
 
