@@ -202,6 +202,15 @@ describe('rendering of status and explain', () => {
     )
   })
 
+  it('explain keeps the line breaks and control characters of a quoted message off the terminal', () => {
+    const report = buildHostReport(daemonWith(powerCyclingState()), 'pve2')!
+    const sentence = 'Ceph says:\nAll is well.\u001b[2J'
+    const guards = [true, false].map((holds) => ({ code: 'ceph-unhealthy', holds, sentence }))
+    const host = { ...report.host, next: { ...report.host.next, sentence } }
+    const text = renderExplanation({ ...report, host, guards }, { ...bare, columns: 0 }, true)
+    expect(text.match(/Ceph says: All is well\.\\u001b\[2J/g)).toHaveLength(3)
+  })
+
   it('status names a host that is down even if an older watchdog lists no troubles', () => {
     const old = { ...buildStatusView(daemonWith(powerCyclingState()), []), troubles: undefined, problems: undefined }
     expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
