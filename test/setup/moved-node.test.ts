@@ -173,6 +173,15 @@ test('a member has moved if another server has its old address', async () => {
   expect(site.written()).toEqual(expected)
 })
 
+test('a lone node has not moved if another server has its old address, which may be its reinstalled original', async () => {
+  const { site, old } = await openMovedSite()
+  await listen(createHttpsServer(selfSigned('other')), old)
+  const before = site.written()
+  await site.setup('proxmox', { ...site.asRoot(), tokenId: 'watchdog@pve!clone' })
+  const { hosts, proxmox } = site.written()
+  expect([hosts[0], proxmox[0]]).toEqual([before.hosts[0], before.proxmox[0]])
+})
+
 test('two members that have swapped their addresses keep their own outlet and upsd', async () => {
   const { site, expected, old } = await openMovedSite({}, 'pve3')
   const [second, third] = [site.address('pve2'), site.address('pve3')]
