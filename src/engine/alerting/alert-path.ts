@@ -4,6 +4,7 @@ import { selectReceivers } from '../../core/alerts/routing/routing.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { ProblemMemory } from '../../core/problems/grouping/types.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
+import { getRoundState } from '../../core/state/initial.ts'
 import type { AlertStore, ChannelQueue, DeliveryQuery, DueTimeLimits, IncidentQuery } from '../../ports/alert-store.ts'
 import {
   type Alerting,
@@ -85,7 +86,7 @@ export class AlertPath implements Alerting {
   readonly #dispatcher: Dispatcher
   readonly #stormDetector = new StormDetector()
   #running: Promise<void> = Promise.resolve()
-  #started = false
+  #isRecovered = false
 
   constructor(deps: AlertPathDeps) {
     this.#deps = deps
@@ -112,6 +113,7 @@ export class AlertPath implements Alerting {
       random,
       log,
       queueJob: (channel, job) => queueJob(channel, job) === true,
+      canStore: () => this.#canStore(),
     })
     this.#testMessageSender = new TestMessageSender({
       clock,
@@ -167,9 +169,10 @@ export class AlertPath implements Alerting {
 
   /**
    * Recovers the state of the previous process and starts the pipeline. Recovery is retried until the store is
-   * writable.
+   * writable. Meanwhile the channels send from memory.
    */
   start(): void {
+    this.#workers.applySetup(this.#setup)
     this.#running = this.#run()
   }
 
@@ -195,9 +198,7 @@ export class AlertPath implements Alerting {
     this.#muting.invalidate()
     this.#relay.setPeer(this.#deps.peer)
     this.#uplink.pruneChannels(this.#setup.isPresent)
-    // Nothing is sent before startup has finished, because the deliveries of the previous process have not been
-    // recovered yet.
-    if (this.#started) this.#workers.applySetup(this.#setup, new Map())
+    this.#workers.applySetup(this.#setup)
     this.#drills.applySettings(this.#deps.drill)
     this.#mutingSweep.schedule('firing')
     this.#firstChannelBackfill.inspect()
@@ -213,21 +214,27 @@ export class AlertPath implements Alerting {
   async flush(limitMs = FLUSH_TIMEOUT_MS): Promise<void> {
     const { clock, store } = this.#deps
     const { signal } = this.#closing
-    if (!this.#started || signal.aborted) return
+    if (signal.aborted) return
     const startMs = clock.now().monoMs
-    this.#dispatcher.drainInbox()
-    this.#endDelays()
-    this.#dispatcher.dispatchNow()
-    // The posts that the problems have just queued have a delay of their own.
-    this.#endDelays()
-    for (const { channel } of store.queues()) this.#workers.wake(channel, true)
+    if (this.#isRecovered) this.#expediteStoredMessages()
     const isAwaited = ({ channel, queued }: ChannelQueue) => {
       const isKnownToFail = this.#workers.get(channel)?.health.told === true
       return (
         queued > 0 && clock.now().monoMs - startMs < (isKnownToFail ? Math.min(limitMs, FLUSH_TIMEOUT_MS) : limitMs)
       )
     }
-    while (!signal.aborted && store.queues().some(isAwaited)) await clock.sleep(FLUSH_POLL_MS, signal)
+    const isSendingStored = () => this.#isRecovered && store.queues().some(isAwaited)
+    const isSendingDirectly = () => this.#workers.hasDirectWork() && clock.now().monoMs - startMs < limitMs
+    while (!signal.aborted && (isSendingStored() || isSendingDirectly())) await clock.sleep(FLUSH_POLL_MS, signal)
+  }
+
+  #expediteStoredMessages(): void {
+    this.#dispatcher.drainInbox()
+    this.#endDelays()
+    this.#dispatcher.dispatchNow()
+    // The posts that the problems have just queued have a delay of their own.
+    this.#endDelays()
+    for (const { channel } of this.#deps.store.queues()) this.#workers.wake(channel, true)
   }
 
   #endDelays(): void {
@@ -407,14 +414,19 @@ export class AlertPath implements Alerting {
     this.#hookCounts.increment(hook, result)
   }
 
+  #canStore(): boolean {
+    const site = this.#setup.site?.()
+    return this.#isRecovered && (site === undefined || getRoundState(site.state).storeOk)
+  }
+
   async #run(): Promise<void> {
     const { clock } = this.#deps
     for (;;) {
       const recovered = recoverState(this.#transactions, this.#deps.store, this.#removedChannels)
       if (recovered !== undefined) {
-        this.#started = true
+        this.#isRecovered = true
         this.#dispatcher.drainInbox()
-        this.#workers.applySetup(this.#setup, recovered.channels)
+        this.#workers.openOutboxes(recovered.channels)
         this.#drills.start(recovered.drill)
         this.#resolveStaleChannelAlerts()
         break

@@ -56,6 +56,8 @@ export class ChannelWorker {
   #pauseRequestedByService = false
   #lastAttemptMs = Number.NEGATIVE_INFINITY
   #networkFaults = 0
+  #isOutboxOpen = false
+  #isRunningJob = false
   #closed = false
   #running: Promise<void> = Promise.resolve()
   /** The notifier call that is currently in flight. */
@@ -97,14 +99,25 @@ export class ChannelWorker {
     return { delivered: this.#deliveredCount, failures: Object.fromEntries(this.#failures) }
   }
 
-  /** Starts the worker. `storedHealth` is the channel health that the previous process stored. */
-  start(storedHealth: unknown): void {
+  /** Whether a direct job is running or due. */
+  get hasDirectWork(): boolean {
+    return this.#isRunningJob || this.#findDueJob() !== undefined
+  }
+
+  /** Starts the worker. It runs only direct jobs, which need no store, until `openOutbox` is called. */
+  start(): void {
+    this.#running = this.#run()
+  }
+
+  /** Begins to send the stored deliveries. `storedHealth` is the channel health that the previous process stored. */
+  openOutbox(storedHealth: unknown): void {
     const wallMs = this.#deps.transactions.nowMs()
     const health = parseStoredHealth(storedHealth, wallMs, MAX_DELIVERY_WAIT_MS)
     this.#outbox.begin(health)
     this.#pausedUntilMs = this.#nowMs() + Math.max(0, (health.pausedUntilMs ?? wallMs) - wallMs)
     this.#pauseRequestedByService = health.pausedUntilMs !== undefined
-    this.#running = this.#run()
+    this.#isOutboxOpen = true
+    this.#sleeper.wake()
     this.#resender.begin()
   }
 
@@ -130,7 +143,7 @@ export class ChannelWorker {
   async replaceNotifier(channel: ChannelPolicy, notifier: Notifier): Promise<void> {
     this.#channel = channel
     this.#notifier = notifier
-    this.#resender.begin()
+    if (this.#isOutboxOpen) this.#resender.begin()
     // Retry immediately, because any earlier failures may have been caused by the old configuration.
     this.#tryNow()
     await this.#callInFlight
@@ -190,27 +203,35 @@ export class ChannelWorker {
    */
   async #processNext(): Promise<number> {
     const nowMs = this.#nowMs()
-    const job = this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
+    const job = this.#findDueJob()
     const pauseMs = this.#pausedUntilMs - nowMs
     if (job === undefined && pauseMs > 0) return Math.min(pauseMs, this.#nextJobDelayMs(nowMs))
     const rateLimitDelayMs = this.#rateLimitDelayMs()
     if (rateLimitDelayMs > 0) return rateLimitDelayMs
     if (job === undefined) return Math.min(await this.#deliver(), this.#nextJobDelayMs(this.#nowMs()))
-    this.#jobs = this.#jobs.filter((queuedJob) => queuedJob !== job)
     await this.#runJob(job)
     return 0
   }
 
+  #findDueJob(): DirectJob | undefined {
+    const nowMs = this.#nowMs()
+    return this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
+  }
+
   async #runJob(job: DirectJob): Promise<void> {
+    this.#jobs = this.#jobs.filter((queuedJob) => queuedJob !== job)
+    this.#isRunningJob = true
     try {
       await job.run(this.#directSender())
     } catch (error) {
       this.#reportInternalError(error, `A message to ${this.#channel.name} was not sent because of an internal error.`)
       job.cancel()
     }
+    this.#isRunningJob = false
   }
 
   async #deliver(): Promise<number> {
+    if (!this.#isOutboxOpen) return MAX_IDLE_SLEEP_MS
     const prepared = await this.#outbox.claimNext()
     if (prepared === 'unwritable') return STORE_RETRY_MS
     if (prepared === 'internal-error') return ERROR_PAUSE_MS
@@ -255,10 +276,12 @@ export class ChannelWorker {
         this.#pauseRequestedByService = attemptResult.isPauseRequested
         return
       }
-      // The attempt's result could not be stored. Keep retrying the write, and send no other message until it succeeds.
+      // The attempt's result could not be stored. Keep retrying the write, and run only direct jobs until it succeeds.
       if (this.#closed) return
       this.#sleeper.arm()
-      await this.#sleeper.sleep(STORE_RETRY_MS)
+      const job = this.#findDueJob()
+      if (job !== undefined && this.#rateLimitDelayMs() === 0) await this.#runJob(job)
+      else await this.#sleeper.sleep(STORE_RETRY_MS)
     }
   }
 

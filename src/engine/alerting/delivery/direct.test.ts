@@ -13,6 +13,12 @@ import { MemoryAlertStore } from '../../../../test/support/engine/alert-store.ts
 const CHANNELS = [channelPolicy('chat'), channelPolicy('mail'), channelPolicy('siren', { local: true })]
 const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat'], ['mail']] })] }
 
+function startWithoutStore() {
+  const store = new MemoryAlertStore()
+  store.isFull = true
+  return new AlertHarness({ store }).start()
+}
+
 describe('while the state cannot be written', () => {
   test('while the store is not writable, own alerts are sent from memory and not repeated afterwards', async () => {
     const bench = await new AlertHarness({ policy: POLICY }).start()
@@ -84,12 +90,63 @@ describe('while the state cannot be written', () => {
     await bench.stop()
   })
 
-  test('the alert path waits at startup until the store is writable', async () => {
-    const store = new MemoryAlertStore()
-    store.isFull = true
-    const bench = await new AlertHarness({ store }).start()
+  test('a result that cannot be stored does not hold back the alert about the store', async () => {
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').respond = () => {
+      bench.store.isFull = true
+      return undefined
+    }
+    await bench.path.accept([alertUpdate('One')])
     await bench.advance(MINUTE)
-    store.isFull = false
+    bench.path.notifyDirectly([alertUpdate('StoreUnavailable')])
+    await bench.advance(MINUTE)
+    expect(bench.channel('chat').received).toEqual(['firing One', 'firing StoreUnavailable'])
+    await bench.stop()
+  })
+
+  test('a watchdog that starts without a store sends its alerts, and does not repeat them later', async () => {
+    const bench = await startWithoutStore()
+    const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
+    bench.path.notifyDirectly([alert])
+    await bench.advance(1_000)
+    expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
+    bench.store.isFull = false
+    await bench.submitAlerts(alert)
+    await bench.advance(MINUTE)
+    expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
+    await bench.stop()
+  })
+
+  test('without a store, the alerts that still fire are sent when the router is back', async () => {
+    const bench = await startWithoutStore()
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    const hostDown = alertUpdate('HostDown')
+    bench.path.notifyDirectly([alertUpdate('StoreUnavailable'), hostDown])
+    await bench.advance(20 * MINUTE)
+    bench.channel('chat').respond = () => undefined
+    bench.path.notifyDirectly([{ ...hostDown, status: 'resolved' }])
+    await bench.advance(3 * MINUTE)
+    expect(bench.channel('chat').received).toEqual(['resolved HostDown', 'firing StoreUnavailable'])
+    await bench.stop()
+  })
+
+  test('without a store, a shutdown waits for the last message', async () => {
+    const bench = await startWithoutStore()
+    const reply = Promise.withResolvers<undefined>()
+    bench.channel('chat').respond = () => reply.promise
+    bench.path.notifyDirectly([alertUpdate('PowerFailure')])
+    const receivedAtShutdown = bench.path.flush().then(() => bench.channel('chat').received)
+    await bench.advance(1_000)
+    reply.resolve(undefined)
+    await bench.advance(1_000)
+    expect(await receivedAtShutdown).toEqual(['firing PowerFailure'])
+    await bench.stop()
+  })
+
+  test('the alert path waits at startup until the store is writable', async () => {
+    const bench = await startWithoutStore()
+    await bench.advance(MINUTE)
+    bench.store.isFull = false
     await bench.advance(10_000)
     await bench.submitAlerts(alertUpdate('HostDown'))
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])

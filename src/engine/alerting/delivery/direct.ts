@@ -34,8 +34,11 @@ export type DirectDeliveryDeps = {
   readonly log: (level: LogLevel, sentence: string) => void
   /** Queues a job for a channel. Returns false if the channel's queue is full. */
   readonly queueJob: (channel: string, job: DirectJob) => boolean
+  /** Reports whether the store works, so that the regular delivery can take over. */
+  readonly canStore: () => boolean
 }
 
+/** After this many attempts, the backoff stops growing, and only an alert that has no other way out is tried again. */
 const MAX_ATTEMPTS = 6
 const MAX_TRACKED_DELIVERIES = 2_000
 
@@ -67,7 +70,7 @@ export class DirectDelivery {
    */
   wasSent(channel: string, event: AlertEventIdentity): boolean {
     if (this.#states.size === 0) return false
-    const id = directDeliveryKey(channel, directEventKey(event))
+    const id = directDeliveryKey(channel, event)
     const state = this.#states.get(id)
     if (state === 'waiting') this.#states.set(id, 'left')
     return state === 'sent'
@@ -83,7 +86,7 @@ export class DirectDelivery {
     // when quiet hours end.
     if (isDeferredByQuietHours(policy.quietHours, update.severity, currentSetup.getQuietHoursMinuteOfDay(wallMs)))
       return
-    const key = directEventKey({ ...update, kind: update.status })
+    const event = { fingerprint: update.fingerprint, startsMs: update.startsMs, kind: update.status }
     for (const name of selectReceivers(routing, update)) {
       const receiver = currentSetup.receiver(name)
       if (receiver === undefined) continue
@@ -91,7 +94,7 @@ export class DirectDelivery {
       for (const { channel } of listEscalationTargets(receiver, 0, lastStep, currentSetup.isPresent)) {
         this.#enqueue(
           channel,
-          key,
+          event,
           composeDirectMessage(update, currentSetup, wallMs, currentSetup.requiresResend(channel)),
           1,
           0,
@@ -100,13 +103,13 @@ export class DirectDelivery {
     }
   }
 
-  #enqueue(channel: string, key: string, message: Message, attempt: number, delayMs: number): void {
-    const id = directDeliveryKey(channel, key)
+  #enqueue(channel: string, event: AlertEventIdentity, message: Message, attempt: number, delayMs: number): void {
+    const id = directDeliveryKey(channel, event)
     if (attempt === 1 && this.#states.has(id)) return
     this.#recordState(id, 'waiting')
     const isQueued = this.#deps.queueJob(channel, {
       notBeforeMs: this.#deps.clock.now().monoMs + delayMs,
-      run: (sender) => this.#send(channel, key, message, attempt, sender),
+      run: (sender) => this.#send(channel, event, message, attempt, sender),
       cancel: () => undefined,
     })
     if (isQueued) return
@@ -117,22 +120,36 @@ export class DirectDelivery {
     )
   }
 
-  async #send(channel: string, key: string, message: Message, attempt: number, sender: DirectSender): Promise<void> {
-    const id = directDeliveryKey(channel, key)
+  async #send(
+    channel: string,
+    event: AlertEventIdentity,
+    message: Message,
+    attempt: number,
+    sender: DirectSender,
+  ): Promise<void> {
+    const id = directDeliveryKey(channel, event)
     if (this.#states.get(id) !== 'waiting') return
+    // A late retry must not arrive after the all-clear.
+    if (
+      attempt > 1 &&
+      event.kind === 'firing' &&
+      this.#states.has(directDeliveryKey(channel, { ...event, kind: 'resolved' }))
+    )
+      return this.#recordState(id, 'left')
     const outcome = await sender.send({ message, isPlainText: attempt > 1 && attempt % 2 === 0 })
     if (outcome.ok) return this.#recordState(id, 'sent')
     if (this.#states.get(id) !== 'waiting') return
-    if (outcome.retryAdvice === 'never' || attempt >= MAX_ATTEMPTS) {
-      this.#states.delete(id)
+    const mayRetry = attempt < MAX_ATTEMPTS || (event.kind === 'firing' && !this.#deps.canStore())
+    if (outcome.retryAdvice === 'never' || !mayRetry) {
+      this.#recordState(id, 'left')
       this.#deps.log(
         'error',
         `${message.title}: the message could not be delivered via ${channel}: ${outcome.sentence}`,
       )
       return
     }
-    const delayMs = retryBackoffMs(attempt, this.#deps.random(), outcome.retryAfterMs)
-    this.#enqueue(channel, key, message, attempt + 1, delayMs)
+    const delayMs = retryBackoffMs(Math.min(attempt, MAX_ATTEMPTS - 1), this.#deps.random(), outcome.retryAfterMs)
+    this.#enqueue(channel, event, message, attempt + 1, delayMs)
   }
 
   #recordState(id: string, state: DirectDeliveryState): void {
@@ -169,10 +186,6 @@ function composeDirectMessage(
 }
 
 /** Builds a key without the incident ID, because the incident has not been stored yet. */
-function directEventKey({ fingerprint, kind, startsMs }: AlertEventIdentity): string {
-  return `${fingerprint}:${kind}:${startsMs}`
-}
-
-function directDeliveryKey(channel: string, key: string): string {
-  return JSON.stringify([channel, key])
+function directDeliveryKey(channel: string, { fingerprint, kind, startsMs }: AlertEventIdentity): string {
+  return JSON.stringify([channel, fingerprint, kind, startsMs])
 }

@@ -25,6 +25,7 @@ export class ChannelWorkerPool {
   /** The pending shutdowns of removed workers and replaced notifiers. */
   readonly #pendingShutdowns = new Set<Promise<void>>()
   readonly #shutdownAbort = new AbortController()
+  #areOutboxesOpen = false
 
   constructor(deps: ChannelWorkerPoolDeps) {
     this.#deps = deps
@@ -42,17 +43,27 @@ export class ChannelWorkerPool {
     return this.#workers.get(channel)?.queueDirectJob(job)
   }
 
+  hasDirectWork(): boolean {
+    return [...this.#workers.values()].some((worker) => worker.hasDirectWork)
+  }
+
   /**
-   * Starts, updates and stops workers to match the configuration. `storedHealth` holds the health of each channel as
-   * stored by the previous process.
+   * Lets the workers send stored deliveries. Call it once those of the previous process have been recovered.
+   * `storedHealth` holds the health of each channel as stored by that process.
    */
-  applySetup(setup: AlertingSetup, storedHealth: ReadonlyMap<string, unknown>): void {
+  openOutboxes(storedHealth: ReadonlyMap<string, unknown>): void {
+    this.#areOutboxesOpen = true
+    for (const [name, worker] of this.#workers) worker.openOutbox(storedHealth.get(name))
+  }
+
+  /** Starts, updates and stops workers to match the configuration. */
+  applySetup(setup: AlertingSetup): void {
     for (const policy of setup.policy.channels) {
       const notifier = setup.notifier(policy.name)
       if (notifier === undefined) continue
       this.#deps.removedChannels.remove(policy.name)
       const worker = this.#workers.get(policy.name)
-      if (worker === undefined) this.#startWorker(setup, policy.name, notifier, storedHealth.get(policy.name))
+      if (worker === undefined) this.#startWorker(setup, policy.name, notifier)
       else {
         const oldNotifier = worker.notifier
         const released = worker.replaceNotifier(policy, notifier)
@@ -99,12 +110,13 @@ export class ChannelWorkerPool {
     this.#shutdownAbort.abort()
   }
 
-  #startWorker(setup: AlertingSetup, name: string, notifier: Notifier, storedHealth: unknown): void {
+  #startWorker(setup: AlertingSetup, name: string, notifier: Notifier): void {
     const policy = setup.channel(name)
     if (policy === undefined) return
     const worker = new ChannelWorker(policy, notifier, this.#deps)
     this.#workers.set(name, worker)
-    worker.start(storedHealth)
+    if (this.#areOutboxesOpen) worker.openOutbox(undefined)
+    worker.start()
   }
 
   /**
