@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { parseSensorWatts } from '../../src/drivers/power/home-assistant/api.ts'
+import { callHomeAssistantApi, parseSensorWatts } from '../../src/drivers/power/home-assistant/api.ts'
 import { homeAssistantDriver } from '../../src/drivers/power/home-assistant/driver.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
@@ -15,6 +15,15 @@ test('a hub that runs on the host that it switches is refused', async (context) 
 })
 
 describe('Home Assistant', () => {
+  test.for([
+    [8123, true],
+    [8124, false],
+  ])('the error for Home Assistant’s closed port %i suggests port 80: %s', async ([port, isSuggested], { signal }) => {
+    const hub = { url: `http://127.0.0.146:${port}`, token: { reveal: () => 'secret' }, timeout: 60_000 }
+    const { error } = await callHomeAssistantApi(hub, 'states', { signal })
+    expect(error.sentence.includes('port 80: try http://127.0.0.146')).toBe(isSuggested)
+  })
+
   test('a plug that drops out before it reports its OFF is not believed to be on', async (context) => {
     class DroppingOut extends HomeAssistantServer {
       protected override switchRelay(outlet: Outlet, on: boolean): boolean {

@@ -94,6 +94,30 @@ describe('Shelly', () => {
     expect(server.heard).toEqual(['Digest', 'Digest'])
   })
 
+  test('a Shelly that answers 429 is asked for one new challenge for each request', async (context) => {
+    class Throttling extends ShellyGen2Server {
+      throttles: 'nothing' | 'old nonce' | 'everything' = 'nothing'
+      refusals = 0
+      protected override handleRequest(request: SwitchRequest): SwitchResponse {
+        if (request.url.pathname === '/shelly') return super.handleRequest(request)
+        if (this.throttles === 'old nonce' && request.headers.authorization === undefined) this.throttles = 'nothing'
+        if (this.throttles === 'nothing') return super.handleRequest(request)
+        this.refusals += 1
+        return { status: 429, body: '' }
+      }
+    }
+    const { rig, server } = await rigWith(context, Throttling)
+    const read = async (throttles: Throttling['throttles']) => {
+      Object.assign(server, { throttles, refusals: 0 })
+      const { ok } = await rig.device.readAll(context.signal)
+      return { ok, refusals: server.refusals }
+    }
+    expect(await read('old nonce')).toEqual({ ok: true, refusals: 1 })
+    expect(await read('everything')).toEqual({ ok: false, refusals: 2 })
+    expect(await read('everything')).toEqual({ ok: false, refusals: 1 })
+    expect(await read('nothing')).toEqual({ ok: true, refusals: 0 })
+  })
+
   test('an ON that "auto off" would undo is reported instead of verified', async (context) => {
     const { rig } = await rigWith(context, ShellyGen2Server, { autoOffSeconds: 3600 })
     rig.order('cycle')

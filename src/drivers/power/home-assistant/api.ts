@@ -10,6 +10,8 @@ import type { HomeAssistantSettings } from './driver.ts'
 
 export type ApiSettings = Pick<HomeAssistantSettings, 'url' | 'token' | 'tls' | 'timeout'>
 
+export const DEFAULT_PORT = 8123
+
 export const TOKEN_REJECTED_MESSAGE =
   'the token was rejected: create a long-lived access token in your Home Assistant profile'
 
@@ -23,7 +25,7 @@ export const entityStateSchema = z.object({
 export type EntityState = z.output<typeof entityStateSchema>
 
 /** Sends a GET request, or a POST request if `body` is given. */
-export function callHomeAssistantApi(
+export async function callHomeAssistantApi(
   { url, token, tls, timeout: timeoutMs }: ApiSettings,
   path: string,
   call: DeviceCall,
@@ -31,10 +33,17 @@ export function callHomeAssistantApi(
 ): Promise<DeviceOutcome<HttpResponse>> {
   const headers = { authorization: `Bearer ${token.reveal()}`, 'content-type': 'application/json' }
   const address = `${url.replace(/\/$/, '')}/api/${path}`
-  return httpRequest(
+  const response = await httpRequest(
     { url: address, headers, tls, timeoutMs, maxResponseBytes, body: body && JSON.stringify(body) },
     call,
   )
+  if (response.ok) return response
+  const { error } = response
+  const target = URL.parse(url)
+  if (error.code !== 'unreachable' || error.isTlsFailure || Number(target?.port) !== DEFAULT_PORT) return response
+  // Since 2026.8, a new installation closes the former port after its onboarding (home-assistant/core#174278).
+  const sentence = `${error.sentence}; a new Home Assistant OS listens on port 80: try http://${target?.hostname}`
+  return { ok: false, error: { ...error, sentence } }
 }
 
 const WATTS_BY_UNIT = new Map<unknown, number>(Object.entries({ W: 1, kW: 1000, mW: 0.001 }))

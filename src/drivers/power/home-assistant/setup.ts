@@ -6,6 +6,7 @@ import { sanitizeDeviceText } from '../verified-device.ts'
 import {
   type ApiSettings,
   callHomeAssistantApi,
+  DEFAULT_PORT,
   type EntityState,
   entityStateSchema,
   parseSensorWatts,
@@ -13,7 +14,6 @@ import {
   toSwitchState,
 } from './api.ts'
 
-const DEFAULT_PORT = 8123
 const MAX_STATES_BYTES = 32 * 1024 * 1024
 /** The suffixes that integrations append to a switch's ID to name its power sensor. */
 const SENSOR_SUFFIXES = ['power', 'current_consumption', 'active_power', 'energy_power']

@@ -31,6 +31,12 @@ export class ShellyClient {
     let response = await this.#send(path, call, body)
     if (this.#settings.password === undefined)
       return parseJsonResponse(response, schema, call, 'the device requires a login: set `password`')
+    // Firmware 2.0.0 returns 429 for a nonce that it has displaced, and only a request without a login gets a new one
+    // (home-assistant/core#178327). Such a request is not repeated, because that can itself cause a 429.
+    if (response.ok && response.value.status === 429 && this.#shouldLogIn(path)) {
+      this.#challenge = ''
+      response = await this.#send(path, call, body)
+    }
     // The device returns 401 for the first request or an expired nonce. It has not executed the request, so a retry is
     // safe.
     if (response.ok && response.value.status === 401) {
@@ -75,9 +81,13 @@ export class ShellyClient {
     return httpRequest({ url, headers, tls, timeoutMs, body: body && JSON.stringify(body) }, call)
   }
 
+  #shouldLogIn(path: string): boolean {
+    return this.#challenge !== '' && path !== '/shelly'
+  }
+
   #buildAuthorization(method: string, uri: string): string | undefined {
     const { username, password } = this.#settings
-    if (password === undefined || this.#challenge === '' || uri === '/shelly') return undefined
+    if (password === undefined || !this.#shouldLogIn(uri)) return undefined
     if (!this.#requiresDigest) return basicAuthorization(username, password.reveal())
     this.#nonceCount += 1
     const request = { method, uri, count: this.#nonceCount, cnonce: randomBytes(12).toString('hex') }
