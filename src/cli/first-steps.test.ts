@@ -159,6 +159,14 @@ describe('config', () => {
     expect(await run(['config', 'check', file, '--strict'])).toMatchObject({ code: 78 })
   })
 
+  it('config check mentions an abbreviated time zone in a note, which --strict does not count', async () => {
+    const file = join(directory, 'zone.yaml')
+    writeFileSync(file, 'alerts: { quietHours: { from: "22:00", to: "07:00", timeZone: BST } }\n')
+    const { code, out } = await run(['config', 'check', file])
+    expect(code).toBe(0)
+    expect(out).toMatch(/^note: `alerts.quietHours.timeZone` is BST, .* Asia\/Dhaka/m)
+  })
+
   it('config schema prints the JSON Schema', async () => {
     expect(JSON.parse((await run(['config', 'schema'])).out)).toMatchObject({ type: 'object' })
   })

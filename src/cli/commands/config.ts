@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { formatCount } from '../../core/format.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { ExitStatus } from '../exit-codes.ts'
+import { listTimeZoneNotes } from '../time-zones.ts'
 import { reloadCommand } from './reload.ts'
 
 type CheckOptions = { readonly strict?: boolean; readonly devices?: boolean }
@@ -72,7 +73,7 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
   terminal.out(`${configuration.file ?? 'The environment configuration'} is valid: mode ${mode}, ${counts.join(', ')}.`)
   for (const { sentence } of warnings) terminal.out(`warning: ${sentence}`)
   for (const { code, sentence, remedy } of allRisks) terminal.out(`risk: ${sentence} ${remedy} [${code}]`)
-  for (const sentence of comparisonErrors) terminal.out(`note: ${sentence}`)
+  for (const sentence of [...comparisonErrors, ...listTimeZoneNotes(configuration)]) terminal.out(`note: ${sentence}`)
   return options.strict === true && allRisks.length + warnings.length > 0 ? 'configuration' : 'ok'
 }
 

@@ -1,6 +1,7 @@
 import { timeOfDay, timeZone } from '../../config/values.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { DAY_MS, MINUTE_MS } from '../../core/time.ts'
+import { resolveZone } from '../time-zones.ts'
 import { type SetupResult, setupFailure } from './session.ts'
 
 export const NONE = 'none'
@@ -58,14 +59,6 @@ function computeLengthMs({ from, to }: WrittenHours): number {
 
 export function describeLength(hours: WrittenHours): string {
   return formatDurationText(computeLengthMs(hours))
-}
-
-/** Returns the zone that a name stands for. Abbreviations can surprise: ICU takes BST for Asia/Dhaka. */
-function resolveZone(name: string): string {
-  const resolved = new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions().timeZone
-  // ICU would replace some current names by former ones, such as Europe/Kyiv by Europe/Kiev.
-  const isRenamed = name.includes('/') && resolved.toLowerCase() !== name.toLowerCase()
-  return isRenamed ? name : resolved
 }
 
 /** Returns the full name of a zone, such as `Europe/Berlin (Central European Time)`. */
