@@ -310,6 +310,8 @@ export type ReplicationStatus = {
   readonly durationS: number
   readonly error?: string
   readonly schedule?: string
+  /** Set while the job is copying. That run began at `lastTryS`. */
+  readonly isRunning?: true
   /** The reason why the job is intentionally not running, if there is one. */
   readonly idle?: 'disabled' | 'being removed'
 }

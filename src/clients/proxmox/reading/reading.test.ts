@@ -217,6 +217,10 @@ test('a failing replication job is parsed with its error and failure count', () 
   ])
 })
 
+test('a replication job with a process ID is running', () => {
+  expect(readReplication([{ id: '100-0', pid: 48211 }])).toMatchObject([{ isRunning: true }])
+})
+
 test('a replication job that is disabled or being removed is marked as idle', () => {
   const idle = (more: object) => readReplication([{ id: '100-0', ...more }])?.[0]?.idle
   expect([{ disable: 1 }, { disable: '1' }, { disable: 0 }, {}].map(idle)).toEqual([

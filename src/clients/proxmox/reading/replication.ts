@@ -32,6 +32,7 @@ export function readReplication(data: unknown): readonly ReplicationStatus[] | u
       durationS: numberOrZero(row.duration),
       ...optional('error', maybeLine(row.error)),
       ...optional('schedule', maybeText(row.schedule)),
+      ...(numberOrZero(row.pid) > 0 && { isRunning: true }),
       ...optional('idle', idleReason(row)),
     }
     return [job]

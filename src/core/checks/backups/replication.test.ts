@@ -17,3 +17,19 @@ test.each([
   const job = buildReplicationJob('100-0', 'pve1', { schedule, lastSyncS: NOW_S - hours * 3_600, nextSyncS: 0 })
   expect(evaluateCheck(replication, { cluster: { replication: [job] } }).failing).toHaveLength(Number(isOverdue))
 })
+
+test.each([
+  ['its node has been copying for 23 hours', [], {}],
+  ['its node has been copying for 25 hours', ['100-0', '101-0'], { lastTryS: NOW_S - 25 * 3_600 }],
+  ['the copy has died', ['100-0', '101-0'], { isRunning: undefined }],
+  ['only another node is copying', ['101-0'], { source: 'pve3' }],
+  ['a later run of another job takes long', ['100-0'], { lastSyncS: NOW_S - 24 * 3_600 }],
+])('if a first replication waits and %s, the overdue jobs are %j', (_, overdue, fields) => {
+  const first = { lastSyncS: 0, lastTryS: 0, nextSyncS: 900 }
+  const jobs = [
+    buildReplicationJob('100-0', 'pve1', { ...first, isRunning: true, lastTryS: NOW_S - 23 * 3_600, ...fields }),
+    buildReplicationJob('101-0', 'pve1', first),
+  ]
+  const { failing } = evaluateCheck(replication, { cluster: { replication: jobs } })
+  expect(failing).toEqual(overdue.map((id) => `PveReplicationStale home/${id}`))
+})

@@ -1,7 +1,9 @@
 import { explainIdleReplication } from '../../cluster/guest-state.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
 import type { ReplicationStatus } from '../../cluster/types.ts'
 import { formatGuestName } from '../../format.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { computeLongestGapSeconds } from './calendar.ts'
 
@@ -84,6 +86,20 @@ const STALE_AFTER_INTERVALS = 3
 
 const REPLICATION_GRACE_S = 900
 
+const MAX_COPY_S = 86_400
+
+/** A first copy can take hours, and a node runs its jobs one at a time, so a new job may also wait that long for its turn. */
+function explainFirstCopy({ source, lastSyncS }: ReplicationStatus, model: ClusterModel): string | undefined {
+  if (lastSyncS > 0) return undefined
+  const { nowS } = getNodeTimes(model, source)
+  const isCopying = listRunningJobs(model).some((job) => job.source === source && nowS - job.lastTryS < MAX_COPY_S)
+  return isCopying ? `${source} is still copying.` : undefined
+}
+
+const listRunningJobs = memoizeByIdentity(({ replication }: ClusterModel) =>
+  replication.filter(({ fresh, isRunning }) => fresh && isRunning),
+)
+
 const replicationStaleAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'job',
@@ -108,6 +124,7 @@ const replicationStaleAlert: CheckAlert = {
         suppressedBy:
           explainIdleReplication(job, context.model, context.evidence.nodesExpectedDown) ??
           rebootSuppressionReason(job, context) ??
+          explainFirstCopy(job, context.model) ??
           (context.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
             ? undefined
             : 'A task is running on the guest.'),
