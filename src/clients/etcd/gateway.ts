@@ -5,6 +5,7 @@ import type { Revealable } from '../../config/secret.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { isRecord, parseJsonObject } from '../../core/json.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
+import { fitAddressAttempts } from '../../io/address-attempts.ts'
 import { lookup } from '../../io/dns/address-book.ts'
 import { exchange } from '../../io/http-client/exchange.ts'
 import { classifyEtcdError, connectionFailure, type EtcdErrorCode } from './failures.ts'
@@ -148,7 +149,7 @@ async function post(
     'grpc-metadata-hasleader': 'true',
     ...(token === undefined ? {} : { authorization: token.replace(/[^\x21-\x7e]/g, '') }),
   }
-  const open = () => request(url, { method: 'POST', agent, headers, lookup })
+  const open = () => request(url, { method: 'POST', agent, headers, lookup, ...fitAddressAttempts(timeoutMs) })
   const result = await exchange(open, { body, timeoutMs, maxBytes: MAX_RESPONSE_BYTES })
   if (result.ok) return parseResponse(result.incoming.statusCode ?? 0, result.text)
   if (result.cause === 'timeout') return failure('timeout', `No response within ${formatDurationText(timeoutMs)}.`)

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { failure } from '../../core/result.ts'
+import { fitAddressAttempts } from '../../io/address-attempts.ts'
 import { reportExchange } from '../../io/device-exchanges.ts'
 import { lookup } from '../../io/dns/address-book.ts'
 import { loadPin } from '../../io/tls/pinning.ts'
@@ -201,7 +202,7 @@ async function connectSocket(
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<Socket | string> {
-  const socket = connect({ host, port, noDelay: true, lookup })
+  const socket = connect({ host, port, noDelay: true, lookup, ...fitAddressAttempts(timeoutMs) })
   const timeoutError = new Error('did not accept the connection in time')
   const timer = setTimeout(() => socket.destroy(timeoutError), timeoutMs)
   try {

@@ -5,6 +5,7 @@ import { connect as connectTls } from 'node:tls'
 import { formatDurationText } from '../../core/format.ts'
 import type { Failure } from '../../core/result.ts'
 import { DAY_MS } from '../../core/time.ts'
+import { fitAddressAttempts } from '../address-attempts.ts'
 import { lookup } from '../dns/address-book.ts'
 import { loadPin, type Pin, type TlsSettings } from '../tls/pinning.ts'
 import { type ExchangeError, exchange } from './exchange.ts'
@@ -101,8 +102,9 @@ function createRequest(
   const options: RequestOptions & { rejectUnauthorized?: boolean; secureContext?: unknown } = {
     method: call.method ?? (call.body === undefined ? 'GET' : 'POST'),
     lookup,
+    ...fitAddressAttempts(call.timeoutMs),
     socketPath: call.socketPath,
-    ...(call.canSend === undefined ? { agent: false } : buildAgentlessRequestOptions(url, pin, onTcpSocket)),
+    ...(call.canSend === undefined ? { agent: false } : buildAgentlessRequestOptions(call, url, pin, onTcpSocket)),
     headers: {
       ...(call.body === undefined ? {} : { 'content-length': Buffer.byteLength(call.body) }),
       ...call.headers,
@@ -117,6 +119,7 @@ function createRequest(
  * that socket to reset the connection, and an agent does not expose the TCP socket beneath a TLS connection.
  */
 function buildAgentlessRequestOptions(
+  { timeoutMs }: HttpCall,
   url: URL,
   pin: Pin | undefined,
   onTcpSocket: (socket: Socket) => void,
@@ -124,7 +127,7 @@ function buildAgentlessRequestOptions(
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const defaultPort = url.protocol === 'https:' ? 443 : 80
   const createConnection = () => {
-    const socket = connect({ host, port: Number(url.port) || defaultPort, lookup })
+    const socket = connect({ host, port: Number(url.port) || defaultPort, lookup, ...fitAddressAttempts(timeoutMs) })
     onTcpSocket(socket)
     if (url.protocol === 'http:') return socket
     const servername = isIP(host) === 0 ? host : undefined

@@ -2,6 +2,7 @@ import { Agent, type RequestOptions, request } from 'node:https'
 import { urlToHttpOptions } from 'node:url'
 import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import type { Failure } from '../../../core/result.ts'
+import { fitAddressAttempts } from '../../../io/address-attempts.ts'
 import { lookup } from '../../../io/dns/address-book.ts'
 import { type ExchangeError, type ExchangeResponse, exchange as send } from '../../../io/http-client/exchange.ts'
 import { loadPin, type Pin, type TlsSettings } from '../../../io/tls/pinning.ts'
@@ -65,13 +66,16 @@ const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_T
 export class Connection {
   readonly #address: Pick<RequestOptions, 'hostname' | 'port'>
   readonly #tls: TlsSettings | undefined
+  readonly #timeoutMs: number
   // TLS sessions are not cached, so the server presents its certificate on each connection.
   #agent = createAgent()
   #pin: Pin | undefined
 
-  constructor(base: URL, tls: TlsSettings | undefined) {
+  /** The caller enforces `timeoutMs`. Here it only limits how long each address of a name is tried. */
+  constructor(base: URL, tls: TlsSettings | undefined, timeoutMs = Number.POSITIVE_INFINITY) {
     this.#address = urlToHttpOptions(base)
     this.#tls = tls
+    this.#timeoutMs = timeoutMs
   }
 
   close(): void {
@@ -110,6 +114,7 @@ export class Connection {
       method: exchange.method,
       agent: reuseConnection ? this.#agent : false,
       lookup,
+      ...fitAddressAttempts(this.#timeoutMs),
       headers: {
         accept: 'application/json',
         'accept-encoding': 'gzip',

@@ -78,7 +78,7 @@ export class Endpoint {
     const tls = settings.tls ?? deps.tls
     this.name = url === null || url.origin === 'null' ? settings.url : url.origin
     this.#deps = deps
-    this.#connection = url?.protocol === 'https:' ? new Connection(new URL(url.origin), tls) : undefined
+    this.#connection = url?.protocol === 'https:' ? new Connection(new URL(url.origin), tls, deps.timeoutMs) : undefined
     this.#authenticator = deps.auth.kind === 'token' ? new TokenAuthenticator(deps.auth) : new TicketSession(deps.auth)
     this.#stats = new CallStats(this.name)
   }

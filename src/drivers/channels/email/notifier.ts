@@ -5,6 +5,7 @@ import { TLSSocket } from 'node:tls'
 import SMTPConnection from 'nodemailer/lib/smtp-connection'
 import { formatDurationText } from '../../../core/format.ts'
 import { parseJson } from '../../../core/json.ts'
+import { fitAddressAttempts } from '../../../io/address-attempts.ts'
 import { lookup } from '../../../io/dns/address-book.ts'
 import { loadPin, type Pin } from '../../../io/tls/pinning.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
@@ -102,7 +103,7 @@ async function runSmtpSession(
   let session: SmtpSession | undefined
   try {
     // Do not add an `await` between the `connect` event and passing the socket to the SMTP library.
-    socket = connect({ host: settings.host, port: settings.port, lookup })
+    socket = connect({ host: settings.host, port: settings.port, lookup, ...fitAddressAttempts(settings.timeout) })
     await once(socket, 'connect', { signal: abortSignal })
     progress.stage = 'greeting'
     session = new SmtpSession(socket, settings, pin?.pin, abortSignal)

@@ -1,6 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { isIPv6 } from 'node:net'
 import { formatDurationText } from '../../../../core/format.ts'
+import { fitAddressAttempts } from '../../../../io/address-attempts.ts'
 import { lookup } from '../../../../io/dns/address-book.ts'
 import {
   alwaysSend,
@@ -69,6 +70,7 @@ export function post(
     path,
     agent: false,
     lookup,
+    ...fitAddressAttempts(endpoint.timeoutMs),
     setDefaultHeaders: false,
     headers: buildHeaders(endpoint, body, headers),
   })

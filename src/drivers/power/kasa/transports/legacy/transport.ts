@@ -1,5 +1,6 @@
 import { connect } from 'node:net'
 import { formatDurationText } from '../../../../../core/format.ts'
+import { fitAddressAttempts } from '../../../../../io/address-attempts.ts'
 import { lookup } from '../../../../../io/dns/address-book.ts'
 import {
   alwaysSend,
@@ -44,7 +45,7 @@ export class XorTransport implements Transport {
     }
     const { address, port, timeoutMs } = this.#endpoint
     const { promise, resolve } = Promise.withResolvers<ExchangeResult>()
-    const socket = connect({ host: address, port, lookup })
+    const socket = connect({ host: address, port, lookup, ...fitAddressAttempts(timeoutMs) })
     let received: Buffer = Buffer.alloc(0)
     let wasSent = false
     const settle = (result: ExchangeResult) => {
