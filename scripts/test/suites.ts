@@ -76,7 +76,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/problems/{newest-message,properties,wording}.test.ts',
   'test/sim/together/open-faults/{presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
-  'test/sim/together/*/{changing-year,healthy-month,nights,scrambled}.test.ts',
+  'test/sim/together/*/{changing-year,healthy-month,nights,scrambled,stuck-shutdown}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */

@@ -241,6 +241,15 @@ spec:
             summary: Network bond {{ $labels.bond }} on {{ $labels.node }} has lost its link on {{ $labels.port }}
             description: A member of a network bond has no link, has left the bond or is missing. Run cat /proc/net/bonding/* on the node, then check the cable, the switch port and the network card.
             runbook_url: docs/runbook.md#pvebonddegraded
+        - alert: PveShutdownStuck
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveShutdownStuck"})
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is stuck shutting down its guests"
+            description: A node’s bulk shutdown has made no progress for 30 minutes, or for the guest’s own shutdown timeout if that is longer. Stop the guest in Proxmox. If that fails, check the storages and shares that it uses.
+            runbook_url: docs/runbook.md#pveshutdownstuck
         - alert: PveCertificateExpiring
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
           labels:
