@@ -63,7 +63,9 @@ function hostHeading({ host }: HostReport, { paint, columns }: Canvas): string {
       '  ',
     ),
     ...describePresence(host).map((text) => wrap(`State: ${text}.`, columns, '  ')),
-    ...(isHostHealthy(host) && host.next?.due === undefined ? [] : [wrap(`Next: ${sanitizeLine(next)}`, columns, '  ')]),
+    ...(isHostHealthy(host) && host.next?.due === undefined
+      ? []
+      : [wrap(`Next: ${sanitizeLine(next)}`, columns, '  ')]),
   ].join('\n')
 }
 
