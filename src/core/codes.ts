@@ -348,6 +348,10 @@ export const EVENT_CODES = {
     'info',
     'The watchdog started or resumed a guest that was lost in a failure or did not start at boot.',
   ],
+  'guest-started-without-share': [
+    'warning',
+    'The watchdog started a container while a share that it may need was missing.',
+  ],
   'guest-not-started': [
     'warning',
     'The watchdog will not start a guest that was lost in a failure or did not start at boot. The event message gives the reason.',

@@ -62,6 +62,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         agent: configEntry?.config.agent,
         watchdog: configEntry?.config.watchdog,
         addresses: configEntry?.config.addresses ?? [],
+        cardAddresses: configEntry?.config.cardAddresses,
         configuredAddresses: configEntry?.config.configuredAddresses,
         macs: configEntry?.config.macs,
         uuid: configEntry?.config.uuid,

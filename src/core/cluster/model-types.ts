@@ -152,6 +152,7 @@ export type GuestModel = {
   readonly agent?: boolean
   readonly watchdog?: string
   readonly addresses: readonly string[]
+  readonly cardAddresses?: readonly string[]
   readonly configuredAddresses?: readonly string[]
   readonly macs?: readonly string[]
   readonly uuid?: string

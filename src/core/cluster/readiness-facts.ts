@@ -1,4 +1,5 @@
 import type { DependencyMap } from '../state/features/dependencies.ts'
+import type { PowerOutage } from '../state/features/ups.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import type { Startall } from './startall.ts'
 import type { StorageFolder } from './storage-folders.ts'
@@ -13,6 +14,8 @@ export type ReadinessFacts = {
   readonly dependencies: DependencyMap
   /** The configurations that were read for a start because polling has not provided them, by guest ID. */
   readonly configs?: ReadonlyMap<string, GuestConfig>
+  /** The current power failure, or else the last one. */
+  readonly outage?: Pick<PowerOutage, 'headroom' | 'endedAt'>
 }
 
 /** A boot is recorded once its `startall` has begun. */

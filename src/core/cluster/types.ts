@@ -399,6 +399,8 @@ export type GuestConfig = {
   readonly startNeeds?: GuestRequirements
   /** The addresses from the guest's configuration or agent. */
   readonly addresses: readonly string[]
+  /** Those of `addresses` that belong to the network cards in the configuration. */
+  readonly cardAddresses?: readonly string[]
   /** Those of `addresses` that are in the configuration, and are therefore listed even while the guest is stopped. */
   readonly configuredAddresses?: readonly string[]
   /** The MAC addresses of the guest's network cards, in lower case. */

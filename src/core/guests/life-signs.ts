@@ -1,9 +1,16 @@
 import type { GuestRun } from '../cluster/guest-runs.ts'
 import { indexGuestsById } from '../cluster/guest-state.ts'
-import type { ClusterModel } from '../cluster/model-types.ts'
+import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes, STATUS_LAG_S } from '../cluster/node-times.ts'
 import type { Application, GuestApplications } from '../state/features/applications.ts'
-import { type GuestRecord, LIFE_SIGNS, type LifeSign, type SignWait } from '../state/features/guests.ts'
+import {
+  type GuestRecord,
+  LIFE_SIGNS,
+  type LifeSign,
+  type LifeSigns,
+  measurePausesS,
+  type SignWait,
+} from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS, MINUTE_S } from '../time.ts'
 import { findAllowanceMs } from './applications/allowances.ts'
@@ -36,7 +43,15 @@ export function findSignWait({ signs }: GuestRecord, run: GuestRun | undefined):
   if (signs === undefined || !isWorthAwaiting(signs.kinds)) return undefined
   const { failedS = 0 } = run ?? {}
   const sinceS = signs.resetS ?? (failedS > signs.atS ? failedS : undefined)
-  return sinceS === undefined ? undefined : { sinceS, kinds: signs.kinds }
+  const { kinds, pausedS, countedFromS } = signs
+  return sinceS === undefined ? undefined : { sinceS, kinds, pausedS, countedFromS }
+}
+
+/** Pauses a wait while none of the signs is being probed, and resumes it afterwards. */
+export function followPause(signs: LifeSigns, wait: SignWait, isProbed: boolean, nowS: number): LifeSigns {
+  if (!isProbed) return { ...signs, pausedS: signs.pausedS ?? nowS }
+  if (signs.pausedS === undefined) return signs
+  return { ...signs, pausedS: undefined, countedFromS: wait.sinceS + measurePausesS(wait, nowS) }
 }
 
 /**
@@ -59,7 +74,8 @@ export function inferSignWait(
   if (wait === undefined) return undefined
   const { nowS } = getNodeTimes(model, guest.node)
   const startedS = resetS ?? nowS - guest.ageMs / 1000 - guest.row.uptimeS - STATUS_LAG_S
-  const isRecent = nowS - startedS < LEADER_VERDICT_S && startedS - wait.sinceS < LEADER_VERDICT_S
+  const waitedS = nowS - startedS - measurePausesS(wait, nowS)
+  const isRecent = waitedS < LEADER_VERDICT_S && startedS - wait.sinceS < LEADER_VERDICT_S
   return isRecent && atS < startedS ? { ...wait, isInferred: true } : undefined
 }
 
@@ -87,6 +103,14 @@ export function listApplicationSigns(guest: GuestApplications, maxAgeMs = Infini
     .map((application) => toSign(guest, application))
 }
 
+/** Reports whether the latest round has probed one of a guest's applications, whether or not it answered. */
+export function wereApplicationsProbed(guest: GuestApplications): boolean {
+  const { health, excuse } = guest.observations
+  return (
+    excuse === undefined && listWatched(guest).some(({ id }) => (health[id]?.reply.outcome ?? 'unknown') !== 'unknown')
+  )
+}
+
 /** The silence of an application that may be off says as little about its guest as that of one that was only found. */
 function toSign(guest: GuestApplications, { id, origin }: Application): LifeSign {
   return origin === 'found' || findAllowanceMs(guest, id) !== undefined ? 'found-application' : 'application'
@@ -96,4 +120,28 @@ function toSign(guest: GuestApplications, { id, origin }: Application): LifeSign
 export function listEnabledSigns(kinds: readonly LifeSign[], guest: GuestApplications, hasAgent = true): LifeSign[] {
   const hasApplication = listWatched(guest).some((application) => toSign(guest, application) === 'application')
   return kinds.filter((kind) => (kind !== 'agent' || hasAgent) && (kind !== 'application' || hasApplication))
+}
+
+/** A passed-through card cannot be told from a tunnel or a bridge, so all addresses count if a guest has no other card. */
+export function listOwnAddresses({ macs, addresses, cardAddresses = [] }: GuestModel): readonly string[] {
+  return macs?.length === 0 ? addresses : cardAddresses
+}
+
+/** Returns the stored address of a guest, if that is known to be its own. Applications are probed only at such an address. */
+export function recallOwnAddress(
+  signs: LifeSigns | undefined,
+  guest: GuestModel,
+  { record }: GuestApplications,
+): string | undefined {
+  if (signs?.address === undefined) return undefined
+  const { address, isOwnAddress } = signs
+  const isListed = address === record.address || listOwnAddresses(guest).includes(address)
+  return isOwnAddress || isListed || guest.macs?.length === 0 ? address : undefined
+}
+
+/** Returns the stored signs, without a ping whose address has turned out to be that of a tunnel or a bridge. */
+export function listValidSigns(signs: LifeSigns | undefined, guest: GuestModel): readonly LifeSign[] {
+  const { kinds = [], address = '' } = signs ?? {}
+  const isForeign = guest.addresses.includes(address) && !listOwnAddresses(guest).includes(address)
+  return isForeign ? kinds.filter((kind) => kind !== 'ping') : kinds
 }

@@ -389,6 +389,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
         attempt: ATTEMPT,
       },
     ],
+    headroom: { ...keep('freeBytes'), ...keys('cluster', 'node', 'guests') },
     clusters: [
       {
         ...keep('ha', 'haMethod', 'haSince', 'haFollowedAt', 'ceph', 'cephFlags', 'lateReported'),
@@ -403,6 +404,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       {
         ...keep('order', 'downMs', 'upMs', 'shed', 'ha', 'onboot', 'step', 'heldUp', 'isUnwanted'),
         ...keep('stopAskedAt', 'stoppedAt', 'startedAt'),
+        ...text('mountWarning'),
         ...keys('cluster', 'guest', 'node', 'host'),
         name: 'guest',
         attempt: ATTEMPT,
@@ -436,7 +438,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       guests: {
         ...keep('handling', 'step', 'returns'),
         ...keys('guest', 'target'),
-        ...text('sentence'),
+        ...text('sentence', 'mountWarning'),
         name: 'guest',
       },
       haRelease: { ...keep('method', 'mode', 'isUndoing'), services: HA_SERVICES },
@@ -465,12 +467,16 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...keep('resets', 'outageResets'),
     counts: keep('watchdog', 'probable', 'recovery'),
     last: keep('at', 'seenBy', 'unlogged'),
-    signs: { ...keep('kinds', 'atS', 'resetCount', 'resetS'), ...keys('address') },
+    signs: {
+      ...keep('kinds', 'atS', 'resetCount', 'resetS', 'isOwnAddress', 'pausedS', 'countedFromS'),
+      ...keys('address'),
+    },
     lines: 'omit',
     run: { ...keep('paused', 'needsResume', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
   },
   guestRepairs: {
     ...keep('lastAction', 'startedAt', 'mustEnable', 'isEnabling', 'wouldStart', 'wasRefused', 'orderedAt'),
+    ...text('mountWarning'),
     ...keys('cluster', 'guest', 'node'),
     name: 'guest',
     loss: keep('cause', 'atS'),
@@ -562,7 +568,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...keys('cluster', 'qdeviceNode'),
     ...text('cephTroubles'),
     cephFlags: CEPH_FLAG,
-    nodes: { ...keep('online', 'votes', 'wakeable'), node: 'host', host: 'host' },
+    nodes: { ...keep('online', 'votes', 'wakeable', 'freeBytes'), node: 'host', host: 'host' },
     guests: PLAN_GUEST,
     lastRunning: PLAN_GUEST,
     ha: {
@@ -697,6 +703,7 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
         loss: keep('cause', 'atS', 'isOld', 'hadStorageFault'),
         obstacle: HOLD,
         unreadiness: HOLD,
+        ...text('mountWarning'),
         objection: HOLD,
       },
     },

@@ -10,7 +10,7 @@ import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
 import { withConfigs } from '../guests/start/lost-guests.ts'
-import { listRivals, listUnreadiness } from '../guests/start/readiness.ts'
+import { listRivals, listUnreadiness, measureFreeBytes } from '../guests/start/readiness.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import type {
@@ -49,6 +49,7 @@ export function toPowerPlanCluster(
         host,
         online: node.online === true,
         votes: model.votes?.find((entry) => entry.node === node.name)?.votes ?? 1,
+        freeBytes: readiness && measureFreeBytes(node.name, model, readiness.runs),
       }
     }),
     guests: complete.guests

@@ -12,6 +12,7 @@ import { handleActionResult } from './action-results.ts'
 import { hostLoadPercent, recordBatteryUsage } from './battery/load.ts'
 import { dischargingUpses } from './battery/runtime.ts'
 import { reportUpsProblems } from './battery/units.ts'
+import { recordHeadroom } from './guests/headroom.ts'
 import { releaseGuests } from './guests/start.ts'
 import { recordClusterGuests } from './guests/stop.ts'
 import { endLeases, renewLeases } from './hosts/leases.ts'
@@ -115,6 +116,7 @@ function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined 
   const edit = new OutageEditor(draft, policy, newPowerOutage(draft, policy, [...rows.values()]))
   // upsmon may shut a node down before its stage begins.
   for (const cluster of Object.keys(draft.state.powerSites)) recordClusterGuests(edit, cluster)
+  recordHeadroom(edit)
   recordBatteryUsage(edit)
   edit.report('power-outage-begun', outageStartMessage(edit, [...rows.keys()]))
   return edit

@@ -25,6 +25,7 @@ import { isGuestPending } from '../../core/queries/plan-progress.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
 import type { LostGuests } from '../../core/state/features/guest-repairs.ts'
 import { elapsedMs, HOUR_S, type Instant, MINUTE_MS } from '../../core/time.ts'
+import { findLatestOutage } from '../../core/ups/guests/headroom.ts'
 import type { ReadingStore } from '../../ports/check-source.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
@@ -111,7 +112,14 @@ export class GuestRecorder {
     const nodeRuns = isKnown ? updateNodeRuns(this.#nodeRuns, { ...evidence, runs, taskLog }) : this.#nodeRuns
     if (nodeRuns !== this.#nodeRuns) this.#store?.save(NODES_STORE_KEY, nodeRuns)
     this.#nodeRuns = nodeRuns
-    const readiness = { runs, nodeRuns, folders, dependencies: getDependencies(evidence.state), configs: this.#configs }
+    const readiness = {
+      runs,
+      nodeRuns,
+      folders,
+      dependencies: getDependencies(evidence.state),
+      configs: this.#configs,
+      outage: findLatestOutage(evidence.state),
+    }
     if (isLeader && isKnown) this.#repair({ ...evidence, ...readiness }, inspection)
     return readiness
   }

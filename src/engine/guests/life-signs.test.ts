@@ -6,25 +6,30 @@ import { buildClusterModel } from '../../core/cluster/model.ts'
 import { getNodeTimes } from '../../core/cluster/node-times.ts'
 import { recordAgentPing } from '../../core/guests/activity.ts'
 import { findSignWait } from '../../core/guests/life-signs.ts'
+import { measurePausesS } from '../../core/state/features/guests.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../core/state/initial.ts'
 import { addMs, MINUTE_MS } from '../../core/time.ts'
 import { ApplicationTracker } from './applications/tracker.ts'
 import { LifeSignWatcher } from './life-signs.ts'
 import { GuestTracker } from './tracker.ts'
 
-const MODEL = buildClusterModel(buildClusterViews({ guests: [buildGuest(100, 'pve1')] }), NOW)
+const MODEL = buildClusterModel(buildClusterViews({ guests: [buildGuest(100, 'pve1', { uptimeS: 600 })] }), NOW)
 const AGENT = { agent: true }
 const PING = { address: '192.0.2.7', replying: '192.0.2.7' }
 const [NODE_ADDRESS, SHARED_ADDRESS] = ['192.0.2.11', '192.0.2.12']
+const DOCKER_ADDRESS = '172.17.0.1'
+const MAINTENANCE = { isInMaintenance: true }
 const APPLICATION = { application: 'confirmed' }
 const SLEEPY = { ...APPLICATION, downAfterMs: 60 * MINUTE_MS }
 const FOUND = { application: 'found' }
 
 /** Returns a guest that has shown these signs for two minutes. */
-async function open(signs) {
+async function open(signs, fields = {}) {
   let [now, shown] = [NOW, signs]
-  const guest = { ...MODEL.guests[0], agent: true, addresses: [signs.address ?? []].flat() }
-  const neighbour = { ...guest, id: 'qemu/101', vmid: 101, addresses: [SHARED_ADDRESS] }
+  const addresses = [signs.address ?? []].flat()
+  const guest = { ...MODEL.guests[0], agent: true, addresses, cardAddresses: addresses, ...fields }
+  const pinged = new Set()
+  const neighbour = { ...guest, id: 'qemu/101', vmid: 101, addresses: [SHARED_ADDRESS], cardAddresses: [] }
   const run = { node: 'pve1', upMs: 1 }
   const journal = new MemoryServiceJournal()
   const state = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
@@ -41,13 +46,16 @@ async function open(signs) {
     applications: {
       policy: () => ({ guests: new Map([[100, { checks }]]) }),
       listTakenAddresses: () => ({ reserved: new Set([NODE_ADDRESS]), otherClusters: new Set() }),
-      facts: () => ({ guestRuns: { [guest.id]: run } }),
+      facts: () => ({ guestRuns: { [guest.id]: run }, nodesExpectedDown: shown.isInMaintenance ? [guest.node] : [] }),
     },
-    probe: async ({ addresses }, known) => ({
-      responded: [...known, ...addresses].filter((each) => [shown.replying].flat().includes(each)).sort(),
-    }),
+    async probe(target) {
+      for (const address of target.addresses) pinged.add(address)
+      const probed = shown.isPingBroken ? [] : target.addresses
+      const responded = probed.filter((each) => [shown.replying].flat().includes(each)).sort()
+      return { responded, unresponsive: probed.filter((each) => !responded.includes(each)) }
+    },
     vms: {
-      ping: async () => ({ ok: shown.agent }),
+      ping: async () => ({ ok: shown.agent, code: shown.agentError }),
       readNetwork: async () => ({ ok: true, value: { addresses: [shown.address ?? []].flat() } }),
     },
   }
@@ -60,7 +68,7 @@ async function open(signs) {
     for (let minute = 0; minute < minutes; minute += 1) {
       now = addMs(now, MINUTE_MS)
       tracker.update(guest, ({ record }) => recordAgentPing({ record, observations: {} }, shown.agent, undefined, now))
-      const outcome = shown.application ? 'answered' : 'failed'
+      const outcome = shown.application ? 'answered' : (shown.outcome ?? 'failed')
       applications.observe(guest, { checkedAt: now, health: { 80: { reply: { outcome } } } })
       await watcher.runRound()
     }
@@ -72,7 +80,18 @@ async function open(signs) {
     tracker.reload()
   }
   await show(signs, 2)
-  return { guest, run, journal, tracker, show, crash }
+  const getRecord = () => tracker.getState(guest.id).record
+  function countPausedMinutes() {
+    const { nowS } = getNodeTimes(deps.model(), 'pve1')
+    return Math.round(measurePausesS(findSignWait(getRecord(), run), nowS) / 60)
+  }
+  /** Stores a ping as version 0.7.0 did. */
+  function storeOldPing(address) {
+    const old = { ...getRecord().signs, kinds: ['agent', 'ping'], address, isOwnAddress: undefined }
+    tracker.update(guest, ({ record, observations }) => ({ record: { ...record, signs: old }, observations }))
+    tracker.save()
+  }
+  return { guest, run, pinged, getRecord, countPausedMinutes, storeOldPing, journal, tracker, show, crash }
 }
 
 test.each([AGENT, PING, APPLICATION])(
@@ -143,3 +162,61 @@ test.each([NODE_ADDRESS, SHARED_ADDRESS, '2001:db8::7'])('a reply from %s is no 
   crash()
   expect(await show({ replying: address })).toBe(true)
 })
+
+test('only the addresses of a guest’s own cards are pinged, before and after a crash', async () => {
+  const { show, crash, pinged } = await open({ ...AGENT, ...PING }, { addresses: [DOCKER_ADDRESS, PING.address] })
+  crash()
+  expect(await show({ replying: DOCKER_ADDRESS })).toBe(true)
+  expect([...pinged]).toEqual([PING.address])
+})
+
+test('a VM with only a passed-through card is pinged at the address that it reports', async () => {
+  const { show, crash } = await open(PING, { macs: [], cardAddresses: [] })
+  crash()
+  expect([await show({}), await show({ replying: PING.address })]).toEqual([true, false])
+})
+
+test('a Docker address that an older version has stored is forgotten at once', async () => {
+  const { show, storeOldPing, getRecord } = await open(AGENT, { addresses: [DOCKER_ADDRESS] })
+  storeOldPing(DOCKER_ADDRESS)
+  await show(AGENT)
+  expect(getRecord().signs).toMatchObject({ kinds: ['agent'], address: undefined })
+})
+
+test.each([
+  [DOCKER_ADDRESS, 0, true],
+  [PING.address, 1, false],
+])(
+  'if an older version stored %s, whether a VM that loses its agent %i min later is awaited: %s',
+  async (address, minutes, isAwaited) => {
+    const { guest, show, crash, storeOldPing } = await open({ ...AGENT, ...PING })
+    storeOldPing(address)
+    await show({ ...AGENT, ...PING }, minutes)
+    Object.assign(guest, { addresses: [], cardAddresses: [] })
+    crash()
+    expect(await show({ replying: address })).toBe(isAwaited)
+  },
+)
+
+test.each([
+  ['its applications are excused', 20, APPLICATION, MAINTENANCE],
+  ['its applications cannot be probed', 20, APPLICATION, { outcome: 'unknown' }],
+  ['its agent may not be asked', 20, AGENT, { agentError: 'forbidden' }],
+  ['no ping can be sent', 20, PING, { isPingBroken: true }],
+  ['its agent is asked during maintenance', 0, { ...AGENT, ...APPLICATION }, MAINTENANCE],
+  ['the request to its agent times out', 0, AGENT, { agentError: 'timeout' }],
+])(
+  'if %s, the wait for a guest pauses for %i of 20 minutes, across a restart',
+  async (_, minutes, signs, meanwhile) => {
+    const { show, crash, tracker, countPausedMinutes } = await open(signs)
+    crash()
+    await show(meanwhile, 10)
+    tracker.reload()
+    await show(meanwhile, 10)
+    await show({}, 5)
+    expect(countPausedMinutes()).toBe(minutes)
+    crash()
+    expect(countPausedMinutes()).toBe(0)
+    expect(await show(signs)).toBe(false)
+  },
+)

@@ -8,15 +8,21 @@ import { findExcuse, type Surroundings } from '../../core/guests/applications/ex
 import {
   countResets,
   findSignWait,
+  followPause,
   followSigns,
   isSilentSinceReset,
   isWorthAwaiting,
   listApplicationSigns,
   listEnabledSigns,
+  listOwnAddresses,
+  listValidSigns,
   type MissingSigns,
+  recallOwnAddress,
+  wereApplicationsProbed,
 } from '../../core/guests/life-signs.ts'
-import type { LifeSign, LifeSigns } from '../../core/state/features/guests.ts'
+import type { LifeSign, LifeSigns, SignWait } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../../core/time.ts'
+import type { VmFailure } from '../../ports/vms.ts'
 import type { ApplicationTracker } from './applications/tracker.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import type { GuestTracker } from './tracker.ts'
@@ -27,6 +33,12 @@ const BOOT_MS = 15 * MINUTE_MS
 const ROUTINE_INTERVAL_MS = MINUTE_MS
 const PING_INTERVAL_MS = 5 * MINUTE_MS
 const MAX_ROUTINE_PINGS = 16
+/** The applications of a guest are probed within this time of its start. */
+const FIRST_PROBE_MS = 3 * MINUTE_MS
+/** With these failures, a request has certainly not reached the agent. Any other may be the fault of the VM. */
+const UNSENT_CODES: readonly VmFailure[] = ['forbidden', 'unauthorized', 'unreachable', 'peer-unreachable']
+
+type Reply = 'life' | 'silence' | 'unprobed'
 
 /** `address` is the one that replied to the last routine ping. */
 type Observations = { readonly pingedAt?: Instant; readonly address?: string; readonly missing?: MissingSigns }
@@ -85,38 +97,73 @@ export class LifeSignWatcher {
     const run = surroundings.facts.guestRuns?.[guest.id]
     const wait = findSignWait(record, run)
     if (wait === undefined) return
-    const kinds = listEnabledSigns(signs.kinds, this.#applications.get(guest), guest.agent)
+    const kinds = listEnabledSigns(listValidSigns(signs, guest), this.#applications.get(guest), guest.agent)
     const isCalledOff = wasTurnedOff(run) || isSilenced(guest) || !isWorthAwaiting(kinds)
     // No guest has booted sooner than this, and a silent agent blocks a worker for three seconds.
     const mayBeUp = run?.upMs !== undefined && Math.abs(surroundings.model.at.wallMs - run.upMs) >= SIGN_INTERVAL_MS
-    const isOver = isCalledOff || (mayBeUp && (await this.#showsSign(guest, signs, (nowS - wait.sinceS) * 1000)))
-    if (!isOver) return
-    this.#settle(guest, { kinds, address: signs.address }, surroundings)
+    if (!isCalledOff) {
+      if (!mayBeUp) return
+      const reply = await this.#ask(guest, { ...wait, kinds }, surroundings)
+      if (reply !== 'life') return this.#store(guest, followPause(signs, wait, reply === 'silence', nowS))
+    }
+    this.#settle(guest, { kinds, address: this.#recallAddress(guest) }, surroundings)
     this.#tracker.update(guest, (state, now) => ({
       ...state,
       observations: { ...state.observations, hangEndedAt: now },
     }))
   }
 
-  async #showsSign(guest: GuestModel, { kinds, address }: LifeSigns, waitedMs: number): Promise<boolean> {
-    const { vms } = this.#deps
-    if (listApplicationSigns(this.#applications.get(guest), waitedMs).some((kind) => kinds.includes(kind))) return true
-    if (kinds.includes('agent') && (await vms.ping(guest)).ok) return true
-    if (!kinds.includes('ping')) return false
-    // DHCP may have given the guest a new address, and its old one to another machine.
-    const network = kinds.includes('agent') ? undefined : await vms.readNetwork(guest)
-    const addresses = network?.ok ? network.value.addresses : guest.addresses
-    // Another machine can also take over a further address of the guest, as keepalived does.
-    const isKept = address !== undefined && addresses.includes(address)
-    return (await this.#ping({ ...guest, addresses: isKept ? [address] : addresses }, address)) !== undefined
+  async #ask(guest: GuestModel, wait: SignWait, surroundings: Surroundings): Promise<Reply> {
+    const { kinds } = wait
+    const replies = [this.#checkApplications(guest, wait, surroundings)]
+    if (kinds.includes('agent') && !replies.includes('life')) replies.push(await this.#askAgent(guest))
+    if (kinds.includes('ping') && !replies.includes('life')) replies.push(await this.#askAddress(guest, kinds))
+    if (replies.includes('life')) return 'life'
+    return replies.includes('silence') ? 'silence' : 'unprobed'
   }
 
-  /** Returns the first address that replies. `known` is preferred, and is tried alone if the guest reports no address. */
-  async #ping(guest: GuestModel, known: string | undefined): Promise<string | undefined> {
-    const isKnownValid = known !== undefined && (guest.addresses.length === 0 || guest.addresses.includes(known))
-    const addresses = this.#selectOwnAddresses(guest, isKnownValid ? [known, ...guest.addresses] : guest.addresses)
-    const { responded } = await this.#deps.probe({ ...guest, addresses }, [])
-    return addresses.find((address) => responded.includes(address))
+  #checkApplications(guest: GuestModel, { kinds, sinceS, pausedS }: SignWait, surroundings: Surroundings): Reply {
+    if (!kinds.includes('application') && !kinds.includes('found-application')) return 'unprobed'
+    const watched = this.#applications.get(guest)
+    const waitedMs = (getNodeTimes(surroundings.model, guest.node).nowS - sinceS) * 1000
+    if (listApplicationSigns(watched, waitedMs).some((kind) => kinds.includes(kind))) return 'life'
+    if (findExcuse(guest, surroundings) !== undefined) return 'unprobed'
+    // The time until the first probe of a boot is no pause, but only a probe ends one.
+    const isFirstProbeDue = pausedS === undefined && watched.uptimeMs < FIRST_PROBE_MS
+    return isFirstProbeDue || wereApplicationsProbed(watched) ? 'silence' : 'unprobed'
+  }
+
+  async #askAgent(guest: GuestModel): Promise<Reply> {
+    const result = await this.#deps.vms.ping(guest)
+    if (result.ok) return 'life'
+    return UNSENT_CODES.includes(result.code) ? 'unprobed' : 'silence'
+  }
+
+  async #askAddress(guest: GuestModel, kinds: readonly LifeSign[]): Promise<Reply> {
+    // DHCP may have given the guest a new address, and its old one to another machine.
+    const network = kinds.includes('agent') ? undefined : await this.#deps.vms.readNetwork(guest)
+    const addresses = network?.ok ? network.value.addresses : listOwnAddresses(guest)
+    // Another machine can also take over a further address of the guest, as keepalived does.
+    const known = this.#tracker.getState(guest.id).record.signs?.address
+    const isKept = known !== undefined && addresses.includes(known)
+    return (await this.#ping(guest, isKept ? [known] : addresses)).reply
+  }
+
+  /** Returns the first address that replies. The stored one is preferred, and is tried alone if there is no other. */
+  async #ping(guest: GuestModel, reported: readonly string[]): Promise<{ reply: Reply; address?: string }> {
+    const known = this.#recallAddress(guest)
+    const isKnownValid = known !== undefined && (reported.length === 0 || reported.includes(known))
+    const addresses = this.#selectOwnAddresses(guest, isKnownValid ? [known, ...reported] : reported)
+    // A guest that is stuck in its boot may never get an address.
+    if (addresses.length === 0) return { reply: 'silence' }
+    const { responded, unresponsive } = await this.#deps.probe({ ...guest, addresses }, [])
+    const address = addresses.find((each) => responded.includes(each))
+    if (address !== undefined) return { reply: 'life', address }
+    return { reply: unresponsive.length > 0 ? 'silence' : 'unprobed' }
+  }
+
+  #recallAddress(guest: GuestModel): string | undefined {
+    return recallOwnAddress(this.#tracker.getState(guest.id).record.signs, guest, this.#applications.get(guest))
   }
 
   /** A guest can claim any address. It is pinged only where its applications could be probed too. */
@@ -140,13 +187,14 @@ export class LifeSignWatcher {
       const { pingedAt } = this.#observations.get(id) ?? {}
       return pingedAt === undefined ? Number.MAX_VALUE : elapsedMs(pingedAt, at)
     }
-    const getAddress = ({ id }: GuestModel) => this.#tracker.getState(id).record.signs?.address
+    const hasAddress = (guest: GuestModel) => (guest.addresses[0] ?? this.#recallAddress(guest)) !== undefined
     const due = steady
-      .filter((guest) => (guest.addresses[0] ?? getAddress(guest)) !== undefined && getAgeMs(guest) >= PING_INTERVAL_MS)
+      .filter((guest) => hasAddress(guest) && getAgeMs(guest) >= PING_INTERVAL_MS)
       .sort((a, b) => getAgeMs(b) - getAgeMs(a))
     await Promise.all(
       due.slice(0, MAX_ROUTINE_PINGS).map(async (guest) => {
-        this.#observe(guest, { pingedAt: at, address: await this.#ping(guest, getAddress(guest)) })
+        const { address } = await this.#ping(guest, listOwnAddresses(guest))
+        this.#observe(guest, { pingedAt: at, address })
       }),
     )
     for (const guest of steady) this.#updateSigns(guest, surroundings)
@@ -166,13 +214,20 @@ export class LifeSignWatcher {
   #updateSigns(guest: GuestModel, surroundings: Surroundings): void {
     const { at } = surroundings.model
     const monitor = this.#tracker.getState(guest.id)
-    const { kinds: known = [], address: knownAddress } = monitor.record.signs ?? {}
+    const { signs } = monitor.record
+    const known = signs?.kinds ?? []
     // The signs that a hang has silenced are those to wait for after the reset.
     if (isWorthAwaiting(known) && (mayNeedReset(monitor, at) || isSilentSinceReset(monitor.record))) return
-    const { address = knownAddress, missing: before = {} } = this.#observations.get(guest.id) ?? {}
-    const { kinds, missing } = followSigns(known, this.#listShownSigns(guest, surroundings), before, at)
+    const { address = this.#recallAddress(guest), missing: before = {} } = this.#observations.get(guest.id) ?? {}
+    const { kinds, missing } = followSigns(
+      listValidSigns(signs, guest),
+      this.#listShownSigns(guest, surroundings),
+      before,
+      at,
+    )
     this.#observe(guest, { missing })
     const pingAddress = kinds.includes('ping') ? address : undefined
+    const knownAddress = signs?.isOwnAddress && signs.address
     if (kinds.join() !== known.join() || pingAddress !== knownAddress)
       this.#settle(guest, { kinds, address: pingAddress }, surroundings)
   }
@@ -196,7 +251,13 @@ export class LifeSignWatcher {
   /** Stores the signs of a guest, and that it owes none for the failures so far. */
   #settle(guest: GuestModel, signs: Pick<LifeSigns, 'kinds' | 'address'>, { model, facts }: Surroundings): void {
     const atS = Math.max(getNodeTimes(model, guest.node).nowS, facts.guestRuns?.[guest.id]?.failedS ?? 0)
-    this.#store(guest, { ...signs, atS, resetCount: countResets(this.#tracker.getState(guest.id).record) })
+    const isOwnAddress = signs.address !== undefined || undefined
+    this.#store(guest, {
+      ...signs,
+      isOwnAddress,
+      atS,
+      resetCount: countResets(this.#tracker.getState(guest.id).record),
+    })
   }
 
   #store(guest: GuestModel, signs: LifeSigns): void {

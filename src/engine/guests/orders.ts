@@ -11,7 +11,7 @@ import type { ReadinessFacts } from '../../core/cluster/readiness-facts.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { checkGuestOrder, type GuestOrder } from '../../core/guests/orders.ts'
-import { findUnreadiness } from '../../core/guests/start/readiness.ts'
+import { checkMounts, findUnreadiness } from '../../core/guests/start/readiness.ts'
 import { planGuestStart } from '../../core/guests/start/starter.ts'
 import { Draft } from '../../core/state/draft.ts'
 import type { StartAction } from '../../core/state/features/guest-repairs.ts'
@@ -137,7 +137,8 @@ export class GuestOrderService implements GuestOrders {
           guest,
           target,
           request: step.action,
-          warning: readiness && findUnreadiness(guest, model, readiness)?.sentence,
+          warning:
+            readiness && (findUnreadiness(guest, model, readiness) ?? checkMounts(guest, model, readiness))?.sentence,
         }
       : { hold: { code: 'token-lacks', sentence } }
   }

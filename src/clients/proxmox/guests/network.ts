@@ -3,7 +3,7 @@ import { failure } from '../../../core/result.ts'
 import type { GuestNetwork } from '../../../core/state/features/applications.ts'
 import { toCanonicalAddress } from '../../../io/addresses.ts'
 import type { VmOutcome } from '../../../ports/vms.ts'
-import { readContainerAddresses, readGuestConfig } from '../reading/guest-config.ts'
+import { readCardAddresses, readGuestConfig } from '../reading/guest-config.ts'
 
 /** A guest can report any number of addresses. */
 const MAX_ADDRESSES = 16
@@ -38,8 +38,5 @@ export async function readGuestNetwork(
       config.addresses,
       `${type === 'lxc' ? 'Its node' : 'Its guest agent'} has not reported its address.`,
     )
-  const ownCards = cards.filter((card) =>
-    config.macs?.includes(asText(card['hardware-address'] ?? card.hwaddr).toLowerCase()),
-  )
-  return toOutcome(readContainerAddresses(ownCards))
+  return toOutcome(readCardAddresses(cards, config.macs))
 }

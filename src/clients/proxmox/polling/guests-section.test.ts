@@ -154,3 +154,18 @@ test('a guest whose settings cannot be read is reported, and does not hold up th
   expect(outcome).toMatchObject({ partialFailure: { code: 'malformed-answer' } })
   expect(Object.keys(value ?? {})).toEqual(['qemu/101', 'qemu/102'])
 })
+
+test.each(['qemu', 'lxc'])(
+  'the address of a Docker bridge in a guest of type %s is not one of its cards',
+  async (type) => {
+    const interfaces = [
+      { 'hardware-address': '02:42:00:00:00:01', 'ip-addresses': [{ 'ip-address': '172.17.0.1' }] },
+      { 'hardware-address': 'bc:24:11:00:00:01', 'ip-addresses': [{ 'ip-address': '192.0.2.7' }] },
+    ]
+    const config = { agent: '1', net0: 'hwaddr=BC:24:11:00:00:01' }
+    const reply = type === 'lxc' ? interfaces : { result: interfaces }
+    const { read } = section(({ path }) => ({ data: path.endsWith('/config') ? config : reply }))
+    const { value } = await read(guests(1, () => ({ type })))
+    expect(value?.[`${type}/100`]?.cardAddresses).toEqual(['192.0.2.7'])
+  },
+)

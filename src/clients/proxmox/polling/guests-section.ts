@@ -1,7 +1,13 @@
 import type { GuestConfig, GuestResource } from '../../../core/cluster/types.ts'
+import { asRow } from '../../../core/lenient-parse.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { CallFailure } from '../api/endpoint.ts'
-import { readAgentAddresses, readContainerAddresses, readGuestConfig } from '../reading/guest-config.ts'
+import {
+  readAgentAddresses,
+  readCardAddresses,
+  readContainerAddresses,
+  readGuestConfig,
+} from '../reading/guest-config.ts'
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormatFailure } from './section.ts'
 
 /**
@@ -14,6 +20,9 @@ const MIN_GUESTS_PER_POLL = 10
 const MAX_BOOT_S = 300
 /** These errors affect a single guest, so the poll continues with the next guest. Any other error fails the poll. */
 const PER_GUEST_ERRORS = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
+
+type ReportedAddresses = Pick<GuestConfig, 'addresses' | 'cardAddresses'>
+const NO_ADDRESSES: ReportedAddresses = { addresses: [] }
 
 type CachedGuest = {
   readonly config: GuestConfig | undefined
@@ -84,14 +93,15 @@ export class GuestsSection implements SectionReader<'guests'> {
     if (!response.ok && !PER_GUEST_ERRORS.has(response.code)) return response
     const config = response.ok ? readGuestConfig(response.value.data) : undefined
     if (response.ok && config === undefined) return unexpectedFormatFailure(response.value.at, path)
-    const reportedAddresses = config === undefined ? [] : await this.#fetchReportedAddresses(guest, config, context)
+    const reported = config === undefined ? NO_ADDRESSES : await this.#fetchReportedAddresses(guest, config, context)
     const isBooting = guest.status === 'running' && guest.uptimeS < MAX_BOOT_S
-    const awaitsAddress = isBooting && config?.agent === true && reportedAddresses.length === 0
+    const awaitsAddress = isBooting && config?.agent === true && reported.addresses.length === 0
     this.#cachedGuests.set(guest.id, {
       config: config && {
         ...config,
         configuredAddresses: config.addresses,
-        addresses: [...new Set([...config.addresses, ...reportedAddresses])],
+        addresses: [...new Set([...config.addresses, ...reported.addresses])],
+        cardAddresses: [...new Set([...config.addresses, ...(reported.cardAddresses ?? [])])],
       },
       key: guestCacheKey(guest),
       cachedAt: context.now(),
@@ -109,22 +119,27 @@ export class GuestsSection implements SectionReader<'guests'> {
     guest: GuestResource,
     config: GuestConfig,
     context: PollContext,
-  ): Promise<readonly string[]> {
-    if (guest.status !== 'running') return []
+  ): Promise<ReportedAddresses> {
+    if (guest.status !== 'running') return NO_ADDRESSES
     const params = { node: context.node, vmid: guest.vmid }
     if (guest.type === 'lxc') {
       const response = await context.request({ method: 'GET', path: '/nodes/{node}/lxc/{vmid}/interfaces', params })
-      return response.ok ? readContainerAddresses(response.value.data) : []
+      if (!response.ok) return NO_ADDRESSES
+      const { data } = response.value
+      return { addresses: readContainerAddresses(data), cardAddresses: readCardAddresses(data, config.macs) }
     }
     // A backup freezes the guest's file systems through its agent, so the addresses that are already known are kept.
-    const knownAddresses = this.#cachedGuests.get(guest.id)?.config?.addresses
-    if (guest.lock === 'backup' && knownAddresses !== undefined) return knownAddresses
+    const known = this.#cachedGuests.get(guest.id)?.config
+    if (guest.lock === 'backup' && known !== undefined) return known
     const forbiddenAt = this.#agentForbiddenAt
-    if (!config.agent || (forbiddenAt !== undefined && elapsedMs(forbiddenAt, context.now()) < HOUR_MS)) return []
+    if (!config.agent || (forbiddenAt !== undefined && elapsedMs(forbiddenAt, context.now()) < HOUR_MS))
+      return NO_ADDRESSES
     const path = '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces'
     const response = await context.request({ method: 'GET', path, params })
     this.#agentForbiddenAt = !response.ok && response.code === 'forbidden' ? context.now() : undefined
-    return response.ok ? readAgentAddresses(response.value.data) : []
+    if (!response.ok) return NO_ADDRESSES
+    const { data } = response.value
+    return { addresses: readAgentAddresses(data), cardAddresses: readCardAddresses(asRow(data)?.result, config.macs) }
   }
 
   #configsById(): Readonly<Record<string, GuestConfig>> {

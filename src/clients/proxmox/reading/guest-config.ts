@@ -137,6 +137,12 @@ export function readContainerAddresses(data: unknown): readonly string[] {
   )
 }
 
+/** Returns the addresses of the interfaces that have one of `macs`, which leaves out tunnels and Docker's bridges. */
+export function readCardAddresses(interfaces: unknown, macs: readonly string[] = []): readonly string[] {
+  const isOwn = (card: Row) => macs.includes(asText(card['hardware-address'] ?? card.hwaddr).toLowerCase())
+  return readContainerAddresses(asRows(interfaces)?.filter(isOwn))
+}
+
 function listIpAddresses(iface: Row): readonly unknown[] {
   return (asRows(iface['ip-addresses']) ?? []).map((address) => address['ip-address'])
 }

@@ -9,6 +9,13 @@ export const GUEST_NOTICES = {
     find: findRepairNotices,
     summary: firstClause,
   }),
+  ProxmoxGuestStartedWithoutShare: notice({
+    severity: 'warning',
+    about: 'guest',
+    means: 'The watchdog has started a container while a share that it may need was missing.',
+    events: ['guest-started-without-share'],
+    summary: firstClause,
+  }),
   ImageMissing: notice({
     severity: 'warning',
     about: 'watchdog',

@@ -4,7 +4,7 @@ import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { formatGuestName, formatList } from '../../format.ts'
-import type { LifeSign, SignWait } from '../../state/features/guests.ts'
+import { type LifeSign, measurePausesS, type SignWait } from '../../state/features/guests.ts'
 import { type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
@@ -37,11 +37,25 @@ export function isSilentWhenAsked(guest: GuestModel, context: ClusterContext): b
   return awaitsSignOfLife(guest, context) && !findWait(guest, context)?.isInferred
 }
 
+/** Reports whether an awaited guest is neither stuck nor back, because none of its signs is being probed. */
+export function isWaitPaused(guest: GuestModel, context: ClusterContext): boolean {
+  return guest.running === true && guest.frozen === undefined && findWait(guest, context)?.pausedS !== undefined
+}
+
+export function measurePausesMs(guest: GuestModel, context: ClusterContext): number {
+  const wait = guest.running ? findWait(guest, context) : undefined
+  return wait === undefined ? 0 : measurePausesS(wait, getNodeTimes(context.model, guest.node).nowS) * 1000
+}
+
+function isFiring(alert: CheckAlertName, id: string, context: ClusterContext): boolean {
+  return context.open(alert).some(({ subject, firing }) => subject === id && firing)
+}
+
 /** Reports whether a firing alert about a guest's failure has to go on, although the guest is running. */
 export function isProlongedByBoot(alert: CheckAlertName, id: string, context: ClusterContext): boolean {
   const guest = findGuestById(context.model, id)
   if (guest === undefined || !awaitsSignOfLife(guest, context)) return false
-  return context.open(alert).some(({ subject, firing }) => subject === id && firing)
+  return isFiring(alert, id, context)
 }
 
 /** Returns the reason to suppress a new alert about a single sign of life. */
@@ -63,7 +77,9 @@ export function hasHadTimeToBoot({ row }: GuestModel): boolean {
 
 function isStuck(guest: GuestModel, context: ClusterContext): boolean {
   if (!isSilentWhenAsked(guest, context)) return false
-  return context.now.wallMs - findWaitStartMs(guest, context) >= STUCK_AFTER_MS - CONFIRMATION_MS
+  if (isWaitPaused(guest, context)) return false
+  const waitedMs = context.now.wallMs - findWaitStartMs(guest, context) - measurePausesMs(guest, context)
+  return waitedMs >= STUCK_AFTER_MS - CONFIRMATION_MS
 }
 
 export const guestStuck: CheckAlert = {
@@ -91,7 +107,9 @@ export const guestStuck: CheckAlert = {
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)
     if (!isGuestListFresh(context) || context.evidence.findSignWait === undefined) return false
-    return guest === undefined || findWait(guest, context) === undefined
+    if (guest === undefined || findWait(guest, context) === undefined) return true
+    // A pause withdraws an alert that is still pending, but does not end one that has fired.
+    return isWaitPaused(guest, context) && !isFiring('PveGuestStuck', subject, context)
   },
   describeResolution: guestResolutionMessage((name, guest) => {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`

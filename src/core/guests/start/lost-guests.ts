@@ -15,7 +15,7 @@ import type { GuestLoss, ObservedGuest } from '../../state/features/guest-repair
 import { DAY_S, MINUTE_S } from '../../time.ts'
 import { findGuestStorageProblem, isExcludedFromRecovery } from '../recover.ts'
 import { checkCrashLoop } from './crash-loops.ts'
-import { findUnreadiness, listRivals } from './readiness.ts'
+import { checkMounts, findUnreadiness, listRivals } from './readiness.ts'
 
 // This file reduces the state of a cluster to the few facts that the repair of a guest rests on.
 
@@ -64,6 +64,7 @@ export function observeGuest(
     loss,
     obstacle: loss && (findObstacle(guest, loss, evidence) ?? findDoubt(guest, loss, evidence, reading)),
     unreadiness: loss && findUnreadiness(guest, evidence.model, evidence),
+    mountWarning: loss && checkMounts(guest, evidence.model, evidence)?.sentence,
     rivals: loss && listRivals(guest, evidence.model.guests, evidence.runs).map(({ other }) => other.id),
     objection: loss && findObjection(guest, evidence, reading),
   }

@@ -122,3 +122,23 @@ test('a configuration that cannot be read is awaited for two minutes', () => {
   const reasons = listUnreadiness({ ...model.guests[0], onboot: undefined }, model, { runs: {}, nodeRuns: BOOTED })
   expect(reasons).toMatchObject([{ code: 'unread', patienceMs: 120_000 }])
 })
+
+const GIB = 2 ** 30
+
+test.each([
+  ['the newcomers fit into what was free', undefined, {}],
+  ['they fit only one at a time', 'memory', { freeBytes: 1.5 * GIB }],
+  ['only the free memory of another node is known', 'memory', { node: 'pve2' }],
+  ['it did not run when that was measured', 'memory', { guests: [] }],
+  ['it has stopped since', 'memory', { endedAt: { wallMs: 1 } }],
+  ['it was killed for memory', 'memory', { cause: 'oom' }],
+])('after a power failure, if %s, a guest on a full node has the reason %s', (_, code, changes) => {
+  const { endedAt, cause = 'power-failure', ...measured } = changes
+  const newcomers = [101, 102].map((vmid) => guest(vmid, 'pve1', { memoryBytes: 1, memoryMaxBytes: GIB }))
+  const guests = [guest(100, 'pve1', { status: 'stopped', memoryMaxBytes: 1_000 * GIB }), ...newcomers]
+  const model = buildClusterModel(buildClusterViews({ guests }), NOW)
+  const headroom = [{ cluster: model.cluster, node: 'pve1', freeBytes: 2 * GIB, guests: ['qemu/100'], ...measured }]
+  const runs = { 'qemu/100': { stoppedMs: 2, stop: { cause } } }
+  const reasons = listUnreadiness(model.guests[0], model, { runs, nodeRuns: BOOTED, outage: { headroom, endedAt } })
+  expect(reasons.find((reason) => reason.code === 'memory')?.code).toBe(code)
+})

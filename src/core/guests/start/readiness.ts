@@ -58,7 +58,7 @@ export function listUnreadiness(
     checkOwnStart(guest, model, facts.runs),
     checkRivals(guest, model, facts.runs),
     checkMounts(guest, model, facts),
-    checkMemory(guest, model, facts.runs),
+    checkMemory(guest, model, facts),
   ].filter((reason) => reason !== undefined)
 }
 
@@ -164,7 +164,7 @@ const listUnreadGuests = memoizeByIdentity((guests: readonly GuestModel[]) =>
   guests.filter(({ running, onboot }) => running && onboot === undefined),
 )
 
-function checkMounts(guest: GuestModel, model: ClusterModel, facts: ReadinessFacts): Unreadiness | undefined {
+export function checkMounts(guest: GuestModel, model: ClusterModel, facts: ReadinessFacts): Unreadiness | undefined {
   // A paused VM already has its mounts.
   const missing = guest.frozen === undefined ? findMissingMount(guest, model, facts) : undefined
   if (missing === undefined) return undefined
@@ -222,29 +222,55 @@ function isServedBy({ id, tags }: GuestModel, storage: string, { cluster }: Clus
     .some(({ providers }) => providers.some((provider) => isAt(provider, { cluster, guest: id })))
 }
 
-function checkMemory(guest: GuestModel, model: ClusterModel, runs: GuestRuns): Hold | undefined {
+function checkMemory(guest: GuestModel, model: ClusterModel, facts: ReadinessFacts): Hold | undefined {
+  const { runs } = facts
   const { id, node } = guest
   const wasKilled = runs[id]?.stop?.cause === 'oom'
   const newcomers = listNodeGuests(node, model).filter(
     (other) => wouldRunBeside(guest, other, model, runs) && !wasCompanion(other, runs[id]),
   )
   if (guest.frozen !== undefined || (!wasKilled && newcomers.length === 0)) return undefined
-  const growing = listNodeGuests(node, model).filter(
-    (other) =>
-      other.id !== id &&
-      other.row.uptimeS < GROWTH_S &&
-      (mayBeRunning(other, model, runs) || newcomers.includes(other)),
+  if (!wasKilled && fitsAsBeforeOutage(guest, model, facts)) return undefined
+  const others = listNodeGuests(node, model).filter(
+    (other) => other.id !== id && (mayBeRunning(other, model, runs) || newcomers.includes(other)),
   )
-  const getGrowthBytes = (each: GuestModel) => Math.max(0, getNeededBytes(each, runs) - getHeldBytes(each))
-  const { memoryBytes = 0, memoryMaxBytes = 0 } = model.nodes.find(({ name }) => name === node)?.resourceRow ?? {}
-  const freeBytes = memoryMaxBytes - memoryBytes - growing.reduce((sum, other) => sum + getGrowthBytes(other), 0)
-  if (freeBytes >= getGrowthBytes(guest) * (wasKilled ? FREED_RATIO : 1)) return undefined
+  const freeBytes = measureFreeBytes(node, model, runs, others) ?? 0
+  if (freeBytes >= getGrowthBytes(guest, runs) * (wasKilled ? FREED_RATIO : 1)) return undefined
   const neededGiB = Math.ceil((10 * getNeededBytes(guest, runs)) / 2 ** 30) / 10
   const lack = isPredicted(guest)
     ? `After starting the stopped guests that have "Start at boot", ${node} would not have`
     : `${node} does not have`
   const sentence = `${lack} enough free memory for it. It needs about ${neededGiB} GiB.`
   return { code: 'memory', sentence }
+}
+
+/** Reports whether the guests that are new since a power failure fit into what was free while this guest still ran. */
+function fitsAsBeforeOutage(guest: GuestModel, model: ClusterModel, { runs, outage }: ReadinessFacts): boolean {
+  const { stoppedMs = Infinity } = runs[guest.id] ?? {}
+  const wasStoppedInOutage = stoppedMs < (outage?.endedAt?.wallMs ?? Infinity)
+  const before = outage?.headroom?.find(({ cluster, node }) => cluster === model.cluster && node === guest.node)
+  if (!wasStoppedInOutage || !before?.guests.includes(guest.id)) return false
+  const added = listNodeGuests(guest.node, model).filter(
+    (other) => !before.guests.includes(other.id) && mayBeRunning(other, model, runs),
+  )
+  return added.reduce((sum, { row }) => sum + (row.memoryMaxBytes || Infinity), 0) <= before.freeBytes
+}
+
+/** Returns a node's free memory, less what those of `guests` that are booting have yet to take, or undefined if it is unknown. */
+export function measureFreeBytes(
+  node: string,
+  model: ClusterModel,
+  runs: GuestRuns,
+  guests = listNodeGuests(node, model).filter(({ running }) => running),
+): number | undefined {
+  const { memoryBytes = 0, memoryMaxBytes } = model.nodes.find(({ name }) => name === node)?.resourceRow ?? {}
+  if (!memoryMaxBytes) return undefined
+  const growing = guests.filter(({ row }) => row.uptimeS < GROWTH_S)
+  return memoryMaxBytes - memoryBytes - growing.reduce((sum, other) => sum + getGrowthBytes(other, runs), 0)
+}
+
+function getGrowthBytes(guest: GuestModel, runs: GuestRuns): number {
+  return Math.max(0, getNeededBytes(guest, runs) - getHeldBytes(guest))
 }
 
 /** A VM with a passed-through PCI device takes all of its memory when it starts. */

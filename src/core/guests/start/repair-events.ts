@@ -5,6 +5,7 @@ import type { Draft } from '../../state/draft.ts'
 import type { ActionResult } from '../../state/features/cluster-actions.ts'
 import type { GuestRepair, LossCause } from '../../state/features/guest-repairs.ts'
 import type { EventFacts } from '../../state/types.ts'
+import { reportMountWarning } from './mount-warning.ts'
 import type { RepairCase } from './repair-holds.ts'
 
 const EVIDENCE: Readonly<Record<LossCause, string>> = {
@@ -51,6 +52,7 @@ export function reportSuccess(draft: Draft, repair: GuestRepair): void {
     repair,
     `. The watchdog has ${getVerb(repair) === 'start' ? 'started' : 'resumed'} it.`,
   )
+  reportMountWarning(draft, repair)
 }
 
 /** `pauseMs` is undefined if there will be no further attempt. */

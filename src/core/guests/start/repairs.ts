@@ -217,13 +217,13 @@ function recordHold(draft: Draft, repairCase: RepairCase, hold: Hold): void {
 
 function beginAttempt(draft: Draft, repairCase: RepairCase, action: StartAction): void {
   const { repair, loss, purpose, observed } = repairCase
-  const { node } = observed
+  const { node, mountWarning } = observed
   const lostS = repair.loss?.atS ?? loss.atS
   const history = [...listEarlierRepairs(draft, repair), { at: draft.now, node, cause: loss.cause, lostS }]
   const mustEnable = action.do === 'request-ha-state' || undefined
   const sent = send(
     draft,
-    { ...repair, node, history, mustEnable, hold: undefined, orderedAt: undefined },
+    { ...repair, node, history, mustEnable, mountWarning, hold: undefined, orderedAt: undefined },
     purpose,
     action,
   )

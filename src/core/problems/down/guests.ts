@@ -1,5 +1,5 @@
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { isSilentWhenAsked } from '../../checks/guests/guest-stuck.ts'
+import { isSilentWhenAsked, isWaitPaused, measurePausesMs } from '../../checks/guests/guest-stuck.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { type GuestStop, isLoss } from '../../cluster/guest-stops.ts'
@@ -38,7 +38,7 @@ export function observeGuests(
 ): readonly Observation[] {
   const hosts = new Map(downHosts.map((record) => [record.host, record]))
   const reports = indexReports(site, alerts)
-  return site.clusters.flatMap(({ cluster, guests, trusted }) => {
+  return site.clusters.flatMap(({ cluster, guests, trusted }): readonly Observation[] => {
     const context = findCheckContext(site, cluster)
     // A list of guests that cannot be read is no evidence that they are back.
     if (context === undefined || (!trusted && guests.length === 0))
@@ -90,6 +90,8 @@ function observeGuest(guest: GuestModel, key: string, host: string, evidence: Ev
     kind: 'guest',
     repair: guestState === 'lost' ? 'none' : 'expected',
     alerts: reports.map(({ fingerprint }) => fingerprint),
+    isUnprobed: isWaitPaused(guest, context) || undefined,
+    excusedMs: measurePausesMs(guest, context),
   } as const
   if (known !== undefined) return { ...known, ...current }
   if (downHost !== undefined && wasRunningOn(run, guest.node, downHost.sinceMs)) return { ...downHost, ...current }

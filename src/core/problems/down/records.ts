@@ -19,10 +19,10 @@ const FIRST_POLLS_MS = 2 * MINUTE_MS
 export function followDown(site: Site, alerts: readonly ProblemAlert[], before: DownList | undefined): DownList {
   const known = new Map(before?.records.map((record) => [record.key, bridgeAbsence(record, before.at, site.now)]))
   const isOnBattery = isMainsOff(site)
-  const follow = (seen: Observation): DownRecord => {
-    const first = known.get(seen.key) ?? { deadlineMs: seen.sinceMs + PATIENCE_MS, woken: [], ...seen }
-    const record = { ...first, repair: seen.repair, alerts: seen.alerts }
-    return setClock(record, isOnBattery || isCutOff(site, record.host), site.now.wallMs)
+  const follow = ({ excusedMs = 0, ...seen }: Observation): DownRecord => {
+    const first = known.get(seen.key) ?? { deadlineMs: seen.sinceMs + excusedMs + PATIENCE_MS, woken: [], ...seen }
+    const record = { ...first, repair: seen.repair, alerts: seen.alerts, isUnprobed: seen.isUnprobed }
+    return setClock(record, isOnBattery || record.isUnprobed || isCutOff(site, record.host), site.now.wallMs)
   }
   const hosts = observeHosts(site, alerts, known).map(follow)
   const guests = observeGuests(site, alerts, known, hosts).map(follow)

@@ -22,12 +22,18 @@ export type DownRecord = {
   readonly deadlineMs: number
   /** Since when its clock has been paused. */
   readonly pausedMs?: number
+  /** Set for a guest that runs again while none of its signs of life is being probed. That pauses its clock. */
+  readonly isUnprobed?: true
   /** The channels that have accepted a ring for it. */
   readonly woken: readonly string[]
 }
 
 /** An observation has the fields that the current state shows. A guest can take the rest from the record of its host. */
-export type Observation = Omit<DownRecord, 'deadlineMs' | 'woken'> & Partial<DownRecord>
+export type Observation = Omit<DownRecord, 'deadlineMs' | 'woken'> &
+  Partial<DownRecord> & {
+    /** The time since `sinceMs` that does not count for the deadline of a new record. */
+    readonly excusedMs?: number
+  }
 
 /** Everything that was down at the time `at`. */
 export type DownList = { readonly at: Instant; readonly records: readonly DownRecord[] }

@@ -1,7 +1,7 @@
 import { compareSeverity } from '../../alert-catalog/severity.ts'
 import { buildFailoverFacts } from '../../checks/cluster/failover-readings.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { awaitsSignOfLife, hasHadTimeToBoot, isSilentWhenAsked } from '../../checks/guests/guest-stuck.ts'
+import { awaitsSignOfLife, hasHadTimeToBoot, isSilentWhenAsked, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
 import { awaitsGatedStart, findOutlook, isLeftDown } from '../../checks/guests/losses.ts'
 import { isSurelyRunning, recallGuest, wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
@@ -178,6 +178,8 @@ function describeOutlook({ outlook }: GuestFate): readonly [one: string, many?: 
 
 function describeBoot({ guest, context }: GuestFate): Wording {
   if (!hasHadTimeToBoot(guest)) return ['warning', '# is booting', '# are booting']
+  if (isWaitPaused(guest, context))
+    return ['warning', '# was started, but cannot be checked now', '# were started, but cannot be checked now']
   if (!isSilentWhenAsked(guest, context)) return ['warning', '# may still be booting', '# may still be booting']
   return [
     'critical',

@@ -1,4 +1,4 @@
-import { awaitsSignOfLife } from '../../checks/guests/guest-stuck.ts'
+import { awaitsSignOfLife, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
 import { shouldRun } from '../../cluster/guest-state.ts'
 import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { isOverdue, PATIENCE_MS } from '../down/records.ts'
@@ -27,8 +27,9 @@ export function isAwaitingGuests(site: ProblemContext, record: ProblemRecord, do
   // Only this problem can ring for a guest that has no alert.
   const unreported = down.filter(({ kind, alerts }) => kind === 'guest' && alerts.length === 0)
   if (unreported.some((each) => each.repair === 'expected' && !isLate(each))) return true
-  if (waitedMs >= GUEST_REPAIR_MS) return false
   const fates = listGuestFates(site, cause)
+  if (fates.some(({ guest, context }) => isWaitPaused(guest, context))) return true
+  if (waitedMs >= GUEST_REPAIR_MS) return false
   if (fates.some(({ guest, context }) => awaitsSignOfLife(guest, context))) return true
   if (cause.downMs !== undefined && waitedMs < PATIENCE_MS && !down.some(isLate)) return true
   // A guest without an alert is named only by the summary, which must then not wait for its repair.

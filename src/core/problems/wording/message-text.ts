@@ -131,7 +131,7 @@ function describeHandling({ cause, down, formatTime, nowMs }: MessageContext): s
     deadlinesMs.push(cause.downMs + PATIENCE_MS)
   if (deadlinesMs.length > 0)
     return `Being handled: you are needed only if this is not over ${formatTime(Math.min(...deadlinesMs))}.`
-  if (down.length === 0 && !(cause.kind === 'power' && cause.isHandled)) return ''
+  if (down.every(({ isUnprobed }) => isUnprobed) && !(cause.kind === 'power' && cause.isHandled)) return ''
   return `Being handled: you are needed only if something is still down ${formatRoundedDuration(PATIENCE_MS)} after mains returns.`
 }
 

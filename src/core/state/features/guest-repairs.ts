@@ -64,6 +64,8 @@ export type ObservedGuest = StartStatus & {
   readonly obstacle?: Hold
   /** The reason why a start could do harm. A person's order overrules it. */
   readonly unreadiness?: Hold
+  /** Describes a missing share that it may need, even if it has waited long enough for that. */
+  readonly mountWarning?: string
   /** The guests that must not run beside it, whether or not they are running. */
   readonly rivals?: readonly string[]
   /** A further reason, which applies only to `guests.restart`. */
@@ -88,6 +90,8 @@ export type GuestRepair = {
   readonly loss?: Pick<GuestLoss, 'cause' | 'atS'>
   readonly attempt: ActionAttempt
   readonly lastAction?: StartAction['do']
+  /** Describes a share that the guest may need, and that was missing at the last attempt to start it. */
+  readonly mountWarning?: string
   /** When the repair succeeded. The guest may not be listed as running yet. */
   readonly startedAt?: Instant
   /** The last attempt for each loss of the last day, oldest first. */

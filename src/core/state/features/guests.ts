@@ -86,19 +86,31 @@ export type LifeSigns = {
   readonly kinds: readonly LifeSign[]
   /** The address that replies to pings. */
   readonly address?: string
+  /** Set once `address` has been seen on one of its own cards. Version 0.7.0 also stored those of tunnels and bridges. */
+  readonly isOwnAddress?: true
   /** The guest owes no sign for the failures up to this time, or for this many resets. */
   readonly atS: number
   readonly resetCount: number
   /** The time of the first reset since then. */
   readonly resetS?: number
+  /** Since when the wait has been paused, because none of the signs is being probed. */
+  readonly pausedS?: number
+  /** The start of the wait plus the length of its past pauses. A later failure makes it obsolete. */
+  readonly countedFromS?: number
 }
 
 /** The wait for one of these signs, after a failure at `sinceS`. */
-export type SignWait = {
+export type SignWait = Pick<LifeSigns, 'pausedS' | 'countedFromS'> & {
   readonly sinceS: number
   readonly kinds: readonly LifeSign[]
   /** Set on an instance that does not ask the guest itself. Such a wait holds an all-clear back, but raises no alarm. */
   readonly isInferred?: true
+}
+
+/** Returns the length of all pauses of a wait so far. */
+export function measurePausesS({ sinceS, pausedS, countedFromS = sinceS }: SignWait, nowS: number): number {
+  const currentS = pausedS === undefined ? 0 : nowS - Math.max(pausedS, sinceS)
+  return Math.max(0, countedFromS - sinceS) + Math.max(0, currentS)
 }
 
 /** The stored record of a VM. That of a container uses only `signs`. */

@@ -255,6 +255,8 @@ export type GuestMove = Placement & {
   readonly step: 'leaving' | 'away' | 'back' | 'left'
   /** The number of times that the guest reappeared on the host after being moved away. */
   readonly returns: number
+  /** Describes a share that the guest may need, and that was missing at the last attempt to start it. */
+  readonly mountWarning?: string
 }
 
 export type UpdateActionPayload =

@@ -119,6 +119,8 @@ export type PowerPlanNode = {
   readonly host?: string
   readonly online: boolean
   readonly votes: number
+  /** Its free memory, less what booting guests have yet to take. Undefined if that is unknown. */
+  readonly freeBytes?: number
   /** Whether Proxmox has a MAC address for waking the node, or undefined if that is unknown. */
   readonly wakeable?: boolean
 }

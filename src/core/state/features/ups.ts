@@ -121,6 +121,8 @@ export type PowerOutage = {
   /** The progress of each guest, by a key such as `main/qemu/100`. */
   readonly guests: Readonly<Record<string, GuestProgress>>
   /** Up to 200 messages about this power failure, oldest first. */
+  /** The free memory of the nodes before the plan's first stop, as far as it was known. */
+  readonly headroom?: readonly NodeHeadroom[]
   readonly timeline: readonly { readonly at: Instant; readonly sentence: string }[]
   readonly notBackReported?: boolean
   readonly unsavedReported?: boolean
@@ -334,6 +336,8 @@ export type GuestProgress = {
   readonly heldUp?: 'stop' | 'start'
   /** Set if a person was already shutting the guest down when the plan came to it. */
   readonly isUnwanted?: true
+  /** Describes a share that the guest may need, and that was missing at the last attempt to start it. */
+  readonly mountWarning?: string
   readonly stopAskedAt?: Instant
   readonly stoppedAt?: Instant
   readonly startedAt?: Instant
@@ -348,4 +352,12 @@ export type MeasuredDurations = {
   readonly tookMs: readonly number[]
   /** For a guest, the end of the latest shutdown task that has been counted, on its node's clock. */
   readonly taskEndS?: number
+}
+
+/** The memory that a node had free while the guests with these IDs ran on it. */
+export type NodeHeadroom = {
+  readonly cluster: string
+  readonly node: string
+  readonly freeBytes: number
+  readonly guests: readonly string[]
 }

@@ -1,6 +1,7 @@
 import { listSettingOwners, type SharedSetting } from '../../actions/shared-settings.ts'
 import type { Hold } from '../../codes.ts'
 import { stripFinalPeriod } from '../../format.ts'
+import { findMountWarning, reportMountWarning } from '../../guests/start/mount-warning.ts'
 import { buildStartAction, planGuestStart } from '../../guests/start/starter.ts'
 import type { GuestForUpdate } from '../../state/features/update-observation.ts'
 import type { GuestMove } from '../../state/features/updates.ts'
@@ -102,7 +103,12 @@ function recordReturnedGuests(editor: UpdateRunEditor, context: HostContext): vo
   const completedMoves = editor.host.guests.filter(
     (move) => move.step === 'away' && isGuestRestored(context, move, findPlacedGuest(context, move)),
   )
-  editor.setGuests(completedMoves.map((move) => ({ ...move, step: 'back' })))
+  recordBack(editor, completedMoves)
+}
+
+function recordBack(editor: UpdateRunEditor, moves: readonly GuestMove[]): void {
+  editor.setGuests(moves.map((move) => ({ ...move, step: 'back', mountWarning: undefined })))
+  for (const move of moves) reportMountWarning(editor.draft, { ...move, cluster: editor.host.cluster })
 }
 
 function isGuestRestored({ node }: HostContext, { handling }: GuestMove, guest: GuestForUpdate | undefined): boolean {
@@ -182,7 +188,7 @@ function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: Guest
   // After an abort, a migration or shutdown that was just requested may not be visible in the cluster status yet.
   if (move.step === 'leaving' && editor.isAwaitingActionEffect()) return false
   if (isGuestRestored(context, move, guest)) {
-    editor.setGuests([{ ...move, step: 'back' }])
+    recordBack(editor, [move])
     return true
   }
   if (guest.locked) editor.wait('guest-locked', `${guest.name} is locked (${guest.lock}).`)
@@ -205,7 +211,10 @@ function startGuestAgain(editor: UpdateRunEditor, move: GuestMove, guest: GuestF
     waitingSince: editor.host.since,
   }
   const step = planGuestStart(editor.draft, 'update', request)
-  if (step.kind === 'send') editor.send(action)
+  if (step.kind === 'send') {
+    editor.setGuests([{ ...move, mountWarning: findMountWarning(guest.unreadiness) }])
+    editor.send(action)
+  }
   if (step.kind === 'blocked') {
     const sentence = `${guest.name} cannot be started: ${stripFinalPeriod(step.hold.sentence)}.`
     // Other waits end when the attempts are used up, but no start is attempted without a mount.

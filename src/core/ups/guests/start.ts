@@ -3,6 +3,7 @@ import type { Hold } from '../../codes.ts'
 import { rankGuests } from '../../dependencies/order.ts'
 import { getDependencies } from '../../dependencies/queries.ts'
 import { formatDurationText, formatGuestName, stripFinalPeriod } from '../../format.ts'
+import { findMountWarning, reportMountWarning } from '../../guests/start/mount-warning.ts'
 import {
   describeBlockingLock,
   findReadinessHold,
@@ -32,13 +33,14 @@ export function startGuests(editor: OutageEditor, isChosen = (_guest: GuestProgr
   for (const guest of listGuests()) if (isGuestPending(guest)) trackGuest(editor, guest)
   const guests = listGuests()
   const requests = guests.flatMap((guest) => toStartRequest(editor, guest) ?? [])
-  for (const [{ progress, attempt }, step] of planGuestStarts(editor.draft, 'power-failure', requests)) {
+  for (const [{ progress, attempt, unreadiness }, step] of planGuestStarts(editor.draft, 'power-failure', requests)) {
     if (step.kind === 'blocked') recordHold(editor, progress, step.hold)
     if (step.kind !== 'send' || step.action.do !== 'start-guest') continue
     const action = { ...step.action, cluster: progress.cluster }
     editor.setGuest(guestKey(progress), {
       ...progress,
       step: 'starting',
+      mountWarning: findMountWarning(unreadiness),
       attempt: sendPowerPlanAction(editor.draft, attempt, action, START_ACTION_TIMEOUT_MS),
     })
   }
@@ -129,7 +131,14 @@ function trackGuest(editor: OutageEditor, guest: GuestProgress): void {
 }
 
 function recordRunning(editor: OutageEditor, guest: GuestProgress): void {
-  editor.setGuest(guestKey(guest), { ...guest, step: 'running', startedAt: editor.now, isUnwanted: undefined })
+  editor.setGuest(guestKey(guest), {
+    ...guest,
+    step: 'running',
+    startedAt: editor.now,
+    isUnwanted: undefined,
+    mountWarning: undefined,
+  })
+  reportMountWarning(editor.draft, guest)
 }
 
 /** Ends the plan's claim on the guests that a person has stopped, or that are back before the plan has started them. */

@@ -17,6 +17,7 @@ import {
   recordDuration,
 } from '../timing/measured-durations.ts'
 import { listAlertGuests } from './alert-guests.ts'
+import { recordHeadroom } from './headroom.ts'
 import {
   describeGuestLock,
   guestKey,
@@ -217,6 +218,7 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
     if (remainingMs <= 0) return deferGuestStopToNode(editor, guest)
     editor.draft.scheduleWakeIn(remainingMs)
   }
+  if (stopAskedAt === undefined) recordHeadroom(editor)
   // A second request would only wait for the lock of the person's task.
   if (guestStatus?.hasStopTask && attempt.attempts === 0 && isStopPersonal(editor, guest))
     return editor.setGuest(guestKey(guest), { ...guest, isUnwanted: true, stopAskedAt: stopAskedAt ?? editor.now })

@@ -3,6 +3,7 @@ import { createClusterContext } from '../../../../src/core/checks/frame/context.
 import { buildClusterModel } from '../../../../src/core/cluster/model.ts'
 import { listUnstartedGuestRisks } from '../../../../src/core/risks/cluster.ts'
 import { guestMemoryUsedBytes } from '../../../../src/lab/world/cluster/memory.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { AS_CONTAINER, INSIDE, LONE, NAS, open, removeLastEndpoint } from '../guest-night.ts'
 
@@ -205,6 +206,51 @@ describe('bind mounts', () => {
       expect(night.lines('cannot be started: It uses /mnt/pve/media').length > 0).toBe(!isBack)
     },
   )
+
+  async function expectStartWithoutShare(night) {
+    expect(await night.comesBack('minecraft', 20)).toBe(true)
+    await night.wait(3)
+    expect(night.lines('SLACK post').filter((line) => /minecraft.*folder may be empty/.test(line))).toHaveLength(1)
+  }
+
+  const startAtBoot = ({ cluster }) =>
+    Object.assign(
+      cluster.guests.find(({ name }) => name === 'minecraft'),
+      { onboot: true },
+    )
+
+  deepTest('the plan reports a container that it starts without a suspected share', async () => {
+    const night = await openWithShare(
+      '/srv/media',
+      {},
+      { ...INSIDE, upses: 'one', primary: 'upsmon', upsd: 'node', battery: 'small' },
+      { prepareMore: startAtBoot },
+    )
+    night.act('set-boot-time', { host: 'nas', bootMs: 60 * MINUTE })
+    night.act('mains-off')
+    await night.wait(15, () => !night.runs('minecraft'))
+    await night.wait(1)
+    night.act('mains-on')
+    await expectStartWithoutShare(night)
+  })
+
+  deepTest('a drain reports a container that it starts without a suspected share', async () => {
+    const night = await openWithShare('/srv/media', {}, { nodes: '3' }, { prepareMore: startAtBoot })
+    for (const guest of ['postgres', 'minecraft']) night.act('guest-tags', { guest, tags: ['update-shutdown'] })
+    night.act('shutdown', { host: 'nas' })
+    void night.site.ask('drain', (daemon) => daemon.updates().startDrain({ host: 'pve3', reason: 'new disk' }, 'anna'))
+    await night.wait(4)
+    void night.order({ order: 'maintenance-end', host: 'pve3' })
+    await expectStartWithoutShare(night)
+  })
+
+  test('a repair reports a container that it starts without a suspected share', async () => {
+    const night = await openWithShare('/srv/media', {}, {}, { prepareMore: startAtBoot })
+    night.act('shutdown', { host: 'nas' })
+    await night.wait(2)
+    night.act('guest-oom', { guest: 'minecraft' })
+    await expectStartWithoutShare(night)
+  })
 
   test('a mounted directory is not waited for by the container that a tag names as its server', async () => {
     const night = await openWithShare('/tank', { type: 'dir', isMountpoint: true })

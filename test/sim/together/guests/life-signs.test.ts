@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { GuestProbes } from '../../../../src/engine/guests/probes.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
+import { CHECKED, open as openWithApplications } from '../applications/night.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { playStory } from '../sites/night.ts'
 import type { SiteSpec } from '../sites/traits.ts'
@@ -60,3 +63,27 @@ test('a pair rings once for a stuck VM, although both instances have posted abou
   expect(findings).toEqual([])
   expect(diary.filter((line) => /SLACK post.*CRITICAL/.test(line))).toEqual([expect.stringContaining('wiki (102)')])
 })
+
+deepTest(
+  'a guest whose only sign is an application is neither stuck nor back in maintenance, and rings afterwards',
+  async () => {
+    const pings = vi.spyOn(GuestProbes.prototype, 'probe').mockResolvedValue({ responded: [], unresponsive: [] })
+    onTestFinished(() => pings.mockRestore())
+    const guest = { type: 'lxc', id: 'lxc/103', agent: false, onboot: true }
+    const night = await openWithApplications({ guests: [CHECKED] }, { guest })
+    const order = (name) =>
+      night.site.ask(name, (daemon) => daemon.order({ order: name, host: 'pve1', by: 'anna', reason: 'new disk' }))
+    const listVerdicts = () => night.site.diary.filter((line) => /SLACK post.*(CRITICAL|RESOLVED)/.test(line))
+    await night.wait(5)
+    night.guest.applications[0].startMs = 10 * 3_600_000
+    night.site.act(CRASH)
+    await night.wait(5)
+    void order('maintenance')
+    await night.wait(50)
+    void order('maintenance-end')
+    await night.wait(8)
+    expect(listVerdicts()).toEqual([])
+    await night.wait(7)
+    expect(listVerdicts()).toEqual([expect.stringMatching(/CRITICAL.*minecraft/)])
+  },
+)

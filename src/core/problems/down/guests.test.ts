@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest'
+import { buildClusterViews, guest, NOW, NOW_S } from '../../../../test/support/core/cluster/lab.ts'
+import { POLICY } from '../../../../test/support/engine/fakes.ts'
+import { createClusterContext } from '../../checks/frame/context.ts'
+import { guestStuck } from '../../checks/guests/guest-stuck.ts'
+import { buildClusterModel } from '../../cluster/model.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
+import { MINUTE_MS } from '../../time.ts'
+import { followDown } from './records.ts'
+
+const minutesAgo = (minutes: number) => NOW_S - minutes * 60
+
+/** Returns a site whose guest has shown no sign of life since its failure an hour ago. */
+function awaitGuest(pause: object) {
+  const model = buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1')] }), NOW)
+  const findSignWait = () => ({ sinceS: minutesAgo(60), kinds: ['application'], ...pause })
+  const context = createClusterContext(model, { evidence: { findSignWait } })
+  return {
+    state: initialState(EMPTY_SNAPSHOT, POLICY, NOW),
+    now: NOW,
+    clusters: [model],
+    getCheckContext: () => context,
+  }
+}
+
+test.each([
+  ['is paused', 1, { pausedS: minutesAgo(46) }],
+  ['has resumed', 10, { countedFromS: minutesAgo(5) }],
+  ['has resumed long ago', -5, { countedFromS: minutesAgo(20) }],
+])('a guest whose wait %s is not back, and has %i minutes left', (_, minutes, pause) => {
+  const site = awaitGuest(pause)
+  const [record] = followDown(site, [], undefined).records
+  expect(Math.round((record.deadlineMs - NOW.wallMs) / MINUTE_MS)).toBe(minutes)
+  expect(record.pausedMs !== undefined).toBe('pausedS' in pause)
+  expect(guestStuck.findProblems(site.getCheckContext())).toHaveLength(minutes < 0 ? 1 : 0)
+})
+
+test('a pause ends the alert about a stuck guest only if that has not fired yet', () => {
+  const context = awaitGuest({ pausedS: NOW_S }).getCheckContext()
+  const subject = 'qemu/100'
+  const isEnded = (firing) => guestStuck.isKnown({ ...context, open: () => [{ subject, firing }] }, subject)
+  expect([false, true].map(isEnded)).toEqual([true, false])
+})
