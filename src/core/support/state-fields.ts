@@ -491,6 +491,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     absences: 'omit',
     logins: 'omit',
     protocols: 'omit',
+    mutePorts: 'omit',
     run: 'omit',
     down: 'omit',
     history: 'omit',

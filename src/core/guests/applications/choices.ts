@@ -166,9 +166,9 @@ export function followIdentity(
   if (record === undefined) return []
   const removal = { collection, key, value: undefined } as const
   const newKey = `${from.cluster}/${to?.guest}`
-  const { applications, mayRestart, chosenMs, restarts, logins, protocols, history } = record
+  const { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, history } = record
   const hasOwnChoices = state.guestApplications[newKey]?.chosenMs !== undefined
   if (to === undefined || hasOwnChoices || (chosenMs ?? 0) >= movesRulesBeforeMs) return [removal]
-  const value = { applications, mayRestart, chosenMs, restarts, logins, protocols, history, down: [] }
+  const value = { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, history, down: [] }
   return [removal, { collection, key: newKey, value }]
 }

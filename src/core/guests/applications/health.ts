@@ -49,7 +49,7 @@ export function listWatched(guest: GuestApplications): Application[] {
   return listApplications(guest).filter(({ isIgnored }) => !isIgnored)
 }
 
-/** Lists the common applications whose ports a scan tries. */
+/** Lists the common applications whose ports are neither stored nor configured. */
 export function listUndiscovered({ policy, record }: GuestApplications): Application[] {
   if (!policy.discovers) return []
   const known = [...policy.checks, ...record.applications].filter(({ host }) => host === undefined)

@@ -4,7 +4,7 @@ type WebPort = readonly [port: number, protocol: 'http' | 'https', name?: string
 
 /**
  * The default web ports of common applications, with the protocol that is tried first. A port that many of them use
- * has no name.
+ * has no name. 7777 is left out, because a web request is reported to crash Terraria (ryansheehan/terraria#195).
  */
 const WEB_PORTS: readonly WebPort[] = [
   [80, 'http'],
@@ -25,7 +25,6 @@ const WEB_PORTS: readonly WebPort[] = [
   [6052, 'http', 'ESPHome'],
   [6767, 'http', 'Bazarr'],
   [7575, 'http', 'Homarr'],
-  [7777, 'http'],
   [7878, 'http', 'Radarr'],
   [8000, 'http'],
   [8007, 'https', 'Proxmox Backup Server'],

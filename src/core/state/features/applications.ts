@@ -116,6 +116,8 @@ export type ApplicationRecord = {
   readonly logins?: Readonly<Record<string, 'asked' | 'counted'>>
   /** The protocols of the ports that have been tried with and without TLS, by ID. */
   readonly protocols?: Readonly<Record<string, ApplicationProtocol>>
+  /** The open ports that are not watched, and spoke neither HTTP nor TLS in their latest scans, by ID. */
+  readonly mutePorts?: Readonly<Record<string, { readonly scans: number; readonly scannedAt: Instant }>>
   readonly absences?: readonly ApplicationAbsence[]
   readonly run?: ApplicationRun
   readonly down: readonly DownApplication[]

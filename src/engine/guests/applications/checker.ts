@@ -5,13 +5,13 @@ import { findExcuse, isBeingWorkedOn, isRetired, type Surroundings } from '../..
 import {
   getReplyWithoutAddress,
   listLearning,
-  listUndiscovered,
   listWatched,
   recordExcuse,
   recordReplies,
   updateRecord,
   updateRun,
 } from '../../../core/guests/applications/health.ts'
+import { followMutePorts, listScanTargets } from '../../../core/guests/applications/mute-ports.ts'
 import {
   chooseProtocol,
   detectProtocol,
@@ -146,7 +146,7 @@ export class ApplicationChecker {
       const watched = this.#tracker.get(guest)
       const applications = [
         ...listWatched(watched),
-        ...(scanned.has(guest) ? listUndiscovered(watched) : listLearning(watched)),
+        ...(scanned.has(guest) ? listScanTargets(watched) : listLearning(watched)),
       ]
       const probes = applications.map((application) => ({
         guest,
@@ -170,6 +170,7 @@ export class ApplicationChecker {
       if (!scanned.has(guest)) continue
       const isReachable = [...replies.values()].some((reply) => reply.isReachable)
       this.#tracker.observe(guest, { scan: { at: watched.now, isReachable } })
+      this.#tracker.update(guest, { mutePorts: followMutePorts(watched, replies) })
     }
   }
 
