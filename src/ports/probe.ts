@@ -30,6 +30,8 @@ export type ProbeResult = {
   readonly resolvedAddress?: string
   /** Set if the TCP handshake succeeded. */
   readonly isConnected?: true
+  /** Set if the server accepted the connection, but had not finished its response when the time was up. */
+  readonly hasTimedOut?: true
   /** Set if the server has completed a TLS handshake, or has refused it with a TLS alert. */
   readonly speaksTls?: true
   /** It is below 200 only if no final response has followed an interim one. */

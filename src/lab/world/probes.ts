@@ -11,6 +11,7 @@ export type SimulatedProbeResult = {
   readonly proves: 'kernel' | 'userland' | 'none'
   /** Whether the TCP handshake with a guest's application succeeded. */
   readonly isConnected?: true
+  readonly hasTimedOut?: true
   readonly httpStatus?: number
 }
 
@@ -61,7 +62,8 @@ export function simulatePortProbe(
   const failure = findApplicationFailure(world, cluster, guest, application)
   if (failure === 'drop') return NO_REPLY
   if (failure === 'refuse') return KERNEL_REPLY
-  if (failure !== 'timeout' && kind === 'http' && plainStatus !== undefined)
+  if (failure === 'timeout' && kind !== 'tcp') return { ...KERNEL_REPLY, isConnected: true, hasTimedOut: true }
+  if (kind === 'http' && plainStatus !== undefined)
     return { ...USERLAND_REPLY, isConnected: true, httpStatus: plainStatus }
   if (failure === 'timeout' || kind === 'tcp' || kind !== protocol) return { ...KERNEL_REPLY, isConnected: true }
   return { ...USERLAND_REPLY, isConnected: true, httpStatus: failure ?? status }

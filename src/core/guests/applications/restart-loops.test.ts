@@ -4,7 +4,7 @@ import { addMs, DAY_MS } from '../../time.ts'
 import { recordExcuse, recordReplies, updateRecord, updateRun } from './health.ts'
 import { ROUND_INTERVAL_MS, selectGuestsToCheck } from './schedule.ts'
 
-/** Each character is a round: `x` fails, `o` answers and `-` is excused. Returns the minutes at which outages begin and end. */
+/** Each character is a round: `x` fails, `t` times out, `o` answers and `-` is excused. Returns the minutes at which outages begin and end. */
 function listChanges(rounds: string, uptimeMs = DAY_MS): number[] {
   const guest = { ...GUEST, uptimeMs }
   return [...rounds].flatMap((round, index) => {
@@ -12,7 +12,9 @@ function listChanges(rounds: string, uptimeMs = DAY_MS): number[] {
     guest.uptimeMs += ROUND_INTERVAL_MS
     if (round === '-') guest.observations = recordExcuse(guest.observations, { code: 'task', sentence: '' })
     if (round === '-' || selectGuestsToCheck([guest]).length === 0) return []
-    const replies = new Map([[JELLYFIN.id, { outcome: round === 'x' ? 'failed' : 'answered' }]])
+    const replies = new Map([
+      [JELLYFIN.id, { outcome: round === 'o' ? 'answered' : 'failed', isTimeout: round === 't' }],
+    ])
     guest.observations = { ...recordReplies(guest, replies), checkedAt: guest.now, network: { at: guest.now } }
     const downCount = guest.record.down.length
     guest.record = { ...updateRecord(guest, new Set()), run: updateRun(guest) }
@@ -26,6 +28,9 @@ const LOOP = failing(3) + answering(2)
 
 test.each([
   ['a loop is down after 15 minutes, until it answers for five', LOOP.repeat(6) + answering(9), [15, 33]],
+  ['timeouts alone are no loop', 'ttttttooo'.repeat(12), []],
+  ['a loop may have timeouts among its failures', 'xxttttoooo'.repeat(4), [15]],
+  ['six minutes of timeouts are an outage', 't'.repeat(14), [6]],
   ['a loop that ends sooner is not down', LOOP.repeat(3) + answering(9), []],
   ['an application that mostly answers is not down', (failing(2) + answering(3)).repeat(30), []],
   ['a slow loop stays down from its second outage', (failing(7) + answering(2)).repeat(5), [6, 8, 15]],

@@ -18,7 +18,7 @@ export function followInstability(
   const hasFailed = reply.outcome === 'failed'
   if (!hasFailed && (before === undefined || elapsedMs(since ?? now, now) >= STABLE_AFTER_MS)) return undefined
   const recent = before?.probes.filter(({ at }) => elapsedMs(at, now) <= LOOP_WINDOW_MS) ?? []
-  return { since: before?.since ?? now, probes: [...recent, { at: now, hasFailed }] }
+  return { since: before?.since ?? now, probes: [...recent, { at: now, hasFailed, isTimeout: reply.isTimeout }] }
 }
 
 /** Reports whether an application has both failed and answered lately. */
@@ -37,6 +37,8 @@ export function findLoopStart(health: ApplicationHealth | undefined, now: Instan
   if (firstAnswer === -1 || elapsedMs(since, now) < LOOP_WINDOW_MS) return undefined
   const failures = probes.filter(({ hasFailed }) => hasFailed)
   const relapses = probes.slice(firstAnswer).filter(({ hasFailed }) => hasFailed)
+  // An application that is only slow keeps its port open.
+  if (relapses.every(({ isTimeout }) => isTimeout)) return undefined
   const isLoop = failures.length > probes.length / 2 && relapses.length >= MIN_FAILURES_AFTER_ANSWER
   return isLoop ? relapses[0]?.at : undefined
 }

@@ -147,6 +147,8 @@ export type ApplicationReply = {
   readonly detail: string
   readonly httpStatus?: number
   readonly isConnected?: boolean
+  /** Set if no response came in time, or if a proxy says so with 504. */
+  readonly isTimeout?: boolean
   readonly speaksTls?: boolean
   readonly namesTransmission?: boolean
   /** The IP address that was probed. */
@@ -168,7 +170,7 @@ export type ApplicationHealth = {
 export type Instability = {
   readonly since: Instant
   /** Its probes of the last 15 minutes, oldest first. */
-  readonly probes: readonly { readonly at: Instant; readonly hasFailed: boolean }[]
+  readonly probes: readonly { readonly at: Instant; readonly hasFailed: boolean; readonly isTimeout?: boolean }[]
 }
 
 /** What has been seen of one guest's applications. It is kept only in memory. */

@@ -77,6 +77,7 @@ class RunningExchange {
   #isConnected = false
   #isTlsEstablished = false
   #hasTlsAlert = false
+  #hasTimedOut = false
   #done = false
   /** The outcome that the response has proved so far. It stands even if the connection then fails. */
   #provisional: ExchangeOutcome | undefined
@@ -162,6 +163,7 @@ class RunningExchange {
   }
 
   #onTimeout(): void {
+    this.#hasTimedOut = this.#isConnected
     const timeoutText = formatDuration(Math.round(this.#request.timeoutMs))
     if (!this.#isConnected) this.#end({ outcome: 'silence', proves: 'none', detail: `no reply within ${timeoutText}` })
     else if (this.#receivedBytes)
@@ -185,6 +187,7 @@ class RunningExchange {
     this.#onDone({
       ...outcome,
       ...(this.#isConnected && { isConnected: true }),
+      ...(this.#hasTimedOut && { hasTimedOut: true }),
       ...((this.#isTlsEstablished || this.#hasTlsAlert) && { speaksTls: true }),
     })
   }

@@ -67,6 +67,7 @@ function toReply({ protocol, host }: ApplicationTarget, result: ProbeResult): Ap
     detail,
     httpStatus,
     isConnected,
+    isTimeout: outcome === 'silence' || result.hasTimedOut === true || httpStatus === 504,
     speaksTls,
     namesTransmission,
     address: result.resolvedAddress ?? host,

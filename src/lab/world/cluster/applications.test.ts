@@ -20,7 +20,10 @@ function createWiki() {
 
 test.each([
   [{ kind: 'application-die' }, REFUSED],
-  [{ kind: 'application-die', how: 'timeout' }, CONNECTED],
+  [
+    { kind: 'application-die', how: 'timeout' },
+    { ...CONNECTED, hasTimedOut: true },
+  ],
   [{ kind: 'application-die', how: 'drop' }, SILENCE],
   [{ kind: 'application-die', how: 502 }, responseOf(502)],
   [{ kind: 'application-die', port: 81 }, responseOf(200)],
