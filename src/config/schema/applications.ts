@@ -59,7 +59,9 @@ const checkSchema = section({
   protocol: z
     .enum(APPLICATION_PROTOCOLS)
     .optional()
-    .describe('How to probe the port. `tcp` only opens a connection. Default: http.'),
+    .describe(
+      'How to probe the port. `tcp` only opens a connection. Default: http, or https if only that gets a response.',
+    ),
   path: z
     .string()
     .regex(APPLICATION_PATH.pattern, APPLICATION_PATH.message)

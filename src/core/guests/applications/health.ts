@@ -42,7 +42,11 @@ export function listApplications({ policy, record }: Pick<GuestApplications, 'po
   const stored = record.applications.filter(
     (each) => !isReplaced(each) && (policy.discovers || each.origin !== 'found'),
   )
-  return [...policy.checks, ...stored]
+  const checks = policy.checks.map(
+    (check): Application =>
+      check.hasDefaultProtocol && record.protocols?.[check.id] === 'https' ? { ...check, protocol: 'https' } : check,
+  )
+  return [...checks, ...stored]
 }
 
 export function listWatched(guest: GuestApplications): Application[] {

@@ -1,11 +1,14 @@
-import type {
-  Application,
-  ApplicationProtocol,
-  ApplicationRecord,
-  ApplicationReply,
-  ApplicationStatus,
-  GuestApplications,
+import {
+  type Application,
+  type ApplicationProtocol,
+  type ApplicationRecord,
+  type ApplicationReply,
+  type ApplicationStatus,
+  DOWN_AFTER_MS,
+  type GuestApplications,
 } from '../../state/features/applications.ts'
+import { MINUTE_MS } from '../../time.ts'
+import { findDown, measureOutcomeMs } from './health.ts'
 
 // This file decides how an application is probed: with plain HTTP, with TLS, or only with a connection.
 
@@ -45,19 +48,27 @@ const isProtocolGuessed = ({ origin }: Application) => origin === 'found' || ori
 
 /** Returns the other protocol, if the reply of an open port suggests that it was probed with the wrong one. */
 export function findProtocolToTry(
-  { record, observations }: GuestApplications,
+  guest: GuestApplications,
   application: Application,
-  { isConnected, speaksTls, httpStatus }: ApplicationReply,
+  { isConnected, isTimeout, speaksTls, httpStatus }: ApplicationReply,
 ): ApplicationProtocol | undefined {
-  const { id, protocol } = application
-  if (!isProtocolGuessed(application) || protocol === 'tcp' || !isConnected || speaksTls) return undefined
+  const { id, protocol, hasDefaultProtocol } = application
+  const isGuessed = isProtocolGuessed(application)
+  if (!isGuessed && !hasDefaultProtocol) return undefined
+  if (protocol === 'tcp' || !isConnected || speaksTls) return undefined
   if (httpStatus !== undefined) {
     // Servers answer plain HTTP on a TLS port with a redirect or a 400.
-    const isDoubtful = protocol === 'http' && httpStatus >= 300 && httpStatus <= 400
-    return isDoubtful && record.protocols?.[id] === undefined ? 'https' : undefined
+    const isDoubtful = isGuessed && protocol === 'http' && httpStatus >= 300 && httpStatus <= 400
+    return isDoubtful && guest.record.protocols?.[id] === undefined ? 'https' : undefined
   }
-  if (protocol === 'http') return observations.health[id]?.reply.outcome === 'failed' ? undefined : 'https'
-  return record.applications.some((each) => each.id === id) ? undefined : 'http'
+  if (isTimeout && !isWorthAnotherTimeout(guest, application)) return undefined
+  return protocol === 'http' ? 'https' : 'http'
+}
+
+/** A second timeout delays the whole round, so it is risked only in a scan and before an application is called down. */
+function isWorthAnotherTimeout(guest: GuestApplications, { id, origin }: Application): boolean {
+  if (origin === 'found' && !guest.record.applications.some((each) => each.id === id)) return true
+  return findDown(guest, id) === undefined && (measureOutcomeMs(guest, id, 'failed') ?? 0) >= DOWN_AFTER_MS - MINUTE_MS
 }
 
 /** Decides from the replies to both protocols which one a port speaks. Returns undefined if they do not show that. */

@@ -34,6 +34,8 @@ export type Application = ApplicationEndpoint & {
   readonly id: string
   readonly name?: string
   readonly origin: (typeof APPLICATION_ORIGINS)[number]
+  /** Set for a configured check that names no protocol. */
+  readonly hasDefaultProtocol?: boolean
   /** Set if its failure alone justifies a restart of the guest. */
   readonly isEssential?: boolean
   /** Set if the owner has stopped watching it. It is kept, so that it is not found again. */
