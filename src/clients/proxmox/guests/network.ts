@@ -23,9 +23,15 @@ export async function readGuestNetwork(
   if (rows === undefined || config === undefined)
     return failure('malformed-answer', 'The API returned the guest’s configuration in an unexpected format.')
   const hasPendingChanges = rows.some((row) => row.pending !== undefined || numberOrZero(row.delete) > 0)
+  const hasVirtualCard = (config.macs ?? []).length > 0
   const toOutcome = (addresses: readonly string[], error?: string): VmOutcome<GuestNetwork> => ({
     ok: true,
-    value: { addresses: addresses.slice(0, MAX_ADDRESSES).map(toCanonicalAddress), error, hasPendingChanges },
+    value: {
+      addresses: addresses.slice(0, MAX_ADDRESSES).map(toCanonicalAddress),
+      error,
+      hasVirtualCard,
+      hasPendingChanges,
+    },
   })
   if (type === 'qemu' && !config.agent)
     return toOutcome(config.addresses, 'It has no guest agent that could report its address.')

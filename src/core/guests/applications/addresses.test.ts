@@ -35,3 +35,12 @@ test('an address that was stored with a zone is not probed', () => {
   }
   expect(chooseAddress(guest, RULES).address).toBeUndefined()
 })
+
+test('a VM with only a passed-through card is not said to lack an address', async () => {
+  const card = { 'hardware-address': 'a0:36:9f:00:00:01', 'ip-addresses': [{ 'ip-address': '192.0.2.9' }] }
+  const responses = { pending: [{ key: 'agent', value: '1' }], 'agent/network-get-interfaces': { result: [card] } }
+  const { value: network } = await readGuestNetwork('qemu', async (path) => ({ ok: true, value: responses[path] }))
+  expect(chooseAddress({ ...GUEST, observations: { network } }, RULES).addressProblem.sentence).toContain(
+    'passed-through',
+  )
+})

@@ -1,6 +1,6 @@
 import type { Hold } from '../../codes.ts'
 import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
-import type { GuestApplications } from '../../state/features/applications.ts'
+import type { GuestApplications, GuestNetwork } from '../../state/features/applications.ts'
 
 // A guest can claim any address. This file chooses the one at which its applications may be probed.
 
@@ -35,7 +35,13 @@ export function chooseAddress(
   const address = ranked.find((each) => findAddressProblem(each, rules) === undefined)
   if (address !== undefined) return { address, addressProblem: undefined }
   if (ranked[0] !== undefined) return refuse(findAddressProblem(ranked[0], rules))
-  return refuse({ code: 'no-address', sentence: network.error ?? 'Its network cards have no address.' })
+  return refuse({ code: 'no-address', sentence: explainMissingAddress(network) })
+}
+
+function explainMissingAddress({ hasVirtualCard, error }: GuestNetwork): string {
+  if (hasVirtualCard === false)
+    return 'It has no virtual network card, and an address on a passed-through one is probed only by a check with a `url`.'
+  return error ?? 'None of its virtual network cards has an address.'
 }
 
 function rankAddress(address: string, lastAnswered: string | undefined, rules: AddressRules): number {

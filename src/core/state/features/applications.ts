@@ -140,6 +140,7 @@ export type GuestNetwork = {
   readonly addresses: readonly string[]
   /** Why the guest itself has not reported them. `addresses` then has only those of its configuration. */
   readonly error?: string
+  readonly hasVirtualCard?: boolean
   readonly hasPendingChanges?: boolean
 }
 

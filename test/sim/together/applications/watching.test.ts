@@ -182,7 +182,7 @@ test('an address on a card that is not in the configuration is not probed, and t
   const { wait, posts, probedAt } = await open(WATCH, { guest: { addresses: [], internalAddresses: ['172.17.0.1'] } })
   await wait(40)
   expect(probedAt('172.17.0.1')).toEqual([])
-  expect(posts()).toEqual([expect.stringContaining('network cards have no address')])
+  expect(posts()).toEqual([expect.stringContaining('virtual network cards has an address')])
 })
 
 test('the watchdog’s own guest is not probed', async () => {
