@@ -280,6 +280,14 @@ groups:
           summary: A restart of {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has been announced
           description: A guest will be restarted in five minutes, because its applications are down and you have allowed that. This alert ignores quiet hours. If you are working in the guest, acknowledge this alert in the watchdog within five minutes to cancel the restart.
           runbook_url: docs/runbook.md#pveapplicationrestart
+      - alert: PveApplicationStalled
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationStalled"})
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering during its backup'
+          description: An application that you have confirmed, added or configured has not answered for an hour (or a longer `downAfter`) during the backup of its guest. Open the backup’s task log. If it is not making progress, stop the task.
+          runbook_url: docs/runbook.md#pveapplicationstalled
       - alert: PveGuestDiskFull
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})
         for: 10m

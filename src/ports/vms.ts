@@ -25,6 +25,8 @@ export interface VmApi {
   sample(vm: Vm): Promise<VmOutcome<VmSample>>
   settings(vm: Vm): Promise<VmOutcome<WatchdogSettings>>
   readNetwork(guest: VmOrContainer): Promise<VmOutcome<GuestNetwork>>
+  /** Returns the mode of a running backup, such as `snapshot`, or undefined if its log is unreadable or names none. */
+  readBackupMode(upid: string): Promise<string | undefined>
   ping(vm: Vm): Promise<VmOutcome>
   /** Returns the ID of the guest's operating system, such as `debian` or `mswindows`. */
   getOsId(vm: Vm): Promise<VmOutcome<string>>

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseTaskLog } from './task-log.ts'
+import { parseBackupMode, parseTaskLog } from './task-log.ts'
 
 const COMMAND = 'INFO: starting new backup job: vzdump 100 101 102 103 --storage nas --mode snapshot'
 
@@ -81,4 +81,10 @@ it('the options of a backup are read from the line that Proxmox VE 9.2.11 logs, 
   const expected = { isAll: true, isScheduled: true, exclude: [101] }
   expect(parseTaskLog([line], true).command).toEqual({ ...expected, storage: 'local' })
   expect(parseTaskLog([line.replace(' --storage local', '')], true).command).toEqual(expected)
+})
+
+it('the mode of a running backup is that of its current guest, or else that of its command', () => {
+  const command = 'INFO: starting new backup job: vzdump --mode snapshot --notification-mode auto'
+  expect(parseBackupMode([command])).toBe('snapshot')
+  expect(parseBackupMode([command, 'INFO: backup mode: stop', 'INFO: backup mode: suspend'])).toBe('suspend')
 })

@@ -110,6 +110,17 @@ function parseBackupCommand(line: string): BackupCommand | undefined {
 }
 
 /**
+ * Returns the mode in which a running backup saves its current guest. It can differ from that of the command, because a
+ * container whose storage has no snapshots is suspended instead (PVE/VZDump.pm).
+ */
+export function parseBackupMode(lines: readonly string[]): string | undefined {
+  const modes = lines.flatMap(
+    (line) => /^INFO: (?:backup mode:|starting new backup job: .* --mode) (\w+)/.exec(line)?.[1] ?? [],
+  )
+  return modes.at(-1)
+}
+
+/**
  * Parses the task status from the last log line. The result has the same format as a status in `GET /cluster/tasks`
  * (see `upid_read_status` in PVE/Tools.pm, pve-common).
  */

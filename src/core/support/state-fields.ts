@@ -489,6 +489,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     applications: 'omit',
     address: 'omit',
     absences: 'omit',
+    stalls: 'omit',
     logins: 'omit',
     protocols: 'omit',
     mutePorts: 'omit',

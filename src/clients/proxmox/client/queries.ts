@@ -215,8 +215,7 @@ const MAX_LOG_PAGES = 25
 
 /**
  * Returns the status of a failed task, followed by the reason from its log. The status alone is often just "migration
- * aborted". Only the last two pages of the log are searched. Logs can be long, because copying a disk adds a line every
- * second.
+ * aborted".
  */
 export async function describeTaskFailure(
   cluster: ClusterClient,
@@ -224,6 +223,19 @@ export async function describeTaskFailure(
   status: string,
   signal?: AbortSignal,
 ): Promise<string> {
+  const reason = extractFailureReason((await readTaskLogTail(cluster, upid, signal)) ?? [], status)
+  return reason === undefined ? status : `${status} (task log: "${reason}")`
+}
+
+/**
+ * Returns the last two pages of a task's log, or undefined if they cannot be read. Logs can be long, because copying a
+ * disk adds a line every second.
+ */
+export async function readTaskLogTail(
+  cluster: ClusterClient,
+  upid: string,
+  signal?: AbortSignal,
+): Promise<readonly string[] | undefined> {
   const node = upid.split(':')[1] ?? ''
   let previous: readonly string[] = []
   for (let page = 0; page < MAX_LOG_PAGES; page += 1) {
@@ -233,11 +245,8 @@ export async function describeTaskFailure(
     )
     const lines = outcome.ok ? parseTaskLogLines(outcome.value.data) : undefined
     if (lines === undefined) break
-    if (lines.length < LOG_PAGE_LINES) {
-      const reason = extractFailureReason([...previous, ...lines], status)
-      return reason === undefined ? status : `${status} (task log: "${reason}")`
-    }
+    if (lines.length < LOG_PAGE_LINES) return [...previous, ...lines]
     previous = lines
   }
-  return status
+  return undefined
 }

@@ -1,3 +1,4 @@
+import { parseBackupMode } from '../../../core/cluster/task-log.ts'
 import { WATCHDOG_FEED_SCRIPT } from '../../../core/guests/setup.ts'
 import { asRow, asRows, asText } from '../../../core/lenient-parse.ts'
 import { failure } from '../../../core/result.ts'
@@ -6,6 +7,7 @@ import type { WritableVmApi } from '../../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { waitForTask } from '../client/actions.ts'
 import type { ClusterClient } from '../client/cluster-client.ts'
+import { readTaskLogTail } from '../client/queries.ts'
 import { readVmSample, readWatchdogSettings } from '../reading/vms.ts'
 import { GuestAgent } from './agent.ts'
 import { buildKernelPanicScript, INSPECT_SCRIPT, parseGuestInspection, readGuestBootInfo } from './linux.ts'
@@ -58,6 +60,7 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
     stopTask: (node, upid) =>
       send(node, { method: 'DELETE', path: '/nodes/{node}/tasks/{upid}', params: { node, upid } }),
     readNetwork: (guest) => readGuestNetwork(guest.type, (path) => call('GET', guest, path)),
+    readBackupMode: async (upid) => parseBackupMode((await readTaskLogTail(cluster, upid, signal)) ?? []),
     ping: (vm) => agent(vm).call('POST', 'ping'),
     getOsId: (vm) => parseOutcome(agent(vm).call('GET', 'get-osinfo'), ({ result }) => asText(asRow(result)?.id)),
     readBootInfo: (vm, previousBoot) => readGuestBootInfo(agent(vm), previousBoot),

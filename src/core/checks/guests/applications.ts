@@ -44,7 +44,8 @@ function describeFailures(
   )
   const place = address === undefined || failed.some(({ host }) => host !== undefined) ? '' : ` at ${address}`
   const doubt = isAddressConfirmed ? '' : ' The guest has not confirmed that it still has this address.'
-  return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${describeExcess(failed)}${doubt}`
+  const remark = guest.frozen === 'suspended' ? ` The VM is asleep. To wake it, run qm resume ${guest.vmid}.` : doubt
+  return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${describeExcess(failed)}${remark}`
 }
 
 function describeExcess(failed: readonly ApplicationStatus[]): string {
@@ -213,6 +214,43 @@ const applicationRestart: CheckAlert = {
   },
 }
 
+const applicationStalled: CheckAlert = {
+  severity: 'warning',
+  subjectKind: 'guest',
+  description:
+    'An application that you have confirmed, added or configured has not answered for an hour (or a longer `downAfter`) during the backup of its guest.',
+  firstStep: 'Open the backup’s task log. If it is not making progress, stop the task.',
+  forMs: 0,
+  keepFiringMs: 0,
+  isReportedOnce: true,
+  summary: (subjectName) => `${subjectName} has stopped answering during its backup`,
+  findProblems: (context) =>
+    listTroubledGuests(context).flatMap(({ guest, applications }) => {
+      const stalled = applications.filter(({ isStalled }) => isStalled)
+      if (stalled.length === 0) return []
+      const titles = formatShortList(stalled.map(({ title }) => title))
+      return {
+        subject: guest.id,
+        sentence: `During the backup of ${formatGuestName(guest)}, ${titles} did not answer for more than an hour.`,
+        facts: { applicationIds: stalled.map(({ id }) => id) },
+      }
+    }),
+  isKnown: (context) => isGuestListFresh(context) && context.evidence.applications !== undefined,
+  describeResolution(subject, context) {
+    const reported = withReport(findGuestById(context.model, subject), context)
+    if (reported === undefined) return `Guest ${subject} was removed.`
+    const { guest, applications } = reported
+    if (isSilenced(guest) || !guest.running) return describeRetirement(guest)
+    const { facts } = context.open('PveApplicationStalled').find((alert) => alert.subject === subject) ?? {}
+    const titles = applications
+      .filter(({ id, origin, isIgnored }) => facts?.applicationIds?.includes(id) && origin !== 'found' && !isIgnored)
+      .map(({ title }) => title)
+    return titles.length === 0
+      ? describeRetirement(guest)
+      : `${formatGuestName(guest)} answers again on ${formatShortList(titles)}.`
+  },
+}
+
 export const guestApplications: Check = {
   name: 'applications',
   title: 'Applications',
@@ -223,6 +261,7 @@ export const guestApplications: Check = {
     PveApplicationDown: applicationDown,
     PveApplicationMissing: applicationMissing,
     PveApplicationRestart: applicationRestart,
+    PveApplicationStalled: applicationStalled,
   },
   metrics: APPLICATION_METRICS,
   rows: listApplicationRows,

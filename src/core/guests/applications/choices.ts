@@ -114,10 +114,11 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
   const applications = record.applications.filter(({ id }) => id !== application.id)
   const down = record.down.filter(({ id }) => id !== application.id)
   const absences = record.absences?.filter(({ id }) => id !== application.id)
+  const stalls = record.stalls?.filter(({ id }) => id !== application.id)
   const { [application.id]: _, ...logins } = record.logins ?? {}
   return {
     ok: true,
-    record: { ...record, applications, down, absences, logins, chosenMs: now.wallMs },
+    record: { ...record, applications, down, absences, stalls, logins, chosenMs: now.wallMs },
     clause: `deleted ${formatApplication(application)} from`,
   }
 }
@@ -148,9 +149,11 @@ function store({ policy, record, now }: GuestApplications, application: Applicat
     )
   const down = record.down.filter(({ id }) => id !== application.id || !application.isIgnored)
   const absences = record.absences?.filter(({ id }) => id !== application.id || !application.isIgnored)
+  const isConfirmed = application.origin !== 'found' && !application.isIgnored
+  const stalls = record.stalls?.filter(({ id }) => id !== application.id || isConfirmed)
   return {
     ok: true,
-    record: { ...record, absences, applications: [...others, application], down, chosenMs: now.wallMs },
+    record: { ...record, absences, stalls, applications: [...others, application], down, chosenMs: now.wallMs },
     clause: `${verb} ${formatApplication(application)} in`,
   }
 }

@@ -2,10 +2,11 @@ import type { HoldTarget } from '../../actions/hold-rules.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import { isLockInUse } from '../../cluster/guest-locks.ts'
-import { isSilenced } from '../../cluster/guest-state.ts'
+import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { findBlockingCephProblem, findMissingStorage, listNodeStorages } from '../../cluster/storage-problems.ts'
 import { CONSOLE_TASKS, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
+import type { Task } from '../../cluster/types.ts'
 import type { Hold } from '../../codes.ts'
 import { getDependencies, listServices } from '../../dependencies/queries.ts'
 import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
@@ -19,6 +20,8 @@ import { findMissingMount } from '../start/readiness.ts'
 
 /** A guest that its owner stops for less than this is probably being restarted. */
 const RETIRED_AFTER_MS = 15 * MINUTE_MS
+/** A backup also takes and deletes a snapshot of a container. */
+const BACKUP_LOCKS = new Set(['backup', 'snapshot', 'snapshot-delete'])
 
 export type Surroundings = {
   readonly state: State
@@ -36,6 +39,23 @@ export function findExcuse(guest: GuestModel, surroundings: Surroundings): Hold 
   )
 }
 
+/** Reports whether a VM that should run has suspended itself, and has no other excuse. Nothing will wake it. */
+export function isOnlyAsleep(guest: GuestModel, surroundings: Surroundings): boolean {
+  if (guest.frozen !== 'suspended' || shouldRun(guest) === false) return false
+  return findExcuse({ ...guest, frozen: undefined }, surroundings) === undefined
+}
+
+/** Returns the task that is backing up a guest, unless the guest has another excuse too. */
+export function findExcusingBackup(guest: GuestModel, surroundings: Surroundings): Task | undefined {
+  const { lock, node, vmid } = guest
+  if (lock !== undefined && !BACKUP_LOCKS.has(lock)) return undefined
+  if (findExcuse({ ...guest, lock: undefined, task: undefined }, surroundings) !== undefined) return undefined
+  // The oldest task is the last one. Later backups on the node wait for it.
+  return surroundings.model.tasks
+    .filter((task) => task.type === 'vzdump' && task.node === node && isRunning(task))
+    .findLast((task) => isTaskForGuest(task, vmid) || (task.id === '' && lock !== undefined))
+}
+
 function findGuestExcuse(guest: GuestModel, { model, state, facts }: Surroundings): Hold | undefined {
   const { id, running, frozen, lock, vmid } = guest
   if (!model.trusted || running === undefined)
@@ -43,6 +63,7 @@ function findGuestExcuse(guest: GuestModel, { model, state, facts }: Surrounding
   if (isSilenced(guest)) return { code: 'tag', sentence: 'The guest has the tag no-alert or maintenance.' }
   if (!running)
     return { code: isStoppedOnPurpose(guest, facts) ? 'shut-down' : 'stopped', sentence: 'The guest is stopped.' }
+  if (frozen === 'suspended') return { code: 'frozen', sentence: 'The guest is asleep.' }
   if (frozen !== undefined || state.alerts[`ProxmoxGuestHung/${model.cluster}/${id}`]?.raised?.holds)
     return { code: 'frozen', sentence: 'The guest is paused or hung.' }
   if (isLockInUse(guest, model)) return { code: 'locked', sentence: `The guest is locked (${lock}).` }

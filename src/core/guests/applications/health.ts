@@ -53,6 +53,11 @@ export function listWatched(guest: GuestApplications): Application[] {
   return listApplications(guest).filter(({ isIgnored }) => !isIgnored)
 }
 
+/** Lists the watched applications that the owner has confirmed, added or configured. */
+export function listConfirmed(guest: GuestApplications): Application[] {
+  return listWatched(guest).filter(({ origin }) => origin !== 'found')
+}
+
 /** Lists the common applications whose ports are neither stored nor configured. */
 export function listUndiscovered({ policy, record }: GuestApplications): Application[] {
   if (!policy.discovers) return []
@@ -94,7 +99,7 @@ export function recordExcuse(observations: ApplicationObservations, excuse: Hold
     id,
     health?.reply.outcome === 'failed' || health?.instability !== undefined ? { reply: health.reply } : health,
   ])
-  return { ...observations, health: Object.fromEntries(entries), excuse }
+  return { ...observations, health: Object.fromEntries(entries), excuse, backup: undefined }
 }
 
 /** A guest that has lost its address cannot be reached by its users either. Any other lack of an address proves nothing. */

@@ -60,6 +60,7 @@ function toStatus(
     downAfterMs: findAllowanceMs(watched, id),
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
+    isStalled: watched.record.stalls?.some((stall) => stall.id === id && stall.isReported),
     isUnchecked: excuse === undefined && reply?.outcome === 'unknown',
   }
 }

@@ -95,6 +95,9 @@ function isReportDue(guest: GuestApplications): boolean {
 function getMaxNetworkAgeMs(guest: GuestApplications): number {
   if (isReportDue(guest)) return 0
   const { observations, uptimeMs } = guest
+  // A backup needs the guest agent itself, to freeze the file systems.
+  if (observations.backup !== undefined && observations.address !== undefined)
+    return guest.record.stalls === undefined ? Infinity : RETRY_READ_MS
   const failuresMs = listWatched(guest).flatMap(({ id }) => measureOutcomeMs(guest, id, 'failed') ?? [])
   if (failuresMs.length === 0 && observations.address !== undefined) return Math.min(uptimeMs, ROUTINE_READ_MS)
   return Math.min(uptimeMs < RETRY_READ_MS ? FRESH_ADDRESS_MS / 2 : RETRY_READ_MS, ...failuresMs.map((ms) => ms - 1))

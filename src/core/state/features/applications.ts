@@ -77,6 +77,25 @@ export type ApplicationAbsence = {
   readonly isLooping?: true
 }
 
+/** A failure during the backup of the application's guest. It can lead to a warning, and to nothing else. */
+export type ApplicationStall = {
+  readonly id: string
+  /** The backup's task. */
+  readonly upid: string
+  readonly since: Instant
+  /** A stall that has been reported outlasts its backup, until the application answers. */
+  readonly isReported?: true
+}
+
+/** What has been seen during a guest's backup. Any other excuse discards it. */
+export type BackupObservations = {
+  readonly upid: string
+  /** Since when every probe has failed, by ID. */
+  readonly failingSince: Readonly<Record<string, Instant>>
+  /** When the task's log was last requested, and the mode that it has shown. */
+  readonly log?: { readonly at: Instant; readonly mode?: string }
+}
+
 export const RESTART_STAGES = ['announced', 'cancelled', 'sent', 'failed'] as const
 
 /** The one restart that an outage may have. */
@@ -121,6 +140,7 @@ export type ApplicationRecord = {
   /** The open ports that are not watched, and spoke neither HTTP nor TLS in their latest scans, by ID. */
   readonly mutePorts?: Readonly<Record<string, { readonly scans: number; readonly scannedAt: Instant }>>
   readonly absences?: readonly ApplicationAbsence[]
+  readonly stalls?: readonly ApplicationStall[]
   readonly run?: ApplicationRun
   readonly down: readonly DownApplication[]
   /** The periods of each application, by ID and oldest first. They are only displayed, and decide nothing. */
@@ -187,6 +207,9 @@ export type ApplicationObservations = {
   readonly addressProblem?: Hold
   /** The reason why its applications are not expected to answer now. */
   readonly excuse?: Hold
+  /** Set while a sleeping VM is probed. */
+  readonly isAsleep?: boolean
+  readonly backup?: BackupObservations
   /** The periods that have not lasted long enough to be recorded, by ID. */
   readonly pendingPeriods?: Readonly<Record<string, ApplicationPeriod>>
   /** The latest reason not to restart it. */
@@ -247,6 +270,8 @@ export type ApplicationStatus = Application & {
   readonly history?: readonly ApplicationPeriod[]
   /** Whether the current probes prove that it is down. */
   readonly isProvenDown: boolean
+  /** Set if it has failed for too long during a backup, and has not answered since. */
+  readonly isStalled?: boolean
   /** Set if it should have been probed, but could not be. */
   readonly isUnchecked: boolean
   readonly isDownAfterConfigured: boolean

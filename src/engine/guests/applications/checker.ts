@@ -1,17 +1,15 @@
 import type { GuestModel } from '../../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../../core/dependencies/queries.ts'
 import { chooseAddress } from '../../../core/guests/applications/addresses.ts'
-import { findExcuse, isBeingWorkedOn, isRetired, type Surroundings } from '../../../core/guests/applications/excuses.ts'
+import { isBeingWorkedOn, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import {
   getReplyWithoutAddress,
-  listLearning,
-  listWatched,
   recordExcuse,
   recordReplies,
   updateRecord,
   updateRun,
 } from '../../../core/guests/applications/health.ts'
-import { followMutePorts, listScanTargets } from '../../../core/guests/applications/mute-ports.ts'
+import { followMutePorts } from '../../../core/guests/applications/mute-ports.ts'
 import {
   chooseProtocol,
   detectProtocol,
@@ -25,6 +23,8 @@ import {
   selectGuestsToScan,
   selectNetworksToRead,
 } from '../../../core/guests/applications/schedule.ts'
+import { chooseScope, listProbeTargets, type ProbeScope } from '../../../core/guests/applications/scope.ts'
+import { followStalls, isBackupLogDue, recordBackupReplies } from '../../../core/guests/applications/stalls.ts'
 import type { Application, ApplicationReply } from '../../../core/state/features/applications.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
@@ -62,18 +62,24 @@ export class ApplicationChecker {
       return []
     }
     const due = selectGuestsToCheck(all)
-    const scanned = selectGuestsToScan(all, (watched) => this.#excuse(watched, surroundings))
-    const probed = due.filter((watched) => !scanned.includes(watched) && !this.#excuse(watched, surroundings))
+    const scanned = selectGuestsToScan(all, ({ guest }) => this.#chooseScope(guest, surroundings) !== 'all')
+    const probed = due
+      .filter((watched) => !scanned.includes(watched) && this.#chooseScope(watched.guest, surroundings) !== 'none')
+      .map(({ guest, now }) => this.#tracker.get(guest, now))
     // The requests are sent one at a time, because pvedaemon has only three workers.
     for (const { guest } of selectNetworksToRead(probed))
       if (elapsedMs(startedAt, clock.now()) < READ_LIMIT_MS) await this.#readNetwork(guest)
+    for (const { guest } of probed)
+      if (elapsedMs(startedAt, clock.now()) < READ_LIMIT_MS) await this.#readBackupModeIfDue(guest)
     for (const { guest } of scanned) await this.#readNetwork(guest)
     const guests = [...probed, ...scanned].map(({ guest }) => guest)
     this.#chooseAddresses(guests, surroundings)
     await this.#probe(guests, new Set(scanned.map(({ guest }) => guest)), surroundings)
     const outagesMs = new Set(all.flatMap(({ record }) => record.down.map(({ outageMs }) => outageMs)))
     for (const guest of guests) {
-      const record = updateRecord(this.#tracker.get(guest), outagesMs)
+      const watched = this.#tracker.get(guest)
+      if (watched.observations.backup !== undefined) continue
+      const record = updateRecord(watched, outagesMs)
       for (const { outageMs } of record.down) outagesMs.add(outageMs)
       this.#tracker.update(guest, record)
     }
@@ -94,13 +100,12 @@ export class ApplicationChecker {
     return model.guests.map((guest) => this.#tracker.get(guest, now))
   }
 
-  /** Records the reason why a guest is not probed now. Returns false if there is none. */
-  #excuse({ guest, observations }: WatchedGuest, surroundings: Surroundings): boolean {
-    const excuse = findExcuse(guest, surroundings)
-    if (excuse === undefined) return false
-    this.#tracker.observe(guest, recordExcuse(observations, excuse))
-    if (isRetired(guest, surroundings)) this.#tracker.update(guest, { down: [], absences: undefined })
-    return true
+  /** Returns which of a guest's applications are probed now, and records the reason. */
+  #chooseScope(guest: GuestModel, surroundings: Surroundings): ProbeScope {
+    const { scope, observations, record } = chooseScope(this.#tracker.get(guest), surroundings)
+    this.#tracker.observe(guest, observations)
+    if (record !== undefined) this.#tracker.update(guest, record)
+    return scope
   }
 
   #isAwayForWork(address: string, surroundings: Surroundings): boolean {
@@ -114,6 +119,14 @@ export class ApplicationChecker {
     const result = await this.#deps.vms.readNetwork(guest)
     const network = result.ok ? result.value : { addresses: [], error: result.sentence }
     this.#tracker.observe(guest, { network: { ...network, at: this.#deps.clock.now() } })
+  }
+
+  async #readBackupModeIfDue(guest: GuestModel): Promise<void> {
+    const { observations, now } = this.#tracker.get(guest)
+    const { backup } = observations
+    if (backup === undefined || !isBackupLogDue(backup, now)) return
+    const mode = (await this.#deps.vms.readBackupMode(backup.upid)) ?? backup.log?.mode
+    this.#tracker.observe(guest, { backup: { ...backup, log: { at: now, mode } } })
   }
 
   #chooseAddresses(guests: readonly GuestModel[], surroundings: Surroundings): void {
@@ -144,11 +157,7 @@ export class ApplicationChecker {
   ): Promise<void> {
     const plans = guests.map((guest) => {
       const watched = this.#tracker.get(guest)
-      const applications = [
-        ...listWatched(watched),
-        ...(scanned.has(guest) ? listScanTargets(watched) : listLearning(watched)),
-      ]
-      const probes = applications.map((application) => ({
+      const probes = listProbeTargets(watched, scanned.has(guest)).map((application) => ({
         guest,
         application: { ...application, protocol: chooseProtocol(watched.record, application) },
       }))
@@ -165,13 +174,24 @@ export class ApplicationChecker {
         if (outcome === 'failed' && address !== undefined && address !== watched.observations.address)
           replies.set(id, { ...reply, isExcused: this.#isAwayForWork(address, surroundings) })
       }
-      this.#tracker.observe(guest, recordReplies(watched, replies))
-      this.#tracker.update(guest, { run: updateRun(this.#tracker.get(guest)) })
+      this.#recordReplies(watched, replies)
       if (!scanned.has(guest)) continue
       const isReachable = [...replies.values()].some((reply) => reply.isReachable)
       this.#tracker.observe(guest, { scan: { at: watched.now, isReachable } })
       this.#tracker.update(guest, { mutePorts: followMutePorts(watched, replies) })
     }
+  }
+
+  #recordReplies(watched: WatchedGuest, replies: ReadonlyMap<string, ApplicationReply>): void {
+    const { guest, observations, now } = watched
+    if (observations.backup === undefined) {
+      this.#tracker.observe(guest, recordReplies(watched, replies))
+      this.#tracker.update(guest, { run: updateRun(this.#tracker.get(guest)) })
+    } else {
+      this.#tracker.observe(guest, { backup: recordBackupReplies(observations.backup, replies, now) })
+    }
+    const stalls = followStalls(this.#tracker.get(guest), replies)
+    if (stalls !== watched.record.stalls) this.#tracker.update(guest, { stalls })
   }
 
   /** Sends the probes, and repeats those that may have had the wrong protocol with the other one. */

@@ -156,3 +156,20 @@ test.each([
   expect(await watchOnLoopback(target).check(3)).toMatchObject({ state: 'up', protocol })
   expect(requests.filter(isHandshake)).toHaveLength(1)
 })
+
+test('a port that stays silent and a 504 are timeouts, but a closed connection and a 502 are not', async () => {
+  const schema = http.schema.transform((settings) => ({ ...settings, timeout: 100 }))
+  const impatient = new ApplicationProbes({ http: { ...http, schema } })
+  onTestFinished(() => impatient.close())
+  const { target } = await serve(() => {})
+  const replies = [(await impatient.probe([target], new AbortController().signal)).get(target)]
+  for (const respond of [respondWith(504), (socket: Socket) => socket.end(), respondWith(502)])
+    replies.push(await probe((await serve(respond)).target))
+  expect(replies.map(({ isTimeout }) => isTimeout)).toEqual([true, true, false, false])
+})
+
+test('a confirmed application whose TLS was turned off is probed with plain HTTP', async () => {
+  const { target } = await serve(respondWith(200))
+  const { check } = watchOnLoopback({ port: target.port, protocol: 'https', origin: 'confirmed' })
+  expect(await check(1)).toMatchObject({ state: 'up', protocol: 'http' })
+})

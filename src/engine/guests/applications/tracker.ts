@@ -56,7 +56,8 @@ export class ApplicationTracker implements ApplicationFacts {
   readonly #listStoredTrouble = memoizeByIdentity((records: State['guestApplications']) => {
     const prefix = this.#vms.keyOf('')
     return Object.entries(records)
-      .filter(([key, { down, restart }]) => key.startsWith(prefix) && (down.length > 0 || restart !== undefined))
+      .filter(([key]) => key.startsWith(prefix))
+      .filter(([, { down, restart, stalls }]) => down.length > 0 || restart !== undefined || stalls !== undefined)
       .map(([key]) => key.slice(prefix.length))
   })
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { getGuestSystem } from '../../../../src/lab/world/cluster/guest-system.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, open } from './night.ts'
 
 const RESTART = { guests: [{ ...CHECKED, restart: true }] }
@@ -55,11 +56,14 @@ test.each([
 test.each([
   ['when-needed', 25, 'WARNING'],
   ['critical', 5, 'CRITICAL'],
-])('a sleeping VM is one message with ring: %s', async (ring, minutes, level) => {
-  const { site, wait, act, guest, guestPosts } = await open(RESTART, {
-    alerts: { ...alerts, ring },
-    guest: { onboot: true },
-  })
+])('a sleeping VM without a confirmed application is one message with ring: %s', async (ring, minutes, level) => {
+  const { site, wait, act, guest, guestPosts } = await open(
+    { discover: true },
+    {
+      alerts: { ...alerts, ring },
+      guest: { onboot: true },
+    },
+  )
   act('guest-hang')
   getGuestSystem(guest).haltReason = 'suspended'
   await wait(3)
@@ -79,4 +83,30 @@ test.each([1, 6])('a start that fails %i min after a shutdown rings with its err
   site.atThisMoment(() => addTask(site.world, site.cluster, start))
   await wait(5)
   expect(guestPosts().at(-1)).toMatch(/CRITICAL.*no such volume.*Fix the cause of that error/s)
+})
+
+deepTest('an application that a backup has frozen is one warning, also across restarts of the watchdog', async () => {
+  const { site, wait, act, guestPosts, requests } = await open(RESTART, { alerts: { ...alerts, ring: 'when-needed' } })
+  await wait(2)
+  act('backup-start', { forMs: 200 * 60_000 })
+  act('application-die', { how: 'timeout' })
+  await wait(64)
+  site.watchdog.kill()
+  await wait(20)
+  expect(guestPosts()).toEqual([expect.stringMatching(/WARNING.*during its backup/)])
+  act('application-revive')
+  await wait(6)
+  expect(guestPosts().at(-1)).toContain('answers again on port 8096')
+  expect(requests()).toEqual([])
+})
+
+deepTest('a backup whose log shows suspend mode may keep an application away', async () => {
+  const { site, wait, act, guest, guestPosts } = await open(RESTART)
+  await wait(2)
+  const backup = { node: 'pve1', type: 'vzdump', id: '', forMs: 200 * 60_000, lines: ['INFO: backup mode: suspend'] }
+  site.atThisMoment(() => addTask(site.world, site.cluster, backup))
+  guest.lock = 'backup'
+  act('application-die', { how: 'timeout' })
+  await wait(66)
+  expect(guestPosts()).toEqual([])
 })

@@ -1,0 +1,55 @@
+import type {
+  Application,
+  ApplicationObservations,
+  ApplicationRecord,
+  GuestApplications,
+} from '../../state/features/applications.ts'
+import { findExcuse, findExcusingBackup, isOnlyAsleep, isRetired, type Surroundings } from './excuses.ts'
+import { listConfirmed, listLearning, listWatched, recordExcuse } from './health.ts'
+import { listScanTargets } from './mute-ports.ts'
+import type { WatchedGuest } from './restart-evidence.ts'
+import { dropUnreportedStalls } from './stalls.ts'
+
+// This file decides which applications of a guest are probed. Sleep and backups excuse only the unconfirmed ones.
+
+const WOKEN = { code: 'frozen', sentence: 'The guest has just woken up.' }
+
+export type ProbeScope = 'all' | 'confirmed' | 'none'
+
+/** `observations` and `record` have the changes that follow from the choice. */
+type ScopeChoice = {
+  readonly scope: ProbeScope
+  readonly observations: Partial<ApplicationObservations>
+  readonly record?: Partial<ApplicationRecord>
+}
+
+export function chooseScope(watched: WatchedGuest, surroundings: Surroundings): ScopeChoice {
+  const { guest, observations } = watched
+  const excuse = findExcuse(guest, surroundings)
+  if (excuse === undefined) {
+    // The failures during its sleep must not get a VM restarted as it wakes up.
+    const current = observations.isAsleep ? recordExcuse(observations, WOKEN) : observations
+    return { scope: 'all', observations: { ...current, isAsleep: false, backup: undefined } }
+  }
+  const hasConfirmed = listConfirmed(watched).length > 0
+  if (hasConfirmed && isOnlyAsleep(guest, surroundings))
+    return { scope: 'confirmed', observations: { isAsleep: true, backup: undefined } }
+  const excused = recordExcuse(observations, excuse)
+  const upid = hasConfirmed ? findExcusingBackup(guest, surroundings)?.upid : undefined
+  if (upid === undefined) return { scope: 'none', observations: excused, record: endFailures(watched, surroundings) }
+  const backup = observations.backup?.upid === upid ? observations.backup : { upid, failingSince: {} }
+  return { scope: 'confirmed', observations: { ...excused, backup } }
+}
+
+/** Returns the changes to the record of a guest that is not probed. */
+function endFailures({ guest, record }: WatchedGuest, surroundings: Surroundings): ScopeChoice['record'] {
+  if (isRetired(guest, surroundings)) return { down: [], absences: undefined, stalls: undefined }
+  return guest.frozen === undefined ? undefined : { stalls: dropUnreportedStalls(record) }
+}
+
+/** Lists what to probe in a guest whose scope has been recorded. */
+export function listProbeTargets(guest: GuestApplications, isScanned: boolean): Application[] {
+  const { isAsleep, backup } = guest.observations
+  if (isAsleep || backup !== undefined) return listConfirmed(guest)
+  return [...listWatched(guest), ...(isScanned ? listScanTargets(guest) : listLearning(guest))]
+}
