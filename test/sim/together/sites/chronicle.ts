@@ -12,6 +12,8 @@ import { NAS } from './build.ts'
 
 /** The default boot grace, less a round at each end. */
 const LONGEST_MEASURED_BOOT_MS = 540_000
+/** pvestatd and the watchdog each take up to ten seconds to see that a guest has stopped. */
+const GUEST_POLL_MS = 20_000
 
 export type Cause = 'owner' | 'watchdog' | 'fault' | 'power'
 
@@ -35,6 +37,10 @@ export type Absence = {
   readonly isInOwnersShutdown?: boolean
   /** Whether a guest stopped while upsd was still silent after it had last reported the battery. */
   readonly isMainsUnknown?: boolean
+  /** Whether a guest went down while pveproxy did not run on its node. */
+  readonly isBehindClosedPort?: boolean
+  /** Whether the node of a guest failed before a poll could show that the guest had stopped. */
+  readonly isStopUnseen?: boolean
 }
 
 /** A node as it was before the latest change of the world. */
@@ -254,7 +260,10 @@ export class Chronicle {
     if (isServing) return
     const absence = this.absenceOf(guest)
     if (absence?.by === 'watchdog' && this.isStuck(guest)) this.#absences.set(guest, { ...absence, by: 'fault' })
-    if (absence !== undefined) return this.#noteKeptOff(guest, absence)
+    if (absence !== undefined) {
+      this.#noteLaterNodeStop(guest, absence, this.absenceOf(node))
+      return this.#noteKeptOff(guest, absence)
+    }
     const wasKilled = cluster.harmfulStarts.some(
       (start) => start.harm === 'oom-kill' && start.victim === guest.name && start.atMs === guest.sinceMs,
     )
@@ -271,7 +280,19 @@ export class Chronicle {
       isWithNode,
       isInOwnersShutdown,
       isMainsUnknown,
+      isBehindClosedPort: node?.host.isWebServiceBroken,
     })
+  }
+
+  #noteLaterNodeStop(guest: Guest, absence: Absence, nodeAbsence: Absence | undefined): void {
+    if (nodeAbsence === undefined || nodeAbsence.atMs < absence.atMs) return
+    const { by, atMs, isOnBattery, hadFailed } = nodeAbsence
+    if (absence.by === 'owner' && (by === 'fault' || by === 'power') && atMs - absence.atMs < GUEST_POLL_MS)
+      this.#absences.set(guest, { ...absence, isStopUnseen: true })
+    // The owner's shutdown ends the run of a hung VM like any other, so without "Start at boot" it must stay off.
+    const wasHung = absence.by === 'fault' && !absence.isWithNode && !guest.running && guest.sinceMs >= atMs
+    if (wasHung && !guest.onboot && by === 'owner' && !isOnBattery && !hadFailed)
+      this.#absences.set(guest, { ...absence, by, isInOwnersShutdown: true })
   }
 
   /** Whatever took a guest down, it is the owner's doing once they have prevented its start. */

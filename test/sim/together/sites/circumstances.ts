@@ -22,6 +22,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const others = cluster.nodes.filter(({ name }) => name !== subject)
   const subjectNode = cluster.nodes.find(({ name }) => name === subject)
   const absence = chronicle.absenceOf(subjectNode)
+  const subjectGuest = cluster.guests.find(({ name }) => name === subject)
+  const guestAbsence = chronicle.absenceOf(subjectGuest)
   // The configuration has the nodes on the outlets in their order.
   const outlet = subjectNode?.host.supplies[0]
   const intended = spec.mapping === 'swapped' ? outlet && cluster.nodes[outlet.index] : undefined
@@ -109,8 +111,17 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'reset by hand': chronicle.resetInMorning.has(subject),
     'upsd lost on battery': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === true,
     'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
-    'stopped while upsd was still silent':
-      chronicle.absenceOf(cluster.guests.find(({ name }) => name === subject))?.isMainsUnknown === true,
+    'stopped while upsd was still silent': guestAbsence?.isMainsUnknown === true,
+    'powered off just before its node failed':
+      subjectGuest !== undefined &&
+      guestAbsence?.isStopUnseen === true &&
+      chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
+    'hung while pveproxy was down': subjectGuest?.running === true && guestAbsence?.isBehindClosedPort === true,
+    'stuck in its boot': subjectGuest !== undefined && chronicle.isStuck(subjectGuest),
+    'given up by HA, with its NAS shut down':
+      cluster.ha.services.some(({ guest, state }) => guest === subjectGuest?.id && state === 'error') &&
+      chronicle.absenceAt(serviceAddress(spec, 'nas'))?.by === 'owner',
+    'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
     'several subnets': spec.subnets !== undefined,
     'firmware stays off':

@@ -1,5 +1,5 @@
 import { type Finding, is } from './findings.ts'
-import type { Story } from './story.ts'
+import { drawStory, type Story } from './story.ts'
 
 export type KnownFailure = {
   readonly title: string
@@ -346,5 +346,30 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) =>
       is(finding, 'started against its owner', 'stopped while upsd was still silent') &&
       finding.sentence.includes('shut down its node'),
+  },
+  {
+    title: 'a guest that was powered off from inside is started if its node crashed before the next poll',
+    story: drawStory(1000028),
+    matches: (finding) => is(finding, 'started against its owner', 'powered off just before its node failed'),
+  },
+  {
+    title: 'a VM that hangs before its agent could be asked in that boot gets only a late warning',
+    story: drawStory(1000115),
+    matches: (finding) => is(finding, 'not reported', 'hung while pveproxy was down', 'single node'),
+  },
+  {
+    title: 'a VM that was started, but is stuck in its boot, is called brought back',
+    story: drawStory(1000148),
+    matches: (finding) => is(finding, 'untrue', 'stuck in its boot') && finding.sentence.includes('brought back'),
+  },
+  {
+    title: 'after a ring for its node, only an edit names a guest that HA has given up on',
+    story: drawStory(1000026),
+    matches: (finding) => is(finding, 'not reported', 'given up by HA, with its NAS shut down'),
+  },
+  {
+    title: 'the site is shut down after mains has returned if the owner has shut upsd down on battery',
+    story: drawStory(1000039),
+    matches: (finding) => is(finding, 'not restored', 'own node off', 'upsd lost on battery', 'upsd shut down by its owner'),
   },
 ]
