@@ -120,9 +120,9 @@ export type PowerOutage = {
   readonly clusters: Readonly<Record<string, ClusterProgress>>
   /** The progress of each guest, by a key such as `main/qemu/100`. */
   readonly guests: Readonly<Record<string, GuestProgress>>
-  /** Up to 200 messages about this power failure, oldest first. */
   /** The free memory of the nodes before the plan's first stop, as far as it was known. */
   readonly headroom?: readonly NodeHeadroom[]
+  /** Up to 200 messages about this power failure, oldest first. */
   readonly timeline: readonly { readonly at: Instant; readonly sentence: string }[]
   readonly notBackReported?: boolean
   readonly unsavedReported?: boolean

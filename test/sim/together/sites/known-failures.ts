@@ -370,6 +370,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     title: 'the site is shut down after mains has returned if the owner has shut upsd down on battery',
     story: drawStory(1000039),
-    matches: (finding) => is(finding, 'not restored', 'own node off', 'upsd lost on battery', 'upsd shut down by its owner'),
+    matches: (finding) =>
+      is(finding, 'not restored', 'own node off', 'upsd lost on battery', 'upsd shut down by its owner'),
   },
 ]
