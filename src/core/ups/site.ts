@@ -114,23 +114,25 @@ function toPowerPlanGuest(
   model: ClusterModel,
   readiness: ReadinessFacts | undefined,
 ): PowerPlanGuest {
-  const { id, name, node, running, tags, onboot, order, upS, downS, lock } = guest
+  const { id, name, node, tags, onboot, order, upS, downS, lock } = guest
+  const running = isStatusFromLastBoot(guest, model) ? undefined : guest.running
   return {
     guest: id,
     name: name === '' ? id : name,
     node,
-    running: isStatusFromLastBoot(guest, model) ? undefined : running,
+    running,
     tags,
     onboot: onboot === true,
     order,
     storages: guest.needs,
     missingStorage: running === false ? findMissingStorage(guest, model) : undefined,
-    unreadiness: running === false ? listUnreadiness(guest, model, readiness) : undefined,
+    // The plan also starts a guest whose status is unknown, as it is just after a boot.
+    unreadiness: running ? undefined : listUnreadiness({ ...guest, running }, model, readiness),
     rivals:
-      running === false && readiness
+      !running && readiness
         ? listRivals(guest, model.guests, readiness.runs).map(({ other }) => other.id)
         : undefined,
-    hasStopTask: running && hasStopTask(guest, model) ? true : undefined,
+    hasStopTask: guest.running && hasStopTask(guest, model) ? true : undefined,
     isKeptOff: running === false ? readiness?.runs[id]?.stop?.isKeptOff : undefined,
     stoppedByTaskAt: running === false ? findStopTaskTime(guest, model) : undefined,
     shutdownTask: findShutdownTask(model.tasks, guest.vmid),

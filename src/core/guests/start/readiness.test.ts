@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { buildClusterViews, buildGuestConfig, guest, NOW, NOW_S } from '../../../../test/support/core/cluster/lab.ts'
 import { recordLookalikes } from '../../cluster/lookalikes.ts'
 import { buildClusterModel } from '../../cluster/model.ts'
+import { toPowerPlanCluster } from '../../ups/site.ts'
 import { findUnreadiness, listRivals, listUnreadiness } from './readiness.ts'
 
 /** Builds a cluster in which VM 101 on pve2 is a copy of VM 100 on pve1. */
@@ -141,4 +142,16 @@ test.each([
   const runs = { 'qemu/100': { stoppedMs: 2, stop: { cause } } }
   const reasons = listUnreadiness(model.guests[0], model, { runs, nodeRuns: BOOTED, outage: { headroom, endedAt } })
   expect(reasons.find((reason) => reason.code === 'memory')?.code).toBe(code)
+})
+
+test.each([
+  ['is unknown', { running: undefined }],
+  ['is from before the boot', { running: true, row: { uptimeS: 1e9 } }],
+])('the plan checks the readiness of a guest whose status %s', (_, fields) => {
+  const cluster = withCopy({}, { status: 'running' })
+  const nodes = cluster.nodes.with(0, { name: 'pve1', resourceRow: { uptimeS: 30 } })
+  const model = { ...cluster, nodes, guests: cluster.guests.with(0, { ...cluster.guests[0], ...fields }) }
+  const [planned] = toPowerPlanCluster(model, (node) => node, undefined, { runs: {}, nodeRuns: {} }).guests
+  expect(planned).toMatchObject({ running: undefined, rivals: ['qemu/101'] })
+  expect(planned.unreadiness.map(({ code }) => code)).toEqual(['no-startall', 'copy'])
 })

@@ -143,9 +143,9 @@ export type PowerPlanGuest = {
   readonly storages?: readonly string[]
   /** One of `storages` that is known to be inactive. */
   readonly missingStorage?: string
-  /** For a stopped guest, every reason why it is not ready to start. */
+  /** For a guest that is not known to run, every reason why it is not ready to start. */
   readonly unreadiness?: readonly Unreadiness[]
-  /** For a stopped guest, the guests that must not run beside it. */
+  /** For such a guest, the guests that must not run beside it. */
   readonly rivals?: readonly string[]
   /** Set for a stopped guest that a person had paused, or whose start a person has cancelled. */
   readonly isKeptOff?: true

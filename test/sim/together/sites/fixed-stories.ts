@@ -1,5 +1,5 @@
 import type { Finding } from './findings.ts'
-import type { Story } from './story.ts'
+import { drawStory, type Story } from './story.ts'
 
 /** `broke` is the gravest kind of finding that the story guards against. It decides whether CI plays the story. */
 type FixedStory = Story & { readonly broke: Finding['kind'] }
@@ -1070,5 +1070,9 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [53, 'etcd fails', '', 1],
       [66, 'reload'],
     ],
+  },
+  'the plan does not start a container on an empty mount while its status is still unknown after the boot': {
+    broke: 'started on an empty mount',
+    ...drawStory(1000083),
   },
 }
