@@ -98,7 +98,10 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/what-if/power.test.ts': { WHAT_IF_NIGHTS: '30' },
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },
   // These need no variable, because only `test:system` samples them.
+  'test/sim/together/applications/hidden-failures.test.ts': {},
   'test/sim/together/applications/long-causes.test.ts': {},
+  'test/sim/together/guests/guest-readiness.test.ts': {},
+  'test/sim/together/guests/life-signs.test.ts': {},
   'test/sim/together/power-failures/battery-plan.test.ts': {},
   'test/sim/together/sites/kept-stories.test.ts': {},
   'test/sim/together/ordinary/table.test.ts': {},
