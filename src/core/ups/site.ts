@@ -129,9 +129,7 @@ function toPowerPlanGuest(
     // The plan also starts a guest whose status is unknown, as it is just after a boot.
     unreadiness: running ? undefined : listUnreadiness({ ...guest, running }, model, readiness),
     rivals:
-      !running && readiness
-        ? listRivals(guest, model.guests, readiness.runs).map(({ other }) => other.id)
-        : undefined,
+      !running && readiness ? listRivals(guest, model.guests, readiness.runs).map(({ other }) => other.id) : undefined,
     hasStopTask: guest.running && hasStopTask(guest, model) ? true : undefined,
     isKeptOff: running === false ? readiness?.runs[id]?.stop?.isKeptOff : undefined,
     stoppedByTaskAt: running === false ? findStopTaskTime(guest, model) : undefined,

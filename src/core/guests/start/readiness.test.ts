@@ -149,7 +149,7 @@ test.each([
   ['is from before the boot', { running: true, row: { uptimeS: 1e9 } }],
 ])('the plan checks the readiness of a guest whose status %s', (_, fields) => {
   const cluster = withCopy({}, { status: 'running' })
-  const nodes = cluster.nodes.with(0, { name: 'pve1', resourceRow: { uptimeS: 30 } })
+  const nodes = cluster.nodes.with(0, { ...cluster.nodes[0], own: undefined, resourceRow: { uptimeS: 30 } })
   const model = { ...cluster, nodes, guests: cluster.guests.with(0, { ...cluster.guests[0], ...fields }) }
   const [planned] = toPowerPlanCluster(model, (node) => node, undefined, { runs: {}, nodeRuns: {} }).guests
   expect(planned).toMatchObject({ running: undefined, rivals: ['qemu/101'] })
