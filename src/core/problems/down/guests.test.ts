@@ -6,6 +6,7 @@ import { guestStuck } from '../../checks/guests/guest-stuck.ts'
 import { buildClusterModel } from '../../cluster/model.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
 import { MINUTE_MS } from '../../time.ts'
+import { isAwaitingGuests } from '../grouping/settling.ts'
 import { followDown } from './records.ts'
 
 const minutesAgo = (minutes: number) => NOW_S - minutes * 60
@@ -40,4 +41,18 @@ test('a pause ends the alert about a stuck guest only if that has not fired yet'
   const subject = 'qemu/100'
   const isEnded = (firing) => guestStuck.isKnown({ ...context, open: () => [{ subject, firing }] }, subject)
   expect([false, true].map(isEnded)).toEqual([true, false])
+})
+
+test.each([
+  [600, [], true],
+  [600, ['guest'], true],
+  [14, ['storage'], true],
+  [15, ['storage'], false],
+])('whether a paused wait keeps a problem open after %i min with the alerts %j: %s', (minutes, firing, isOpen) => {
+  const cause = { id: 'host/pve1', kind: 'host', cluster: 'home', hosts: ['pve1'], sinceMs: 0 }
+  const site = { ...awaitGuest({ pausedS: minutesAgo(59) }), previousGuestsByCause: { [cause.id]: ['home/qemu/100'] } }
+  const problem = { cause, guests: [], goneMs: NOW.wallMs - minutes * MINUTE_MS }
+  const [record] = followDown(site, [], undefined).records
+  const down = [{ ...record, alerts: firing.filter((alert) => alert === 'guest') }]
+  expect(isAwaitingGuests(site, problem, down, firing)).toBe(isOpen)
 })

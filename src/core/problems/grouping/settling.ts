@@ -15,8 +15,16 @@ const GUEST_START_MS = 5 * 60_000
 /** It waits longer for guests that the watchdog is still trying to start. */
 export const GUEST_REPAIR_MS = 45 * 60_000
 
-/** Reports whether a problem whose cause has cleared must stay open, because its guests may still be starting. */
-export function isAwaitingGuests(site: ProblemContext, record: ProblemRecord, down: readonly DownRecord[]): boolean {
+/**
+ * Reports whether a problem whose cause has cleared must stay open, because its guests may still be starting. `firing`
+ * has the fingerprints of the alerts that are reported only once it has ended.
+ */
+export function isAwaitingGuests(
+  site: ProblemContext,
+  record: ProblemRecord,
+  down: readonly DownRecord[],
+  firing: readonly string[] = [],
+): boolean {
   const { cause, goneMs = site.now.wallMs } = record
   const waitedMs = site.now.wallMs - goneMs
   const isHostDown =
@@ -24,10 +32,16 @@ export function isAwaitingGuests(site: ProblemContext, record: ProblemRecord, do
     cause.hosts?.some((host) => site.state.liveHosts[host]?.verdict === 'down')
   if (isHostDown) return false
   const isLate = (each: DownRecord) => isOverdue(each, site.now.wallMs)
+  // A pause may never end, so it must not hold back another alert, such as that of the storage that causes it.
+  const holdsAlertBack = firing.some((fingerprint) => !down.some(({ alerts }) => alerts.includes(fingerprint)))
+  const awaitsPaused = !holdsAlertBack || waitedMs < PATIENCE_MS
+  const awaited = down.filter(({ isUnprobed }) => awaitsPaused || !isUnprobed)
   // Only this problem can ring for a guest that has no alert.
-  const unreported = down.filter(({ kind, alerts }) => kind === 'guest' && alerts.length === 0)
+  const unreported = awaited.filter(({ kind, alerts }) => kind === 'guest' && alerts.length === 0)
   if (unreported.some((each) => each.repair === 'expected' && !isLate(each))) return true
-  const fates = listGuestFates(site, cause)
+  const fates = listGuestFates(site, cause).filter(
+    ({ guest, context }) => awaitsPaused || !isWaitPaused(guest, context),
+  )
   if (fates.some(({ guest, context }) => isWaitPaused(guest, context))) return true
   if (waitedMs >= GUEST_REPAIR_MS) return false
   if (fates.some(({ guest, context }) => awaitsSignOfLife(guest, context))) return true

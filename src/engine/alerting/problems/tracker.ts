@@ -171,7 +171,8 @@ function closeIfSettled(
   const isUnsettled = firing.length > 0 || tx.rows.inbox(1).length > 0
   const waitedMs = tx.nowMs - Math.max(goneMs, downtime?.endedMs ?? 0)
   if (isUnsettled && waitedMs < DEPENDENT_ALERT_GRACE_MS) return record
-  if (isAwaitingGuests(site, record, loadSituation(tx, record, members).down)) return record
+  const fingerprints = firing.map(({ alert }) => alert.fingerprint)
+  if (isAwaitingGuests(site, record, loadSituation(tx, record, members).down, fingerprints)) return record
   const areOnlyGuestsLost = firing.every(({ alert }) => alert.guestState === 'lost')
   if (
     isOutage(cause) &&
