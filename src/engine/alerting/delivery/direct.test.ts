@@ -13,10 +13,10 @@ import { MemoryAlertStore } from '../../../../test/support/engine/alert-store.ts
 const CHANNELS = [channelPolicy('chat'), channelPolicy('mail'), channelPolicy('siren', { local: true })]
 const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat'], ['mail']] })] }
 
-function startWithoutStore() {
+function startWithoutStore(options = {}) {
   const store = new MemoryAlertStore()
   store.isFull = true
-  return new AlertHarness({ store }).start()
+  return new AlertHarness({ ...options, store }).start()
 }
 
 describe('while the state cannot be written', () => {
@@ -127,6 +127,34 @@ describe('while the state cannot be written', () => {
     bench.path.notifyDirectly([{ ...hostDown, status: 'resolved' }])
     await bench.advance(3 * MINUTE)
     expect(bench.channel('chat').received).toEqual(['resolved HostDown', 'firing StoreUnavailable'])
+    await bench.stop()
+  })
+
+  test.each([
+    ['refuses the alert', { retryAdvice: 'never' }, 1],
+    ['stays unreachable', {}, 0],
+  ])('without a store, a chain moves on if its first channel %s', async (_, advice, sentAtOnce) => {
+    const bench = await startWithoutStore({ policy: POLICY })
+    bench.channel('chat').respond = () => ({ ...fakeSendFailure('unreachable'), ...advice })
+    const alert = alertUpdate('HostDown')
+    bench.path.notifyDirectly([alert])
+    await bench.advance(10_000)
+    expect(bench.channel('mail').received).toHaveLength(sentAtOnce)
+    await bench.advance(20 * MINUTE)
+    bench.channel('chat').respond = () => undefined
+    bench.path.notifyDirectly([{ ...alert, status: 'resolved' }])
+    await bench.advance(MINUTE)
+    expect(bench.channel('mail').received).toEqual(['firing HostDown', 'resolved HostDown'])
+    await bench.stop()
+  })
+
+  test('without a store, a chain stops at a step in which one channel has delivered', async () => {
+    const receivers = [receiverPolicy('all', { chain: [['chat', 'mail'], ['siren']] })]
+    const bench = await startWithoutStore({ policy: { ...POLICY, receivers } })
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    bench.path.notifyDirectly([alertUpdate('HostDown')])
+    await bench.advance(20 * MINUTE)
+    expect(bench.channel('siren').received).toEqual([])
     await bench.stop()
   })
 

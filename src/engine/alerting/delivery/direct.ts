@@ -1,9 +1,14 @@
 import type { AlertEventKind, AlertUpdate, InboxItem, Incident } from '../../../core/alert-catalog/types.ts'
 import { fallbackAlertmanagerState, withRoutingLabels } from '../../../core/alerts/delivery/alertmanager-state.ts'
 import { buildThreadId, composeAlertMessage } from '../../../core/alerts/delivery/compose.ts'
-import { lastImmediateEscalationStep, listEscalationTargets } from '../../../core/alerts/delivery/escalation.ts'
+import {
+  lastImmediateEscalationStep,
+  listEscalationTargets,
+  nextEscalationStep,
+} from '../../../core/alerts/delivery/escalation.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import { newIncident } from '../../../core/alerts/incidents/incident.ts'
+import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
@@ -47,6 +52,14 @@ export type AlertEventIdentity = Pick<Incident, 'fingerprint' | 'startsMs'> & { 
 
 type DirectDeliveryState = 'waiting' | 'sent' | 'left'
 
+type Delivery = {
+  readonly channel: string
+  readonly event: AlertEventIdentity
+  readonly message: Message
+  /** Called after each failed attempt. */
+  readonly onFailure: () => void
+}
+
 /**
  * Sends the watchdog's own alerts from memory while the store is not writable. It remembers what it sent, so that the
  * regular delivery does not repeat the message once the store recovers.
@@ -86,30 +99,45 @@ export class DirectDelivery {
     // when quiet hours end.
     if (isDeferredByQuietHours(policy.quietHours, update.severity, currentSetup.getQuietHoursMinuteOfDay(wallMs)))
       return
-    const event = { fingerprint: update.fingerprint, startsMs: update.startsMs, kind: update.status }
+    const wasNotified = (channel: string) =>
+      update.status === 'resolved' && this.#states.has(directDeliveryKey(channel, { ...update, kind: 'firing' }))
     for (const name of selectReceivers(routing, update)) {
       const receiver = currentSetup.receiver(name)
       if (receiver === undefined) continue
-      const lastStep = lastImmediateEscalationStep(receiver, update.severity, 0)
-      for (const { channel } of listEscalationTargets(receiver, 0, lastStep, currentSetup.isPresent)) {
-        this.#enqueue(
-          channel,
-          event,
-          composeDirectMessage(update, currentSetup, wallMs, currentSetup.requiresResend(channel)),
-          1,
-          0,
-        )
-      }
+      const reachedStep = receiver.chain.findLastIndex((channels) => channels.some(wasNotified))
+      this.#notifySteps(update, receiver, lastImmediateEscalationStep(receiver, update.severity, reachedStep))
     }
   }
 
-  #enqueue(channel: string, event: AlertEventIdentity, message: Message, attempt: number, delayMs: number): void {
+  /** Sends an alert to a chain's steps up to `lastStep`, and to the next one if none of their channels delivers it. */
+  #notifySteps(update: AlertUpdate, receiver: ReceiverPolicy, lastStep: number): void {
+    const { clock } = this.#deps
+    const setup = this.#deps.setup()
+    const { wallMs, monoMs } = clock.now()
+    const event = { fingerprint: update.fingerprint, startsMs: update.startsMs, kind: update.status }
+    const targets = listEscalationTargets(receiver, 0, lastStep, setup.isPresent)
+    const nextStep = nextEscalationStep(receiver, lastStep, setup.isPresent)
+    const getState = (channel: string) => this.#states.get(directDeliveryKey(channel, event))
+    const onFailure = () => {
+      if (nextStep === undefined || targets.some(({ channel }) => getState(channel) === 'sent')) return
+      const isOverdue = clock.now().monoMs - monoMs >= receiver.escalateAfterMs
+      const isTrying = receiver.chain[lastStep]?.some((channel) => getState(channel) === 'waiting')
+      if (isOverdue || !isTrying) this.#notifySteps(update, receiver, nextStep)
+    }
+    for (const { channel } of targets) {
+      const message = composeDirectMessage(update, setup, wallMs, setup.requiresResend(channel))
+      this.#enqueue({ channel, event, message, onFailure }, 1, 0)
+    }
+  }
+
+  #enqueue(delivery: Delivery, attempt: number, delayMs: number): void {
+    const { channel, event, message } = delivery
     const id = directDeliveryKey(channel, event)
     if (attempt === 1 && this.#states.has(id)) return
     this.#recordState(id, 'waiting')
     const isQueued = this.#deps.queueJob(channel, {
       notBeforeMs: this.#deps.clock.now().monoMs + delayMs,
-      run: (sender) => this.#send(channel, event, message, attempt, sender),
+      run: (sender) => this.#send(delivery, attempt, sender),
       cancel: () => undefined,
     })
     if (isQueued) return
@@ -120,13 +148,8 @@ export class DirectDelivery {
     )
   }
 
-  async #send(
-    channel: string,
-    event: AlertEventIdentity,
-    message: Message,
-    attempt: number,
-    sender: DirectSender,
-  ): Promise<void> {
+  async #send(delivery: Delivery, attempt: number, sender: DirectSender): Promise<void> {
+    const { channel, event, message } = delivery
     const id = directDeliveryKey(channel, event)
     if (this.#states.get(id) !== 'waiting') return
     // A late retry must not arrive after the all-clear.
@@ -146,10 +169,11 @@ export class DirectDelivery {
         'error',
         `${message.title}: the message could not be delivered via ${channel}: ${outcome.sentence}`,
       )
-      return
+    } else {
+      const delayMs = retryBackoffMs(Math.min(attempt, MAX_ATTEMPTS - 1), this.#deps.random(), outcome.retryAfterMs)
+      this.#enqueue(delivery, attempt + 1, delayMs)
     }
-    const delayMs = retryBackoffMs(Math.min(attempt, MAX_ATTEMPTS - 1), this.#deps.random(), outcome.retryAfterMs)
-    this.#enqueue(channel, event, message, attempt + 1, delayMs)
+    if (!this.#deps.canStore()) delivery.onFailure()
   }
 
   #recordState(id: string, state: DirectDeliveryState): void {
