@@ -59,7 +59,11 @@ export function findProtocolToTry(
   if (httpStatus !== undefined) {
     // Servers answer plain HTTP on a TLS port with a redirect or a 400.
     const isDoubtful = isGuessed && protocol === 'http' && httpStatus >= 300 && httpStatus <= 400
-    return isDoubtful && guest.record.protocols?.[id] === undefined ? 'https' : undefined
+    // A new status may mean that TLS has been turned on since the port was tried.
+    const last = guest.observations.health[id]?.reply
+    const isNewStatus = last !== undefined && last.httpStatus !== httpStatus
+    const isSettled = guest.record.protocols?.[id] !== undefined && !isNewStatus
+    return isDoubtful && !isSettled ? 'https' : undefined
   }
   if (isTimeout && !isWorthAnotherTimeout(guest, application)) return undefined
   return protocol === 'http' ? 'https' : 'http'

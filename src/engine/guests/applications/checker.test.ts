@@ -121,6 +121,28 @@ test.each([
   expect((await site.pass(5)).state).toBe('up')
 })
 
+test.each([400, 302])(
+  'TLS that is turned off and on again is noticed if plain HTTP then gets a %i',
+  async (httpStatus) => {
+    const site = await open({ protocol: 'https' })
+    site.reply = (protocol) => (protocol === 'http' ? OK : MUTE)
+    expect((await site.pass(2)).protocol).toBe('http')
+    site.reply = (protocol) => (protocol === 'http' ? { ...OK, httpStatus } : OK)
+    expect((await site.pass(2)).protocol).toBe('https')
+  },
+)
+
+test('a plain port that keeps redirecting is tried with TLS only once, also during a backup', async () => {
+  const site = await open()
+  const reply = (protocol) => (protocol === 'http' ? { ...OK, httpStatus: 302 } : MUTE)
+  Object.assign(site, { reply, probedPorts: [] })
+  await site.pass(5)
+  site.backUp()
+  site.reply = reply
+  await site.pass(5)
+  expect(site.countProbes(8096)).toBe(11)
+})
+
 test.each([
   [{ port: 8096 }, { state: 'up', protocol: 'https' }],
   [
@@ -224,4 +246,12 @@ test('a short failure during a backup costs no write', async () => {
   site.backUp(TIMEOUT)
   await site.pass(5)
   expect(site.writes).toBe(0)
+})
+
+test('an application that was down before its backup gets no second alert', async () => {
+  const site = await open()
+  site.reply = () => TIMEOUT
+  await site.pass(8)
+  site.backUp(TIMEOUT)
+  expect((await site.pass(70)).isStalled).toBeFalsy()
 })
