@@ -220,3 +220,10 @@ test.each([
     expect(await show(signs)).toBe(false)
   },
 )
+
+test('the wait goes on for a guest that comes up without a usable address', async () => {
+  const { show, crash, countPausedMinutes } = await open(PING)
+  crash()
+  await show({ address: '2001:db8::7' }, 5)
+  expect(countPausedMinutes()).toBe(0)
+})

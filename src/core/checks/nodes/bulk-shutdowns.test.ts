@@ -23,6 +23,7 @@ test.each([
   ['is within the guest’s down=', false, [bulk(59), shutdown(101, 59)]],
   ['is past the guest’s down=', true, [bulk(61), shutdown(101, 61)]],
   ['waits for a guest that the owner has tried to shut down again', true, [...STUCK, shutdown(100, 3, 2)]],
+  ['waits while another node stops a guest', true, [...STUCK, { ...shutdown(102, 3, 2), node: 'pve2' }]],
   ['was started a second time', true, [...STUCK, bulk(2), shutdown(100, 2)]],
   ['has no task for any guest', true, [bulk(61)]],
   ['is left over from an earlier boot', false, [bulk(10_000)]],

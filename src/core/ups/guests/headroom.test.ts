@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { OutageEditor } from '../outage-editor.ts'
-import { recordHeadroom } from './headroom.ts'
+import { findLatestOutage, recordHeadroom } from './headroom.ts'
 
 const EARLIER = { cluster: 'main', node: 'pve1', freeBytes: 1, guests: [] }
 const SITE = {
@@ -30,4 +30,9 @@ test.each([
   ['without quorum', {}, { trusted: false }],
 ])('the recorded free memory is kept %s', (_, outage, site) => {
   expect(record(outage, site)).toEqual([EARLIER])
+})
+
+test('of several past power failures, the free memory of the latest counts', () => {
+  const [first, latest, second] = [1, 3, 2].map((wallMs) => ({ phase: 'over', startedAt: { wallMs } }))
+  expect(findLatestOutage({ powerOutages: { first, latest, second } })).toBe(latest)
 })
