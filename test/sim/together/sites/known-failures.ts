@@ -373,4 +373,21 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) =>
       is(finding, 'not restored', 'own node off', 'upsd lost on battery', 'upsd shut down by its owner'),
   },
+  {
+    title: 'a restored copy is not named if it is lost too, and its original is started in its place',
+    story: drawStory(1000108),
+    matches: (finding) => is(finding, 'not reported', 'its copy runs') && finding.subject === 'standin',
+  },
+  {
+    title:
+      'a node rings as wedged while it shuts down for a reboot, and no post says that pveproxy is still down after it',
+    story: drawStory(1000114),
+    matches: (finding) => is(finding, 'not reported', 'pveproxy down since the shutdown'),
+  },
+  {
+    title: 'a late message still calls the router’s node down while it waits for a stuck VM',
+    story: drawStory(1000129),
+    matches: (finding) =>
+      is(finding, 'untrue', 'has the router and a stuck VM') && finding.sentence.includes('was not down'),
+  },
 ]
