@@ -4,7 +4,7 @@ import type { UpsGauge } from '../../../../src/lab/world/spec.ts'
  * The ways in which sites differ, each with its variants and their weights. The weights favour common home sites. The
  * first variant of each trait is the plainest one, which the shrinker tries in place of the others.
  */
-const VARIANTS = {
+export const VARIANTS = {
   nodes: { 3: 38, 2: 24, 1: 24, 4: 8, 5: 6 },
   version: { '9.2': 50, '8.4': 35, '7.4': 15 },
   ha: { no: 50, yes: 50 },

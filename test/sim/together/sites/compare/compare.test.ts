@@ -1,7 +1,9 @@
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { missingRelease } from '../../../../released/unpack.ts'
+import { FIXED_STORIES } from '../fixed-stories.ts'
 import { findDifference } from './differences.ts'
+import { readStory } from './given-story.ts'
 
 const CALM = { findings: [], outcome: { kind: 'whole' }, stillDown: [], cuts: [], starts: [], posts: [] }
 const DOWN = { outcome: { kind: 'broken' }, stillDown: ['wiki'] }
@@ -37,6 +39,22 @@ test('a gain does not hide a setback', () => {
 
 test('a reworded ring, a minute’s drift and the order of starts are no difference', () => {
   expect(compare({ ...ringAt(5), starts: ['a', 'b'] }, { ...ringAt(6), starts: ['b', 'a'] })).toBeUndefined()
+})
+
+test.each([
+  ['{"site":', '--story needs JSON'],
+  ['{"site":{"node":"1"},"episodes":[]}', '"node"'],
+  ['{"site":{"nodes":1},"episodes":[]}', 'site.nodes'],
+  ['{"site":{},"episodes":[["soon","hang","pve1"]]}', 'episodes[0][0]'],
+  ['{"site":{},"episodes":[[0,"hang","pve9"]]}', 'must name one of pve1'],
+  ['{"site":{},"episodes":[[0,"blackout"]]}', 'needs its minutes'],
+])('the mistyped story %s is refused', (text, words) => {
+  expect(() => readStory(text)).toThrow(words)
+})
+
+test('every fixed story can be given to compare', () => {
+  for (const { broke, ...story } of Object.values(FIXED_STORIES))
+    expect(readStory(JSON.stringify(story))).toEqual(story)
 })
 
 const run = (...args) => spawnSync(process.execPath, [`${import.meta.dirname}/main.ts`, ...args], { encoding: 'utf8' })

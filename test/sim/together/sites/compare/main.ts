@@ -1,13 +1,13 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { missingRelease, unpackRelease } from '../../../../released/unpack.ts'
-import { SENTENCES } from '../episodes.ts'
 import { Player, ROOT } from '../player.ts'
 import { parseSeeds } from '../seeds.ts'
 import { drawStory, FIRST_COMMON_SEED, type Story } from '../story.ts'
 import { type Difference, findDifference } from './differences.ts'
+import { readStory } from './given-story.ts'
 
 // `npm run compare` plays the same nights with this source and with that of a commit. CONTRIBUTING.md explains the list.
 const USAGE = 'Usage: npm run compare -- COMMIT [--seeds 7,100-120 | --story JSON | --story FILE] [--diaries]'
@@ -18,15 +18,6 @@ const OPTIONS = {
   diaries: { type: 'boolean', default: false },
   help: { type: 'boolean' },
 } as const
-
-function readStory(text: string): Story {
-  const story: Story = JSON.parse(text.trimStart().startsWith('{') ? text : readFileSync(text, 'utf8'))
-  if (typeof story.site !== 'object' || !Array.isArray(story.episodes))
-    throw new Error('A story needs "site" and "episodes", as in {"site":{},"episodes":[[0,"hang","pve3"]]}.')
-  const unknown = story.episodes.find((episode) => !(episode[1] in SENTENCES))
-  if (unknown !== undefined) throw new Error(`${JSON.stringify(unknown)} is not an episode. episodes.ts lists them.`)
-  return story
-}
 
 function selectStories({ seeds, story }: { seeds?: string; story?: string }): Map<string, Story> {
   if (seeds !== undefined && story !== undefined) throw new Error('Give either --seeds or --story.')
