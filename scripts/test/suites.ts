@@ -103,6 +103,7 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/together/guests/guest-readiness.test.ts': {},
   'test/sim/together/guests/life-signs.test.ts': {},
   'test/sim/together/power-failures/battery-plan.test.ts': {},
+  'test/sim/together/sites/compare/compare.test.ts': {},
   'test/sim/together/sites/kept-stories.test.ts': {},
   'test/sim/together/ordinary/table.test.ts': {},
   'test/sim/together/open-faults/power-failures.test.ts': {},

@@ -1,4 +1,4 @@
-import { test } from 'vitest'
+import { type TestContext, test } from 'vitest'
 import { SUITE_VARIABLE } from '../../scripts/test/suites.ts'
 
 // Only a whole run of `test:system` leaves tests out. A file that uses this module belongs in `DEEP_TEST_FILES`.
@@ -13,6 +13,6 @@ export function sample<Row>(
 }
 
 /** Declares a test that `test:system` leaves to `test:deep`. Its `describe` needs another test, or fails as empty. */
-export function deepTest(title: string, run: () => unknown): void {
+export function deepTest(title: string, run: (context: TestContext) => unknown): void {
   if (!IS_SAMPLED) test(title, run)
 }

@@ -84,7 +84,7 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     episodes: [[0, 'update']],
   },
   'the plan keeps the watchdog’s container on a node of the first stage': {
-    broke: 'not restored',
+    broke: 'cut itself',
     site: { upses: 'one', timing: 'clock', watchdog: 'guest', ha: 'yes', upsSetUp: 'later', on: { watchdog: 'pve3' } },
     episodes: [[0, 'blackout', '', 30]],
   },
@@ -559,7 +559,7 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     ],
   },
   'an update does not shut down a guest that may be the watchdog’s own': {
-    broke: 'not restored',
+    broke: 'cut itself',
     site: { nodes: '1', watchdog: 'pod' },
     episodes: [[0, 'update']],
   },
@@ -638,7 +638,7 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     ],
   },
   'the router keeps running on the node that stays up, so the owner hears of nodes that stay off': {
-    broke: 'not restored',
+    broke: 'not reported',
     site: {
       watchdog: 'guest',
       upses: 'one',

@@ -12,6 +12,7 @@ import { playStory } from './night.ts'
  */
 const LESSER_FINDINGS = [
   'not recovered',
+  'not restored',
   'not started',
   'called critical',
   'untrue',

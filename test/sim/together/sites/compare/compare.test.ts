@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { missingRelease } from '../../../../released/unpack.ts'
+import { deepTest } from '../../../../support/sampling.ts'
 import { FIXED_STORIES } from '../fixed-stories.ts'
 import { findDifference } from './differences.ts'
 import { readStory } from './given-story.ts'
@@ -59,7 +60,7 @@ test('every fixed story can be given to compare', () => {
 
 const run = (...args) => spawnSync(process.execPath, [`${import.meta.dirname}/main.ts`, ...args], { encoding: 'utf8' })
 
-test('compare shows that 0.6.0 did not ring for a VM that sticks in its boot', ({ skip }) => {
+deepTest('compare shows that 0.6.0 did not ring for a VM that sticks in its boot', ({ skip }) => {
   const missing = missingRelease('ccb64a9')
   if (missing !== undefined) skip(missing)
   const episodes = [
