@@ -96,7 +96,7 @@ runc = ["${this.folder}/runc"]
 
   async run(tool: Tool, ...args: readonly string[]): Promise<string> {
     const { code, out, err } = await this.try(tool, ...args)
-    if (code !== 0) throw new Error(`${tool} ${args.join(' ')} ended with ${code}: ${err || out}`)
+    if (code !== 0) throw new Error(`${tool} ${args.join(' ')} ended with ${code}: ${out}${err}`)
     return out.trim()
   }
 

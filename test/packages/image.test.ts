@@ -26,12 +26,21 @@ const MAX_MB = 82
 
 /** The build borrows this machine's package sources and the packages already installed from the lock file. */
 const LENT = [
-  ...['/etc/apt', '/etc/ssl/certs', '/usr/local/share/ca-certificates'].map((path) => [path, path]),
+  // An upgrade may write to these folders. The overlay discards that.
+  ...['/etc/apt', '/etc/ssl/certs', '/usr/local/share/ca-certificates'].map((path) => [path, path, 'O']),
   [join(root, 'node_modules'), '/build/node_modules'],
   [process.execPath, '/usr/local/bin/node'],
 ]
   .filter(([from]) => existsSync(from))
-  .flatMap(([from, to]) => ['--volume', `${from}:${to}:ro`])
+  .flatMap(([from, to, mode = 'ro']) => ['--volume', `${from}:${to}:${mode}`])
+
+const BUILD = ['bud', '--format=docker', '--isolation=oci', '--network=host']
+
+/** The base is brought up to date, so that the size of our layers does not depend on the age of the cached Debian. */
+const BASE = `FROM scratch
+COPY . /
+RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get upgrade --yes
+`
 
 describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why}`}`, () => {
   const folder = mkdtempSync(join(tmpdir(), 'watchdog-image-'))
@@ -49,10 +58,10 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
   let config = {}
 
   beforeAll(async () => {
-    writeFileSync(join(folder, 'Base'), 'FROM scratch\nCOPY . /\n')
-    await containers.run('buildah', 'bud', '-f', join(folder, 'Base'), '-t', 'localhost/debian', debianRoot)
+    writeFileSync(join(folder, 'Base'), BASE)
+    await containers.run('buildah', ...BUILD, ...LENT, '-f', join(folder, 'Base'), '-t', 'localhost/debian', debianRoot)
     await containers.run(
-      ...['buildah', 'bud', '--format=docker', '--isolation=oci', '--network=host', ...LENT],
+      ...['buildah', ...BUILD, ...LENT],
       ...[
         '--build-arg=BASE=localhost/debian',
         '--build-arg=BUILD_BASE=localhost/debian',
