@@ -393,6 +393,14 @@ groups:
           summary: Disk {{ $labels.disk }} on {{ $labels.node }} is failing
           description: A disk has failed its SMART check. SSDs are queried directly; spinning disks are monitored through smartd. Make sure that the data on the disk is backed up, then replace the disk.
           runbook_url: docs/runbook.md#pvediskfailing
+      - alert: PveDiskHot
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskHot"})
+        labels:
+          severity: warning
+        annotations:
+          summary: Disk {{ $labels.disk }} on {{ $labels.node }} is too hot
+          description: An NVMe disk warns about its temperature, and about nothing else. Check the fans and the airflow around the disk, or fit a heat sink.
+          runbook_url: docs/runbook.md#pvediskhot
       - alert: PveDiskBadSectors
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskBadSectors"})
         labels:

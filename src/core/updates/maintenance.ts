@@ -35,6 +35,7 @@ const ALERTS_SAFE_TO_DRAIN: ReadonlySet<string> = new Set<BuiltInAlertName>([
   'OutletNameMismatch',
   'PveDiskBadSectors',
   'PveDiskFailing',
+  'PveDiskHot',
   'PveDiskIoErrors',
   'PveDiskMissing',
   'PveDiskWorn',

@@ -15,7 +15,9 @@ import {
   getLatestDiskList,
   isDiskReplaced,
   isMissing,
+  isOnlyHot,
   isSsd,
+  TEMPERATURE_BIT,
 } from './disk-list.ts'
 import { SMARTD_MESSAGES, type SmartdReport, smartdReportsReading } from './smartd-reports.ts'
 
@@ -52,10 +54,11 @@ function listDisks(context: ClusterContext): (Disk & { readonly node: string; re
 }
 
 /**
- * Reports whether a disk has failed its SMART check. An NVMe disk is treated as failing only after two consecutive
- * failures, because it also fails the check while it is too hot.
+ * Reports whether a disk has failed its SMART check. An NVMe disk must fail it twice in a row, because its warnings
+ * reflect its current state and can be brief.
  */
-const isFailing = ({ type, failures }: Disk) => failures >= (type === 'nvme' ? 2 : 1)
+const hasFailedCheck = ({ type, failures }: Disk) => failures >= (type === 'nvme' ? 2 : 1)
+const isFailing = (disk: Disk) => hasFailedCheck(disk) && !isOnlyHot(disk)
 
 /** Reports whether the disk that had this name at time `at` has been replaced, or was never in the disk list and is no longer reported. A listed disk that vanishes is not gone, because it may have failed completely. */
 function isDiskGone(context: ClusterContext, node: string, name: string, at: Instant, facts?: AlertFacts): boolean {
@@ -124,10 +127,42 @@ const diskFailing: CheckAlert = {
   isKnown: keepFiringUntil('PveDiskFailing', (context, { subject, since, facts }) => {
     const [node, name] = splitNodeSubject(subject)
     const { disk } = findReportedDisk(context, node, name, since, facts)
-    const hasPassed = disk?.failures === 0 && !disk.missingAt && hasSmartStatusSince(context, node, disk.name, since)
+    const isSound = disk !== undefined && (disk.failures === 0 || isOnlyHot(disk))
+    const hasPassed = isSound && !disk.missingAt && hasSmartStatusSince(context, node, disk.name, since)
     return hasPassed || isDiskGone(context, node, name, since, facts)
   }),
-  describeResolution: diskResolutionMessage('PveDiskFailing', 'passes its SMART check again'),
+  describeResolution(subject, context) {
+    const isHot = isOnlyHot(findDisk(context, ...splitNodeSubject(subject)) ?? {})
+    const text = isHot ? 'now warns only about its temperature' : 'passes its SMART check again'
+    return diskResolutionMessage('PveDiskFailing', text)(subject, context)
+  },
+}
+
+const diskHot: CheckAlert = {
+  severity: 'warning',
+  subjectKind: ['node', 'disk'],
+  description: 'An NVMe disk warns about its temperature, and about nothing else.',
+  firstStep: 'Check the fans and the airflow around the disk, or fit a heat sink.',
+  forMs: 0,
+  keepFiringMs: 0,
+  summary: (_, { node, disk }) => `Disk ${disk} on ${node} is too hot`,
+  findProblems: (context) =>
+    listDisks(context)
+      .filter((disk) => hasFailedCheck(disk) && isOnlyHot(disk))
+      .map(({ node, name }) => buildDiskFinding(context, node, name, ' reports a temperature outside its limits.')),
+  // A hot disk that gains another warning is reported as failing, but it has not cooled down.
+  isKnown: keepFiringUntil('PveDiskHot', (context, { subject, since, facts }) => {
+    const [node, name] = splitNodeSubject(subject)
+    const { disk } = findReportedDisk(context, node, name, since, facts)
+    const isCool = disk !== undefined && hasNormalTemperature(disk)
+    const hasCooled = isCool && !disk.missingAt && hasSmartStatusSince(context, node, disk.name, since)
+    return hasCooled || isDiskGone(context, node, name, since, facts)
+  }),
+  describeResolution: diskResolutionMessage('PveDiskHot', 'is back at a normal temperature'),
+}
+
+function hasNormalTemperature({ failures, warningBits }: Disk): boolean {
+  return failures === 0 || (warningBits !== undefined && (warningBits & TEMPERATURE_BIT) === 0)
 }
 
 const badSectors: CheckAlert = {
@@ -220,6 +255,12 @@ const diskMissing: CheckAlert = {
   describeResolution: diskResolutionMessage('PveDiskMissing', 'is back'),
 }
 
+function describeSmartStatus(disk: Disk, { evidence }: ClusterContext): string {
+  if (disk.misses > 0) return 'unknown'
+  if (isOnlyHot(disk)) return 'too hot'
+  return disk.health ?? (evidence.ignoresJournals ? 'not checked' : 'monitored by smartd')
+}
+
 export const diskHealth: Check = {
   name: 'disks',
   title: 'Disks',
@@ -229,6 +270,7 @@ export const diskHealth: Check = {
   thresholds: [SSD_WEAR_THRESHOLD, BAD_SECTORS_THRESHOLD],
   alerts: {
     PveDiskFailing: diskFailing,
+    PveDiskHot: diskHot,
     PveDiskBadSectors: badSectors,
     PveDiskWorn: diskWorn,
     PveDiskMissing: diskMissing,
@@ -278,13 +320,7 @@ export const diskHealth: Check = {
       name: `${disk.name} on ${disk.node}`,
       values: [
         { label: 'Model', text: disk.model },
-        {
-          label: 'SMART',
-          text:
-            disk.misses > 0
-              ? 'unknown'
-              : (disk.health ?? (context.evidence.ignoresJournals ? 'not checked' : 'monitored by smartd')),
-        },
+        { label: 'SMART', text: describeSmartStatus(disk, context) },
         ...(isSsd(disk)
           ? [
               {

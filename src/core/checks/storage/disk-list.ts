@@ -31,6 +31,8 @@ export type Disk = {
   readonly replacedAt?: Instant
   /** The SMART status, or undefined if it was not read. */
   readonly health?: string
+  /** The Critical Warning bits that an NVMe disk reported with that status. Undefined if they were not readable. */
+  readonly warningBits?: number
   /** The number of SMART polls since the status became bad, including the first bad result. 0 if it is not bad. */
   readonly failures: number
   /** The number of consecutive SMART polls in which an SSD did not report its status. */
@@ -60,7 +62,11 @@ const HEALTHY_SMART_STATUSES = new Set(['PASSED', 'OK'])
  * fails.
  */
 const UNKNOWN_SMART_STATUSES = new Set(['UNKNOWN', 'SMART Disabled'])
+/** The Critical Warning bit for a temperature outside the disk's limits (smartmontools, nvmeprint.cpp). */
+export const TEMPERATURE_BIT = 0x02
 
+/** Reports whether an NVMe disk's only warning is its temperature. smartctl says FAILED whichever bit is set. */
+export const isOnlyHot = ({ warningBits }: Pick<Disk, 'warningBits'>) => warningBits === TEMPERATURE_BIT
 export const isSsd = ({ type }: Pick<Disk, 'type'>) => type === 'ssd' || type === 'nvme'
 const isRemovable = ({ type, wwn }: Disk) => type === 'usb' || (type === 'ssd' && wwn === 'unknown')
 
@@ -228,9 +234,10 @@ function* readDisk(
       : HEALTHY_SMART_STATUSES.has(health)
         ? 0
         : previousFailures + 1
+  const warningBits = health === undefined ? previousDisk?.warningBits : parseWarningBits(smart)
   const wearPercent = parseWearPercent(smart, previousDisk?.wearPercent)
   const hasSmartdReport = journal?.(smartdReportsReading)?.some(({ disk, text }) => disk === name && text !== undefined)
-  const isFaulty = failures > 0 || (wearPercent ?? 0) > 90 || hasSmartdReport === true
+  const isFaulty = (failures > 0 && !isOnlyHot({ warningBits })) || (wearPercent ?? 0) > 90 || hasSmartdReport === true
   return {
     ...identity,
     addedAt: previousDisk === undefined ? previous && now : previousDisk.addedAt,
@@ -238,10 +245,17 @@ function* readDisk(
     replacedAt: previousDisk?.name === name ? previousDisk.replacedAt : isNameReused ? changedAt : undefined,
     // Keep the last results of a disk that stops responding, so that its alerts stay open.
     health: health ?? previousDisk?.health,
+    warningBits,
     failures,
     misses: health === undefined && isSsd(identity) ? (previousDisk?.misses ?? 0) + 1 : 0,
     wearPercent,
   }
+}
+
+/** Reads the Critical Warning field from smartctl's output, which Proxmox passes on as text for an NVMe disk. */
+function parseWarningBits({ text }: Row): number | undefined {
+  const [, bits] = /^Critical Warning: +(0x[\da-f]{2})$/m.exec(asText(text)) ?? []
+  return bits === undefined ? undefined : Number(bits)
 }
 
 /** Returns the most recent list of a node's disks, even if it is stale. */

@@ -106,7 +106,7 @@ describe('SSDs', () => {
     ['a SAS disk that is OK', 'ssd', [{ health: 'OK' }], []],
     ['a SATA disk that fails once', 'ssd', [FAILED], FAILING],
     ['a status that is not listed', 'ssd', [{ health: 'FAILURE PREDICTION THRESHOLD EXCEEDED' }], FAILING],
-    ['an NVMe disk that is hot now and then', 'nvme', [FAILED, PASSED, FAILED], []],
+    ['an NVMe disk that fails now and then', 'nvme', [FAILED, PASSED, FAILED], []],
     ['an NVMe disk that fails twice', 'nvme', [FAILED, FAILED], FAILING],
     ['one missing answer', 'nvme', [PASSED, UNKNOWN], []],
     ['a disk that has stopped answering', 'nvme', [PASSED, UNKNOWN, UNKNOWN], ['PveUnwatched home/pve1']],
@@ -119,6 +119,37 @@ describe('SSDs', () => {
     ['a new disk whose wear counts upwards', 'ssd', [attribute('230', 'Media_Wearout_Indicator', 1)], []],
   ])('SMART data with %s raises the right alerts', (_, type, answers, alerts) => {
     expect(evaluateCheck(diskHealth, withDisks(history(type, ...answers))).failing).toEqual(alerts)
+  })
+
+  const warning = (bits: string) => ({ ...FAILED, text: `\nCritical Warning:                   ${bits}\n` })
+  const HOT = warning('0x02')
+
+  test.each([
+    ['is hot for a moment', [HOT], []],
+    ['stays hot', [HOT, HOT], ['PveDiskHot home/pve1/sdb']],
+    ['is hot and misses a poll', [HOT, HOT, UNKNOWN], ['PveDiskHot home/pve1/sdb']],
+    ['is hot and then fails too', [HOT, HOT, warning('0x06')], FAILING],
+    ['is hot and then fails without its bits', [HOT, HOT, FAILED], FAILING],
+    ...['0x00', '0x01', '0x03', '0x20', '0x82', '0x021', '-'].map((bits): [string, object[], string[]] => [
+      `fails with the warning ${bits}`,
+      [warning(bits), warning(bits)],
+      FAILING,
+    ]),
+  ])('an NVMe disk that %s raises the right alert', (_, answers, alerts) => {
+    expect(evaluateCheck(diskHealth, withDisks(history('nvme', ...answers))).failing).toEqual(alerts)
+  })
+
+  test.each([
+    ['PveDiskHot', 'passes', PASSED, 'is back at a normal temperature'],
+    ['PveDiskHot', 'has only another warning', warning('0x04'), 'is back at a normal temperature'],
+    ['PveDiskHot', 'has another warning too', warning('0x06'), undefined],
+    ['PveDiskHot', 'fails without its bits', FAILED, undefined],
+    ['PveDiskHot', 'does not answer', UNKNOWN, undefined],
+    ['PveDiskFailing', 'is only hot', HOT, 'now warns only about its temperature'],
+  ])('%s ends only with its cause when the disk %s', (name, _, answer, ending) => {
+    const scene = withDisks(history('nvme', HOT, HOT, answer), firing(name, 'sdb', 3_000))
+    const ended = evaluateCheck(diskHealth, scene).observations.find((each) => each.name === name && !each.holds)
+    expect(ended?.sentence).toEqual(ending && expect.stringContaining(ending))
   })
 
   const wearOf = (...answers: object[]) => history('ssd', ...answers)?.disks[0]?.wearPercent

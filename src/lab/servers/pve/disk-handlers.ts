@@ -1,5 +1,5 @@
 import { fnvHash } from '../../world/cluster/journal.ts'
-import { THIN_POOL, ZFS_POOL } from '../../world/cluster/node-health.ts'
+import { getCriticalWarning, THIN_POOL, ZFS_POOL } from '../../world/cluster/node-health.ts'
 import type { Disk, Node } from '../../world/cluster/types.ts'
 import type { ApiCall, RouteHandler } from './api-call.ts'
 import { PveHttpError } from './http-error.ts'
@@ -47,9 +47,10 @@ export const getSmart: RouteHandler = ({ node, parameters }) => {
  * Emulates smartctl, which wakes a sleeping disk because it does not check for standby first. The lab's spinning disks
  * are always asleep, so every call for a spinning disk is recorded as a wake-up.
  */
-function runSmartctl({ health: { wokenDisks } }: Node, { name, type, condition, smart }: Disk) {
+function runSmartctl({ health: { wokenDisks } }: Node, disk: Disk) {
+  const { name, type, condition, isHot, smart } = disk
   if (smart !== undefined) return { health: 'UNKNOWN', wearout: undefined, ...smart }
-  const health = condition === 'failed' ? 'FAILED!' : 'PASSED'
+  const health = condition === 'failed' || isHot ? 'FAILED!' : 'PASSED'
   if (type === 'hdd') {
     if (wokenDisks.length < MAX_RECORDED_WAKE_UPS) wokenDisks.push(`/dev/${name}`)
     const values = { value: 200, normalized: 200, worst: 200, threshold: 140 }
@@ -60,8 +61,8 @@ function runSmartctl({ health: { wokenDisks } }: Node, { name, type, condition, 
   const text = [
     '',
     'SMART/Health Information (NVMe Log 0x02)',
-    `Critical Warning:                   ${condition === 'failed' ? '0x04' : '0x00'}`,
-    'Temperature:                        38 Celsius',
+    `Critical Warning:                   ${getCriticalWarning(disk).bits}`,
+    `Temperature:                        ${isHot ? 84 : 38} Celsius`,
     `Percentage Used:                    ${usedPercent}%`,
     '',
   ].join('\n')

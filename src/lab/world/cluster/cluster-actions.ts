@@ -108,7 +108,15 @@ type NodeAction =
    */
   | { readonly kind: 'qdevice-daemon-stop' | 'qdevice-daemon-start'; readonly host: string }
 
-export const DISK_ACTIONS = ['disk-fail', 'disk-errors', 'disk-wear', 'disk-vanish', 'disk-replace'] as const
+export const DISK_ACTIONS = [
+  'disk-fail',
+  'disk-errors',
+  'disk-wear',
+  'disk-heat',
+  'disk-cool',
+  'disk-vanish',
+  'disk-replace',
+] as const
 export const POOL_ACTIONS = [
   'pool-scrub',
   'pool-scrub-errors',
@@ -184,6 +192,8 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'disk-fail': true,
   'disk-errors': true,
   'disk-wear': true,
+  'disk-heat': true,
+  'disk-cool': true,
   'disk-vanish': true,
   'disk-replace': true,
   'pool-scrub': true,

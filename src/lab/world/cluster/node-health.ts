@@ -96,6 +96,7 @@ function actOnDisk(
   const label = `/dev/${disk.name} of ${node.name}`
   if (action.kind === 'disk-replace') {
     disk.condition = 'ok'
+    disk.isHot = false
     disk.replacements += 1
     const attachMessage =
       disk.type === 'hdd' ? `sd 1:0:0:0: [${disk.name}] Attached SCSI disk` : 'nvme nvme0: pci function 0000:01:00.0'
@@ -111,6 +112,12 @@ function actOnDisk(
     if (disk.type === 'hdd') return actionRefused('not-possible-now', `${label} is not an SSD; try nvme0n1`)
     disk.condition = 'worn'
     return actionSucceeded(`${label} has 4 % of its life left`)
+  }
+  if (action.kind === 'disk-heat' || action.kind === 'disk-cool') {
+    if (disk.type !== 'nvme') return actionRefused('not-possible-now', `${label} is not an NVMe disk; try nvme0n1`)
+    disk.isHot = action.kind === 'disk-heat'
+    node.health.nextSmartdReportAtMs = world.nowMs
+    return actionSucceeded(`${label} ${disk.isHot ? 'is too hot' : 'has cooled down'}`)
   }
   disk.condition = action.kind === 'disk-fail' ? 'failed' : 'errors'
   for (const sector of [52_488, 52_496, 91_024]) {
@@ -202,12 +209,23 @@ function stepHungNic(world: World, cluster: Cluster, node: Node): void {
   health.nextNicHangLogAtMs = host.isNetworkDown ? world.nowMs + NIC_HANG_LOG_INTERVAL_MS : undefined
 }
 
+/** Returns the Critical Warning field of an NVMe disk, and smartd's names for its bits. */
+export function getCriticalWarning({ condition, isHot }: Disk): { readonly bits: string; readonly names: string } {
+  const hasFailed = condition === 'failed'
+  return {
+    bits: `0x0${(isHot ? 2 : 0) + (hasFailed ? 4 : 0)}`,
+    names: [...(isHot ? ['Temperature'] : []), ...(hasFailed ? ['Reliability'] : [])].join(', '),
+  }
+}
+
 /** smartd names an NVMe disk by its controller, such as `/dev/nvme0`. */
-function formatSmartdWarning({ name, type, condition }: Disk): string | undefined {
+function formatSmartdWarning(disk: Disk): string | undefined {
+  const { name, type, condition, isHot } = disk
   if (condition === 'errors' && type === 'hdd')
     return `Device: /dev/${name} [SAT], 3 Currently unreadable (pending) sectors`
-  if (condition !== 'failed') return undefined
+  if (condition !== 'failed' && !isHot) return undefined
+  const { bits, names } = getCriticalWarning(disk)
   return type === 'hdd'
     ? `Device: /dev/${name} [SAT], FAILED SMART self-check. BACK UP DATA NOW!`
-    : `Device: /dev/${name.replace(/n\d+$/, '')}, Critical Warning (0x04): Reliability`
+    : `Device: /dev/${name.replace(/n\d+$/, '')}, Critical Warning (${bits}): ${names}`
 }

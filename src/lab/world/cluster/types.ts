@@ -97,6 +97,7 @@ export type Disk = {
   readonly name: string
   readonly type: 'hdd' | 'ssd' | 'nvme'
   condition: 'ok' | 'errors' | 'worn' | 'failed' | 'vanished'
+  isHot?: boolean
   /** The SMART data of a particular model, as Proxmox returns it. It is empty for a RAID volume, which has none. */
   readonly smart?: object
   /** The number of times that the disk was replaced. Each replacement has a different serial number. */

@@ -29,6 +29,11 @@ const FAULTS: readonly (readonly [cause: Action, end: Action, ...alerts: string[
     'PveDiskWorn main/pve3/nvme0n1',
   ],
   [
+    { kind: 'disk-heat', host: 'pve2', disk: 'nvme0n1' },
+    { kind: 'disk-cool', host: 'pve2', disk: 'nvme0n1' },
+    'PveDiskHot main/pve2/nvme0n1',
+  ],
+  [
     { kind: 'pool-metadata-full', host: 'pve1', pool: 'data' },
     { kind: 'pool-repair', host: 'pve1', pool: 'data' },
     'PveThinPoolMetadataFull main/pve1/pve/data',
