@@ -516,7 +516,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is not backed up'
-          description: A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job explicitly excludes, guests that another program backs up regularly and guests tagged `no-alert` are exempt. Add the guest to a backup job, or tag it no-alert.
+          description: A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job explicitly excludes, guests that another program backs up regularly and guests tagged `no-alert` are exempt. The alert does not begin for a stopped guest that should not run. Add the guest to a backup job, or tag it no-alert.
           runbook_url: docs/runbook.md#pveguestnotbackedup
       - alert: PveBackupJobOverdue
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupJobOverdue"})

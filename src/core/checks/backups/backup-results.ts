@@ -7,6 +7,7 @@ import {
   listGuestBackupResults,
 } from '../../cluster/backup-results.ts'
 import type { EndedBackupFailures } from '../../cluster/external-facts.ts'
+import { shouldRun } from '../../cluster/guest-state.ts'
 import type { GuestBackup, GuestModel } from '../../cluster/model-types.ts'
 import { isTaskSuccessful } from '../../cluster/tasks.ts'
 import type { BackupRun } from '../../cluster/types.ts'
@@ -327,11 +328,13 @@ function describeUncoveredGuest(guest: GuestModel): string {
   return `${formatGuestName(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`
 }
 
+const isStoppedOnPurpose = (guest: GuestModel) => guest.running === false && shouldRun(guest) === false
+
 const notBackedUpAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
-    'A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job explicitly excludes, guests that another program backs up regularly and guests tagged `no-alert` are exempt.',
+    'A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job explicitly excludes, guests that another program backs up regularly and guests tagged `no-alert` are exempt. The alert does not begin for a stopped guest that should not run.',
   firstStep: 'Add the guest to a backup job, or tag it no-alert.',
   forMs: HOUR,
   keepFiringMs: 0,
@@ -341,11 +344,23 @@ const notBackedUpAlert: CheckAlert = {
     const unscheduledGuests = listUnscheduledGuests(context)
     const uncoveredGuests = unscheduledGuests.filter((guest) => !hasRegularBackups(guest, context))
     if (uncoveredGuests.length === 0) return []
-    // If nothing is backed up at all, report that once instead of once per guest.
-    if (listEnabledJobs(context.model).length === 0 && uncoveredGuests.length === unscheduledGuests.length) {
+    const isNothingBackedUp =
+      listEnabledJobs(context.model).length === 0 && uncoveredGuests.length === unscheduledGuests.length
+    const hasFiredForCluster = context
+      .open('PveGuestNotBackedUp')
+      .some(({ subject, firing }) => firing && subject === '')
+    // If nothing is backed up at all, report that once instead of once per guest. Stopped guests alone do not begin
+    // that alert, so it must not replace theirs either.
+    if (isNothingBackedUp && (hasFiredForCluster || !uncoveredGuests.every(isStoppedOnPurpose))) {
       return [{ subject: '', sentence: 'No backup job is enabled, so no guests are being backed up.' }]
     }
-    return uncoveredGuests.map((guest) => ({ subject: guest.id, sentence: describeUncoveredGuest(guest) }))
+    return uncoveredGuests.map((guest) => ({
+      subject: guest.id,
+      sentence: describeUncoveredGuest(guest),
+      suppressedBy: isStoppedOnPurpose(guest)
+        ? `${formatGuestName(guest)} is stopped, and is not set to run.`
+        : undefined,
+    }))
   },
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
   describeResolution(subject, context) {

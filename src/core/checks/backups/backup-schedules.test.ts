@@ -9,6 +9,7 @@ import {
 } from '../../../../test/support/core/checks/scenario.ts'
 import {
   buildClusterViews,
+  buildGuestConfig,
   guest,
   NOW,
   NOW_S,
@@ -430,6 +431,37 @@ describe('whether a guest is backed up at all', () => {
     ['the token cannot see pools, and the job of the pool includes it', replaced({ runs: nights([0], POOL_RUN) }), []],
   ])('a guest is judged by its backups if %s', (_, situation, alerts) => {
     expect(evaluateCheck(backupResults, sceneOf(situation)).failing).toEqual(alerts)
+  })
+
+  /** Guest 101 has no job, and guest 100 has the nightly one. */
+  function unscheduled(status: 'running' | 'stopped' | 'unknown', onboot: boolean | undefined): Situation {
+    const row = guest(101, 'pve1', { status })
+    const configs: Situation['configs'] = onboot === undefined ? {} : { [row.id]: buildGuestConfig({ onboot }) }
+    return { guests: [guest(100, 'pve1'), row], notBackedUp: [row], configs }
+  }
+  const stopped = unscheduled('stopped', false)
+  const onlyStopped = { ...stopped, guests: stopped.notBackedUp, jobs: [] }
+
+  test.each<[string, Situation, string[]]>([
+    ['does not begin for a stopped guest that should not run', stopped, []],
+    ['does not begin for a cluster that has only such guests', onlyStopped, []],
+    ['begins for a stopped guest that should run', unscheduled('stopped', true), [ONE]],
+    ['begins for a stopped guest whose settings are unknown', unscheduled('stopped', undefined), [ONE]],
+    ['begins for a running guest without "Start at boot"', unscheduled('running', false), [ONE]],
+    ['begins for a guest whose status is unknown', unscheduled('unknown', false), [ONE]],
+    ['begins for a cluster in which another guest runs', { ...stopped, ...noJobs([]) }, [ALL]],
+  ])('the warning about a missing backup job %s', (_, situation, alerts) => {
+    expect(evaluateCheck(backupResults, sceneOf(situation)).failing).toEqual(alerts)
+  })
+
+  test.each<[string, Situation, string]>([
+    ['a guest', stopped, ONE],
+    ['a guest whose cluster then loses its last job', onlyStopped, ONE],
+    ['the cluster', onlyStopped, ALL],
+  ])('stopping a guest does not end the warning that has fired for %s', (_, situation, alert) => {
+    const { resolved, result } = evaluateCheck(backupResults, sceneOf({ ...situation, open: firing(alert) }))
+    expect(resolved).toEqual([])
+    expect(result.state).toBe('failing')
   })
 
   test('a guest without a pool is not in the job of a visible pool, and is unknown if the pool is hidden', () => {
