@@ -153,7 +153,9 @@ export const alertsSchema = section({
   drill: section({
     everyMs: duration(0, MAX_TIMER_MS)
       .prefault('24h')
-      .describe('How often a test alert is sent through all channels. `0s` disables these automatic tests.'),
+      .describe(
+        'How often a silent test alert is sent through all channels. It is repeated hourly on those that fail. `0s` disables these automatic tests.',
+      ),
     atMinute: timeOfDay()
       .optional()
       .describe(

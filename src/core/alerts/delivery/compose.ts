@@ -215,6 +215,7 @@ export function composeTestMessage(
     kind,
     status: 'notice',
     severity: 'info',
+    isSilent: kind === 'drill',
     title: TEST_MESSAGE_TITLES[kind],
     alerts: [],
     createdMs: nowMs,

@@ -67,7 +67,6 @@ describe('a message', () => {
     ['warning', 'firing', 'alerts', 5],
     ['info', 'notice', 'alerts', 2],
     ['emergency', 'resolved', 'alerts', 4],
-    ['critical', 'firing', 'drill', 2],
   ] as const)(
     'a Gotify message with severity %s, status %s and kind %s has priority %i',
     async (severity, status, kind, priority) => {

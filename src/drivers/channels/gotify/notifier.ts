@@ -115,8 +115,8 @@ function buildMessageBody(message: Message, part: TextPart, plain: boolean): obj
  * Returns the Gotify priority, from 0 to 10. Android plays a sound at 4 or higher and shows a pop-up at 8 or higher. If
  * a message is split into several posts, only the first one plays a sound.
  */
-function toPriority({ kind, status, severity, isSilent }: Message, { startIndex }: TextPart): number {
-  if (startIndex > 0 || kind === 'drill' || isSilent === true) return 2
+function toPriority({ status, severity, isSilent }: Message, { startIndex }: TextPart): number {
+  if (startIndex > 0 || isSilent === true) return 2
   const priority = { info: 2, warning: 5, critical: 8, emergency: 10 }[severity]
   return status === 'resolved' ? Math.min(priority, 4) : priority
 }

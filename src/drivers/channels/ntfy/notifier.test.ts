@@ -123,7 +123,6 @@ describe('a message', () => {
     ['info', 'notice', 'alerts', 2],
     ['emergency', 'resolved', 'alerts', 3],
     ['info', 'resolved', 'alerts', 2],
-    ['critical', 'firing', 'drill', 2],
   ] as const)(
     'an ntfy message with severity %s, status %s and kind %s has priority %i',
     async (severity, status, kind, priority) => {

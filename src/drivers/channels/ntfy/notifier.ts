@@ -236,8 +236,8 @@ function buildPublishBody(
 /**
  * Returns the ntfy priority, from 1 to 5. If a message is split into several posts, only the first one plays a sound.
  */
-function toPriority({ kind, status, severity, isSilent }: Message, { startIndex }: TextPart): number {
-  if (startIndex > 0 || kind === 'drill' || isSilent === true) return 2
+function toPriority({ status, severity, isSilent }: Message, { startIndex }: TextPart): number {
+  if (startIndex > 0 || isSilent === true) return 2
   const priority = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
   return status === 'resolved' ? Math.min(priority, 3) : priority
 }

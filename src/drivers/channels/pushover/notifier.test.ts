@@ -119,7 +119,6 @@ describe('a message', () => {
     ['emergency', 'notice', 'alerts', '1'],
     ['emergency', 'resolved', 'alerts', '0'],
     ['info', 'resolved', 'alerts', '-1'],
-    ['emergency', 'firing', 'drill', '-1'],
     ['emergency', 'firing', 'test', '1'],
   ] as const)(
     'a Pushover message with severity %s, status %s and kind %s has priority %s',

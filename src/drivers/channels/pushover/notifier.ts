@@ -181,7 +181,7 @@ function computePriority(
   { startIndex }: TextPart,
   settings: PushoverSettings,
 ): number {
-  if (startIndex > 0 || kind === 'drill' || isSilent === true) return -1
+  if (startIndex > 0 || isSilent === true) return -1
   if (status === 'resolved') return severity === 'info' ? -1 : 0
   if (status === 'firing' && kind !== 'test') {
     if (severity === 'emergency' && settings.untilAcknowledged !== 'never') return 2

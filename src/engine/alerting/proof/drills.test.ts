@@ -34,7 +34,9 @@ describe('a drill', () => {
         { channel: 'mail', ok: true, proof: 'accepted' },
       ],
     })
-    expect(bench.channel('mail').acceptedMessages).toMatchObject([{ kind: 'drill', alerts: [], status: 'notice' }])
+    expect(bench.channel('mail').acceptedMessages).toMatchObject([
+      { kind: 'drill', alerts: [], status: 'notice', isSilent: true },
+    ])
     // The drill message does not create an alert.
     expect(bench.path.list({ limit: 9 })).toEqual([])
     expect(bench.path.status()).toMatchObject({ drill: { ok: true }, lastSuccessfulDrillAtMs: report.startedMs })
@@ -184,7 +186,91 @@ describe('scheduled drills', () => {
     await bench.advance(24 * HOUR)
     bench.channel('chat').respond = () => undefined
     await bench.advance(24 * HOUR)
-    expect(codes()).toEqual(['drill-passed', 'drill-failed', 'drill-passed'])
+    expect(codes().join(' ')).toMatch(/^drill-passed( drill-failed)+ drill-passed$/)
+    await bench.stop()
+  })
+})
+
+describe('a failed drill', () => {
+  const refuse = () => fakeSendFailure('credentials-refused', { retryAdvice: 'never' })
+  const channels = ['chat', 'mail', 'push'].map((name) => channelPolicy(name))
+  const countRequests = (bench: AlertHarness) => channels.map(({ name }) => bench.channel(name).requests.length)
+  const lastCode = (bench: AlertHarness) => bench.observations.findLast(({ code }) => code.startsWith('drill'))?.code
+
+  /** Returns a harness whose daily drill has just failed on mail and push. */
+  async function failDrill(): Promise<AlertHarness> {
+    const bench = await new AlertHarness({ policy: { channels }, drill: DAILY }).start()
+    bench.channel('mail').respond = refuse
+    bench.channel('push').respond = refuse
+    await bench.advance(24 * HOUR + 2 * MINUTE)
+    return bench
+  }
+
+  function keepChannels(bench: AlertHarness, ...names: string[]): void {
+    const kept = names.map((name) => bench.channel(name))
+    bench.path.reconfigure({ policy: bench.policy, channels: kept, drill: DAILY })
+  }
+
+  test('a failed drill is repeated hourly on each failed channel until it passes, and the next drill stays', async () => {
+    const bench = await failDrill()
+    const { drillDueAtMs } = bench.path.status()
+    await bench.advance(2 * HOUR)
+    expect(countRequests(bench)).toEqual([1, 3, 3])
+    bench.channel('mail').respond = () => undefined
+    await bench.advance(2 * HOUR)
+    expect(countRequests(bench)).toEqual([1, 4, 5])
+    expect(bench.path.status().drill).toMatchObject({ ok: false, legs: [{ ok: true }, { ok: true }, { ok: false }] })
+    expect(lastCode(bench)).toBe('drill-failed')
+    bench.channel('push').respond = () => undefined
+    await bench.advance(5 * HOUR)
+    expect(countRequests(bench)).toEqual([1, 4, 6])
+    expect(bench.path.status()).toMatchObject({ drill: { ok: true }, drillDueAtMs })
+    expect(lastCode(bench)).toBe('drill-passed')
+    await bench.stop()
+  })
+
+  test('a restart neither loses nor hastens the repeat of a failed drill', async () => {
+    const bench = await failDrill()
+    await bench.stop()
+    const { store, clock } = bench
+    const next = await new AlertHarness({ policy: { channels }, drill: DAILY, store, clock }).start()
+    await next.advance(50 * MINUTE)
+    expect(countRequests(next)).toEqual([0, 0, 0])
+    await next.advance(10 * MINUTE)
+    expect(countRequests(next)).toEqual([0, 1, 1])
+    expect(lastCode(next)).toBe('drill-passed')
+    await next.stop()
+  })
+
+  test('a failed drill ends once each failed channel is removed or has passed on request', async () => {
+    const bench = await failDrill()
+    bench.channel('mail').respond = () => undefined
+    await over(bench, bench.path.drill('mail'), MINUTE)
+    expect(lastCode(bench)).toBe('drill-failed')
+    keepChannels(bench, 'chat', 'mail')
+    await bench.advance(MINUTE)
+    expect(lastCode(bench)).toBe('drill-passed')
+    expect(bench.path.status().drill).toMatchObject({ ok: true, legs: [{ channel: 'chat' }, { channel: 'mail' }] })
+    await bench.stop()
+  })
+
+  test('if all channels of a failed drill are replaced, the new ones are tested at once', async () => {
+    const bench = await failDrill()
+    await bench.stop()
+    const { store, clock } = bench
+    const policy = { channels: [channelPolicy('new')] }
+    const next = await new AlertHarness({ policy, drill: DAILY, store, clock }).start()
+    await next.advance(MINUTE)
+    expect(lastCode(next)).toBe('drill-passed')
+    expect(next.path.status().drill).toMatchObject({ ok: true, legs: [{ channel: 'new' }] })
+    await next.stop()
+  })
+
+  test('a failed drill is not repeated while drills are disabled', async () => {
+    const bench = await new AlertHarness().start()
+    bench.channel('chat').respond = refuse
+    await over(bench, bench.path.drill(undefined), 3 * HOUR)
+    expect(bench.channel('chat').requests).toHaveLength(1)
     await bench.stop()
   })
 })
@@ -198,7 +284,7 @@ test('a test message is tried once and not stored', async () => {
     { channel: 'mail', ok: false, sentence: 'it fails (unreachable)' },
   ])
   expect(bench.channel('mail').requests).toHaveLength(1)
-  expect(bench.channel('chat').acceptedMessages).toMatchObject([{ kind: 'test' }])
+  expect(bench.channel('chat').acceptedMessages).toMatchObject([{ kind: 'test', isSilent: false }])
   expect(await bench.path.test('nowhere')).toMatchObject([{ ok: false }])
   expect(bench.path.deliveries({ limit: 9 })).toEqual([])
   await bench.stop()

@@ -26,17 +26,20 @@ type StoredDrillState = {
   readonly last?: DrillReport
   readonly okMs?: number
   readonly dueMs?: number
+  /** When to repeat a failed drill. */
+  readonly repeatMs?: number
   readonly failed?: boolean
 }
 
 /** The minimum delay between startup and the first scheduled drill (a test of alert delivery). */
 const STARTUP_DELAY_MS = 30_000
 const MAX_SLEEP_MS = HOUR_MS
+const REPEAT_INTERVAL_MS = HOUR_MS
 const STORE_KEY = 'state'
 
 /**
  * Runs drills, on schedule and on request. A drill verifies alert delivery by sending a test message through every
- * channel.
+ * channel. It is repeated on the channels that failed until they pass.
  */
 export class DrillRunner {
   readonly #deps: DrillDeps
@@ -88,7 +91,7 @@ export class DrillRunner {
    * single drill and its result. Never rejects.
    */
   drill(channel: string | undefined): Promise<DrillReport> {
-    if (channel !== undefined) return this.#drillChannels([channel])
+    if (channel !== undefined) return this.#runPartialDrill([channel])
     this.#running ??= this.#runFullDrill().finally(() => {
       this.#running = undefined
     })
@@ -113,10 +116,13 @@ export class DrillRunner {
     await this.#sleeper.sleep(STARTUP_DELAY_MS)
     while (!this.#closed) {
       this.#sleeper.arm()
+      this.#forgetRemovedChannels()
       const nowMs = this.#deps.transactions.nowMs()
-      const dueMs = this.#scheduledDrillMs(nowMs)
-      if (dueMs !== undefined && dueMs <= nowMs) await this.drill(undefined)
-      else await this.#sleeper.sleep(Math.min(MAX_SLEEP_MS, (dueMs ?? Number.POSITIVE_INFINITY) - nowMs))
+      const dueMs = this.#scheduledDrillMs(nowMs) ?? Number.POSITIVE_INFINITY
+      const repeatMs = this.#scheduledRepeatMs(nowMs) ?? Number.POSITIVE_INFINITY
+      if (dueMs <= nowMs) await this.drill(undefined)
+      else if (repeatMs <= nowMs) await this.#repeatDrill(nowMs)
+      else await this.#sleeper.sleep(Math.min(MAX_SLEEP_MS, dueMs - nowMs, repeatMs - nowMs))
     }
   }
 
@@ -135,6 +141,14 @@ export class DrillRunner {
     return next
   }
 
+  /** Returns the time at which a failed drill is repeated, or undefined if there is none or drills are disabled. */
+  #scheduledRepeatMs(nowMs: number): number | undefined {
+    const { last, repeatMs = nowMs } = this.#storedState
+    if (this.#settings === undefined || last?.ok !== false || this.#channels(undefined).length === 0) return undefined
+    // A time that is too far ahead was stored before the clock was set back.
+    return repeatMs > nowMs + REPEAT_INTERVAL_MS ? nowMs : repeatMs
+  }
+
   #nextDrillMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
     if (atMinute === undefined) return nowMs + everyMs
     // The drill runs at a fixed time of day. Pick the day on which that time is closest to `nowMs + everyMs`, by
@@ -143,14 +157,60 @@ export class DrillRunner {
     return nextTimeOfDayMs(atMinute, this.#deps.localMinuteOfDay(earliestMs), earliestMs)
   }
 
-  async #runFullDrill(): Promise<DrillReport> {
+  #runFullDrill(): Promise<DrillReport> {
     const settings = this.#settings
     const nowMs = this.#deps.transactions.nowMs()
     // Schedule the next drill before running this one. Otherwise a drill that crashes the process would run again right
     // after the restart.
     if (settings !== undefined) this.#saveState({ ...this.#storedState, dueMs: this.#nextDrillMs(settings, nowMs) })
+    return this.#drillAllChannels()
+  }
+
+  async #drillAllChannels(): Promise<DrillReport> {
     const report = await this.#drillChannels(this.#channels(undefined))
     if (this.#closed) return report
+    this.#storedState = { ...this.#storedState, repeatMs: report.startedMs + REPEAT_INTERVAL_MS }
+    this.#recordReport(report)
+    return report
+  }
+
+  async #repeatDrill(nowMs: number): Promise<void> {
+    this.#saveState({ ...this.#storedState, repeatMs: nowMs + REPEAT_INTERVAL_MS })
+    const failed = listFailedChannels(this.lastReport)
+    // A failed drill without a failed channel has no results for the current channels.
+    if (failed.length === 0) await this.#drillAllChannels()
+    else await this.#runPartialDrill(failed)
+  }
+
+  /** Runs a drill on some channels. Their results replace their failures in the last report. */
+  async #runPartialDrill(channels: readonly string[]): Promise<DrillReport> {
+    const last = this.lastReport
+    const report = await this.#drillChannels(channels)
+    // If another drill has ended in the meantime, its results may be the newer ones.
+    if (this.#closed || last === undefined || last !== this.lastReport) return report
+    const retried = report.legs.filter(({ channel }) => listFailedChannels(last).includes(channel))
+    const legs = last.legs.map((leg) => retried.find(({ channel }) => channel === leg.channel) ?? leg)
+    if (retried.length > 0) this.#recordReport(buildReport(report.startedMs, legs))
+    return report
+  }
+
+  /** Drops the results of removed channels from a failed drill, because they can never pass. */
+  #forgetRemovedChannels(): void {
+    const last = this.lastReport
+    if (last?.ok !== false) return
+    const legs = last.legs.filter(({ channel }) => this.#deps.setup().isPresent(channel))
+    if (legs.length === last.legs.length) return
+    const report = buildReport(last.startedMs, legs)
+    if (legs.length > 0) {
+      this.#recordReport(report)
+      return
+    }
+    // The alert ends with its channels. But no channel has passed either, so any new ones are tested at once.
+    this.#saveState({ ...this.#storedState, last: report, failed: false, repeatMs: undefined })
+    this.#deps.observe({ code: 'drill-passed', sentence: 'The channels on which the drill failed have been removed.' })
+  }
+
+  #recordReport(report: DrillReport): void {
     const { failed: previouslyFailed } = this.#storedState
     this.#saveState({
       ...this.#storedState,
@@ -160,7 +220,8 @@ export class DrillRunner {
     })
     if (!report.ok) this.#deps.observe({ code: 'drill-failed', sentence: describeFailure(report) })
     else if (previouslyFailed !== false) this.#deps.observe({ code: 'drill-passed', sentence: describeSuccess(report) })
-    return report
+    // After a drill on request, the loop may be asleep beyond the time of the repeat.
+    if (!report.ok) this.#sleeper.wake()
   }
 
   async #drillChannels(channels: readonly string[]): Promise<DrillReport> {
@@ -168,7 +229,7 @@ export class DrillRunner {
     const legs = await Promise.all(
       channels.map((channel) => this.#deps.testMessageSender.sendToChannel(channel, this.#buildMessage('drill'))),
     )
-    return { startedMs, ok: legs.length > 0 && legs.every(({ ok }) => ok), legs }
+    return buildReport(startedMs, legs)
   }
 
   #buildMessage(kind: 'drill' | 'test') {
@@ -199,6 +260,14 @@ export class DrillRunner {
   }
 }
 
+function buildReport(startedMs: number, legs: readonly ChannelTestResult[]): DrillReport {
+  return { startedMs, ok: legs.length > 0 && legs.every(({ ok }) => ok), legs }
+}
+
+function listFailedChannels(report: DrillReport | undefined): string[] {
+  return (report?.legs ?? []).filter(({ ok }) => !ok).map(({ channel }) => channel)
+}
+
 function describeFailure({ legs }: DrillReport): string {
   const failed = legs.filter(({ ok }) => !ok)
   if (failed.length === 0) return 'The drill failed because no channel is configured.'
@@ -211,11 +280,12 @@ function describeSuccess({ legs }: DrillReport): string {
 
 function parseDrillState(value: unknown): StoredDrillState {
   if (typeof value !== 'object' || value === null) return {}
-  const { last, okMs, dueMs, failed } = value as StoredDrillState
+  const { last, okMs, dueMs, repeatMs, failed } = value as StoredDrillState
   return {
     ...(typeof last === 'object' && Array.isArray(last.legs) ? { last } : {}),
     ...(typeof okMs === 'number' ? { okMs } : {}),
     ...(typeof dueMs === 'number' ? { dueMs } : {}),
+    ...(typeof repeatMs === 'number' ? { repeatMs } : {}),
     ...(typeof failed === 'boolean' ? { failed } : {}),
   }
 }
