@@ -106,6 +106,20 @@ test('only the channels that feed a program get no test ring', () => {
   expect(drivers.map(({ type }) => type).sort()).toEqual(['alertmanager', 'command', 'webhook'])
 })
 
+test('the advice for a ring keeps warnings, drills and silent posts from waking the owner', () => {
+  const listTypesAdvising = (pattern: RegExp) =>
+    Object.values(REGISTRIES.channels)
+      .filter(({ ringAdvice = '' }) => pattern.test(ringAdvice))
+      .map(({ type }) => type)
+      .sort()
+  // Gotify and Pushover can let only their high priorities through. ntfy can do that only on Android.
+  expect(listTypesAdvising(/quiet hours/)).toEqual(['discord', 'email', 'ntfy', 'slack', 'telegram'])
+  // Slack and e-mail have no silent messages.
+  expect(listTypesAdvising(/all messages/)).toEqual(['discord'])
+  expect(listTypesAdvising(/needs a `mention`.*only of mentions/)).toEqual(['slack'])
+  expect(listTypesAdvising(/alerts\.drill\.at/)).toEqual(['email'])
+})
+
 test('a pasted address and its service are kept for another try', async () => {
   const { site, options, listPriorities } = await openSite()
   const { output } = await site.setup('notifications', options, [

@@ -114,7 +114,7 @@ export const emailDriver = {
   schema,
   // SMTP servers do not advertise a rate limit. Mailbox providers start to reject at a few dozen messages per minute.
   rate: { burst: 20, refillMs: 5_000 },
-  ringAdvice: `${adviseAllowingApp('your mail app')} An app that fetches mail at intervals rings late.`,
+  ringAdvice: `${adviseAllowingApp('your mail app')} No mail is silent, so also set \`alerts.drill.at\` to a time when you are awake. An app that fetches mail at intervals rings late.`,
   schemes: ['smtp', 'smtps'],
   fromUrl,
   listServers: ({ host }) => [host],

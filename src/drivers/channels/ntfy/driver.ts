@@ -5,6 +5,7 @@ import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
+import { QUIET_HOURS_ADVICE } from '../ring-advice.ts'
 import { parseUrlOptions, type UrlOptions } from '../short-url.ts'
 
 export const TOPIC_PATTERN = /^[-_A-Za-z0-9]{1,64}$/
@@ -75,8 +76,7 @@ export const ntfyDriver = {
   // ntfy allows each client a burst of 60 requests, then one every 5 s. Ten requests are reserved for verifying
   // delivery.
   rate: { burst: 50, refillMs: 5000 },
-  ringAdvice:
-    'On Android, open the notification settings of ntfy, and let its high and max priorities override "Do Not Disturb". On an iPhone, allow ntfy under Settings, Focus.',
+  ringAdvice: `On Android, open the notification settings of ntfy, and let its high and max priorities override "Do Not Disturb". On an iPhone, allow ntfy under Settings, Focus. ${QUIET_HOURS_ADVICE}`,
   schemes: ['ntfy'],
   fromUrl,
   listServers: ({ server }) => [server],

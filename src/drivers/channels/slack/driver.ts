@@ -41,7 +41,7 @@ export const slackDriver = {
   schema,
   // Slack allows one message per second, with short bursts (https://docs.slack.dev/apis/web-api/rate-limits).
   rate: { burst: 3, refillMs: 1000 },
-  ringAdvice: `${adviseAllowingApp('Slack')} In Slack, include the night in your notification schedule, and let the channel notify you of all messages, unless the watchdog’s \`mention\` names you.`,
+  ringAdvice: `${adviseAllowingApp('Slack')} Slack has no silent posts, so the watchdog’s channel needs a \`mention\` that names you, such as \`user:ID\`. In Slack, let the channel notify you only of mentions, and include the night in your notification schedule.`,
   schemes: ['slack'],
   fromUrl,
   listServers: ({ webhook }) => [webhook],
