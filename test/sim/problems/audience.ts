@@ -4,8 +4,8 @@ import { plainText, titleLine } from '../../../src/drivers/channels/format.ts'
 import type { Notifier, SendRequest } from '../../../src/ports/notifier.ts'
 import type { Site } from '../together/site.ts'
 
-/** One channel that can edit, one that cannot, one that can withdraw, and one for programs. */
-const EDITS = { discord: true, slack: false, ntfy: 'end', webhook: false } as const
+/** Two channels that can edit, one that cannot, one that can withdraw, and one for programs. */
+const EDITS = { discord: true, telegram: true, slack: false, ntfy: 'end', webhook: false } as const
 export type ChannelName = keyof typeof EDITS
 
 export type Arrival = {

@@ -15,6 +15,8 @@ export class Network {
   /** Whether the watchdogs reach nothing but the power devices, which are on their side of a failed switch. */
   isSwitchDown = false
   switchChangedAtMs = Number.NEGATIVE_INFINITY
+  /** Whether the provider's line is down, while the router still responds. */
+  isInternetDown = false
   /** The share of probes and requests that are lost. */
   lossRate = 0
   /** The time that Proxmox and the power devices need to reply to a read. */
@@ -26,11 +28,15 @@ export class Network {
     this.#site = site
   }
 
-  /** Reports whether packets for an address outside the subnet get through, such as those for a channel. */
+  /** Reports whether packets for an address outside the subnet get through. */
   get isRouting(): boolean {
     const { world, cluster, surroundings } = this.#site
     if (this.isSwitchDown) return false
     return simulateGatewayProbe(world).says === 'life' && isAddressUp(cluster, surroundings.gateway) !== false
+  }
+
+  get reachesInternet(): boolean {
+    return this.isRouting && !this.isInternetDown
   }
 
   isInOtherSubnet(address: string): boolean {

@@ -36,7 +36,7 @@ export function replaceMachine(site: Site, spec: SiteSpec): void {
   sockets.replace(systemDns, 'servers', () => nameServers)
   const answer = async (servers: readonly string[], code: string) => {
     for (const server of servers) {
-      if (network.reaches(server) && network.isRouting) return [PUBLIC_ADDRESS]
+      if (network.reaches(server) && network.reachesInternet) return [PUBLIC_ADDRESS]
       await sockets.current.clock.sleep(RESOLVER_TIMEOUT_MS / servers.length)
     }
     throw Object.assign(new Error(code), { code })
@@ -62,7 +62,7 @@ export function connectChannels(site: Site, audience: Audience): void {
   const { sockets, network } = site
   sockets.replace(process, 'env', { ...process.env, ...SECRETS })
   audience.listen(site)
-  for (const type of ['discord', 'slack']) {
+  for (const type of ['discord', 'slack', 'telegram']) {
     const create = sockets.replace(lookUpDriver(REGISTRIES.channels, type), 'create', async (...args) => {
       const notifier: Notifier = await create(...args)
       const { clock, home } = sockets.current
@@ -70,7 +70,7 @@ export function connectChannels(site: Site, audience: Audience): void {
         ({ ok: false, code: 'unreachable', sentence, retryAdvice: 'later', mayHaveArrived: false }) as const
       const send: Notifier['send'] = async (...request) => {
         if (!(await resolveName('chat.example')).ok) return fail('The name was not resolved.')
-        if (site.atThisMoment(() => network.isRouting && !network.drops(home, PUBLIC_ADDRESS))) {
+        if (site.atThisMoment(() => network.reachesInternet && !network.drops(home, PUBLIC_ADDRESS))) {
           const outcome = await notifier.send(...request)
           const { how, text = '' } = audience.arrivals.at(-1) ?? {}
           site.note(`${type.toUpperCase()} ${how}: ${text.replaceAll('\n', ' | ')}`)
