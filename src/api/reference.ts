@@ -16,7 +16,7 @@ export function renderCodesReference(): string {
         : alert.forMs === 0
           ? 'immediately'
           : `after ${formatDurationText(alert.forMs)}`
-    return `| [${name}](runbook.md#${name.toLowerCase()}) | ${alert.severity} | ${delay} | ${alert.means} |`
+    return `| [${name}](runbook.md#${name.toLowerCase()}) | ${alert.severity} | ${describeStake(alert)} | ${delay} | ${alert.means} |`
   })
   return `# Codes
 
@@ -42,9 +42,15 @@ ${events.join('\n')}
 ## Alerts
 
 The alerts that the watchdog raises itself ([alerting.md](alerting.md)). \`alerts.disable\` accepts these names.
+With \`ring: when-needed\`, [what is at stake](alerting.md#what-is-at-stake) decides whether a critical alert rings.
 
-| alert | severity | sent | meaning |
-|---|---|---|---|
+| alert | severity | at stake | sent | meaning |
+|---|---|---|---|---|
 ${alerts.join('\n')}
 `
+}
+
+function describeStake(alert: AlertDefinition): string {
+  if (alert.severity !== 'critical') return ''
+  return alert.disruptiveIf === undefined ? alert.stake : `${alert.stake}; availability if ${alert.disruptiveIf}`
 }

@@ -45,8 +45,8 @@ describe('the alerting configuration', () => {
   it.each([
     ['', false],
     ['alerts: { remindEvery: 4h }', true],
-  ])('standing notices get reminders only if the interval is set: "%s"', (text, remindsOfNotices) => {
-    expect(toAlertPolicy(accepted(text).alerting, [])).toMatchObject({ remindEveryMs: 4 * 3_600_000, remindsOfNotices })
+  ])('standing notices get reminders only if the interval is set: "%s"', (text, isRemindEverySet) => {
+    expect(toAlertPolicy(accepted(text).alerting, [])).toMatchObject({ remindEveryMs: 4 * 3_600_000, isRemindEverySet })
   })
 
   it.each([

@@ -58,7 +58,7 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
     relayWaitMs: configuration.relay?.waitMs,
     disabled: disable,
     remindEveryMs: alerts.remindEveryMs ?? 4 * HOUR_MS,
-    remindsOfNotices: alerts.remindEveryMs !== undefined,
+    isRemindEverySet: alerts.remindEveryMs !== undefined,
     ringsWhenNeeded: ring === 'when-needed',
   })
 }

@@ -3,6 +3,7 @@ import type { AlertingConfiguration } from '../../config/alerting.ts'
 import { toAlertPolicy } from '../../config/alerting.ts'
 import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { evaluateHealth, type HealthResult } from '../../core/alerts/heartbeats/health-checks.ts'
+import { getRingMode } from '../../core/problems/posting/ring-modes.ts'
 import { countNetworkFaults } from '../../core/queries/network-faults.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
@@ -174,7 +175,9 @@ export class AlertService {
       drillIntervalMs: getDrillSettings(this.#configuration)?.everyMs ?? 0,
       drillsEnabledAtMs: this.#drillsEnabledAtMs,
     })
-    return evaluateHealth(facts, now.monoMs)
+    // The service behind a heartbeat would wake the owner for a plug that costs only protection.
+    const { weighsStakes } = getRingMode(this.path.policy)
+    return evaluateHealth(weighsStakes ? { ...facts, devices: [] } : facts, now.monoMs)
   }
 
   #handleObservation(observation: AlertingObservation): void {

@@ -127,7 +127,7 @@ export const alertsSchema = section({
   remindEveryMs: duration(0, MAX_TIMER_MS)
     .optional()
     .describe(
-      'How long to wait before resending a firing alert that has not been acknowledged. `0s` disables reminders. Default: `4h`, but no reminders of standing notices such as pending updates.',
+      'How long to wait before resending a firing alert that has not been acknowledged. `0s` disables reminders. Default: `4h`, but no reminders of standing notices such as pending updates. With `ring: when-needed`, the default reminders of a problem that has left nothing down come after one day, two more, four more, and then weekly.',
     ),
   expireAfterMs: duration(MINUTE_MS, MAX_TIMER_MS)
     .prefault('3d')

@@ -29,9 +29,26 @@ export type ClusterSubjectKind = 'node' | 'guest' | 'guest-or-node' | 'storage' 
  */
 export type CheckAlertName = `Pve${string}` | `Pbs${string}`
 
+/**
+ * What the owner stands to lose while a critical alert fires. It decides how loud the alert's messages are.
+ * - `availability`: something is down or about to be, or the watchdog cannot watch. Choose this when in doubt.
+ * - `data`: everything runs, but the next fault may lose data.
+ * - `protection`: nothing is harmed unless something else fails.
+ */
+export type Stake = 'availability' | 'data' | 'protection'
+
+/** The severity of a built-in alert, and the stake that each critical one must declare. */
+export type Gravity =
+  | { readonly severity: Exclude<AlertSeverity, 'critical'>; readonly stake?: undefined }
+  | {
+      readonly severity: 'critical'
+      readonly stake: Stake
+      /** For the reference, the case in which availability is at stake after all. See `AlertFacts.isDisruptive`. */
+      readonly disruptiveIf?: string
+    }
+
 /** The definition of a built-in alert. The reference documentation is generated from these definitions. */
-export type AlertDefinition = {
-  readonly severity: AlertSeverity
+export type AlertDefinition = Gravity & {
   readonly about: AlertSubjectKind
   /**
    * How the alert fires and resolves.
@@ -139,6 +156,12 @@ export type AlertFacts = {
   readonly outageMs?: number
   /** The applications that were down when a restart was announced. */
   readonly applicationIds?: readonly string[]
+  /** True if availability is at stake, whatever the alert declares. */
+  readonly isDisruptive?: boolean
+  /** The fraction of the space that is free. A firing alert keeps the value with which it was last reported. */
+  readonly freeRatio?: number
+  /** The number of disks that a pool or an array has lost. */
+  readonly failedMembers?: number
 }
 
 /**

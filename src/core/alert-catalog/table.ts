@@ -27,6 +27,7 @@ export const PREDICTION_ALERTS = {
 export const GUEST_ALERTS = {
   ProxmoxGuestHung: {
     severity: 'critical',
+    stake: 'availability',
     about: 'guest',
     kind: 'observed',
     means: 'A VM is hung and is not being reset, or its watchdog device has paused it.',
@@ -65,6 +66,7 @@ export const DELIVERY_ALERTS = {
   },
   WatchdogUplinkDown: {
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     kind: 'observed',
     means: 'The internet connection is down, so no external notification channel is reachable. Messages stay queued.',
@@ -89,6 +91,7 @@ export const DELIVERY_ALERTS = {
   },
   WatchdogDrillFailed: {
     severity: 'critical',
+    stake: 'protection',
     about: 'watchdog',
     kind: 'observed',
     means: 'The last alert delivery drill failed on at least one channel, so real alerts may fail there too.',
@@ -102,6 +105,7 @@ export const DELIVERY_ALERTS = {
 export const INSTANCE_ALERTS = {
   WatchdogEtcdUnavailable: {
     severity: 'critical',
+    stake: 'availability',
     about: 'instance',
     kind: 'observed',
     means:
@@ -147,6 +151,7 @@ export const INSTANCE_ALERTS = {
   },
   WatchdogNodeLeftDisarmed: {
     severity: 'critical',
+    stake: 'protection',
     about: 'node',
     kind: 'observed',
     means: 'A node’s watchdog device was temporarily disarmed and could not be re-armed in time. Retries continue.',

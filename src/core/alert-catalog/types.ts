@@ -32,6 +32,8 @@ export type AlertUpdate = {
   readonly endsMs?: number
   /** The URL of a page about the alert, if the source provided one. */
   readonly link?: string
+  /** Set if a built-in alert that is already firing has become worse, although its severity is the same. */
+  readonly isWorse?: true
   /** Any unknown fields of the source's payload, stored unchanged. */
   readonly extra?: Readonly<Record<string, unknown>>
 }

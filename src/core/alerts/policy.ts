@@ -19,8 +19,8 @@ export type AlertPolicy = {
   readonly groupBy: readonly string[]
   /** The interval between reminders, or 0 to disable them. */
   readonly remindEveryMs: number
-  /** Whether `info` alerts of checks get reminders too. They do if the owner has set the interval. */
-  readonly remindsOfNotices?: boolean
+  /** If the owner has set the interval, `info` alerts of checks get reminders too, and no reminders thin out. */
+  readonly isRemindEverySet?: boolean
   /** How long to keep trying to deliver a message before marking it as a dead letter (undeliverable). */
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours

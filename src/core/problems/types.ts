@@ -1,3 +1,4 @@
+import type { Stake } from '../alert-catalog/built-in-types.ts'
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
@@ -57,6 +58,8 @@ export type ProblemAlert = {
   readonly name?: string
   readonly labels: Labels
   readonly severity: AlertSeverity
+  /** What is at stake, if the alert is declared as critical. */
+  readonly stake?: Stake
   readonly status: Incident['status']
   readonly summary: string
   readonly description: string

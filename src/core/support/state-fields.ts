@@ -48,7 +48,7 @@ const ALERT_FACTS = {
   smartdMessages: 'omit',
   occurrenceId: 'omit',
   applicationIds: 'omit',
-  ...keep('outageMs', 'isAsleep'),
+  ...keep('outageMs', 'isAsleep', 'isDisruptive', 'freeRatio', 'failedMembers'),
 } as const
 const STAGE = {
   ...keep('afterMs', 'chargeBelowPercent', 'runtimeBelowMs'),

@@ -1,5 +1,6 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { composeReportMessage, type ReportContent } from '../../core/alerts/delivery/compose.ts'
+import type { AlertPolicy } from '../../core/alerts/policy.ts'
 import { selectReceivers } from '../../core/alerts/routing/routing.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { ProblemMemory } from '../../core/problems/grouping/types.ts'
@@ -165,6 +166,10 @@ export class AlertPath implements Alerting {
       observe,
       log,
     })
+  }
+
+  get policy(): AlertPolicy {
+    return this.#setup.policy
   }
 
   /**

@@ -1,3 +1,4 @@
+import { findGravityChange } from '../../core/alert-catalog/worsening.ts'
 import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
 import type { OpenAlert, SourceKind } from '../../core/checks/frame/check.ts'
 import type { AlertObservation } from '../../core/checks/frame/evaluate.ts'
@@ -63,9 +64,11 @@ export class AlertConditionReporter {
       const mustResend = this.#keysToResend.delete(key)
       if (finding.holds) {
         const isUnchanged = previous?.sentence === finding.sentence && previous.facts?.forMs === finding.facts?.forMs
+        const stored = this.#deps.alerts()[key]?.raised
+        const hasNewGravity = stored !== undefined && findGravityChange(stored.facts, finding.facts) !== undefined
         if (!isUnchanged) this.#reported.set(key, { ...finding, since: previous?.since ?? this.#deps.clock.now() })
         const isDue = firing.has(key) ? this.#followText(finding) : !isUnchanged
-        if (previous !== undefined && !mustResend && !isDue) continue
+        if (previous !== undefined && !mustResend && !isDue && !hasNewGravity) continue
       } else {
         this.#reported.delete(key)
         if (this.#deps.alerts()[key] === undefined) continue

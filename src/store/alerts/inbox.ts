@@ -51,6 +51,7 @@ const inboxItemsSchema = z.array(
       startsMs: z.number(),
       endsMs: z.number().optional(),
       link: z.string().optional(),
+      isWorse: z.literal(true).optional(),
       extra: z.custom<Readonly<Record<string, unknown>>>(isRecord).optional(),
     }),
     z.object({

@@ -116,3 +116,17 @@ export function findMessageToEdit(
   const messageIncidents = new Set(message.incidents)
   return incidents.every((incident) => messageIncidents.has(incident)) ? message.ref : undefined
 }
+
+/**
+ * What distinguishes an event from others of its kind. It is a part of the key, so that every release can read it.
+ * - `ring`: a problem needs the owner, although no alert has changed.
+ * - `worse`: an alert has become worse, although its severity is the same.
+ * - `routine`: a reminder that people get only if they have not heard of its alert for a while.
+ */
+export type EventTag = 'ring' | 'worse' | 'routine'
+
+export const tagEvent = (event: AlertEvent, tag: EventTag): AlertEvent => ({ ...event, key: `${tag}:${event.key}` })
+export const hasTag = ({ key }: AlertEvent, tag: EventTag) => key.startsWith(`${tag}:`)
+
+/** Programs follow the alerts themselves, and get no event for which no alert has changed. */
+export const isOnlyForPeople = (event: AlertEvent) => hasTag(event, 'ring') || hasTag(event, 'worse')

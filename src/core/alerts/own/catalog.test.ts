@@ -29,11 +29,12 @@ describe('the alert catalog', () => {
     type Raised = typeof SITE_ALERTS.WatchdogHttpUnavailable
     type Notice = Pick<
       typeof POWER_ALERTS.PowerFailure,
-      'kind' | 'severity' | 'about' | 'means' | 'forMs' | 'keepFiringMs' | 'summary'
+      'kind' | 'severity' | 'stake' | 'about' | 'means' | 'forMs' | 'keepFiringMs' | 'summary'
     >
     expectTypeOf<Lasting | Raised | (Notice & { events: ['update-ended'] })>().toExtend<OwnAlert>()
     expectTypeOf<Omit<Lasting, 'trigger'>>().not.toExtend<OwnAlert>()
     expectTypeOf<Omit<Lasting, 'describeResolution'>>().not.toExtend<OwnAlert>()
+    expectTypeOf<Omit<typeof POWER_ALERTS.UpsLowBattery, 'stake'>>().not.toExtend<OwnAlert>()
     expectTypeOf<Omit<Raised, 'onEvent'>>().not.toExtend<OwnAlert>()
     expectTypeOf<Notice>().not.toExtend<OwnAlert>()
     expectTypeOf<Notice & { events: [] }>().not.toExtend<OwnAlert>()

@@ -1,6 +1,6 @@
 import type { AlertDefinition, CheckAlertName, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
 import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS, PREDICTION_ALERTS } from '../../alert-catalog/table.ts'
-import { CHECK_ALERTS, checkAlertSummary } from '../../checks/catalog.ts'
+import { CHECK_ALERTS, checkAlertSummary, type DeclaredAlert } from '../../checks/catalog.ts'
 import { withoutFirstStep } from '../../state/released-text.ts'
 import { type Condition, createExplicitCondition, getRaisedAlertDescription } from './condition.ts'
 import type { OwnAlert } from './declaration.ts'
@@ -39,12 +39,25 @@ export type ConditionAlertName = Exclude<BuiltInAlertName, NoticeName>
 /** All built-in alerts. The names must not change, because routes, silences and `disabledAlerts` refer to them. */
 export const BUILT_IN_ALERTS: Readonly<Record<BuiltInAlertName, AlertDefinition>> = {
   ...OWN_ALERTS,
-  ...Object.fromEntries(
-    [...CHECK_ALERTS].map(([name, { severity, description, firstStep, forMs, keepFiringMs, everyTime }]) => [
-      name,
-      { about: 'checked', kind: 'observed', severity, means: description, firstStep, forMs, keepFiringMs, everyTime },
-    ]),
-  ),
+  ...Object.fromEntries([...CHECK_ALERTS].map(([name, alert]) => [name, toDefinition(alert)])),
+}
+
+function toDefinition(alert: DeclaredAlert): AlertDefinition {
+  const { description, firstStep, forMs, keepFiringMs, everyTime } = alert
+  const gravity =
+    alert.severity === 'critical'
+      ? { severity: alert.severity, stake: alert.stake, disruptiveIf: alert.disruptiveIf }
+      : { severity: alert.severity }
+  return {
+    ...gravity,
+    about: 'checked',
+    kind: 'observed',
+    means: description,
+    firstStep,
+    forMs,
+    keepFiringMs,
+    everyTime,
+  }
 }
 
 export function findAlertDefinition(name: string): AlertDefinition | undefined {

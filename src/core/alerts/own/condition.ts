@@ -34,6 +34,8 @@ export type Condition = {
   canDescribe?(context: AlertContext, subject: string): boolean
   /** Set if `describe` quotes an event of the decision in which the alert fires, so that it cannot be called later. */
   readonly quotesEvent?: true
+  /** Reports whether availability is at stake now, although the alert declares a lesser stake. */
+  isDisruptive?(context: AlertContext, subject: string): boolean
   /** Describes how the alert ended. */
   describeResolution(context: AlertContext, subject: string, record: AlertRecord): string
   /** Replaces the usual message for a result of `ended`, which says that the subject is no longer configured. */

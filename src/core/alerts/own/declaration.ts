@@ -1,4 +1,4 @@
-import type { AlertDefinition, AlertFacts } from '../../alert-catalog/built-in-types.ts'
+import type { AlertDefinition, AlertFacts, Gravity } from '../../alert-catalog/built-in-types.ts'
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import type { EventCode } from '../../codes.ts'
 import type { Event } from '../../state/types.ts'
@@ -28,7 +28,8 @@ type NoticeSources = {
   find(context: AlertContext): readonly Notice[]
 }
 
-type NoticeFields = Pick<AlertDefinition, 'severity' | 'about' | 'means'> &
+type NoticeFields = Gravity &
+  Pick<AlertDefinition, 'about' | 'means'> &
   Partial<NoticeSources> &
   (Pick<NoticeSources, 'events'> | Pick<NoticeSources, 'find'>) & {
     readonly keepFiringMs?: number

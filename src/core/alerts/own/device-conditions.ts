@@ -30,6 +30,7 @@ export const DEVICE_ALERTS = {
   }),
   OutletMappingSuspect: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'condition',
     means:
@@ -49,6 +50,7 @@ export const DEVICE_ALERTS = {
   },
   OutletNameMismatch: {
     severity: 'critical',
+    stake: 'protection',
     about: 'host',
     kind: 'condition',
     means:
@@ -64,6 +66,7 @@ export const DEVICE_ALERTS = {
   },
   OutletMissing: {
     severity: 'critical',
+    stake: 'protection',
     about: 'host',
     kind: 'condition',
     means: 'A host’s configured outlet does not exist on the power device, so it cannot be used to recover the host.',
@@ -78,6 +81,8 @@ export const DEVICE_ALERTS = {
   },
   OutletCannotRecover: {
     severity: 'critical',
+    stake: 'protection',
+    disruptiveIf: 'the outlet is set to turn off',
     about: 'outlet',
     kind: 'condition',
     means:
@@ -90,9 +95,11 @@ export const DEVICE_ALERTS = {
       'cannot be used to recover its host',
       'can be used to recover its host again',
     ),
+    isDisruptive: (context, key) => listOutletFaults(context, key, ['outlet-auto-off']).length > 0,
   },
   OutletTripped: {
     severity: 'critical',
+    stake: 'availability',
     about: 'outlet',
     kind: 'condition',
     means: 'A power device’s built-in protection has tripped, for example because of overheating or overload.',
@@ -152,6 +159,7 @@ export const DEVICE_ALERTS = {
   },
   PowerDeviceUnreachable: {
     severity: 'critical',
+    stake: 'protection',
     about: 'device',
     kind: 'condition',
     means: 'A power device is not responding: its hosts cannot be recovered.',
@@ -170,7 +178,7 @@ export const DEVICE_ALERTS = {
     }),
     summary: (_context, device) => `The power device ${device} is not responding`,
     describe: (context, device) =>
-      `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
+      `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed. Its address may have changed: look it up in your router, and reserve it there.`,
     describeResolution(context, device) {
       const liveState = context.state.liveDevices[device]
       if (liveState?.reachable === true) return `${device} is responding again.`
@@ -181,6 +189,7 @@ export const DEVICE_ALERTS = {
   },
   PowerDeviceCredentialsRefused: {
     severity: 'critical',
+    stake: 'protection',
     about: 'device',
     kind: 'condition',
     means: 'A power device rejected the watchdog’s credentials: its hosts cannot be recovered.',
@@ -200,6 +209,7 @@ export const DEVICE_ALERTS = {
   },
   PowerDeviceProtocolUnsupported: {
     severity: 'critical',
+    stake: 'protection',
     about: 'device',
     kind: 'condition',
     means: 'A power device uses an unsupported protocol: its hosts cannot be recovered.',
@@ -219,6 +229,7 @@ export const DEVICE_ALERTS = {
   },
   PowerDeviceIdentityMismatch: {
     severity: 'critical',
+    stake: 'protection',
     about: 'device',
     kind: 'condition',
     means: 'A power device reports a different ID than when it was first used, so its outlets will not be switched.',
@@ -247,18 +258,19 @@ function createDeviceEvaluator(evaluate: (liveState: LiveDeviceState, context: A
   }
 }
 
+function listOutletFaults({ state }: AlertContext, key: string, codes: readonly OutletFault['code'][]) {
+  const { device, outlet } = splitOutletKey(key)
+  return (state.liveDevices[device]?.faults?.[outlet] ?? []).filter(({ code }) => codes.includes(code))
+}
+
 /** Builds a condition that is true while the last check of an outlet found a fault listed in `codes`. */
 function outletFaultCondition(codes: readonly OutletFault['code'][], summary: string, resolvedText: string): Condition {
-  const listFaults = ({ state }: AlertContext, key: string) => {
-    const { device, outlet } = splitOutletKey(key)
-    return (state.liveDevices[device]?.faults?.[outlet] ?? []).filter(({ code }) => codes.includes(code))
-  }
   return {
     hasInputChanged: devicesChanged,
     evaluate(context, key) {
       const ref = splitOutletKey(key)
       if (hostsOnOutlet(context.state, ref).length === 0) return 'ended'
-      if (listFaults(context, key).length > 0) return 'holds'
+      if (listOutletFaults(context, key, codes).length > 0) return 'holds'
       // An empty fault list does not prove that the outlet works: after a restart, the first failed read records no
       // fault. So leave the alert unchanged while the outlet's state is unknown.
       const state = context.state.liveDevices[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
@@ -266,7 +278,7 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
     },
     summary: (_context, key) => `Outlet ${key} ${summary}`,
     describe: (context, key) =>
-      listFaults(context, key)
+      listOutletFaults(context, key, codes)
         .map(({ sentence, remedy }) => `${sentence} ${remedy}`)
         .join(' '),
     describeResolution: (_context, key) => `Outlet ${key} ${resolvedText}.`,

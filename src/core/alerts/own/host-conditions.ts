@@ -41,6 +41,7 @@ const SEEN_ONLY_BY_PEERS_TEXT =
 export const HOST_ALERTS = {
   ProxmoxHostDown: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'condition',
     means:
@@ -72,6 +73,7 @@ export const HOST_ALERTS = {
   },
   ProxmoxHostWedged: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'condition',
     means: 'A host’s kernel responds, but its services do not.',
@@ -124,6 +126,7 @@ export const HOST_ALERTS = {
 export const RECOVERY_ALERTS = {
   ProxmoxMaxPowerCycles: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'condition',
     means:
@@ -160,6 +163,7 @@ export const RECOVERY_ALERTS = {
   },
   ProxmoxRecoveryHeld: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'condition',
     means: 'A safety guard has blocked the recovery of a dead host for longer than `heldAlertAfter`.',
@@ -212,6 +216,7 @@ export const RECOVERY_ALERTS = {
   },
   ProxmoxStorm: {
     severity: 'critical',
+    stake: 'availability',
     about: 'cluster',
     kind: 'condition',
     means:

@@ -56,6 +56,7 @@ export const HOST_NOTICES = {
   }),
   ProxmoxBootGateTimedOut: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     means: 'A node started its guests before their storage was ready.',
     events: ['boot-gate-timed-out'],
@@ -84,6 +85,7 @@ export const HOST_NOTICES = {
   }),
   ProxmoxNetworkRescueFailed: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     means: 'A network bridge on a node lost its address, and the node could not restore it.',
     events: ['network-rescue-failed'],
@@ -98,6 +100,7 @@ export const HOST_NOTICES = {
   }),
   ProxmoxNetworkCardResetFailed: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     means: 'A node’s network card hung, and resetting it did not help.',
     events: ['network-card-reset-failed'],
@@ -105,6 +108,7 @@ export const HOST_NOTICES = {
   }),
   ProxmoxBreadcrumbHonoured: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'target',
     means: 'The watchdog lost its saved state after turning an outlet off, and is turning that outlet back on.',
     events: ['breadcrumb-honoured'],

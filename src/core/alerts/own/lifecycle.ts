@@ -1,5 +1,6 @@
 import type { AlertFacts, AlertRecord } from '../../alert-catalog/built-in-types.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
+import { findGravityChange, isWorse } from '../../alert-catalog/worsening.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
 import { formatDurationText, withoutFigures } from '../../format.ts'
 import { isHostTargeted } from '../../power/managed-elsewhere.ts'
@@ -61,18 +62,20 @@ export function raiseAlert(
   const existing = context.state.alerts[key]
   if (isAlertDisabled(context, name)) return
   const raised = { holds: true, sentence, ...(labels && { labels }), ...(facts && { facts }) }
+  const change = findGravityChange(existing?.raised?.facts, facts)
   if (existing === undefined || existing.state === 'quiet') {
     context.draft.put('alerts', key, { ...pendingAlertRecord(context, name, subject, existing), raised })
   } else if (
     existing.raised?.holds !== true ||
     (existing.state === 'pending' &&
-      (existing.raised.sentence !== sentence || existing.raised.facts?.forMs !== facts?.forMs))
+      (existing.raised.sentence !== sentence || existing.raised.facts?.forMs !== facts?.forMs || change !== undefined))
   ) {
     context.draft.put('alerts', key, { ...existing, raised })
-  } else if (isNewText(name, existing.raised, sentence)) {
-    // A firing alert keeps the facts that decisions read.
-    const kept = existing.raised.facts && {
-      ...existing.raised.facts,
+  } else if (change !== undefined || isNewText(name, existing.raised, sentence)) {
+    // A firing alert keeps the other facts that decisions read.
+    const kept = (existing.raised.facts ?? (change && facts)) && {
+      ...(existing.raised.facts ?? facts),
+      ...change,
       firstStep: facts?.firstStep,
       sharedSentence: facts?.sharedSentence,
     }
@@ -121,6 +124,7 @@ export function advanceAlert(context: AlertContext, record: AlertRecord, transit
     else dropPendingAlertWhenDue(context, registered, record, result)
   } else if (result === 'holds') {
     if (record.overSince !== undefined) saveAlertRecord(context, { ...record, overSince: undefined })
+    reportIfWorse(context, registered, record, transitions)
   } else if (result === 'ended')
     resolveAlert(
       context,
@@ -130,6 +134,17 @@ export function advanceAlert(context: AlertContext, record: AlertRecord, transit
       transitions,
     )
   else resolveAlertWhenDue(context, registered, record, transitions)
+}
+
+function reportIfWorse(
+  context: AlertContext,
+  { condition }: RegisteredCondition,
+  record: AlertRecord,
+  transitions: AlertTransitions,
+): void {
+  const { key, subject, fired, raised } = record
+  if (fired === undefined || !isWorse(context.previousState.alerts[key]?.raised?.facts, raised?.facts)) return
+  transitions.fired.push({ ...buildFiringUpdate(fired, condition.describe(context, subject, record)), isWorse: true })
 }
 
 /** Reports whether a firing alert can skip evaluation because the state that it depends on has not changed. */

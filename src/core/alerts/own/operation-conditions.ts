@@ -29,6 +29,7 @@ const OPERATION_END_EVENTS: readonly EventCode[] = [
 export const OPERATION_ALERTS = {
   ProxmoxPowerCycle: {
     severity: 'critical',
+    stake: 'availability',
     about: 'target',
     kind: 'condition',
     means:
@@ -68,6 +69,7 @@ export const OPERATION_ALERTS = {
   },
   ProxmoxPowerCycleFailed: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'raised',
     means: 'A power cycle failed because the dead host could not be powered off.',

@@ -12,6 +12,7 @@ const roundChanged: Condition['hasInputChanged'] = (before, after) => before.liv
 export const SITE_ALERTS = {
   WatchdogSelfIsolated: {
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     kind: 'condition',
     means:
@@ -40,6 +41,7 @@ export const SITE_ALERTS = {
   },
   WatchdogStateStore: {
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     kind: 'condition',
     means:
@@ -57,6 +59,7 @@ export const SITE_ALERTS = {
   },
   WatchdogDryRunForced: {
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     kind: 'condition',
     means:
@@ -92,6 +95,7 @@ export const SITE_ALERTS = {
   }),
   WatchdogProbeBroken: {
     severity: 'critical',
+    stake: 'availability',
     about: 'probe',
     kind: 'condition',
     means: 'A probe is not working, so the hosts that use it will not be power-cycled.',

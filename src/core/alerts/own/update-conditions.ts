@@ -12,6 +12,7 @@ export const RESUME_OR_ABORT =
 export const UPDATE_ALERTS = {
   UpdateStopped: {
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     kind: 'condition',
     means: 'A rolling update cannot continue. It will make no further changes until it is resumed or aborted.',

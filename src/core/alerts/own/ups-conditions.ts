@@ -35,6 +35,7 @@ const powerSitesChanged: Condition['hasInputChanged'] = (before, after) => befor
 export const POWER_ALERTS = {
   PowerFailure: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     means: 'A power failure has started, changed or ended. The notification says what the watchdog will do next.',
     events: ['power-outage-begun', 'power-outage-urgent', 'power-returning', 'power-relapsed'],
@@ -42,6 +43,7 @@ export const POWER_ALERTS = {
   }),
   PowerFailureStage: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     means: 'A shutdown stage has started, been rescheduled or been delayed during a power failure.',
     events: ['power-stage-begun', 'power-stage-would-begin', 'power-stage-moved', 'power-stage-deferred'],
@@ -59,6 +61,7 @@ export const POWER_ALERTS = {
   }),
   PowerFailureTrouble: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     means: 'A step of the power failure plan has failed, or is left to you.',
     events: [
@@ -82,6 +85,7 @@ export const POWER_ALERTS = {
   }),
   PowerNodeNotOff: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'condition',
     means: 'A host did not shut down in time during a power failure and may lose power while it is still running.',
@@ -100,6 +104,7 @@ export const POWER_ALERTS = {
   },
   PowerHostNotBack: {
     severity: 'critical',
+    stake: 'availability',
     about: 'host',
     kind: 'condition',
     means: 'A host that was shut down for a power failure is still down after all attempts to start it.',
@@ -120,6 +125,7 @@ export const POWER_ALERTS = {
   },
   PowerReturnStuck: {
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     kind: 'condition',
     means:
@@ -189,6 +195,7 @@ export const POWER_ALERTS = {
   },
   UpsLowBattery: {
     severity: 'critical',
+    stake: 'availability',
     about: 'ups',
     kind: 'condition',
     means: 'A UPS battery is low. Everything that the UPS powers is being shut down now.',
@@ -257,6 +264,7 @@ export const POWER_ALERTS = {
   },
   UpsOverload: {
     severity: 'critical',
+    stake: 'availability',
     about: 'ups',
     kind: 'condition',
     means: 'A UPS is overloaded.',
@@ -333,6 +341,7 @@ export const POWER_ALERTS = {
   },
   UpsForcedShutdown: notice({
     severity: 'critical',
+    stake: 'availability',
     about: 'watchdog',
     means: 'A UPS has signalled a forced shutdown and will turn off its output.',
     events: ['ups-forced-shutdown'],

@@ -1,3 +1,4 @@
+import { describeFreeSpace } from '../../alert-catalog/worsening.ts'
 import { asRow, asRows, asText, maybeLine, maybeNumber } from '../../lenient-parse.ts'
 import { failure } from '../../result.ts'
 import { formatTimestamp } from '../backups/calendar.ts'
@@ -132,7 +133,9 @@ export const serverDatastores: BackupServerCheck = {
       findProblems: (context) =>
         listDatastores(context).flatMap((store) => {
           const sentence = findCapacityProblem(store, context)
-          return sentence === undefined ? [] : { subject: store.name, sentence }
+          return sentence === undefined
+            ? []
+            : { subject: store.name, sentence, facts: describeFreeSpace(store.usedRatio ?? 0) }
         }),
       isKnown: (context, subject) =>
         context.read(datastores).state === 'known' &&

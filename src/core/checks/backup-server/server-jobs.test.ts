@@ -188,6 +188,13 @@ describe('a garbage collection', () => {
   })
 })
 
+test('the alert about a full datastore has the share that is free', () => {
+  const usage = [{ store: 'tank', used: 93, avail: 7 }]
+  const { value } = runReadingWithResponses(datastores, { '/status/datastore-usage': usage })
+  const { observations } = evaluateCheck(serverDatastores, { readings: [[datastores, '', value]] })
+  expect(observations[0]?.facts).toEqual({ freeRatio: 0.07 })
+})
+
 test('the local cache of an S3 datastore is not taken for its size', () => {
   const usage = [{ store: 'cloud', 'backend-type': 's3', used: 99, avail: 1, 'estimated-full-date': NOW_S + 60 }]
   const { value } = runReadingWithResponses(datastores, { '/status/datastore-usage': usage })

@@ -352,6 +352,7 @@ export const serverSnapshots: BackupServerCheck = {
     },
     PbsVerificationFailed: {
       severity: 'critical',
+      stake: 'protection',
       subjectKind: LABELS,
       description: 'A snapshot of an existing guest failed verification and cannot be fully restored.',
       firstStep: 'Back the guest up now, then check the datastore’s disks.',

@@ -42,6 +42,7 @@ function describeLocalDisk({ storages, replication }: ClusterModel, { node, vmid
 
 const haErrorAlert: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'guest',
   description: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
   firstStep:
@@ -78,6 +79,7 @@ const haErrorAlert: CheckAlert = {
 
 const haFencingAlert: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'node',
   description: 'HA is fencing a node. Once the node is confirmed to be down, its services will start on other nodes.',
   firstStep: 'Wait for HA to recover the guests, and do not start them manually.',
@@ -155,6 +157,7 @@ const FENCE_COUNTDOWN_MS = 150_000
 
 const fenceCountdownAlert: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'node',
   description: 'A node’s journal shows that its HA watchdog is about to reset it.',
   firstStep: 'Check the cluster network immediately.',

@@ -13,6 +13,7 @@ const SAME_POLL_MS = 3 * SECOND
 /** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */
 const quorumLostAlert: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'node',
   description: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves.',
   firstStep: 'Check the network between the nodes, and run pvecm status on each.',

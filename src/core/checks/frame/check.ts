@@ -1,5 +1,5 @@
-import type { AlertFacts, CheckAlertName, ClusterSubjectKind } from '../../alert-catalog/built-in-types.ts'
-import type { AlertSeverity, Labels } from '../../alert-catalog/types.ts'
+import type { AlertFacts, CheckAlertName, ClusterSubjectKind, Gravity } from '../../alert-catalog/built-in-types.ts'
+import type { Labels } from '../../alert-catalog/types.ts'
 import type { BootsByNode } from '../../cluster/boots.ts'
 import type { CleanStopIndicators } from '../../cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
@@ -90,8 +90,7 @@ export type Finding = {
 }
 
 /** The definition of one alert of a check, including the functions that evaluate it. */
-export type CheckAlert<Context = ClusterContext> = {
-  readonly severity: AlertSeverity
+export type CheckAlert<Context = ClusterContext> = Gravity & {
   /** The kind of subject, or a label name for each part of the subject, such as `['node', 'pool']` for `pve1/tank`. */
   readonly subjectKind: ClusterSubjectKind | 'cluster' | readonly string[]
   /** The description of the alert in the reference documentation. */

@@ -113,6 +113,7 @@ const isOpen = (context: ClusterContext, name: CheckAlertName, subject: string) 
 
 const applicationDown: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: ['vmid', 'application'],
   description:
     'An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one.',
@@ -141,6 +142,7 @@ const applicationDown: CheckAlert = {
 const applicationMissing: CheckAlert = {
   ...applicationDown,
   severity: 'warning',
+  stake: undefined,
   description:
     'An application that the watchdog has found by itself has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed.',
   firstStep:

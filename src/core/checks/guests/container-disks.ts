@@ -1,3 +1,4 @@
+import { describeFreeSpace } from '../../alert-catalog/worsening.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
@@ -58,7 +59,8 @@ const diskFull: CheckAlert = {
           (full) =>
             `${formatFileSystem(guest, full)} of ${formatGuestName(guest)} on ${guest.node} is ${Math.floor(full.usedRatio * 100)} % full.`,
         )
-      return sentences.length === 0 ? [] : [{ subject: guest.id, sentence: sentences.join(' ') }]
+      const facts = describeFreeSpace(fileSystems[0]?.usedRatio ?? 0)
+      return sentences.length === 0 ? [] : [{ subject: guest.id, sentence: sentences.join(' '), facts }]
     }),
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)

@@ -17,6 +17,7 @@ import {
 
 const guestDown: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'guest',
   description:
     'A guest is stopped even though it is set to start at boot or HA is configured to keep it running. The `no-alert` and `maintenance` tags silence this alert.',

@@ -86,6 +86,7 @@ function suppressionReason(
 
 const guestFrozen: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'guest',
   description:
     'A VM is frozen because of an I/O error, an internal error or a kernel panic, was paused for no known reason, or has been paused for longer than `thresholds.guestPaused`.',

@@ -173,6 +173,11 @@ describe('disks of containers', () => {
     expect(evaluateCheck(containerDisks, { cluster, settings: allowing(100) }).failing).toEqual([])
   })
 
+  test('the alert about a full disk has the share that is free', () => {
+    const { observations } = evaluateCheck(containerDisks, { cluster: clusterWith({ ...FULL, diskBytes: 93 }) })
+    expect(observations[0]?.facts?.freeRatio).toBe(0.07)
+  })
+
   test('the alert about a full disk does not end because the container has stopped and reports no usage', () => {
     const resolved = (row: Partial<GuestResource>) =>
       evaluateCheck(containerDisks, {

@@ -84,6 +84,7 @@ function isStuck(guest: GuestModel, context: ClusterContext): boolean {
 
 export const guestStuck: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'guest',
   description:
     'A guest runs again after a failure, but after 15 minutes shows none of the signs of life that it had before: its agent, a ping or an application.',

@@ -21,6 +21,7 @@ function describeMissedStarts(node: string, missed: readonly GuestModel[], conte
 
 const guestNotStarted: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'node',
   description: 'Guests that are set to start at boot have not started since their node booted.',
   firstStep:

@@ -59,6 +59,7 @@ const describeEnd = (node: string) => `The bulk shutdown on ${node} is no longer
 
 const shutdownStuck: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'node',
   description:
     'A node’s bulk shutdown has made no progress for 30 minutes, or for the guest’s own shutdown timeout if that is longer.',

@@ -74,6 +74,11 @@ describe('memory and root disks', () => {
   const using = (own: Partial<NodeStatusReading>) =>
     onPve1({ own: timedReading(nodeStatus({ memoryMaxBytes: 100, rootTotalBytes: 100, ...own })) })
 
+  test('the alert about a full root disk has the share that is free', () => {
+    const { observations } = evaluateCheck(nodePressure, { cluster: using({ memoryBytes: 1, rootUsedBytes: 93 }) })
+    expect(observations[0]?.facts).toEqual({ freeRatio: 0.07 })
+  })
+
   test('memory and a root disk over their thresholds are reported, unless an override for the node allows it', () => {
     const cluster = using({ memoryBytes: 96, rootUsedBytes: 91 })
     const settings = { overrides: [{ node: 'pve1', thresholds: { nodeMemory: 98, rootDiskFull: 95 } }] }

@@ -7,6 +7,7 @@ import { plannedAbsenceReason } from './planned-downtime.ts'
 
 const nodeOffline: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'node',
   description:
     'The quorate nodes report that a node is offline. The alert is delayed by ten minutes after an intentional reboot, and does not fire for a host that is off on purpose.',

@@ -1,3 +1,4 @@
+import { describeFreeSpace } from '../../alert-catalog/worsening.ts'
 import type { NodeModel } from '../../cluster/model-types.ts'
 import { asRows, maybeNumber } from '../../lenient-parse.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
@@ -95,11 +96,12 @@ const rootDiskFull: CheckAlert = {
   keepFiringMs: 5 * MINUTE,
   summary: (subjectName) => `The root disk of ${subjectName} is nearly full`,
   findProblems: (context) =>
-    findingsPerNode(context.model.nodes, (node) =>
-      (rootDiskUsageRatio(node) ?? 0) * 100 > context.threshold(ROOT_DISK_FULL_THRESHOLD, { node: node.name })
-        ? `The root disk of ${node.name} is ${formatPercent(rootDiskUsageRatio(node))} full. If it fills up, Proxmox will not be able to save its configuration or start tasks.`
-        : undefined,
-    ),
+    context.model.nodes.flatMap((node) => {
+      const ratio = rootDiskUsageRatio(node) ?? 0
+      if (ratio * 100 <= context.threshold(ROOT_DISK_FULL_THRESHOLD, { node: node.name })) return []
+      const sentence = `The root disk of ${node.name} is ${formatPercent(ratio)} full. If it fills up, Proxmox will not be able to save its configuration or start tasks.`
+      return { subject: node.name, sentence, facts: describeFreeSpace(ratio) }
+    }),
   isKnown: createHasRatioPredicate(rootDiskUsageRatio),
   describeResolution: nodeResolutionMessage(
     (node) => `The root disk of ${node.name} is now ${formatPercent(rootDiskUsageRatio(node))} full.`,

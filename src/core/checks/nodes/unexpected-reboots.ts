@@ -15,6 +15,7 @@ const GUEST_LIST_WAIT_MS = 20_000
 
 const nodeRebooted: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'node',
   description: 'A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour.',
   firstStep: 'Look into the cause; any guest that stays down gets an alert of its own.',

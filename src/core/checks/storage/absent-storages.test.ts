@@ -9,6 +9,7 @@ import {
 } from '../../../../test/support/core/cluster/lab.ts'
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import type { StorageRow } from '../../cluster/types.ts'
+import { clusterSettingsReading } from '../cluster/failover-readings.ts'
 import { storageSpace } from './storage-full.ts'
 import { storageAvailability } from './storage-inactive.ts'
 
@@ -83,4 +84,43 @@ test('the local cache of an S3 datastore is not taken for the size of its storag
     samples: { proxmox_watchdog_cluster_storage_used_ratio: [] },
     result: { rows: [{ state: 'not-applicable' }] },
   })
+})
+
+const FOLDERS = [{ storage: 'far', path: '/mnt/pve/far', isMount: true, holdsOnlyBackups: true }]
+const UNREAD = undefined
+
+test.each([
+  ['no guest uses it', {}, {}, false],
+  ['a stopped guest has a disk there', { storages: ['far'] }, { row: { status: 'stopped' } }, true],
+  ['only a template has a disk there', { storages: ['far'] }, { row: { template: true } }, false],
+  ['a guest of another node has a disk there', { storages: ['far'] }, { row: { node: 'pve2' } }, true],
+  [
+    'that guest has a local storage of the same name',
+    { storages: ['far'] },
+    { row: { node: 'pve2' }, shared: false },
+    false,
+  ],
+  ['a guest binds a folder there', { hostPaths: ['/mnt/pve/far/media'] }, {}, true],
+  ['a guest binds a folder elsewhere', { hostPaths: ['/srv/media'] }, {}, false],
+  ['the folders of the storages are unknown', { hostPaths: ['/srv/media'] }, { isFolderKnown: false }, true],
+  ['a guest has not been read', UNREAD, {}, true],
+  ['that guest has been read before', UNREAD, { facts: { isDisruptive: false } }, false],
+  ['that guest is on a node that is off', UNREAD, { row: { node: 'pve3' }, sees: ['pve1', 'pve2'] }, false],
+  ['it is a Backup Server', UNREAD, { pluginType: 'pbs' }, false],
+])('whether an inactive storage is disruptive is judged correctly if %s', (_, config, options, isDisruptive) => {
+  const { row = {}, shared = true, pluginType = 'nfs', isFolderKnown = true, facts, sees } = options
+  const cluster = clusterWith(
+    { status: 'inactive', pluginType, shared },
+    {
+      guests: [guest(100, 'pve1', row)],
+      configs: config && { 'qemu/100': buildGuestConfig({ storages: ['local'], ...config }) },
+      specs: sees && { pve1: { sees }, pve2: { sees }, pve3: { noReply: true } },
+    },
+  )
+  const { observations } = evaluateCheck(storageAvailability, {
+    cluster,
+    readings: isFolderKnown ? [[clusterSettingsReading, '', { folders: FOLDERS }]] : [],
+    open: facts && [{ ...open('PveStorageInactive')[0], facts }],
+  })
+  expect(observations.map((observation) => observation.facts)).toEqual([{ isDisruptive }])
 })

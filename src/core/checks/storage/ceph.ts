@@ -154,6 +154,7 @@ const cephWarning: CheckAlert = {
 
 const cephError: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: 'cluster',
   description: 'Ceph reports HEALTH_ERR, so guests may be unable to read or write.',
   firstStep: TROUBLESHOOTING_HINT,

@@ -101,6 +101,7 @@ function listSmartdFindings(
 
 const diskFailing: CheckAlert = {
   severity: 'critical',
+  stake: 'data',
   subjectKind: ['node', 'disk'],
   description:
     'A disk has failed its SMART check. SSDs are queried directly; spinning disks are monitored through smartd.',

@@ -69,6 +69,14 @@ describe('ZFS pools', () => {
     expect(judged(details).failing).toEqual(alerts)
   })
 
+  test.each([
+    ['DEGRADED', detailsWith({ state: 'FAULTED' }), { isDisruptive: false, failedMembers: 1 }],
+    ['DEGRADED', new FailedRequest('server-error'), { isDisruptive: false, failedMembers: undefined }],
+    ['SUSPENDED', detailsWith({ state: 'REMOVED' }), { isDisruptive: true, failedMembers: 1 }],
+  ])('the alert about a %s pool says how bad it is', (health, details, facts) => {
+    expect(judged(details, {}, health).observations[0]?.facts).toEqual(facts)
+  })
+
   test('the alert about a degraded pool names the failed disk', () => {
     expect(judged(detailsWith({ state: 'REMOVED' }), {}, 'DEGRADED').observations[0]?.sentence).toBe(
       'ZFS pool tank on pve1 is DEGRADED: /dev/sdb1 is REMOVED.',
@@ -314,4 +322,10 @@ describe('Ceph', () => {
       result: { state: 'not-applicable' },
     })
   })
+})
+
+test('the alert about a thin pool has the share of its metadata space that is free', () => {
+  const pools = [{ name: 'pve/data', dataRatio: 0.1, metadataRatio: 0.85 }]
+  const { observations } = evaluateCheck(thinPools, { readings: [[thinPoolsReading, 'pve1', pools]] })
+  expect(observations[0]?.facts).toEqual({ freeRatio: 0.15 })
 })

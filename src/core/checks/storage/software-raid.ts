@@ -48,6 +48,7 @@ const formatArrayLabel = (node = '', array = '') =>
 
 const raidDegraded: CheckAlert = {
   severity: 'critical',
+  stake: 'data',
   subjectKind: ['node', 'array'],
   description: 'The kernel or mdadm has logged that a software RAID has lost a member.',
   firstStep: 'Run cat /proc/mdstat on the node, or lvs -a for LVM, and reconnect or replace the missing disk.',
@@ -58,9 +59,10 @@ const raidDegraded: CheckAlert = {
     context.model.nodes.flatMap(({ name: node }) =>
       Object.entries(context.journal(raidArraysReading, node)?.missing ?? {})
         .filter(([, count]) => count > 0)
-        .map(([array]) => ({
+        .map(([array, count]) => ({
           subject: `${node}/${array}`,
-          sentence: `${formatArrayLabel(node, array)} has lost a member, so the next disk failure may lose data.`,
+          sentence: `${formatArrayLabel(node, array)} has lost ${count === 1 || array === LVM_ARRAY ? 'a member' : `${count} members`}, so the next disk failure may lose data.`,
+          facts: { failedMembers: count },
         })),
     ),
   isKnown: keepFiringUntil('PveRaidDegraded', (context, { subject }) => {

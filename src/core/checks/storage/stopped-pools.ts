@@ -71,6 +71,7 @@ const formatPoolLabel = (node = '', pool = '') =>
 
 const poolStopped: CheckAlert = {
   severity: 'critical',
+  stake: 'availability',
   subjectKind: ['node', 'pool'],
   description:
     'The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed.',

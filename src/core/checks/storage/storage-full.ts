@@ -1,3 +1,4 @@
+import { describeFreeSpace } from '../../alert-catalog/worsening.ts'
 import type { StorageModel } from '../../cluster/model-types.ts'
 import { findBackupServer } from '../../cluster/server-storages.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
@@ -65,6 +66,7 @@ const storageFull: CheckAlert = {
         {
           subject: toStorageSubject(entry),
           sentence: `${name} is ${Math.floor(ratio * 100)} % full.`,
+          facts: describeFreeSpace(ratio),
           series: listStorageSeries(context.model, toStorageSubject(entry)),
           suppressedBy: unreadBackupServerReason(entry, context),
         },

@@ -1,6 +1,8 @@
 import type { StorageModel } from '../../cluster/model-types.ts'
+import { listMountSources } from '../../cluster/storage-folders.ts'
+import { clusterSettingsReading } from '../cluster/failover-readings.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
-import { buildMetricSamples } from '../frame/subjects.ts'
+import { buildMetricSamples, isGuestListFresh } from '../frame/subjects.ts'
 import { storageAbsenceReason } from '../nodes/planned-downtime.ts'
 import {
   findStoragesBySubject,
@@ -12,6 +14,8 @@ import {
 
 const storageInactive: CheckAlert = {
   severity: 'critical',
+  stake: 'protection',
+  disruptiveIf: 'a guest may need the storage',
   subjectKind: 'storage',
   description: 'An enabled storage is inactive, although its node has been up for at least ten minutes.',
   firstStep: 'Run pvesm status on the node to see the error.',
@@ -22,6 +26,7 @@ const storageInactive: CheckAlert = {
   findProblems(context) {
     const { model } = context
     const findings = new Map<string, Finding>()
+    const known = new Map(context.open('PveStorageInactive').map(({ subject, facts }) => [subject, facts]))
     for (const entry of model.storages) {
       if (entry.active !== false || storageAbsenceReason(entry.storage, context) !== undefined) continue
       const isInactiveEverywhere =
@@ -34,6 +39,9 @@ const storageInactive: CheckAlert = {
       findings.set(subject, {
         subject,
         sentence,
+        facts: findings.get(subject)?.facts ?? {
+          isDisruptive: isNeededByGuest(entry, context) ?? known.get(subject)?.isDisruptive ?? true,
+        },
         series: listStorageSeries(model, subject),
         suppressedBy:
           unreadBackupServerReason(entry, context) ?? explainExpectedInactivity(entry, affectedStorages, context),
@@ -44,6 +52,24 @@ const storageInactive: CheckAlert = {
   isKnown: (context, subject) => isActiveOrRemoved(context.model, subject) || !!findAbsenceReason(subject, context),
   describeResolution: (subject, context) =>
     storageResolutionMessage(findAbsenceReason(subject, context) ?? 'active again')(subject, context),
+}
+
+/** Reports whether a guest has a disk, an ISO image or a folder on a storage. Returns undefined if that is not known. */
+function isNeededByGuest({ storage, node, shared, type }: StorageModel, context: ClusterContext): boolean | undefined {
+  if (type === 'pbs') return false
+  const { model } = context
+  const folders = context.listKnownValues(clusterSettingsReading)[0]?.value.folders
+  const isOffline = (name: string) => model.nodes.some((each) => each.name === name && each.online === false)
+  const answers = model.guests
+    .filter((guest) => !guest.template && (shared || guest.node === node))
+    .map(({ needs, hostPaths, node: guestNode }) => {
+      // The guests of a spare node that is kept off may never be read.
+      if (needs === undefined) return isOffline(guestNode) ? false : undefined
+      if (needs.includes(storage) || hostPaths === undefined) return needs.includes(storage)
+      return folders && listMountSources(hostPaths, guestNode, folders, () => true).some((on) => on.storage === storage)
+    })
+  if (answers.includes(true)) return true
+  return answers.includes(undefined) || !isGuestListFresh(context) ? undefined : false
 }
 
 function findAbsenceReason(subject: string, context: ClusterContext): string | undefined {

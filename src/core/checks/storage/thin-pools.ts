@@ -1,3 +1,4 @@
+import { describeFreeSpace } from '../../alert-catalog/worsening.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { asRows, asText, numberOrZero } from '../../lenient-parse.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
@@ -76,6 +77,7 @@ const metadataFull: CheckAlert = {
       .map(({ subject, name, node, metadataRatio }) => ({
         subject,
         sentence: `Thin pool ${name} on ${node} has used ${Math.floor(metadataRatio * 100)} % of its metadata space. If the space runs out, the pool will become read-only and may need to be repaired.`,
+        facts: describeFreeSpace(metadataRatio),
       })),
   // Keep the alert open while the pool is inactive. A pool that has run out of metadata space often cannot be activated
   // after the next boot.

@@ -51,6 +51,7 @@ const ZFS_ERROR_THRESHOLD: Threshold = {
 
 /** The states of a healthy pool member. `AVAIL` and `INUSE` apply to spares. */
 const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
+const WORKING_POOL_STATES = ['ONLINE', 'DEGRADED']
 
 /** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither command accesses the disks. */
 export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
@@ -226,6 +227,8 @@ function poolResolutionMessage(recoveredText: string): CheckAlert['describeResol
 
 const poolDegraded: CheckAlert = {
   severity: 'critical',
+  stake: 'data',
+  disruptiveIf: 'the pool has stopped',
   subjectKind: ['node', 'pool'],
   description: 'A ZFS pool, or one of its members, is not ONLINE, or a hot spare has taken over from a disk.',
   firstStep: 'Run zpool status on the node, and reconnect or replace the affected disk.',
@@ -235,7 +238,14 @@ const poolDegraded: CheckAlert = {
   findProblems: (context) =>
     listZfsPools(context)
       .filter((pool) => !isHealthy(pool))
-      .map((pool) => ({ subject: pool.subject, sentence: describeDegradedPool(pool, pool.node) })),
+      .map((pool) => ({
+        subject: pool.subject,
+        sentence: describeDegradedPool(pool, pool.node),
+        facts: {
+          isDisruptive: !WORKING_POOL_STATES.includes(getPoolState(pool)),
+          failedMembers: pool.details && unhealthyMembers(pool).length,
+        },
+      })),
   isKnown: isPoolStateKnown,
   describeResolution: poolResolutionMessage('is ONLINE again, including all its members'),
 }

@@ -1,4 +1,4 @@
-import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
+import type { AlertRecord, Stake } from '../../alert-catalog/built-in-types.ts'
 import type { AlertSeverity, Incident, Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { getAlertDescription, getAlertSummary } from '../../alerts/incidents/incident.ts'
@@ -71,10 +71,26 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
     description: describeCurrentHold(incident, site) ?? reword(describeFinding(incident, site)),
     acknowledgedBy: incident.acknowledged?.by,
+    stake: source === 'own' ? findStake(labels, site, site && findFiringRecord(site.state, incident)) : undefined,
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
     ...(source === 'own' && site !== undefined && status === 'firing' && assessGuestAlert(site, labels, startsMs)),
   })
   return rewordRestart(alert, site)
+}
+
+/** Returns the stake that an alert declares, unless this occurrence of it puts availability at stake. */
+function findStake(
+  { alertname = '' }: Labels,
+  site: ProblemContext | undefined,
+  record: AlertRecord | undefined,
+): Stake | undefined {
+  const stake = findAlertDefinition(alertname)?.stake
+  if (site === undefined || record === undefined || stake === undefined || stake === 'availability') return stake
+  const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
+  const isDisruptive =
+    record.raised?.facts?.isDisruptive ??
+    findAlertCondition(alertname)?.condition.isDisruptive?.(context, record.subject)
+  return isDisruptive ? 'availability' : stake
 }
 
 function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert): ProblemAlert {
@@ -219,6 +235,7 @@ function recordToProblemAlert(
     severity: labels.severity as AlertSeverity,
     status: 'firing',
     isPending: state === 'pending',
+    stake: findStake(labels, site, record),
     summary:
       summarizeUnreachableHost(site, labels, 'firing') ??
       shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),

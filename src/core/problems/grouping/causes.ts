@@ -356,6 +356,8 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
   switch (kind) {
     case undefined:
       return alert.name !== undefined && canCauseOtherAlerts(labels) ? alertToCause(alert) : undefined
+    case 'stake':
+      return alertToCause(alert)
     case 'disk': {
       const disk = findAlertDisk(site, labels)
       return { ...alertToCause(alert), ...(disk && { id: `disk/${cluster}/${labels.node}/${disk}` }) }

@@ -57,8 +57,17 @@ export type CorrelationRule = {
   readonly by: readonly CauseSelector[]
   /** The kind of service whose failure the alert reports. */
   readonly service?: ServiceKind
-  /** The kind of problem to open for this alert if no existing cause explains it. A disk has one for all its alerts. */
-  readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'> | 'disk' | 'reboot'
+  /**
+   * The kind of problem to open for this alert if no existing cause explains it. A disk has one for all its alerts.
+   * `stake` is for an alert that needs a problem only because its messages can be quieter than its severity.
+   */
+  readonly opens?:
+    | Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'>
+    | 'disk'
+    | 'reboot'
+    | 'stake'
+  /** Set if the alert reports that something is away, which often ends by itself. */
+  readonly isAbsence?: true
   /** Set if the alert only shows the extent of its cause. It then wakes nobody unless the cause does. */
   readonly isSymptom?: true
   /**
@@ -117,6 +126,14 @@ function standingNotice(predicate: string, over: string): CorrelationRule {
   return { role: 'effect', by: [], milestone: 'notice', together: { title, over } }
 }
 
+const LOST_PROTECTION: CorrelationRule = { role: 'effect', by: [], opens: 'stake' }
+
+/** Returns the rule of a fault that several power devices or outlets often have at once. */
+function sharedDeviceFault(predicate: string, over: string): CorrelationRule {
+  const title = (amount: number) => `${amount} ${predicate}`
+  return { ...LOST_PROTECTION, burstMs: 5 * MINUTE_MS, together: { title, over } }
+}
+
 /** The possible causes of each built-in alert. An alert that is not listed here becomes a standalone problem. */
 const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host', isSymptom: true },
@@ -135,6 +152,27 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   ProxmoxRecoveryHeld: { role: 'person', by: ['host'], repeats: 'ProxmoxMaxPowerCycles', isSymptom: true },
   OutletMappingSuspect: { role: 'worse', by: ['host'] },
   KasaOutletHighPower: { role: 'effect', by: ['host'] },
+  OutletNameMismatch: LOST_PROTECTION,
+  OutletMissing: LOST_PROTECTION,
+  OutletCannotRecover: {
+    ...sharedDeviceFault('outlets cannot be used to recover their hosts', 'The outlets can be used again'),
+    isAbsence: true,
+  },
+  PowerDeviceUnreachable: {
+    ...sharedDeviceFault('power devices are not responding', 'The power devices are responding again'),
+    by: ['provider', 'network'],
+    service: 'power-device',
+    expected: true,
+    isAbsence: true,
+  },
+  PowerDeviceCredentialsRefused: sharedDeviceFault(
+    'power devices have rejected the watchdog’s credentials',
+    'The power devices no longer reject the watchdog’s credentials',
+  ),
+  PowerDeviceProtocolUnsupported: LOST_PROTECTION,
+  PowerDeviceIdentityMismatch: LOST_PROTECTION,
+  WatchdogDrillFailed: LOST_PROTECTION,
+  WatchdogNodeLeftDisarmed: LOST_PROTECTION,
 
   PveNodeOffline: { role: 'effect', by: ['host'], opens: 'host' },
   PveNodeRebooted: { role: 'why', by: ['host'], opens: 'reboot' },
@@ -206,7 +244,6 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   WatchdogUplinkDown: { role: 'effect', by: ['provider', 'network'], service: 'gateway', expected: true },
   WatchdogChannelFailing: { role: 'effect', by: ['provider', 'network'], service: 'gateway' },
   WatchdogSelfIsolated: { role: 'effect', by: ['provider', 'network'], service: 'reference', expected: true },
-  PowerDeviceUnreachable: { role: 'effect', by: ['provider', 'network'], service: 'power-device', expected: true },
   UpsNotHeard: { role: 'effect', by: ['provider', 'network'], service: 'upsd', expected: true },
   ProxmoxGuestHung: {
     role: 'effect',
@@ -220,6 +257,7 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
     by: ['host', 'provider', 'power', 'network', 'storage', 'aftermath'],
     service: 'storage',
     opens: 'storage',
+    isAbsence: true,
   },
   PveNodeRootDiskFull: { role: 'effect', by: [{ alert: 'PveStorageFull', same: 'node', where: { storage: 'local' } }] },
   PveBackupJobOverdue: { role: 'effect', by: [SCHEDULER_DOWN] },
@@ -237,7 +275,7 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
       { alert: 'PvePoolStopped', same: 'pool' },
     ],
   },
-  PveRaidDegraded: { role: 'worse', by: [{ alert: 'PveDiskFailing', same: 'node' }] },
+  PveRaidDegraded: { role: 'worse', by: [{ alert: 'PveDiskFailing', same: 'node' }], opens: 'stake' },
   PveCephWarning: { role: 'effect', by: ['cluster', { alert: 'PveCephError', same: 'cluster' }] },
   PveCephError: { role: 'worse', by: ['cluster'] },
   PveReplicationFailed: { role: 'effect', by: ['host'] },

@@ -39,7 +39,8 @@ function toRingReasons(need: Need, situation: Situation, channel: string | undef
     case 'cause':
       return [ofProblem]
     case 'repeats':
-      return [{ ...ofProblem, kind: 'repeats' }]
+      // A connection that is back, and took no host with it, leaves nothing to get up for.
+      return cause.kind === 'network' && cause.hasEnded ? [] : [{ ...ofProblem, kind: 'repeats' }]
     case 'alert': {
       const { member } = need
       if (!isWorthRinging(member)) return []
@@ -53,8 +54,17 @@ function toRingReasons(need: Need, situation: Situation, channel: string | undef
 }
 
 /** A failure that has stopped a guest counts even if its alert is a warning. */
-function isWorthRinging({ alert: { severity, guestState, downMs } }: ProblemMember): boolean {
-  return guestState !== 'intended' && (isCriticalOrWorse(severity) || guestState === 'lost' || downMs !== undefined)
+function isWorthRinging({ alert: { severity, stake, guestState, downMs } }: ProblemMember): boolean {
+  if (stake === 'protection' || guestState === 'intended') return false
+  return isCriticalOrWorse(severity) || guestState === 'lost' || downMs !== undefined
+}
+
+/** Reports whether something is down or about to be. Other problems can wait for the morning once they have been told. */
+export function isAvailabilityAtStake({ cause, members, down }: Situation): boolean {
+  const isDisruptive = (member: ProblemMember) =>
+    member.alert.status !== 'resolved' && member.alert.stake !== 'data' && isWorthRinging(member)
+  const hasFailed = cause.labels === undefined && isCriticalOrWorse(cause.severity)
+  return down.length > 0 || hasFailed || members.some(isDisruptive)
 }
 
 /** A ring for a failure also covers its symptoms and its guests. In a group, only applications share a failure. */

@@ -3,7 +3,7 @@ import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { isUrgentRole } from '../grouping/members.ts'
 import { type ChannelRecord, getChannelRecord, type ProblemRecord, type ResolutionSummary } from '../grouping/record.ts'
-import { listCoveredKeys } from '../loudness/rings.ts'
+import { isAvailabilityAtStake, listCoveredKeys } from '../loudness/rings.ts'
 import { getStatus } from '../loudness/status.ts'
 import { buildClosingText } from '../wording/closing.ts'
 import { computeMessageDigest } from '../wording/message-text.ts'
@@ -15,6 +15,7 @@ import {
   listSignificantChangeKeys,
 } from '../wording/news.ts'
 import type { ProblemText } from '../wording/types.ts'
+import { withoutBriefAbsences } from './absences.ts'
 import type { NotificationContext, ProblemMessage, ProblemSendOptions } from './types.ts'
 
 // This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
@@ -24,27 +25,31 @@ const PENDING_POST_WINDOW_MS = 30_000
 /** Newcomers are collected for this long, so that one post names them all within five minutes. */
 const NEWCOMER_WAIT_MS = 3 * MINUTE_MS
 
-type Outgoing = Omit<ProblemMessage, 'mayWait'>
+type Outgoing = Omit<ProblemMessage, 'mayWait' | 'isUnhurried'>
 
 /** Returns the next message to send to the channel, or undefined if the channel is up to date. */
-export function nextProblemMessage(context: NotificationContext): ProblemMessage | undefined {
-  const { record, events, ringMode } = context
+export function nextProblemMessage(whole: NotificationContext): ProblemMessage | undefined {
+  const { record, events, ringMode } = whole
+  const context = ringMode.weighsStakes ? { ...whole, members: withoutBriefAbsences(whole) } : whole
+  if (context.members.length === 0 && whole.members.length > 0) return undefined
   const message = record.ending === undefined ? buildOpenMessage(context) : buildFinalMessage(context, record.ending)
-  return message && { ...message, mayWait: ringMode.mayBeSilent || events.length === 0 }
+  const isUnhurried = ringMode.weighsStakes && record.ending === undefined && !isAvailabilityAtStake(context)
+  return message && { ...message, mayWait: ringMode.mayBeSilent || events.length === 0, isUnhurried }
 }
 
 /**
  * Reports whether a post must wait, for the end of quiet hours or until it is known that something has failed. An owner
- * who has been woken gets the later posts at once.
+ * who has been woken because something is down gets the later posts at once.
  */
 export function isPostDeferred(
   record: ProblemRecord,
   channel: string,
-  { text, sendOptions, mayWait }: ProblemMessage,
+  { text, sendOptions, mayWait, isUnhurried }: ProblemMessage,
   isHeldByQuietHours: (severity: AlertSeverity) => boolean,
 ): boolean {
   if (!mayWait || sendOptions.how !== 'post' || text.announcedIncidentId !== undefined) return false
   if (text.isSilent && record.cause.isPremature && record.ending === undefined) return true
+  if (isUnhurried) return isHeldByQuietHours(text.severity)
   const { severity = 'info', rings = [] } = getChannelRecord(record, channel) ?? {}
   return isHeldByQuietHours(highestSeverity([text.severity, severity, rings.length > 0 ? 'critical' : 'info']))
 }

@@ -4,10 +4,11 @@ import type { AlertPolicy } from '../../alerts/policy.ts'
 import { DAY_MS } from '../../time.ts'
 import { isOverdue } from '../down/records.ts'
 import { getFailureMs } from '../grouping/downtime.ts'
-import { isLeftBehind, isOngoing } from '../grouping/members.ts'
+import { isLeftBehind, isOngoing, isPrimaryAlert } from '../grouping/members.ts'
 import type { RingReason } from '../grouping/record.ts'
-import { isCovered, listRingReasons } from '../loudness/rings.ts'
+import { isAvailabilityAtStake, isCovered, listRingReasons } from '../loudness/rings.ts'
 import { getStatus } from '../loudness/status.ts'
+import type { ProblemAlert } from '../types.ts'
 import { buildProblemText } from '../wording/message-text.ts'
 import {
   isKnownByReboot,
@@ -21,6 +22,8 @@ import {
 } from '../wording/news.ts'
 import { toProblem } from '../wording/problem.ts'
 import type { ProblemText } from '../wording/types.ts'
+import { isAbsenceDue } from './absences.ts'
+import { isThinnedReminderDue } from './thinning.ts'
 import type { NotificationContext, PostDecision, RingMode } from './types.ts'
 
 // This file has everything that depends on the setting `alerts.ring`.
@@ -37,15 +40,17 @@ const CRITICAL: RingMode = {
       : [],
   lower: (severity) => severity,
   mayBeSilent: false,
+  weighsStakes: false,
 }
 
-/** With `ring: when-needed`, a problem rings once for each reason to wake the owner, and with its reminders. */
+/** With `ring: when-needed`, a problem rings once for each reason to wake the owner, and with its reminders if something is down. */
 const WHEN_NEEDED: RingMode = {
   decide: decideByNeed,
   listCalls: listRingReasons,
   listOwedRings,
   lower: (severity) => (isCriticalOrWorse(severity) ? 'warning' : severity),
   mayBeSilent: true,
+  weighsStakes: true,
 }
 
 export function getRingMode({ ringsWhenNeeded }: AlertPolicy): RingMode {
@@ -85,18 +90,32 @@ function decideByNeed(context: NotificationContext): PostDecision {
   const changes =
     isNeeded && !hasReason ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded, postedMs)
   // An alert that has outlasted another problem begins this one with a reminder.
-  const isRing = rings.length > 0 || (hasReason && isReminder && postedMs > 0 && !cause.mayBeIntended)
+  const isLoudReminder = isReminder && postedMs > 0 && !cause.mayBeIntended && isAvailabilityAtStake(context)
+  const worsened = listWorsenedAlerts(context)
+  const isRing = rings.length > 0 || (hasReason && isLoudReminder) || worsened.some(({ stake }) => stake !== undefined)
   const isPost =
-    isRing || shouldPostNewMessage(context, { isReminder, severity: isNeeded ? quietText.severity : 'info' }, changes)
+    isRing ||
+    worsened.length > 0 ||
+    isAbsenceDue(context) ||
+    shouldPostNewMessage(context, { isReminder, severity: isNeeded ? quietText.severity : 'info' }, changes)
   const isLoud = isPost ? isRing : hasReason && isCriticalOrWorse(severity)
   return {
     text: isLoud
       ? { ...quietText, planned: false, severity: highestSeverity(['critical', built.severity]) }
-      : { ...quietText, isSilent: !isNeeded },
+      : { ...quietText, isSilent: !isNeeded || quietText.severity === 'info' },
     news: [...listSignificantChangeKeys(context), ...changes, ...(isDayOld ? ['day'] : [])],
     isPost,
     rings,
   }
+}
+
+/** A root disk that fills up with its storage is left to the post about that storage. */
+function listWorsenedAlerts({ events, members }: NotificationContext): readonly ProblemAlert[] {
+  const isWorse = (id: number | undefined) => events.some((event) => event.isWorse && event.incident === id)
+  const isCauseShown = members.some(isPrimaryAlert)
+  return members
+    .filter((member) => isOngoing(member) && isWorse(member.alert.id) && !(member.role === 'effect' && isCauseShown))
+    .map(({ alert }) => alert)
 }
 
 function listOwedRings({ record: { ending }, down, calls, channelRecord }: NotificationContext): readonly RingReason[] {
@@ -130,9 +149,13 @@ function shouldPostNewMessage(
 function isReminderDue(context: NotificationContext): boolean {
   const { events, members, channelRecord, remindEveryMs, nowMs } = context
   if (toProblem(context).acknowledgedBy !== undefined) return false
-  const hasIntervalElapsed = Math.abs(nowMs - (channelRecord?.postedMs ?? 0)) >= remindEveryMs / 2
-  return events.some(({ kind, incident, isUnmuteReminder }) => {
-    const isFiring = members.some(({ alert }) => alert.id === incident && alert.status === 'firing')
-    return kind === 'reminder' && isFiring && (hasIntervalElapsed || isUnmuteReminder === true)
+  const { postedMs = 0 } = channelRecord ?? {}
+  const hasIntervalElapsed = Math.abs(nowMs - postedMs) >= remindEveryMs / 2
+  const firing = members.filter(({ alert }) => alert.status === 'firing').map(({ alert }) => alert)
+  const startsMs = Math.min(...firing.map((alert) => alert.startsMs))
+  const isThinnedOut = !isAvailabilityAtStake(context) && !isThinnedReminderDue(startsMs, postedMs, nowMs)
+  return events.some(({ kind, incident, isUnmuteReminder, isRoutine, isWorse }) => {
+    if (kind !== 'reminder' || isWorse || (isRoutine && isThinnedOut)) return false
+    return firing.some(({ id }) => id === incident) && (hasIntervalElapsed || isUnmuteReminder === true)
   })
 }

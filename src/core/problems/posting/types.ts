@@ -11,6 +11,9 @@ export type RoutedAlertEvent = {
   readonly incident: number
   readonly kind: AlertEventKind
   readonly isUnmuteReminder?: boolean
+  /** See `EventTag`. */
+  readonly isRoutine?: boolean
+  readonly isWorse?: boolean
 }
 
 export type NotificationContext = MessageContext & {
@@ -44,6 +47,8 @@ export type RingMode = {
   readonly lower: (severity: AlertSeverity) => AlertSeverity
   /** Whether a message for which the owner is not needed is silent, and may wait. */
   readonly mayBeSilent: boolean
+  /** Whether the stake of an alert decides how loud its messages are, how soon they come, and how often. */
+  readonly weighsStakes: boolean
 }
 
 /**
@@ -77,4 +82,6 @@ export type ProblemMessage = {
   readonly text: ProblemText
   /** False if the message carries an alert that is due, and must be as prompt as that alert would have been. */
   readonly mayWait: boolean
+  /** True if nothing is down, so that an earlier ring is no reason to post in quiet hours. */
+  readonly isUnhurried: boolean
 }

@@ -74,7 +74,7 @@ export class DirectDelivery {
   }
 
   report(incoming: readonly InboxItem[]): void {
-    for (const update of incoming) if (update.kind === 'alert') this.#report(update)
+    for (const update of incoming) if (update.kind === 'alert' && !update.isWorse) this.#report(update)
   }
 
   /**

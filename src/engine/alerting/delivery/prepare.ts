@@ -1,3 +1,4 @@
+import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import { buildRunbookLink } from '../../../core/alert-catalog/table.ts'
 import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
 import { computeAlertmanagerState, withRoutingLabels } from '../../../core/alerts/delivery/alertmanager-state.ts'
@@ -13,6 +14,7 @@ import {
   computeDeliveryPriority,
   findMessageToEdit,
   hasOnlyUpdateEvents,
+  hasTag,
   listIncidentIds,
   mostImportantEvents,
 } from '../../../core/alerts/delivery/events.ts'
@@ -23,10 +25,11 @@ import { parseJson } from '../../../core/json.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
+import { isThinnedReminderDue } from '../../../core/problems/posting/thinning.ts'
 import { formatCommands } from '../../../core/problems/wording/commands.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { withCurrentDescriptions } from '../descriptions.ts'
-import { reviewNotification } from '../grouping/notifications.ts'
+import { isEdit, reviewNotification } from '../grouping/notifications.ts'
 import {
   buildNextProblemMessage,
   isDisprovedByDelivery,
@@ -86,6 +89,7 @@ export type PreparedDelivery =
 const TRY_AGAIN: PreparedDelivery = { kind: 'again' }
 const MAX_MERGED_DELIVERIES = 50
 const MAX_TIMELINE_ENTRIES = 20
+const MAX_SCANNED_DELIVERIES = 20
 const POSTPONE_MS = 1_000
 const CONNECTION_RECHECK_MS = 10_000
 
@@ -112,6 +116,7 @@ export function prepareDelivery(
   const events = rows.listDeliveryEvents(delivery.id)
   const problem = findProblemForDelivery(tx, delivery)
   if (problem !== undefined) return prepareProblemMessage(tx, delivery, events, advanceProblem(tx, problem))
+  if (isThinnedOut(tx, channel, events)) return completeUnsent(tx, delivery, 'merged')
   const otherDeliveries = rows
     .listQueuedIncidentDeliveries(channel, listIncidentIds(events), delivery.id, MAX_MERGED_DELIVERIES)
     .filter((other) => !isPartialRetry(other))
@@ -122,6 +127,16 @@ export function prepareDelivery(
   // changes.
   if (isUpdateOnly && otherDeliveries.length > 0) return dropDelivery(tx, delivery)
   return prepareMessage(tx, delivery, events, otherDeliveries)
+}
+
+/** Reports whether a person would get nothing but reminders of warnings that are not due yet. */
+function isThinnedOut(tx: AlertTransaction, channel: string, events: readonly AlertEvent[]): boolean {
+  if (!tx.setup.isHumanFacing(channel) || !events.every((event) => hasTag(event, 'routine'))) return false
+  return tx.rows.incidents(listIncidentIds(events)).every(({ id, severity, startsMs }) => {
+    const sent = tx.listDeliveries({ incident: id, channel, states: ['delivered'], limit: MAX_SCANNED_DELIVERIES })
+    const postedMs = sent.find((each) => !isEdit(each))?.deliveredMs ?? 0
+    return !isCriticalOrWorse(severity) && !isThinnedReminderDue(startsMs, postedMs, tx.nowMs)
+  })
 }
 
 /** Makes the first queued delivery of a channel due now. */
@@ -168,10 +183,7 @@ function prepareProblemMessage(
     const sentence = `On ${channel}, this alert is grouped under the problem “${record.cause.title}”.`
     const grouped = events.filter(({ kind }) => kind !== 'resolved')
     addTimelineEntries(tx, listCoveredIncidents(grouped, members), [{ kind: 'sent', sentence }])
-    const mergedFields = { state: 'merged', deliveredMs: tx.nowMs } as const
-    tx.rows.updateDelivery({ ...delivery, ...(events.length > 0 ? mergedFields : { state: 'dropped' }) })
-    reviewNotification(tx, delivery.notification)
-    return TRY_AGAIN
+    return completeUnsent(tx, delivery, events.length > 0 ? 'merged' : 'dropped')
   }
   const { sendOptions, text } = next
   const late = sendOptions.how === 'post' ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
@@ -239,6 +251,7 @@ function prepareCatchUp(tx: AlertTransaction, delivery: Delivery, { lead, lines,
     ...{ ...lead, nowMs, isReminder: false, thread: buildThreadId(lead.incident) },
     lines: formatLines(tx, lines),
     late: describeDeliveryDelay(lead.delivery, nowMs),
+    isSilent: getRingMode(tx.setup.policy).mayBeSilent && stories.every(({ status }) => status === 'resolved'),
   }
   return markSending(tx, delivery, {
     message: composeProblemMessage(delivery, lead.incident, content, tx.setup.senderInfo),
@@ -282,12 +295,14 @@ function prepareMessage(
     { thread, delayNotice },
     setup.senderInfo,
   )
-  const isOver = notified.every(
-    ({ incident: { source, status, labels } }) =>
-      source === 'own' && (status === 'resolved' || labels.alertname === 'ProxmoxServiceStarted'),
-  )
+  const isHarmless = ({ incident: { source, status, severity, labels } }: NotifiedIncident) =>
+    source === 'own' &&
+    (status === 'resolved' ||
+      labels.alertname === 'ProxmoxServiceStarted' ||
+      (severity === 'info' && setup.isHumanFacing(channel)))
   return markSending(tx, delivery, {
-    message: isOver && getRingMode(setup.policy).mayBeSilent ? { ...message, isSilent: true } : message,
+    message:
+      notified.every(isHarmless) && getRingMode(setup.policy).mayBeSilent ? { ...message, isSilent: true } : message,
     incidents: notified.map(({ incident }) => incident.id),
     merged: [
       ...merged.map((other) => ({
@@ -408,6 +423,13 @@ function markSending(tx: AlertTransaction, delivery: Delivery, outgoing: Outgoin
 /** Postpones a delivery, for example until a partly sent message about the same incidents is complete. */
 function postponeDelivery(tx: AlertTransaction, delivery: Delivery, untilMs: number): PreparedDelivery {
   tx.rows.updateDelivery({ ...delivery, dueMs: Math.max(untilMs, tx.nowMs) + POSTPONE_MS })
+  return TRY_AGAIN
+}
+
+/** A delivery that is `merged` counts as delivered, so that its receiver's chain does not go on. */
+function completeUnsent(tx: AlertTransaction, delivery: Delivery, state: 'merged' | 'dropped'): PreparedDelivery {
+  tx.rows.updateDelivery({ ...delivery, state, ...(state === 'merged' && { deliveredMs: tx.nowMs }) })
+  reviewNotification(tx, delivery.notification)
   return TRY_AGAIN
 }
 

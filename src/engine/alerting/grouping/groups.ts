@@ -5,7 +5,7 @@ import {
   type DeferredAlertEvent,
   type Incident,
 } from '../../../core/alert-catalog/types.ts'
-import { isEventRelevant } from '../../../core/alerts/delivery/events.ts'
+import { type EventTag, isEventRelevant, tagEvent } from '../../../core/alerts/delivery/events.ts'
 import { eventKey, isFromWebhook, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { applyMuteCause, describeMuteCause } from '../../../core/alerts/routing/muting.ts'
@@ -33,9 +33,11 @@ export function queueEventForReceivers(
   incident: Incident,
   kind: AlertEventKind,
   atMs: number,
+  tag?: EventTag,
 ): void {
   if (kind === 'update') return queueMessageEdits(tx, incident)
-  const event = newAlertEvent(incident, kind, atMs)
+  const plainEvent = newAlertEvent(incident, kind, atMs)
+  const event = tag === undefined ? plainEvent : tagEvent(plainEvent, tag)
   for (const receiver of listEventReceivers(tx, incident, kind)) bufferEvent(tx, receiver, incident, event)
 }
 

@@ -17,8 +17,11 @@ import {
 import {
   chunkEventsByIncident,
   computeDeliveryPriority,
+  hasTag,
   isEventRelevant,
+  isOnlyForPeople,
   listIncidentIds,
+  tagEvent,
   URGENT_PRIORITY,
 } from '../../../core/alerts/delivery/events.ts'
 import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
@@ -57,19 +60,19 @@ export function openNotifications(
   for (const chunk of chunkEventsByIncident(events)) {
     const chunkIncidents = listIncidentIds(chunk).flatMap((id) => incidents.get(id) ?? [])
     openNotification(tx, group, chunk, chunkIncidents)
-    for (const incident of chunkIncidents) {
+    const scheduled = listIncidentIds(chunk.filter((event) => !isOnlyForPeople(event)))
+    for (const incident of chunkIncidents.filter(({ id }) => scheduled.includes(id))) {
       tx.rows.updateIncident(markNotified(incident, tx.setup.policy.remindEveryMs, tx.nowMs))
     }
   }
 }
 
-const RING_KEY_PREFIX = 'ring:'
-const isRing = ({ key }: AlertEvent) => key.startsWith(RING_KEY_PREFIX)
+const isRing = (event: AlertEvent) => hasTag(event, 'ring')
 
 /** Starts the receiver's chain for a problem that needs the owner. Programs get nothing, because no alert has changed. */
 export function openRing(tx: AlertTransaction, group: NotificationGroup, incident: Incident): void {
-  const key = `${RING_KEY_PREFIX}${group.group}:${tx.nowMs}`
-  openNotification(tx, group, [{ incident: incident.id, kind: 'escalated', atMs: tx.nowMs, key }], [incident])
+  const event = { incident: incident.id, kind: 'escalated', atMs: tx.nowMs, key: `${group.group}:${tx.nowMs}` } as const
+  openNotification(tx, group, [tagEvent(event, 'ring')], [incident])
 }
 
 function openNotification(
@@ -325,8 +328,8 @@ function queueDeliveries(
   let queuedCount = 0
   const allEvents = withResolutionEvents(events, incidents)
   for (const { channel, step } of targets) {
-    if (events.some(isRing) && !tx.setup.isHumanFacing(channel)) continue
-    const toSend = events.some(isRing) ? events : eventsStillToSend(tx, channel, allEvents, incidents)
+    const unsent = events.some(isRing) ? events : eventsStillToSend(tx, channel, allEvents, incidents)
+    const toSend = tx.setup.isHumanFacing(channel) ? unsent : unsent.filter((event) => !isOnlyForPeople(event))
     if (toSend.length === 0) continue
     const queuedDelivery = {
       ...newDelivery(tx, notification, channel, step, toSend, incidents),
@@ -405,6 +408,8 @@ function eventsStillToSend(
 const EDIT_DELAY_MS = 3_000
 /** Edits have no receiver, because they go to every channel that shows a message about the incident. */
 const NO_RECEIVER = ''
+
+export const isEdit = ({ receiver }: Delivery) => receiver === NO_RECEIVER
 
 /**
  * Queues an edit of each message that shows the incident, on channels that support editing. The edit covers all

@@ -9,7 +9,7 @@ import { eventKey } from '../../../core/alerts/incidents/incident.ts'
 import type { InboxRow } from '../../../ports/alert-store.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
-import { writeIncidentChange } from './incidents.ts'
+import { reportWorsening, writeIncidentChange } from './incidents.ts'
 
 const MAX_ROWS = 64
 /** The time limit for processing one batch of inbox rows. */
@@ -92,6 +92,7 @@ function processItem(tx: AlertTransaction, item: InboxItem, receivedMs: number):
     for (const change of applyNote(item, relatedIncidents)) writeIncidentChange(tx, change, receivedMs)
     return
   }
+  if (item.isWorse) return reportWorsening(tx, item, receivedMs)
   if (item.source === 'drill') return tx.afterCommit(() => tx.effects.onDrillAlertReceived(item))
   for (const change of computeIncidentChanges(tx, item, receivedMs)) writeIncidentChange(tx, change, receivedMs)
 }

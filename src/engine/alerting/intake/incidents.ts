@@ -1,4 +1,4 @@
-import type { Incident } from '../../../core/alert-catalog/types.ts'
+import type { AlertUpdate, Incident } from '../../../core/alert-catalog/types.ts'
 import { countsAsDelivered } from '../../../core/alerts/delivery/escalation.ts'
 import {
   type IncidentChange,
@@ -109,11 +109,23 @@ function sendReminder(tx: AlertTransaction, incident: Incident): void {
   const name = incident.labels.alertname ?? ''
   const check = CHECK_ALERTS.get(name)
   const isReportedOnce = (check ?? findAlertDefinition(name))?.isReportedOnce
-  const isQuietNotice = check?.severity === 'info' && setup.policy.remindsOfNotices !== true
+  const isQuietNotice = check?.severity === 'info' && setup.policy.isRemindEverySet !== true
   if (setup.shouldRemind?.(incident) === false || isReportedOnce || isQuietNotice) return
   if (getRingMode(setup.policy).mayBeSilent && isAboutSleep(setup.site?.(), incident.labels)) return
   if (nextMs !== undefined && !isStillUndelivered(tx, incident))
-    queueEventForReceivers(tx, incident, 'reminder', remindAtMs)
+    queueEventForReceivers(tx, incident, 'reminder', remindAtMs, mayThinOut(tx, incident) ? 'routine' : undefined)
+}
+
+function mayThinOut({ setup: { policy } }: AlertTransaction, { source }: Incident): boolean {
+  return source === 'own' && getRingMode(policy).weighsStakes && policy.isRemindEverySet !== true
+}
+
+/** Tells people that a firing alert has become worse. If it is muted, they are told when that ends. */
+export function reportWorsening(tx: AlertTransaction, update: AlertUpdate, atMs: number): void {
+  const incident = tx.rows.findFiringIncident(update.fingerprint)
+  if (incident === undefined || !getRingMode(tx.setup.policy).weighsStakes) return
+  addTimelineEntries(tx, incident.id, [{ kind: 'escalated', sentence: 'It has become worse.' }], atMs)
+  if (incident.told && incident.muted === undefined) queueEventForReceivers(tx, incident, 'reminder', atMs, 'worse')
 }
 
 /**

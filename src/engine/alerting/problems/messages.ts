@@ -1,4 +1,5 @@
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
+import { hasTag } from '../../../core/alerts/delivery/events.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
@@ -122,7 +123,12 @@ export function buildNextProblemMessage(
     record,
     channel,
     calls: listCalledReasons(record, hasChannel),
-    events: events.map((event) => ({ ...event, isUnmuteReminder: isUnmuted(event) })),
+    events: events.map((event) => ({
+      ...event,
+      isUnmuteReminder: isUnmuted(event),
+      isRoutine: hasTag(event, 'routine'),
+      isWorse: hasTag(event, 'worse'),
+    })),
     channelRecord: getChannelRecord(record, channel),
     messageEditSupport: setup.getEditSupport(channel),
     inhibitedCount: inhibited - listedInhibitedCount,

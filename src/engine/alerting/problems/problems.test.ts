@@ -395,10 +395,10 @@ test.each([
 test.each([
   ['is not repeated', false, 1],
   ['is repeated if the owner has set the interval', true, 3],
-])('a standing notice is one line for all nodes, and %s', async (_, remindsOfNotices, postCount) => {
+])('a standing notice is one line for all nodes, and %s', async (_, isRemindEverySet, postCount) => {
   const record = { key: '', name: 'PveUpdatesPending', subject: 'home/pve1', state: 'firing', since: NOON } as const
   state = healthySiteState({ alerts: { 'PveUpdatesPending/home/pve1': record } })
-  const bench = await start({ remindEveryMs: 10 * MINUTE, remindsOfNotices })
+  const bench = await start({ remindEveryMs: 10 * MINUTE, isRemindEverySet })
   const pending = (node: string) => own('PveUpdatesPending', `${node} has updates to install`, { node }, 'info')
   await bench.submitAlerts(pending('pve2'), pending('pve1'))
   await bench.submitAlerts(pending('pve3'))

@@ -23,6 +23,7 @@ import {
   type ProblemContext,
   type ProblemMemory,
 } from '../../../core/problems/grouping/types.ts'
+import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemAlert } from '../../../core/problems/types.ts'
 import type { AlertRows, AlertStore } from '../../../ports/alert-store.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
@@ -204,6 +205,8 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
   const placement = preferred === undefined || hasRoom(preferred) ? preferred : placeLostGuest(context, alert)
   if (placement === undefined) return undefined
   const { cause, role } = placement
+  const isOnlyForStake = findCorrelationRule(alert.name)?.opens === 'stake' && cause.labels?.alertname === alert.name
+  if (isOnlyForStake && !getRingMode(tx.setup.policy).weighsStakes) return undefined
   const record = findRecord(cause)
   const member = { id: incident.id, role }
   const downMs = asOutage(cause)?.bootedMs ?? cause.downMs ?? alert.downMs

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import type { AlertFacts } from './built-in-types.ts'
+import { describeFreeSpace, findGravityChange, isWorse } from './worsening.ts'
+
+/** Returns the findings that make a firing alert worse. */
+function listWorsenings<T>([first, ...later]: readonly T[], toFacts: (value: T) => AlertFacts): T[] {
+  let stored = toFacts(first as T)
+  return later.filter((value) => {
+    const before = stored
+    stored = { ...stored, ...findGravityChange(stored, toFacts(value)) }
+    return isWorse(before, stored)
+  })
+}
+
+test.each([
+  { used: [92, 94, 95.9, 96, 97, 98, 99, 99.5, 100], worse: [96, 98, 99] },
+  { used: [91, 100, 100], worse: [100] },
+  { used: [92, 96, 92, 96, 97], worse: [96] },
+  { used: [99, 99.9], worse: [] },
+])('a disk that is $used % full is reported again at $worse', ({ used, worse }) => {
+  expect(listWorsenings(used, (percent) => describeFreeSpace(percent / 100))).toEqual(worse)
+})
+
+test.each([
+  { failed: [1, 1, 2, 2, 1, 2], worse: [2, 2] },
+  { failed: [1, undefined, 1, undefined, 2], worse: [2] },
+  { failed: [undefined, 1], worse: [] },
+])('a pool with $failed failed members is reported again at $worse', ({ failed, worse }) => {
+  expect(listWorsenings(failed, (failedMembers) => ({ failedMembers }))).toEqual(worse)
+})
+
+test('an alert of an earlier release takes its first figure without getting worse', () => {
+  const change = findGravityChange(undefined, { freeRatio: 0.02 })
+  expect([change?.freeRatio, isWorse(undefined, change)]).toEqual([0.02, false])
+})

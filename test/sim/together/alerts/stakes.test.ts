@@ -1,0 +1,144 @@
+import { expect, test } from 'vitest'
+import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
+import { Audience } from '../../problems/audience.ts'
+import { openSite } from '../open-faults/known-failure.ts'
+
+const BACKUP_SHARE = { name: 'dumps', type: 'nfs', content: 'backup', shared: true, path: '/mnt/pve/dumps' }
+
+async function open(spec = {}, prepare = undefined) {
+  const audience = new Audience()
+  const { site, wait } = await openSite({ nodes: '1', ...spec }, prepare, audience)
+  const isAboutSetUp = ({ message }) => /^Pve(Updates|GuestNotBackedUp)/.test(message.alerts[0]?.labels.alertname)
+  const posts = () => audience.on('slack', 'post').filter((post) => !isAboutSetUp(post))
+  return {
+    ...{ site, wait, posts },
+    act: (kind, fields = {}) => expect(site.act({ kind, ...fields })).toBe(true),
+    titles: () => posts().map(({ text }) => text.split('\n')[0].replace(/^\S+ /, '')),
+    listFiring: () =>
+      Object.values(site.watchdog.daemon.state().alerts).flatMap(({ name, state }) => (state === 'firing' ? name : [])),
+  }
+}
+
+async function openWithShare(spec = {}, prepare = undefined) {
+  const night = await open(spec, (site) => {
+    site.cluster.storages.push({ ...site.cluster.storages[0], ...BACKUP_SHARE })
+    prepare?.(site.cluster.guests.find(({ name }) => name === 'minecraft'))
+  })
+  const share = night.site.cluster.storages.at(-1)
+  return { ...night, setAway: (isAway) => Object.assign(share, { serverHost: isAway ? 'nowhere' : undefined }) }
+}
+
+test('a plug that is away for eight minutes fires its alert, and causes no post', async () => {
+  const { act, wait, titles, listFiring } = await open()
+  act('strip-offline', { strip: 'strip' })
+  await wait(8)
+  expect(listFiring()).toContain('PowerDeviceUnreachable')
+  act('strip-online', { strip: 'strip' })
+  await wait(6)
+  expect(titles()).toEqual([])
+})
+
+test('a plug that stays away gets a warning, and its host rings with the reason once it hangs', async () => {
+  const { site, act, wait, titles, posts } = await open()
+  act('strip-offline', { strip: 'strip' })
+  await wait(9.9)
+  expect(titles()).toEqual([])
+  await wait(3)
+  expect(titles()).toEqual(['WARNING The power device strip is not responding'])
+  expect(posts()[0].text).toContain('Its address may have changed')
+  expect(site.watchdog.daemon.checkHealth()).toMatchObject({ isHealthy: true })
+  act('hang', { host: 'pve1' })
+  await wait(5)
+  expect(posts().at(-1).text).toMatch(/CRITICAL.*pve1.*power device/s)
+})
+
+test('plugs that are away together share one warning', async () => {
+  const { site, act, wait, titles } = await open({ nodes: '2', upses: 'two' })
+  for (const { name } of site.world.strips) act('strip-offline', { strip: name })
+  await wait(13)
+  expect(titles()).toEqual(['WARNING 2 power devices are not responding'])
+})
+
+test('with `ring: critical`, an absent plug rings at once and fails the heartbeat', async () => {
+  const { site, act, wait, titles } = await open({ ring: 'critical' })
+  act('strip-offline', { strip: 'strip' })
+  await wait(4)
+  expect(titles()).toEqual(['CRITICAL The power device strip is not responding'])
+  await wait(8)
+  expect(site.watchdog.daemon.checkHealth().reasons).toEqual([expect.stringContaining('power device strip')])
+})
+
+test('a share that no guest needs gets no post for five minutes, and a warning after ten', async () => {
+  const { site, setAway, wait, titles, listFiring } = await openWithShare()
+  setAway(true)
+  await wait(5)
+  expect(listFiring()).toContain('PveStorageInactive')
+  setAway(false)
+  await wait(3)
+  setAway(true)
+  await wait(9.9)
+  expect(titles()).toEqual([])
+  await wait(2)
+  // A new process does not know at first which storages the guests need.
+  site.kill(0)
+  await wait(2)
+  expect(titles()).toEqual(['WARNING Storage dumps is not active'])
+})
+
+test.each([
+  ['an ISO image', { devices: { ide2: 'dumps:iso/debian.iso,media=cdrom' } }],
+  ['a folder', { type: 'lxc', id: 'lxc/103', devices: { mp0: '/mnt/pve/dumps/media,mp=/media' } }],
+])('a share rings at once if a guest has %s there', async (_, fields) => {
+  const { setAway, wait, titles } = await openWithShare({}, (guest) => Object.assign(guest, fields))
+  setAway(true)
+  await wait(4)
+  expect(titles()).toEqual(['CRITICAL Storage dumps is not active'])
+})
+
+test('a full storage is posted again whenever its free space has halved, also after a restart', async () => {
+  const { site, wait, posts } = await open()
+  const [storage] = site.cluster.storages
+  const fill = (percent, minutes) => {
+    storage.usedBytes = Math.ceil((storage.totalBytes * percent) / 100)
+    return wait(minutes)
+  }
+  await fill(92, 7)
+  await fill(95, 2)
+  site.kill(0)
+  for (const percent of [95, 96, 99, 100]) await fill(percent, 2)
+  expect(posts().map(({ text }) => /WARNING.*is (\d+) % full/s.exec(text)?.[1])).toEqual(['92', '96', '99'])
+})
+
+test('a RAID rings for each member that it loses', async () => {
+  const { site, wait, posts } = await open()
+  const { world, cluster } = site
+  for (const disk of ['sdb', 'sdc']) {
+    const line = `md/raid:md0: Disk failure on ${disk}, disabling device.`
+    site.atThisMoment(() => appendJournal(world, cluster, cluster.nodes[0], 'kernel', line))
+    await wait(2)
+  }
+  expect(posts().map(({ text }) => /CRITICAL.*has lost (\w+) member/s.exec(text)?.[1])).toEqual(['a', '2'])
+})
+
+test('a lost internet connection during which a drill fails does not ring afterwards, and its account is silent', async () => {
+  const { site, wait, posts } = await open()
+  site.network.isInternetDown = true
+  void site.ask('a drill', (daemon) => daemon.alerting.drill(undefined))
+  await wait(20)
+  site.network.isInternetDown = false
+  await wait(6)
+  const sounding = posts().filter(({ message }) => !message.isSilent)
+  expect(sounding.map(({ text }) => text.split('\n')[0])).toEqual(['⚠️ WARNING The alert delivery drill failed'])
+  expect(posts().at(-1).text).toContain('RESOLVED')
+})
+
+test('the third loss of the network in a day gets a warning once it is over, and no ring', async () => {
+  const { act, wait, titles } = await open()
+  for (let count = 0; count < 3; count += 1) {
+    act('gateway-down')
+    await wait(2)
+    act('gateway-up')
+    await wait(4)
+  }
+  expect(titles().map((title) => title.split(' ')[0])).toEqual(['RESOLVED', 'RESOLVED', 'WARNING'])
+})
