@@ -45,6 +45,7 @@ const hostRowSchema = z.looseObject({
   successfulCycleTimes: z.array(timestampSchema).readonly().optional(),
   stop: stopSchema.optional(),
   announcedStop: stopSchema.optional(),
+  rebootingSince: timestampSchema.optional(),
   unwatchedSince: timestampSchema.optional(),
   standbySince: timestampSchema.optional(),
   draw: z.looseObject({ mappingHash: z.string(), running: drawSchema, off: drawSchema.optional() }).optional(),

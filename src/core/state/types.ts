@@ -51,6 +51,11 @@ export type HostRecord = {
   readonly stop?: HostStop
   /** The owner's shutdown or reboot, while the node is still stopping its guests. Only a later process acts on it. */
   readonly announcedStop?: HostStop
+  /**
+   * The last reply of the services of a host that has announced a reboot. Unlike `stop`, it is kept until they reply
+   * again, even if the node has rejoined its cluster. Only messages use it.
+   */
+  readonly rebootingSince?: Instant
   /** The time since which the host has been drawing only standby power. It is cleared when the power draw rises. */
   readonly standbySince?: Instant
   /** Whether the watchdog saw the host fall silent. It is stored only for a node whose peers are all off. */

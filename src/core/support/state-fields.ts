@@ -266,6 +266,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     mappingSuspect: NOTE,
     stop: HOST_STOP,
     announcedStop: HOST_STOP,
+    ...keep('rebootingSince'),
     waking: keep(
       'since',
       'purpose',

@@ -35,7 +35,7 @@ export type { Doubt } from './doubts.ts'
 export { findPowerRestoration } from './power-restorations.ts'
 export { getBootTime, hasRepliedSince, isAlive, isStillClusterMember, lastReplyAt } from './replies.ts'
 export { METER_SETTLE_MS } from './signs.ts'
-export { findStandingStop, getRebootDeadline } from './stops.ts'
+export { findStandingStop, getRebootDeadline, MAX_STOP_DURATION_MS } from './stops.ts'
 
 /** How long a host that has come back may take to rejoin its cluster. */
 const REJOIN_MS = 3 * 60_000

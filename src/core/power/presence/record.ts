@@ -21,7 +21,14 @@ import { findPowerRestoration, hasSignOfStart } from './power-restorations.ts'
 import { getPresence } from './presence.ts'
 import { isAlive } from './replies.ts'
 import { findPowerOn, MAX_SERVICE_START_MS, METER_SETTLE_MS } from './signs.ts'
-import { findAnnouncedStop, findStop, getRebootDeadline, isDuringPowerFailure, isFromEarlierProcess } from './stops.ts'
+import {
+  findAnnouncedStop,
+  findLastServiceReply,
+  findStop,
+  getRebootDeadline,
+  isDuringPowerFailure,
+  isFromEarlierProcess,
+} from './stops.ts'
 
 // Code outside this folder feeds presence through this file, and reads it through presence.ts.
 
@@ -62,6 +69,7 @@ function isRunningSteadily(state: State, before: State, { name, cluster }: HostP
   const view = getClusterFeeds(state).peers[cluster]
   if (getRoundState(state).stopping || view?.cleanStops[name] || view?.announcedStops?.[name]) return false
   const { stop, announcedStop, standbySince, startingSince, isSilenceWatched, unwatchedSince } = state.hosts[name] ?? {}
+  if (state.hosts[name]?.rebootingSince !== undefined) return false
   return (stop ?? announcedStop ?? standbySince ?? startingSince ?? isSilenceWatched ?? unwatchedSince) === undefined
 }
 
@@ -92,6 +100,7 @@ function recordAbsences(draft: Draft, before: State, unsteadyHosts: readonly Hos
     const stop = findStop(draft.state, host)
     const record = draft.state.hosts[name]
     if (stop !== record?.stop) draft.updateHostRecord(name, { stop })
+    recordReboot(draft, host)
     // If mains returned before a plan began, nobody but the owner can start the host.
     if (stop?.by === 'plan' && !hasPlanRunSince(draft.state, stop) && !isDuringPowerFailure(draft.state, host, stop))
       draft.updateHostRecord(name, { stop: { ...stop, by: 'owner' } })
@@ -122,6 +131,17 @@ function recordAnnouncement(draft: Draft, host: HostPolicy): void {
   if (announcedStop !== undefined && isFromEarlierProcess(state, announcedStop) && hasLeft(state, host))
     draft.updateHostRecord(host.name, { stop: announcedStop, announcedStop: undefined })
   else if (announcedStop !== state.hosts[host.name]?.announcedStop) draft.updateHostRecord(host.name, { announcedStop })
+}
+
+/** A node stops pveproxy before it leaves its cluster, and starts it only after it has rejoined. */
+function recordReboot(draft: Draft, host: HostPolicy): void {
+  const { state } = draft
+  const { announcedStop, stop = announcedStop, rebootingSince: known } = getHostRecord(state, host.name)
+  let rebootingSince = known
+  if (stop?.kind === 'rebooting' || stop?.isGuess)
+    rebootingSince = findLastServiceReply(state, host) ?? known ?? stop.at
+  else if (stop !== undefined || state.liveHosts[host.name]?.healthySince !== undefined) rebootingSince = undefined
+  if (rebootingSince !== known) draft.updateHostRecord(host.name, { rebootingSince })
 }
 
 function hasLeft(state: State, { name, cluster }: HostPolicy): boolean {

@@ -64,7 +64,7 @@ function findLastSign({ at, repliedAt = at }: HostStop): Instant {
   return isReached(at, repliedAt) ? repliedAt : at
 }
 
-function findLastServiceReply({ liveHosts }: State, { name, channels }: HostPolicy): Instant | undefined {
+export function findLastServiceReply({ liveHosts }: State, { name, channels }: HostPolicy): Instant | undefined {
   const { lastUserlandLifeAt, lastLifeAt } = liveHosts[name] ?? {}
   return channels.some(({ proves }) => proves === 'userland') ? lastUserlandLifeAt : lastLifeAt
 }

@@ -5,9 +5,11 @@ import { isLastingGuard, isPassingGuard } from '../../guards/remedies.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../../power/outlets.ts'
 import { getPresence } from '../../power/presence/presence.ts'
+import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { PowerOperation, PowerRequest } from '../../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
+import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { LiveHostState, State } from '../../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../../time.ts'
 import type { Site } from '../types.ts'
@@ -29,7 +31,7 @@ export type HostStanding =
 export type Recovery =
   | { readonly kind: 'switching'; readonly operation: PowerOperation }
   | { readonly kind: 'booting'; readonly sinceMs: number }
-  | { readonly kind: 'waking' | 'responding' | 'self-reset' | 'self-fence' | 'service-retry' }
+  | { readonly kind: 'waking' | 'responding' | 'rebooting' | 'self-reset' | 'self-fence' | 'service-retry' }
   | { readonly kind: 'waiting' | 'held'; readonly codes: readonly GuardCode[] }
   | { readonly kind: 'blocked'; readonly codes: readonly GuardCode[]; readonly lasting: readonly GuardCode[] }
 
@@ -66,14 +68,16 @@ function findHostFailure(site: Site, host: string): HostFailure | undefined {
   }
 }
 
-/** After a restart, a host whose recovery is under way keeps its stored verdict until the probes have a new one. */
-function withVerdictOfRecovery({ state, now }: Site, host: string): LiveHostState | undefined {
+/** After a restart, a host whose recovery or reboot is under way keeps its stored verdict until the probes have a new one. */
+function withVerdictOfRecovery(site: Site, host: string): LiveHostState | undefined {
+  const { state, now } = site
   const { outage, bootGraceUntil = now } = state.hosts[host] ?? {}
   const liveHost = state.liveHosts[host]
   if (outage === undefined || outage.recoveredAt !== undefined || (liveHost?.verdict ?? 'unknown') !== 'unknown')
     return liveHost
+  const stored = { ...(liveHost ?? initialLiveHostState(host, now)), verdict: outage.verdict }
   const isUnderWay = findTargetOperation(state, host) !== undefined || !isReached(bootGraceUntil, now)
-  return isUnderWay ? { ...(liveHost ?? initialLiveHostState(host, now)), verdict: outage.verdict } : liveHost
+  return isUnderWay || isRebooting(site, stored) ? stored : liveHost
 }
 
 /** Finds a power operation that an operator requested, or the boot or the time without power that follows it. */
@@ -127,6 +131,7 @@ export function assessRecovery(site: Site, host: HostPolicy, liveHost: LiveHostS
   const poweredMs = findBootStartMs(site, host)
   if (poweredMs !== undefined) return { kind: 'booting', sinceMs: poweredMs }
   if (liveHost.verdict === 'down' && liveHost.failures === 0) return { kind: 'responding' }
+  if (isRebooting(site, liveHost)) return { kind: 'rebooting' }
   const codes = [...new Set(liveHost.refusals.map(({ code }) => code))]
   // An instance that is not the leader evaluates no guards.
   if (getRoundState(state).pair?.role === 'detached') codes.push('not-leader')
@@ -143,7 +148,20 @@ export function assessRecovery(site: Site, host: HostPolicy, liveHost: LiveHostS
   return { kind: mayPass ? 'waiting' : 'held', codes }
 }
 
+/** Reports whether a wedged host has announced a reboot, and still has time to finish it. */
+function isRebooting(site: Site, liveHost: LiveHostState): boolean {
+  const { bootGraceMs = 0 } = getPolicyIndex(site.state.policy).host(liveHost.host) ?? {}
+  return (measureRebootMs(site, liveHost) ?? Infinity) < bootGraceMs
+}
+
+/** Returns the time since the services of a wedged host stopped, if it had announced a reboot. */
+export function measureRebootMs({ state, now }: Site, { host, verdict }: LiveHostState): number | undefined {
+  const since = verdict === 'wedged' ? state.hosts[host]?.rebootingSince : undefined
+  return since && elapsedSinceMs(state, since, now)
+}
+
 export function isRepairExpected({ kind }: Recovery, { refusals }: LiveHostState): boolean {
+  if (kind === 'rebooting') return true
   return kind !== 'blocked' && kind !== 'held' && refusals.every(({ code }) => code !== 'maintenance')
 }
 

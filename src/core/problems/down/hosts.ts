@@ -1,4 +1,5 @@
 import { getDependencies, listLostServices, listServices } from '../../dependencies/queries.ts'
+import { MAX_STOP_DURATION_MS } from '../../power/presence/presence.ts'
 import { activeUpdateRun, currentHost } from '../../queries/active-update.ts'
 import { hostsShutDownByPlan } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
@@ -17,15 +18,18 @@ import {
   type HostStanding,
   isRepairExpected,
   isWakingAfterBlackout,
+  measureRebootMs,
 } from './host-standing.ts'
 import { isSelfFenceHandled } from './self-fence.ts'
 import type { DownIndex, Observation } from './types.ts'
 
 // This file finds the hosts that are down.
 
-type Finding = Pick<Observation, 'sinceMs'> & Partial<Pick<Observation, 'by' | 'repair'>>
+type Finding = Pick<Observation, 'sinceMs'> & Partial<Pick<Observation, 'by' | 'repair' | 'excusedMs'>>
 
 const HOST_DOWN_ALERTS: readonly unknown[] = ['ProxmoxHostDown', 'ProxmoxHostWedged', 'PveNodeOffline']
+/** A ring is sent within this time of its deadline. */
+const RING_DELAY_MS = 30_000
 
 export function observeHosts(site: Site, alerts: readonly ProblemAlert[], known: DownIndex): readonly Observation[] {
   const { state } = site
@@ -56,10 +60,18 @@ function examineHost(site: Site, host: HostPolicy, knownMs: number | undefined):
     return { by: 'plan', sinceMs: now.wallMs, repair: hasHungWithOwnHub(site, host) ? 'none' : 'expected' }
   if (requests.some(({ purpose }) => purpose === 'update')) return findFailedUpdateReboot(site, host.name)
   const standing = findHostStanding(site, host, requests)
-  if (standing?.kind === 'failed')
-    return { sinceMs: standing.sinceMs, repair: mayComeBack(site, host, standing) ? 'expected' : 'none' }
+  if (standing?.kind === 'failed') {
+    const repair = mayComeBack(site, host, standing) ? 'expected' : 'none'
+    return { sinceMs: standing.sinceMs, repair, excusedMs: -measureHeadStartMs(site, standing) }
+  }
   if (standing?.kind === 'booting' && isWakingAfterBlackout(state, host.name)) return { sinceMs: standing.sinceMs }
   return knownMs === undefined || isWork(standing) ? undefined : { sinceMs: knownMs }
+}
+
+/** The clock of a reboot starts when its services stop, which can be minutes before the probes call the host wedged. */
+function measureHeadStartMs(site: Site, { liveHost, sinceMs }: HostFailure): number {
+  const rebootMs = measureRebootMs(site, liveHost) ?? Infinity
+  return rebootMs < MAX_STOP_DURATION_MS ? Math.max(0, rebootMs + RING_DELAY_MS - (site.now.wallMs - sinceMs)) : 0
 }
 
 const isWork = (standing: HostStanding | undefined) =>

@@ -31,7 +31,7 @@ export type DownRecord = {
 /** An observation has the fields that the current state shows. A guest can take the rest from the record of its host. */
 export type Observation = Omit<DownRecord, 'deadlineMs' | 'woken'> &
   Partial<DownRecord> & {
-    /** The time since `sinceMs` that does not count for the deadline of a new record. */
+    /** The time since `sinceMs` that does not count for the deadline of a new record. It is negative if earlier time counts. */
     readonly excusedMs?: number
   }
 

@@ -43,6 +43,12 @@ const CLUSTER_SETTLE_MS = 10 * 60_000
 const PLANNED_WORK = { kind: 'work', planned: true, severity: 'info' } as const
 
 /**
+ * A reboot counts as a failure only once it is overdue. If its alert has been posted as critical before that, the advice
+ * that follows is not worth a second ring.
+ */
+const REBOOT_UNDER_WAY = { isPremature: true, downMs: undefined, milestones: ['person'] } as const
+
+/**
  * Returns a `Cause` for each host failure and for planned work on a host or outlet. Hosts in `excludedHosts` are
  * skipped, because the power failure plan or an update controls them.
  */
@@ -129,6 +135,7 @@ function describeFailure(site: ProblemContext, host: HostPolicy, { liveHost, sin
     origin: isWakingAfterBlackout(site.state, host.name) ? 'blackout' : undefined,
     mayBeIntended: liveHost.refusals.some(({ code }) => code === 'shut-down'),
     isHandled: isRepairExpected(recovery, liveHost),
+    ...(recovery.kind === 'rebooting' && REBOOT_UNDER_WAY),
     ...describeRecovery(site, host, recovery),
     ...(isPortClosed(site, host, liveHost) && {
       title: `${host.name} is wedged: pveproxy is not running`,
@@ -156,6 +163,8 @@ function describeRecovery(
     }
     case 'responding':
       return { doing: 'It has begun to respond again' }
+    case 'rebooting':
+      return { doing: 'Waiting for it to finish its reboot' }
     case 'self-reset':
       return { doing: 'Waiting for its hardware timer to reset it, and for it to boot' }
     case 'self-fence':
@@ -374,6 +383,12 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
       ...(hosts.every((host) => (state.liveHosts[host]?.wedgedRounds ?? 0) > 0) && {
         detail: 'Their kernels respond, but their services stopped at the same time.',
         action: 'Log in, and check those services and what they share, such as a guest or a storage.',
+      }),
+      ...(stormCauses.every(({ isPremature }) => isPremature) && {
+        ...REBOOT_UNDER_WAY,
+        doing: 'Waiting for them to finish their reboots',
+        action: undefined,
+        isHandled: true,
       }),
       ...(hosts.every((host) => isWakingAfterBlackout(state, host)) && {
         detail: 'They seem to have lost power.',

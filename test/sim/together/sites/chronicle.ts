@@ -78,8 +78,6 @@ export class Chronicle {
   readonly resetWhileWedged = new Set<string>()
   /** The nodes whose outlet had just been turned off when another node hung. */
   readonly cutBeforeOtherHang = new Set<string>()
-  /** The nodes whose pveproxy has not run since they were shutting down. */
-  readonly closedInShutdown = new Set<string>()
   /** The repairs that the owner had to make during the night. */
   readonly repairs: string[] = []
   /** How many passing faults of the network, the devices and the watchdog's machine are under way. */
@@ -220,8 +218,6 @@ export class Chronicle {
       const [before, by] = [this.#before.get(node), cuts.find(({ host }) => host === node.name)?.by]
       if (before !== undefined && by !== undefined) onCut({ node, by, before })
       if (node.host.state === 'up' || by !== undefined) this.panicked.delete(node.name)
-      if (!node.host.isWebServiceBroken) this.closedInShutdown.delete(node.name)
-      else if (node.host.state === 'shutting-down') this.closedInShutdown.add(node.name)
       if (node.host.state !== 'booting') this.resetWhileWedged.delete(node.name)
       else if (before?.state === 'wedged') this.resetWhileWedged.add(node.name)
       if (node.host.state !== 'booting') this.startedAheadOfPlan.delete(node.name)

@@ -122,9 +122,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       routerNode?.name === subject &&
       cluster.guests.some((guest) => guest.node === subject && chronicle.isStuck(guest)),
     'its copy runs': subjectGuest !== undefined && chronicle.findRunningCopy(subjectGuest) !== undefined,
-    'pveproxy down since the shutdown': [...chronicle.closedInShutdown].some(
-      (name) => subject === `pveproxy of ${name}`,
-    ),
     'given up by HA, with its NAS shut down':
       cluster.ha.services.some(({ guest, state }) => guest === subjectGuest?.id && state === 'error') &&
       chronicle.absenceAt(serviceAddress(spec, 'nas'))?.by === 'owner',

@@ -1075,4 +1075,8 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     broke: 'started on an empty mount',
     ...drawStory(1000083),
   },
+  'a node does not ring while it shuts down for a reboot, so a post says that pveproxy is still down after it': {
+    broke: 'not reported',
+    ...drawStory(1000114),
+  },
 }

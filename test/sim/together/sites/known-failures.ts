@@ -379,12 +379,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not reported', 'its copy runs') && finding.subject === 'standin',
   },
   {
-    title:
-      'a node rings as wedged while it shuts down for a reboot, and no post says that pveproxy is still down after it',
-    story: drawStory(1000114),
-    matches: (finding) => is(finding, 'not reported', 'pveproxy down since the shutdown'),
-  },
-  {
     title: 'a late message still calls the router’s node down while it waits for a stuck VM',
     story: drawStory(1000129),
     matches: (finding) =>

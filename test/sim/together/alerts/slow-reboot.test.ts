@@ -1,0 +1,94 @@
+import { expect, test } from 'vitest'
+import { Audience } from '../../problems/audience.ts'
+import { MINUTE } from '../../setup.ts'
+import { openSite } from '../open-faults/known-failure.ts'
+
+const GUEST_SHUTDOWN_MINUTES = 0.5
+
+/** Reboots the last node. It answers only pings for `minutes` after its guests and its services have stopped. */
+async function reboot(nodes, minutes, { host: settings = {}, ring = 'when-needed', mode = 'act', count = 1 } = {}) {
+  const audience = new Audience()
+  const prepare = ({ surroundings, watchdog }) => {
+    const { configure } = surroundings
+    watchdog.configuredMode = mode
+    surroundings.configure = (home) => {
+      const configuration = configure(home)
+      const hosts = configuration.hosts.map((host) => ({ ...host, ...settings }))
+      return { ...configuration, mode, hosts, alerts: { ...configuration.alerts, ring } }
+    }
+  }
+  const { site, wait, cuts } = await openSite({ nodes }, prepare, audience)
+  const hosts = site.cluster.nodes.slice(-count).map(({ host }) => host)
+  for (const guest of site.cluster.guests) guest.shutdownMs = GUEST_SHUTDOWN_MINUTES * MINUTE
+  for (const host of hosts) {
+    host.shutdownDurationMs = minutes * MINUTE
+    site.act({ kind: 'reboot', host: host.name })
+  }
+  await wait(GUEST_SHUTDOWN_MINUTES)
+  return {
+    ...{ site, wait, cuts, host: hosts[0] },
+    wasWedged: () => site.diary.some((line) => line.includes('host-wedged')),
+    sounds: () => audience.on('slack', 'post').flatMap(({ message, text }) => (message.isSilent ? [] : text)),
+  }
+}
+
+test.each([
+  ['the only node', '1', {}],
+  ['a node without an outlet', '1', { host: { outlet: undefined, outlets: undefined } }],
+  ['a node in dry-run mode', '1', { mode: 'dry-run' }],
+  ['every node of a cluster', '3', { count: 3 }],
+])('a slow reboot of %s makes no sound', async (_, nodes, options) => {
+  const night = await reboot(nodes, 5, options)
+  await night.wait(9)
+  expect([night.wasWedged(), night.host.state]).toEqual([true, 'up'])
+  expect(night.sounds()).toEqual([])
+})
+
+test('a node that rejoins its cluster before pveproxy starts makes no sound, also if the watchdog restarts', async () => {
+  const night = await reboot('3', 2)
+  night.host.bootMs = 20_000
+  await night.wait(3, () => night.host.state === 'up')
+  night.host.isWebServiceBroken = true
+  await night.wait(3)
+  expect(night.wasWedged()).toBe(true)
+  night.site.kill(10_000)
+  await night.wait(2)
+  night.host.isWebServiceBroken = false
+  await night.wait(3)
+  expect(night.sounds()).toEqual([])
+})
+
+test.each([
+  ['10m', 9, 10.5],
+  ['30m', 13, 15],
+])('a shutdown that never ends rings once with a bootGrace of %s', async (bootGrace, quietMinutes, latestMinutes) => {
+  const night = await reboot('1', 60, { host: { bootGrace } })
+  await night.wait(quietMinutes)
+  expect(night.sounds()).toEqual([])
+  await night.wait(latestMinutes - quietMinutes)
+  expect(night.sounds()).toEqual([expect.stringMatching(/CRITICAL pve1 is wedged.*Action required/s)])
+})
+
+test('with onWedged: cycle, a shutdown that never ends is power-cycled after its boot grace, without a sound', async () => {
+  const night = await reboot('1', 60, { host: { onWedged: 'cycle' } })
+  await night.wait(10.5)
+  expect(night.cuts()).toEqual(['pve1'])
+  await night.wait(5)
+  expect([night.host.state, night.sounds()]).toEqual(['up', []])
+})
+
+test('with ring: critical, a slow reboot rings as soon as the node is wedged, and not again at its deadline', async () => {
+  const night = await reboot('1', 60, { ring: 'critical' })
+  await night.wait(5.5)
+  expect(night.sounds()).toEqual([expect.stringContaining('CRITICAL pve1 is wedged')])
+  await night.wait(10)
+  expect(night.sounds()).toHaveLength(1)
+})
+
+test('a node that becomes wedged after a slow reboot has ended rings at once', async () => {
+  const night = await reboot('1', 2)
+  await night.wait(5)
+  night.site.act({ kind: 'wedge', host: 'pve1' })
+  await night.wait(2)
+  expect(night.sounds()).toEqual([expect.stringContaining('CRITICAL pve1 is wedged')])
+})
