@@ -324,6 +324,15 @@ groups:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped'
           description: A guest without "Start at boot" has stopped without a task, and has an application that you have confirmed, added or configured. If you did not shut it down, start it in Proxmox and check the node’s journal.
           runbook_url: docs/runbook.md#pvegueststopped
+      - alert: PveGuestOffAfterReboot
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOffAfterReboot"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stayed off after a reboot'
+          description: A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that you have confirmed, added or configured. Start the guest in Proxmox, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.
+          runbook_url: docs/runbook.md#pveguestoffafterreboot
       - alert: PveGuestStuck
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestStuck"})
         for: 1m

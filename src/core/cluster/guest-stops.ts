@@ -336,6 +336,23 @@ export function findLastReboot(node: string, { model, reboots }: Pick<StopEviden
   }
 }
 
+/**
+ * Reports whether a guest was stopped by the shutdown that preceded its node's current boot. A bulk stop by root looks
+ * the same, except that the node runs on, and begins another bulk stop when it shuts down.
+ */
+export function ranUntilLastReboot(
+  { node }: GuestModel,
+  history: GuestHistory | undefined,
+  evidence: Pick<StopEvidence, 'model' | 'reboots'>,
+): boolean {
+  if (history?.stop?.cause !== 'node-stop' || history.node !== node) return false
+  const { atS } = history.stop
+  const { bootedS = 0 } = getNodeTimes(evidence.model, node)
+  const { lastLifeS = atS } = findLastReboot(node, evidence) ?? {}
+  const hasLaterStop = listBulkStops(evidence.model.tasks, node).some(({ startS }) => atS < startS && startS < bootedS)
+  return atS < bootedS && lastLifeS - atS < REBOOT_WANTED_S && !hasLaterStop
+}
+
 function toNodeTimeS(model: ClusterModel, node: string, at: Instant): number {
   return getNodeTimes(model, node).nowS - elapsedMs(at, model.at) / 1000
 }

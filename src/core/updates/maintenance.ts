@@ -43,6 +43,7 @@ const ALERTS_SAFE_TO_DRAIN: ReadonlySet<string> = new Set<BuiltInAlertName>([
   'PveGuestLeftDown',
   'PveGuestMemoryStalled',
   'PveGuestNotStarted',
+  'PveGuestOffAfterReboot',
   'PveGuestOomKilled',
   'PveGuestStopped',
   'PveGuestStuck',

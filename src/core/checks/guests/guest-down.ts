@@ -1,7 +1,7 @@
 import { isFirstStartPending } from '../../cluster/boots.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
-import { describeStop } from '../../cluster/guest-stops.ts'
+import { describeStop, ranUntilLastReboot } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
@@ -143,10 +143,52 @@ const guestStopped: CheckAlert = {
   describeResolution: guestDown.describeResolution,
 }
 
+const guestOffAfterReboot: CheckAlert = {
+  severity: 'warning',
+  subjectKind: 'guest',
+  description:
+    'A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that you have confirmed, added or configured.',
+  firstStep:
+    'Start the guest in Proxmox, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.',
+  forMs: 5 * MINUTE,
+  keepFiringMs: 0,
+  everyTime: true,
+  isReportedOnce: true,
+  isExpectedInPowerFailure: true,
+  summary: (subjectName) => `${subjectName} has stayed off after a reboot`,
+  findProblems(context) {
+    const { model, evidence } = context
+    return model.guests
+      .filter((guest) => guest.running === false && shouldRun(guest) === false)
+      .filter((guest) =>
+        ranUntilLastReboot(guest, evidence.guestRuns?.[guest.id], { model, reboots: evidence.reboots }),
+      )
+      .filter((guest) => hasWantedApplication(guest, context))
+      .map((guest) => ({
+        subject: guest.id,
+        sentence: `${formatGuestName(guest)} ran until ${guest.node} was rebooted, and is not set to start at boot. Its applications are down, and the watchdog will not start it.${explainStillDown(guest, context)}`,
+        facts: adviseOnFailedStart(guest, context),
+        suppressedBy: suppressionReason(guest, context),
+      }))
+  },
+  // A further reboot, a migration or a new setting ends the finding, although the guest is still off.
+  isKnown(context, subject) {
+    const { model, evidence } = context
+    if (!isGuestListFresh(context) || evidence.applications === undefined) return false
+    const guest = findGuestById(model, subject)
+    if (guest === undefined || !hasWantedApplication(guest, context)) return true
+    return evidence.guestRuns?.[subject]?.upMs !== undefined
+  },
+  describeResolution: guestDown.describeResolution,
+}
+
 /** Reports whether a guest has stopped without a task or a known failure, and has an application that its owner wants. */
-function hasStoppedWithApplication(guest: GuestModel, { evidence }: ClusterContext): boolean {
-  const { stop, seenS } = evidence.guestRuns?.[guest.id] ?? {}
-  if (stop?.cause !== 'unknown' || seenS === undefined) return false
+function hasStoppedWithApplication(guest: GuestModel, context: ClusterContext): boolean {
+  const { stop, seenS } = context.evidence.guestRuns?.[guest.id] ?? {}
+  return stop?.cause === 'unknown' && seenS !== undefined && hasWantedApplication(guest, context)
+}
+
+function hasWantedApplication(guest: GuestModel, { evidence }: ClusterContext): boolean {
   if (guest.template || isSilenced(guest) || isHibernated(guest)) return false
   const applications = evidence.applications?.describe(guest).applications ?? []
   return applications.some(({ origin, isIgnored }) => origin !== 'found' && !isIgnored)
@@ -246,6 +288,7 @@ export const runningGuestsCheck: Check = {
     PveGuestDown: guestDown,
     PveGuestLeftDown: guestLeftDown,
     PveGuestStopped: guestStopped,
+    PveGuestOffAfterReboot: guestOffAfterReboot,
     PveGuestStuck: guestStuck,
     PveGuestMaintenanceTagStale: staleMaintenanceTagAlert,
   },

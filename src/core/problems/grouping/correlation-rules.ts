@@ -227,6 +227,14 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
       over: 'No guest is waiting to be started any more',
     },
   },
+  PveGuestOffAfterReboot: {
+    role: 'effect',
+    by: [],
+    together: {
+      title: (amount) => `${amount} guests have stayed off after a reboot`,
+      over: 'No guest is reported as off after a reboot any more',
+    },
+  },
   PveGuestStuck: {
     role: 'effect',
     by: ['host', 'storage', { alert: 'PveGuestOomKilled', same: 'guest' }],

@@ -12,9 +12,15 @@ export const OTHER_CHECKED = { vmid: 101, checks: [{ port: 80 }] }
 
 export async function open(
   applications,
-  { spec = { nodes: '1' } as SiteSpec, guest = {}, alerts = {}, sections = {}, prepare = undefined } = {},
+  {
+    spec = { nodes: '1' } as SiteSpec,
+    guest = {},
+    alerts = {},
+    sections = {},
+    prepare = undefined,
+    audience = new Audience(),
+  } = {},
 ) {
-  const audience = new Audience()
   const find = ({ cluster }, vmid) => cluster.guests.find((each) => each.vmid === vmid)
   const { site, wait } = await openSite(
     spec,
