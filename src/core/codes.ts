@@ -77,6 +77,7 @@ export const EVENT_CODES = {
     'warning',
     'The watchdog was suspended for more than two probe intervals, so earlier probe results were discarded.',
   ],
+  'clock-jumped': ['info', 'The system clock jumped forward, because it was set or the machine has slept.'],
   'http-unavailable': ['warning', 'The HTTP server is unavailable; monitoring continues.'],
   'http-available': ['info', 'The HTTP server is running.'],
   'operator-asked': ['info', 'An operator requested a reload, a drill, a test or a UPS action over HTTP.'],

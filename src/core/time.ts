@@ -31,6 +31,23 @@ export function isReached(due: Instant, now: Instant): boolean {
   return due.bootId === now.bootId ? now.monoMs >= due.monoMs : now.wallMs >= due.wallMs
 }
 
+/** A forward step of the wall clock, which showed `fromMs` just before it. */
+export type ClockStep = { readonly fromMs: number; readonly byMs: number }
+
+/**
+ * Returns how far the wall clock was set forward between two instants, or back if the result is negative. It is 0 across
+ * boots, and below a second, because the two clocks are not read at the same moment.
+ */
+export function measureStepMs(from: Instant, to: Instant): number {
+  const stepMs = to.wallMs - from.wallMs - (to.monoMs - from.monoMs)
+  return from.bootId === to.bootId && Math.abs(stepMs) >= SECOND_MS ? Math.round(stepMs) : 0
+}
+
+/** Moves a wall clock time from before a step by that step, so that a wait that began then does not count it. */
+export function skipStep(wallMs: number, step: ClockStep | undefined): number {
+  return step !== undefined && wallMs <= step.fromMs ? wallMs + step.byMs : wallMs
+}
+
 /**
  * Converts days since 1970 to a date, using Howard Hinnant's civil_from_days algorithm. Code in src/core must not use
  * `Date`.

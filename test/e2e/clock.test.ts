@@ -54,8 +54,8 @@ describe.concurrent('a wall clock that jumps', () => {
     context.onTestFinished(() => daemon.stop())
     await daemon.seesAllUp()
     clock.offsetMs = 3_600_000
-    const anHour = ({ sentence }: Event) => /was suspended for 1 h/.test(sentence)
-    await daemon.reports('watchdog-suspended', anHour)
+    const anHour = ({ sentence }: Event) => /jumped forward by 1 h/.test(sentence)
+    await daemon.reports('clock-jumped', anHour)
     await daemon.seesAllUp()
     clock.offsetMs = -YEARS_MS
     await site.lab.applyAction({ kind: 'hang', host: 'pve1' })

@@ -1,4 +1,5 @@
 import type { HealthFacts } from '../../core/alerts/heartbeats/health-checks.ts'
+import { measureSinceMs } from '../../core/queries/clock-step.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
@@ -22,7 +23,7 @@ export type HealthSources = {
 export function collectHealthFacts(sources: HealthSources): HealthFacts {
   const { state, now, missedProbeRounds, storeOk, status, oldestPendingTimes, drillIntervalMs, drillsEnabledAtMs } =
     sources
-  const toMonoMs = (wallMs: number) => now.monoMs - Math.max(0, now.wallMs - wallMs)
+  const toMonoMs = (wallMs: number) => now.monoMs - Math.max(0, measureSinceMs(sources, wallMs))
   const round = state.liveRound.now
   const { drill } = status
   const last = drill && {

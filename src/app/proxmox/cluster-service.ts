@@ -15,6 +15,7 @@ import { followIdentity } from '../../core/guests/applications/choices.ts'
 import { inferSignWait } from '../../core/guests/life-signs.ts'
 import { describeBlackout } from '../../core/power/blackout.ts'
 import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
+import { findClockStep } from '../../core/queries/clock-step.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isHaLockLossExpected, isMerelyLeased } from '../../core/queries/plan-impact.ts'
 import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
@@ -251,6 +252,7 @@ export class ClusterService {
           mayBeOff: (node) =>
             getPolicyIndex(state().policy).host(this.findHostName(cluster, node) ?? '')?.mayBeOff === true,
           isBooting: (node) => state().liveHosts[this.findHostName(cluster, node) ?? '']?.bootingSince !== undefined,
+          clockStep: findClockStep(state(), this.#deps.clock.now()),
           ignoresJournals: this.#clusters.some(
             ({ settings, features }) => settings.cluster === cluster && !features.includes('journals'),
           ),

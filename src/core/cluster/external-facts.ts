@@ -3,7 +3,7 @@ import type { LastReboots } from '../reboots/types.ts'
 import type { ApplicationReport, RestartOutlook } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { SignWait } from '../state/features/guests.ts'
-import type { Instant } from '../time.ts'
+import type { ClockStep, Instant } from '../time.ts'
 import type { GuestRun, GuestRuns } from './guest-runs.ts'
 import type { ClusterHost } from './host-matching.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
@@ -80,6 +80,8 @@ export type ExternalFacts = {
   readonly findSignWait?: (guestId: string, run: GuestRun | undefined, model: ClusterModel) => SignWait | undefined
   /** When this process began to watch the cluster. */
   readonly watchedSince?: Instant
+  /** The latest forward step of the watchdog's wall clock. */
+  readonly clockStep?: ClockStep
   /** True if `journals` is turned off in the configuration. */
   readonly ignoresJournals?: boolean
   /** The enabled features that stay quiet if the token lacks their privileges. */

@@ -5,6 +5,7 @@ import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
 import { getPresence, getRebootDeadline, isTakenDown } from '../power/presence/presence.ts'
 import { findBootStart } from '../power/presence/record.ts'
+import { findNewClockStep } from '../queries/clock-step.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
@@ -19,22 +20,26 @@ import { findFailedReferenceCarrier, isRoutingInDoubt, REFERENCE_PREFIX } from '
 /** The maximum time that a cluster is expected to take to report that a node has joined or left. */
 const MAX_MEMBERSHIP_LAG_MS = 30_000
 const PEER_CONFLICT_TIMEOUT_MS = 900_000
+const DISCARDED = 'Earlier probe results were discarded, and the startup grace period has restarted.'
 
 /**
- * Discards all probe results if the watchdog process has stalled since the last tick. A stall is detected in two ways.
- * Either the monotonic clock has jumped ahead, or the wall clock has advanced further than the monotonic clock. The
- * second case indicates a system suspend.
+ * Discards all probe results if the watchdog process may have stalled since the last tick. A gap in the monotonic clock
+ * proves a stall. If only the wall clock has jumped ahead, it has probably been set, but the machine may have slept.
  */
 export function discardEvidenceAfterStall(draft: Draft): void {
   const round = getRoundState(draft.state)
   const limit = 2 * draft.state.policy.intervalMs
   const monoGap = draft.now.monoMs - round.lastTickAt.monoMs
-  const wallGap = draft.now.wallMs - round.lastTickAt.wallMs - monoGap
-  if (monoGap > limit || wallGap > limit) {
-    draft.report(
-      'watchdog-suspended',
-      `The watchdog was suspended for ${formatDurationText(Math.max(monoGap, wallGap))}. Earlier probe results were discarded, and the startup grace period has restarted.`,
-    )
+  const step = findNewClockStep(draft.state, draft.now)
+  const isStale = Math.max(monoGap, step?.byMs ?? 0) > limit
+  if (monoGap > limit)
+    draft.report('watchdog-suspended', `The watchdog was suspended for ${formatDurationText(monoGap)}. ${DISCARDED}`)
+  if (step !== undefined) {
+    const jump = `The system clock jumped forward by ${formatDurationText(step.byMs)}.`
+    draft.report('clock-jumped', isStale ? `${jump} ${DISCARDED}` : jump)
+    draft.updateProbeRound({ lastTickAt: draft.now, clockStep: step })
+  }
+  if (isStale) {
     for (const host of draft.state.policy.hosts)
       draft.put('liveHosts', host.name, initialLiveHostState(host.name, draft.now))
     draft.updateProbeRound({
@@ -48,7 +53,7 @@ export function discardEvidenceAfterStall(draft: Draft): void {
   }
   // `lastTickAt` is updated only occasionally, so that most decisions do not change the state. It is still precise
   // enough to detect a process stall of two probe intervals.
-  if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('liveRound', 'now', { ...round, lastTickAt: draft.now })
+  if (monoGap > limit / 40) draft.updateProbeRound({ lastTickAt: draft.now })
 }
 
 /**

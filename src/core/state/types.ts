@@ -2,7 +2,7 @@ import type { AlertFacts, AlertRecord } from '../alert-catalog/built-in-types.ts
 import type { ObservedAlertName } from '../alert-catalog/table.ts'
 import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
-import type { Instant } from '../time.ts'
+import type { ClockStep, Instant } from '../time.ts'
 import type { ApplicationRecord } from './features/applications.ts'
 import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DependencyMap } from './features/dependencies.ts'
@@ -328,6 +328,8 @@ export type ProbeRoundState = {
   readonly startedAt: Instant
   readonly graceFrom: Instant
   readonly lastTickAt: Instant
+  /** The latest forward step of the wall clock. */
+  readonly clockStep?: ClockStep
   readonly referencesAnswer: boolean | undefined
   readonly isolatedSince?: Instant
   /** The failed host on which all reference targets run. It is set only while other evidence shows that the network works. */

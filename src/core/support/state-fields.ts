@@ -554,6 +554,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...keep('routingInDoubtAt', 'storeOk', 'stopping', 'hasUnreadBreadcrumbs'),
     ...keys('failedReferenceCarrier'),
     brokenProbes: PROBE,
+    clockStep: keep('fromMs', 'byMs'),
     storms: ['keep'],
     stormCanary: { ...keep('at'), ...keys('host') },
     pair: PAIR,

@@ -294,7 +294,9 @@ export const restartScenarios: readonly Scenario[] = [
         sim.pause(10 * MINUTE, counted)
         sim.runFor(10 * MINUTE)
         sim.runFor(45 * SECOND)
-        demand(sim, sim.has('watchdog-suspended') && sim.isOn('strip', 0), 'the grace begins again')
+        demand(sim, sim.has('watchdog-suspended') === counted, 'only a gap in the monotonic clock is a stall')
+        demand(sim, sim.has('clock-jumped') !== counted, 'a jump of the wall clock is logged')
+        demand(sim, sim.isOn('strip', 0), 'the grace begins again')
         demandCut(sim, 0, 'and then it counts from the start')
       }
     },

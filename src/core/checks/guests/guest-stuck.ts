@@ -5,6 +5,7 @@ import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { formatGuestName, formatList } from '../../format.ts'
 import { type LifeSign, measurePausesS, type SignWait } from '../../state/features/guests.ts'
+import { skipStep } from '../../time.ts'
 import { type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
@@ -68,7 +69,7 @@ export function findWaitStartMs(guest: GuestModel, context: ClusterContext): num
   const { nowS } = getNodeTimes(context.model, guest.node)
   const failedMs = context.model.at.wallMs - (nowS - (findWait(guest, context)?.sinceS ?? nowS)) * 1000
   const { startedMs = 0 } = context.evidence.guestRuns?.[guest.id] ?? {}
-  return Math.max(failedMs, startedMs + BOOT_GRACE_MS - STUCK_AFTER_MS)
+  return Math.max(failedMs, skipStep(startedMs, context.evidence.clockStep) + BOOT_GRACE_MS - STUCK_AFTER_MS)
 }
 
 export function hasHadTimeToBoot({ row }: GuestModel): boolean {

@@ -6,6 +6,7 @@ import { findLastKillMs } from '../../checks/guests/oom-kills.ts'
 import { isLoss } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
+import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { MINUTE_MS } from '../../time.ts'
 import type { GuestState, ProblemAlert, Site } from '../types.ts'
@@ -47,7 +48,7 @@ export function assessGuestAlert(site: Site, labels: Labels, startsMs: number): 
 function assessKill(site: Site, guest: GuestModel, context: ClusterContext, startsMs: number): GuestStanding {
   const { stoppedMs = 0 } = context.evidence.guestRuns?.[guest.id] ?? {}
   const downMs = Math.max(startsMs, stoppedMs, findLastKillMs(context, guest.id) ?? 0)
-  const sinceKillMs = site.now.wallMs - downMs
+  const sinceKillMs = measureSinceMs(site, downMs)
   if (awaitsSignOfLife(guest, context)) return { guestState: 'returning', downMs }
   if (guest.running && guest.row.uptimeS * 1000 < sinceKillMs + MINUTE_MS) return { guestState: 'back', downMs }
   const { guestState } = assessGuest(site, guest, context)

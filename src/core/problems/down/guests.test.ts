@@ -36,6 +36,17 @@ test.each([
   expect(guestStuck.findProblems(site.getCheckContext())).toHaveLength(minutes < 0 ? 1 : 0)
 })
 
+test('a guest that was started just before a step of the clock still gets its time to boot', () => {
+  const context = awaitGuest({}).getCheckContext()
+  const startedMs = NOW.wallMs - 46 * MINUTE_MS
+  const findStuck = (clockStep) => {
+    const evidence = { ...context.evidence, guestRuns: { 'qemu/100': { node: 'pve1', startedMs } }, clockStep }
+    return guestStuck.findProblems({ ...context, evidence })
+  }
+  expect(findStuck(undefined)).toHaveLength(1)
+  expect(findStuck({ fromMs: startedMs + MINUTE_MS, byMs: 45 * MINUTE_MS })).toEqual([])
+})
+
 test('a pause ends the alert about a stuck guest only if that has not fired yet', () => {
   const context = awaitGuest({ pausedS: NOW_S }).getCheckContext()
   const subject = 'qemu/100'

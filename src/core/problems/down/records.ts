@@ -1,6 +1,7 @@
 import { isRecord } from '../../json.ts'
+import { measureSinceMs } from '../../queries/clock-step.ts'
 import { getPowerSource } from '../../queries/supply.ts'
-import { type Instant, MINUTE_MS } from '../../time.ts'
+import { elapsedMs, type Instant, MINUTE_MS, measureStepMs } from '../../time.ts'
 import type { ProblemAlert, Site } from '../types.ts'
 import { observeGuests } from './guests.ts'
 import { isCutOff, observeHosts } from './hosts.ts'
@@ -20,13 +21,22 @@ export function followDown(site: Site, alerts: readonly ProblemAlert[], before: 
   const known = new Map(before?.records.map((record) => [record.key, bridgeAbsence(record, before.at, site.now)]))
   const isOnBattery = isMainsOff(site)
   const follow = ({ excusedMs = 0, ...seen }: Observation): DownRecord => {
-    const first = known.get(seen.key) ?? { deadlineMs: seen.sinceMs + excusedMs + PATIENCE_MS, woken: [], ...seen }
+    const first = known.get(seen.key) ?? {
+      deadlineMs: findDeadlineMs(site, seen.sinceMs, excusedMs),
+      woken: [],
+      ...seen,
+    }
     const record = { ...first, repair: seen.repair, alerts: seen.alerts, isUnprobed: seen.isUnprobed }
     return setClock(record, isOnBattery || record.isUnprobed || isCutOff(site, record.host), site.now.wallMs)
   }
   const hosts = observeHosts(site, alerts, known).map(follow)
   const guests = observeGuests(site, alerts, known, hosts).map(follow)
   return { at: site.now, records: [...hosts, ...guests, ...observeApplications(alerts).map(follow)] }
+}
+
+/** Returns the first deadline of a failure. It may seem to lie in the future if the machine has booted with an old time. */
+function findDeadlineMs(site: Site, sinceMs: number, excusedMs: number): number {
+  return site.now.wallMs + PATIENCE_MS - Math.max(0, measureSinceMs(site, sinceMs) - excusedMs)
 }
 
 /** Applications have waiting times of their own. Their alert fires once those are over and no restart is left to try. */
@@ -48,15 +58,20 @@ function setClock(record: DownRecord, isPaused: boolean, nowMs: number): DownRec
   if (isOverdue(record, nowMs)) return record
   if (isPaused) return { ...record, pausedMs: pausedMs ?? nowMs }
   if (pausedMs === undefined) return record
-  return { ...record, pausedMs: undefined, deadlineMs: deadlineMs + Math.max(0, nowMs - pausedMs) }
+  return { ...record, pausedMs: undefined, deadlineMs: deadlineMs + nowMs - pausedMs }
 }
 
-/** If the watchdog's own machine has booted since `at`, the time in between is taken for a blackout. */
+/**
+ * Carries a record from `at` to `now`. If the watchdog's own machine has booted, the time in between is taken for a
+ * blackout. If the wall clock was set, in either direction, the record keeps the time that it had left.
+ */
 function bridgeAbsence(record: DownRecord, at: Instant, now: Instant): DownRecord {
-  if (!isClockRunning(record, at.wallMs)) return record
+  if (record.pausedMs !== undefined) return record
+  if (isOverdue(record, at.wallMs)) return { ...record, deadlineMs: Math.min(record.deadlineMs, now.wallMs) }
   if (at.bootId !== now.bootId) return { ...record, pausedMs: at.wallMs }
-  if (now.wallMs - at.wallMs < FIRST_POLLS_MS) return record
-  return { ...record, deadlineMs: Math.max(record.deadlineMs, now.wallMs + FIRST_POLLS_MS) }
+  const deadlineMs = record.deadlineMs + measureStepMs(at, now)
+  if (elapsedMs(at, now) < FIRST_POLLS_MS) return { ...record, deadlineMs }
+  return { ...record, deadlineMs: Math.max(deadlineMs, now.wallMs + FIRST_POLLS_MS) }
 }
 
 /** If another UPS has mains power, a breaker has probably tripped, which does not end by itself. */
@@ -76,7 +91,7 @@ export function isClockRunning(record: DownRecord, nowMs: number): boolean {
 export function isWorthStoring({ at, records }: DownList, stored: DownList | undefined): boolean {
   if (stored === undefined) return records.length > 0
   if (JSON.stringify(records) !== JSON.stringify(stored.records)) return true
-  const isOld = Math.abs(at.wallMs - stored.at.wallMs) >= SAVE_INTERVAL_MS
+  const isOld = at.bootId !== stored.at.bootId || elapsedMs(stored.at, at) >= SAVE_INTERVAL_MS
   return isOld && records.some((record) => isClockRunning(record, stored.at.wallMs))
 }
 

@@ -18,7 +18,7 @@ export type DownRecord = {
   readonly repair: 'expected' | 'none'
   /** The fingerprints of the firing alerts that report it. */
   readonly alerts: readonly string[]
-  /** When it has been down for too long. Only the time in which its clock was paused moves this. */
+  /** When it has been down for too long. Only a pause of its clock or a step of the wall clock moves this. */
   readonly deadlineMs: number
   /** Since when its clock has been paused. */
   readonly pausedMs?: number

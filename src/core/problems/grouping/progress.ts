@@ -1,4 +1,5 @@
 import { isAlive } from '../../power/presence/presence.ts'
+import { measureSinceMs } from '../../queries/clock-step.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { findGuestsDownMs, reportsStoppedGuest } from '../down/guest-alerts.ts'
 import type { ProblemAlert } from '../types.ts'
@@ -16,9 +17,11 @@ import { asOutage, type Cause, type Downtime, isOutage, type ProblemContext, typ
 /** A failure still explains new alerts for this long after everything has come back. */
 const AFTERMATH_MS = 2 * MINUTE_MS
 
-function isFailureRecent({ now }: ProblemContext, { cause, downtime, goneMs = now.wallMs }: ProblemRecord): boolean {
+function isFailureRecent(site: ProblemContext, record: ProblemRecord): boolean {
+  const { now } = site
+  const { cause, downtime, goneMs = now.wallMs } = record
   const endedMs = Math.max(goneMs, downtime === undefined ? 0 : (downtime.endedMs ?? now.wallMs))
-  return (isOutage(cause) || cause.kind === 'power') && now.wallMs - endedMs < AFTERMATH_MS
+  return (isOutage(cause) || cause.kind === 'power') && measureSinceMs(site, endedMs) < AFTERMATH_MS
 }
 
 /** Finds the cause of a new alert. Many alerts fire late, so the causes that have just cleared count too. */

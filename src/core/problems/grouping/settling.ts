@@ -1,5 +1,6 @@
 import { awaitsSignOfLife, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
 import { shouldRun } from '../../cluster/guest-state.ts'
+import { measureSinceMs } from '../../queries/clock-step.ts'
 import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { isOverdue, PATIENCE_MS } from '../down/records.ts'
 import { findClusterModel } from '../down/site.ts'
@@ -26,7 +27,7 @@ export function isAwaitingGuests(
   firing: readonly string[] = [],
 ): boolean {
   const { cause, goneMs = site.now.wallMs } = record
-  const waitedMs = site.now.wallMs - goneMs
+  const waitedMs = measureSinceMs(site, goneMs)
   const isHostDown =
     asOutage(cause)?.bootedMs === undefined &&
     cause.hosts?.some((host) => site.state.liveHosts[host]?.verdict === 'down')

@@ -3,6 +3,7 @@ import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
 import { formatCount, limitLines } from '../../format.ts'
+import { skipStep } from '../../time.ts'
 import { isClockRunning, PATIENCE_MS } from '../down/records.ts'
 import {
   foldGuestSentences,
@@ -122,13 +123,13 @@ export function buildProblemText(context: MessageContext): ProblemText {
 }
 
 /** Says by when a failure that is being handled will need the owner after all. */
-function describeHandling({ cause, down, formatTime, nowMs }: MessageContext): string {
+function describeHandling({ cause, down, formatTime, nowMs, clockStep }: MessageContext): string {
   if (cause.kind === 'power' && cause.mayFallSilent)
     return 'Being handled: the site should come back after mains returns. If it does not, you may get no message.'
   const deadlinesMs = down.filter((record) => isClockRunning(record, nowMs)).map(({ deadlineMs }) => deadlineMs)
   // A host gets its record only once its failure is confirmed.
   if (down.length === 0 && isOutage(cause) && !cause.hasEnded && cause.downMs !== undefined)
-    deadlinesMs.push(cause.downMs + PATIENCE_MS)
+    deadlinesMs.push(skipStep(cause.downMs, clockStep) + PATIENCE_MS)
   if (deadlinesMs.length > 0)
     return `Being handled: you are needed only if this is not over ${formatTime(Math.min(...deadlinesMs))}.`
   if (down.every(({ isUnprobed }) => isUnprobed) && !(cause.kind === 'power' && cause.isHandled)) return ''

@@ -1,5 +1,5 @@
 import { highestSeverity } from '../../alert-catalog/severity.ts'
-import { MINUTE_MS } from '../../time.ts'
+import { MINUTE_MS, skipStep } from '../../time.ts'
 import { reportsStoppedGuest } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
@@ -112,7 +112,7 @@ export function listMainsBackKeys(context: MessageContext): readonly string[] {
   const { record, cause, members, nowMs } = context
   const isBack = cause.kind === 'power' && cause.planned
   // If mains has flapped, its alert holds the summary up.
-  const isSummaryLate = nowMs - (record.goneMs ?? nowMs) >= MAINS_BACK_DELAY_MS
+  const isSummaryLate = nowMs - skipStep(record.goneMs ?? nowMs, context.clockStep) >= MAINS_BACK_DELAY_MS
   return isBack && members.length > 0 && (isSummaryLate || !isUneventful(context))
     ? [`mains-back-${record.failures ?? 0}`]
     : []
@@ -129,7 +129,8 @@ export function isMainsNewsDue(context: MessageContext, posted: readonly string[
     const lastNews = posted.findLast((key) => key.startsWith('mains-back-') || key.startsWith('failure-'))
     return members.length > 0 && lastNews?.startsWith('mains-back-') === true
   }
-  const hasLasted = !record.failures || nowMs - (cause.improvedMs ?? 0) >= MAINS_BACK_DELAY_MS
+  const hasLasted =
+    !record.failures || nowMs - skipStep(cause.improvedMs ?? 0, context.clockStep) >= MAINS_BACK_DELAY_MS
   return hasLasted && listMainsBackKeys(context).some((key) => !posted.includes(key))
 }
 

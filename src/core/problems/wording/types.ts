@@ -1,4 +1,5 @@
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
+import type { ClockStep } from '../../time.ts'
 import type { ProblemRecord } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import type { TimeFormatter } from '../types.ts'
@@ -8,6 +9,7 @@ export type MessageContext = Situation & {
   /** The number of alerts inhibited by this problem's alerts. */
   readonly inhibitedCount: number
   readonly formatTime: TimeFormatter
+  readonly clockStep?: ClockStep
 }
 
 /** The text of a message about a problem. */

@@ -129,7 +129,9 @@ export function recordBatteryUsage(editor: OutageEditor): void {
 
 function confirmSupply({ now }: OutageEditor, usage: OutageBatteryUsage): OutageBatteryUsage {
   const gapMs = elapsedMs(usage.confirmedAt ?? now, now)
-  const unwatchedMs = gapMs > MAX_READING_GAP_MS ? (usage.unwatchedMs ?? 0) + gapMs : usage.unwatchedMs
+  // A machine that has booted with an old time makes any gap look short.
+  const hasBooted = (usage.confirmedAt ?? now).bootId !== now.bootId
+  const unwatchedMs = gapMs > MAX_READING_GAP_MS || hasBooted ? (usage.unwatchedMs ?? 0) + gapMs : usage.unwatchedMs
   return { ...usage, confirmedAt: usage.since && now, unwatchedMs }
 }
 

@@ -9,6 +9,8 @@ import { toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { asOutage, isOutage } from '../../../core/problems/grouping/types.ts'
 import { listNeeds } from '../../../core/problems/loudness/status.ts'
+import type { Site } from '../../../core/problems/types.ts'
+import { findClockStep, measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { getRoundState } from '../../../core/state/initial.ts'
 import { listAlertRecords } from '../../../core/state/rows.ts'
 import { elapsedMs } from '../../../core/time.ts'
@@ -110,20 +112,26 @@ export function isAwaitingOutcome(
   const isDelayed = listBacklog(tx, channel).length > 0
   const isQuietReboot = cause.bootedMs !== undefined && mayWait
   if (!isDelayed && !isQuietReboot) return false
-  const { state, now } = site
+  const { state } = site
   const { hosts = [] } = cause
-  if (hosts.some((host) => Object.keys(state.liveHosts[host]?.latest ?? {}).length === 0))
-    return elapsedMs(getRoundState(state).startedAt, now) < MAX_FIRST_PROBE_WAIT_MS
-  if (goneMs === undefined || tx.nowMs - goneMs >= MAX_SUMMARY_WAIT_MS) return false
+  if (hosts.some((host) => Object.keys(state.liveHosts[host]?.latest ?? {}).length === 0)) return isAwaitingProbes(site)
+  if (goneMs === undefined || measureSinceMs(site, goneMs) >= MAX_SUMMARY_WAIT_MS) return false
   if ((getChannelRecord(record, channel)?.postedMs ?? 0) > 0) return false
   // A host that keeps failing may take the connection down again before there is a summary.
   const isBack = (host: string) =>
     (cause.bootedMs !== undefined || state.liveHosts[host]?.verdict === 'up') &&
     state.hosts[host]?.outage?.relapsedAt === undefined
   // A guest that became overdue while no message could leave may be seconds from its first sign of life.
-  const hasJustReturned = isDelayed && tx.nowMs - goneMs < MIN_WAIT_MS
+  const hasJustReturned = isDelayed && measureSinceMs(site, goneMs) < MIN_WAIT_MS
   const isNeeded = listNeeds(loadSituation(tx, record)).some(({ kind }) => kind !== 'overdue' || !hasJustReturned)
   return (hosts.length > 0 || cause.origin === 'network') && hosts.every(isBack) && !isNeeded
+}
+
+/** There are no probe results just after a start, or after a step of the clock has discarded them. */
+function isAwaitingProbes({ state, now }: Site): boolean {
+  const step = findClockStep(state, now)
+  const sinceStepMs = step === undefined ? Number.POSITIVE_INFINITY : now.wallMs - step.fromMs - step.byMs
+  return Math.min(elapsedMs(getRoundState(state).startedAt, now), sinceStepMs) < MAX_FIRST_PROBE_WAIT_MS
 }
 
 /**

@@ -12,6 +12,7 @@ import { getStatus } from '../../../core/problems/loudness/status.ts'
 import { isPostDeferred, nextProblemMessage, recordSentMessage } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/posting/types.ts'
+import { findClockStep } from '../../../core/queries/clock-step.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { listDown, markWoken } from './down-list.ts'
 import { getProblemRecord, saveChannelRecord } from './records.ts'
@@ -118,6 +119,7 @@ export function buildNextProblemMessage(
   const listedInhibitedCount = allMembers.filter(
     ({ alert }) => alert.status === 'firing' && alert.muted?.by === 'inhibition',
   ).length
+  const site = setup.site?.()
   return nextProblemMessage({
     ...loadSituation(tx, record, members),
     record,
@@ -134,7 +136,8 @@ export function buildNextProblemMessage(
     inhibitedCount: inhibited - listedInhibitedCount,
     remindEveryMs: setup.policy.remindEveryMs,
     ringMode: getRingMode(setup.policy),
-    formatTime: setup.site?.().formatTime ?? formatUtcTime,
+    formatTime: site?.formatTime ?? formatUtcTime,
+    clockStep: site && findClockStep(site.state, site.now),
   })
 }
 

@@ -7,6 +7,7 @@ import type { ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { isAwaitingGuests } from '../../../core/problems/grouping/settling.ts'
 import { isOutage, listParts, type ProblemContext } from '../../../core/problems/grouping/types.ts'
 import { buildResolutionSummary } from '../../../core/problems/wording/resolution.ts'
+import { measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { HOUR_MS } from '../../../core/time.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
 import { queueUpdate } from '../grouping/notifications.ts'
@@ -169,7 +170,7 @@ function closeIfSettled(
   if (firing.some(({ alert }) => alert.isLingering)) return record
   // Also wait while the inbox is not empty, because it may hold alerts that were raised when the root cause cleared.
   const isUnsettled = firing.length > 0 || tx.rows.inbox(1).length > 0
-  const waitedMs = tx.nowMs - Math.max(goneMs, downtime?.endedMs ?? 0)
+  const waitedMs = measureSinceMs(site, Math.max(goneMs, downtime?.endedMs ?? 0))
   if (isUnsettled && waitedMs < DEPENDENT_ALERT_GRACE_MS) return record
   const fingerprints = firing.map(({ alert }) => alert.fingerprint)
   if (isAwaitingGuests(site, record, loadSituation(tx, record, members).down, fingerprints)) return record
