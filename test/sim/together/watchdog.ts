@@ -49,6 +49,8 @@ export class Watchdog {
   isDiskFull = false
   /** Unset by default, because a recorder writes its files in real time. */
   createRecorder?: (stateDirectory: string) => Recorder
+  /** Called when the machine or guest starts or stops. */
+  onMachineChange?: (isOn: boolean) => void
   /** The time at which the running process started. */
   startedAtMs = 0
   readonly machine: Machine
@@ -132,6 +134,7 @@ export class Watchdog {
     if (isOn === this.#isMachineOn) return
     this.#isMachineOn = isOn
     this.#site.note(`WORLD the machine of the watchdog ${isOn ? 'starts' : 'stops'}`)
+    this.onMachineChange?.(isOn)
     if (isOn) {
       this.kill(home.bootMs)
       return this.machine.reboot()

@@ -2,6 +2,7 @@ import { type Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Refusal, Site } from '../site.ts'
 import { buildLayout } from './build.ts'
 import { Chronicle } from './chronicle.ts'
+import { removeClockBatteries } from './clock-battery.ts'
 import { describeEpisode } from './episodes.ts'
 import { findException } from './exceptions.ts'
 import { Faults } from './faults.ts'
@@ -71,6 +72,7 @@ export async function playStory(
     for (const guest of site.cluster.guests) if (!guest.running) chronicle.noteStop(guest, true)
     site.observer = judge
     replaceMachine(site, spec)
+    removeClockBatteries(site, spec)
     connectChannels(site, audience)
     startNut(site, spec)
     if (spec.runtime === 'missing') hideRuntime(site)
