@@ -45,7 +45,7 @@ async function start(policy: Partial<AlertPolicy> = {}, options: AlertHarnessOpt
   clock.wallClockOffsetMs = NOON.wallMs - clock.now().wallMs
   const bench = new AlertHarness({
     clock,
-    site: () => ({ state, now: { ...NOON, wallMs: clock.now().wallMs }, clusters: [] }),
+    site: () => ({ state, now: ahead(clock.now().wallMs - NOON.wallMs), clusters: [] }),
     policy: {
       channels: ['chat', 'mail'].map((name) => channelPolicy(name)),
       receivers: [receiverPolicy('all', { chain: [['chat', 'mail']] })],

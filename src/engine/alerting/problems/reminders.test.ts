@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import { NOON } from '../../../../test/faces/clock.ts'
+import { ahead, NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../../test/faces/situation.ts'
 import { AlertHarness, SkewableClock } from '../../../../test/support/engine/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, receiverPolicy } from '../../../../test/support/engine/alert-samples.ts'
@@ -36,7 +36,7 @@ async function start(update: AlertUpdate, policy: Partial<AlertPolicy>, store?: 
   clock.wallClockOffsetMs = NOON.wallMs + hours * HOUR - clock.now().wallMs
   bench = new AlertHarness({
     ...{ clock, store },
-    site: () => ({ state, now: { ...NOON, wallMs: clock.now().wallMs }, clusters: [] }),
+    site: () => ({ state, now: ahead(clock.now().wallMs - NOON.wallMs), clusters: [] }),
     policy: {
       channels: ['chat', 'program', 'siren'].map((channel) => channelPolicy(channel)),
       receivers: [
