@@ -9,6 +9,7 @@ import { toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { asOutage, isOutage } from '../../../core/problems/grouping/types.ts'
 import { listNeeds } from '../../../core/problems/loudness/status.ts'
+import type { ProblemMessage } from '../../../core/problems/posting/types.ts'
 import type { Site } from '../../../core/problems/types.ts'
 import { findClockStep, measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { getRoundState } from '../../../core/state/initial.ts'
@@ -144,6 +145,32 @@ export function isAwaitingNetwork(tx: AlertTransaction, { cause }: ProblemRecord
   if (site === undefined || getRoundState(site.state).isolatedSince === undefined) return false
   const attempts = tx.rows.listQueuedDeliveries(channel, MAX_DELIVERIES).reduce((sum, each) => sum + each.attempts, 0)
   return attempts > 1 && (tx.nowMs - cause.sinceMs) % NETWORK_RETRY_MS < NETWORK_RETRY_MS - MIN_WAIT_MS
+}
+
+/**
+ * A ring about the loss of the network that gets through may only show that the network is back. It is therefore first
+ * posted silently, and rings only if the probes still fail after that. Returns the message to send, or `wait`.
+ */
+export function confirmNetworkRing(
+  { setup, nowMs }: AlertTransaction,
+  record: ProblemRecord,
+  channel: string,
+  message: ProblemMessage,
+): ProblemMessage | 'wait' {
+  const { text, sendOptions } = message
+  const { rings = [] } = sendOptions
+  const isOnlyNetwork = rings.length > 0 && rings.every(({ kind }) => kind === 'interruption' || kind === 'repeats')
+  const site = isOnlyNetwork && asOutage(record.cause)?.origin === 'network' ? setup.site?.() : undefined
+  const isolatedSince = site && getRoundState(site.state).isolatedSince
+  if (site === undefined || isolatedSince === undefined || setup.channel(channel)?.local) return message
+  const sincePostMs = Math.abs(nowMs - (getChannelRecord(record, channel)?.postedMs ?? 0))
+  const hasPosted = sincePostMs < elapsedMs(isolatedSince, site.now)
+  if (hasPosted) return sincePostMs < 2 * site.state.policy.intervalMs ? 'wait' : message
+  return {
+    ...message,
+    text: { ...text, severity: 'warning', isSilent: true },
+    sendOptions: { ...sendOptions, severity: 'warning', rings: [], covers: [] },
+  }
 }
 
 /** Returns a channel's queued deliveries, if they have been held up. */

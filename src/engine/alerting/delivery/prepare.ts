@@ -43,6 +43,7 @@ import { advanceProblem } from '../problems/tracker.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import {
   type CatchUp,
+  confirmNetworkRing,
   describeOwnAlert,
   findCatchUp,
   isAwaitingConnectionAlerts,
@@ -185,7 +186,9 @@ function prepareProblemMessage(
     addTimelineEntries(tx, listCoveredIncidents(grouped, members), [{ kind: 'sent', sentence }])
     return completeUnsent(tx, delivery, events.length > 0 ? 'merged' : 'dropped')
   }
-  const { sendOptions, text } = next
+  const confirmed = confirmNetworkRing(tx, record, channel, next)
+  if (confirmed === 'wait') return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
+  const { sendOptions, text } = confirmed
   const late = sendOptions.how === 'post' ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
   const times = { startsMs: record.cause.sinceMs, endsMs: record.ending?.atMs, nowMs: tx.nowMs }
   const lines = formatLines(tx, text.lines)

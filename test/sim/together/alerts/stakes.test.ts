@@ -132,13 +132,22 @@ test('a lost internet connection during which a drill fails does not ring afterw
   expect(posts().at(-1).text).toContain('RESOLVED')
 })
 
-test('the third loss of the network in a day gets a warning once it is over, and no ring', async () => {
-  const { act, wait, titles } = await open()
-  for (let count = 0; count < 3; count += 1) {
+test('a router that restarts three times in a day gets a warning afterwards, and never a ring', async () => {
+  const { act, wait, posts } = await open()
+  // The first two return between two rounds, just before a message is tried.
+  for (const minutes of [2, 2, 3]) {
     act('gateway-down')
-    await wait(2)
+    await wait(minutes)
     act('gateway-up')
-    await wait(4)
+    await wait(7 - minutes)
   }
-  expect(titles().map((title) => title.split(' ')[0])).toEqual(['RESOLVED', 'RESOLVED', 'WARNING'])
+  const sounding = posts().filter(({ message }) => !message.isSilent)
+  expect(sounding.map(({ text }) => text)).toEqual([expect.stringMatching(/^\S+ WARNING.*failure number 3/s)])
+})
+
+test('a watchdog that has lost its references, but can still post, rings a minute after a silent post', async () => {
+  const { site, wait, titles } = await open()
+  site.network.hiddenFromFirstWatchdog.add(site.surroundings.gateway)
+  await wait(4)
+  expect(titles()).toEqual(['WARNING', 'CRITICAL'].map((label) => `${label} The watchdog has lost its network`))
 })
