@@ -1,6 +1,7 @@
 import { getDependencies, listLostServices, listServices } from '../../dependencies/queries.ts'
 import { MAX_STOP_DURATION_MS } from '../../power/presence/presence.ts'
 import { activeUpdateRun, currentHost } from '../../queries/active-update.ts'
+import { measureSinceMs } from '../../queries/clock-step.ts'
 import { hostsShutDownByPlan } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { getRoundState } from '../../state/initial.ts'
@@ -71,7 +72,7 @@ function examineHost(site: Site, host: HostPolicy, knownMs: number | undefined):
 /** The clock of a reboot starts when its services stop, which can be minutes before the probes call the host wedged. */
 function measureHeadStartMs(site: Site, { liveHost, sinceMs }: HostFailure): number {
   const rebootMs = measureRebootMs(site, liveHost) ?? Infinity
-  return rebootMs < MAX_STOP_DURATION_MS ? Math.max(0, rebootMs + RING_DELAY_MS - (site.now.wallMs - sinceMs)) : 0
+  return rebootMs < MAX_STOP_DURATION_MS ? Math.max(0, rebootMs + RING_DELAY_MS - measureSinceMs(site, sinceMs)) : 0
 }
 
 const isWork = (standing: HostStanding | undefined) =>
