@@ -150,8 +150,10 @@ export class AlertPath implements Alerting {
       },
       onOutcome: (channel, outcome) => {
         if (!outcome.ok && deps.lacksAddress?.(channel.name)) return
+        const wasDown = this.#uplink.isDown
         const observation = this.#uplink.recordAttempt(channel, outcome, clock.now().monoMs)
         if (observation !== undefined) observe(observation)
+        if (wasDown && !this.#uplink.isDown) this.#drills.repeatNow()
       },
       removedChannels: this.#removedChannels,
       onChannelRemoved: () => this.#dispatcher.wake(),

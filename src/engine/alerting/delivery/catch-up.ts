@@ -147,6 +147,16 @@ export function isAwaitingNetwork(tx: AlertTransaction, { cause }: ProblemRecord
   return attempts > 1 && (tx.nowMs - cause.sinceMs) % NETWORK_RETRY_MS < NETWORK_RETRY_MS - MIN_WAIT_MS
 }
 
+/** A drill that has failed for lack of an internet connection is repeated once that is back. Its message waits for that. */
+export function isAwaitingRepeatedDrill(
+  { setup }: AlertTransaction,
+  { cause }: ProblemRecord,
+  channel: string,
+): boolean {
+  if (cause.labels?.alertname !== 'WatchdogDrillFailed' || setup.channel(channel)?.local) return false
+  return setup.site?.().state.alerts['WatchdogUplinkDown/']?.state === 'firing'
+}
+
 /**
  * A ring about the loss of the network that gets through may only show that the network is back. It is therefore first
  * posted silently, and rings only if the probes still fail after that. Returns the message to send, or `wait`.

@@ -49,6 +49,7 @@ import {
   isAwaitingConnectionAlerts,
   isAwaitingNetwork,
   isAwaitingOutcome,
+  isAwaitingRepeatedDrill,
 } from './catch-up.ts'
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
@@ -170,7 +171,8 @@ function prepareProblemMessage(
   const members = loadProblemMembers(tx, record)
   const next = buildNextProblemMessage(tx, record, members, channel, events)
   const mayWait = next?.mayWait === true
-  if (isAwaitingOutcome(tx, record, channel, mayWait) || (mayWait && isAwaitingNetwork(tx, record, channel)))
+  const isAwaitingConnection = isAwaitingNetwork(tx, record, channel) || isAwaitingRepeatedDrill(tx, record, channel)
+  if (isAwaitingOutcome(tx, record, channel, mayWait) || (mayWait && isAwaitingConnection))
     return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
   const leadMember = members.find(({ incident }) => incident.id === next?.text.primaryIncidentId) ?? members[0]
   // The problem's tracker sends such a post later, as the problem then stands.

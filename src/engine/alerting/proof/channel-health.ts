@@ -106,6 +106,10 @@ export class UplinkMonitor {
    */
   #down: boolean | undefined
 
+  get isDown(): boolean {
+    return this.#down === true
+  }
+
   /** Records the result of a delivery attempt. Returns an observation to report if the uplink's state has changed. */
   recordAttempt(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertingObservation | undefined {
     if (channel.local) return undefined

@@ -98,6 +98,12 @@ export class DrillRunner {
     return this.#running
   }
 
+  /** Repeats a failed drill without waiting for its hour, because the reason for the failure may have gone. */
+  repeatNow(): void {
+    this.#storedState = { ...this.#storedState, repeatMs: undefined }
+    this.#sleeper.wake()
+  }
+
   /** Sends a test message. Unlike a drill, it is tried only once and its result is not stored. */
   async test(channel: string | undefined, options: ChannelTestOptions = {}): Promise<readonly ChannelTestResult[]> {
     return Promise.all(this.#channels(channel).map((name) => this.#testChannel(name, options)))

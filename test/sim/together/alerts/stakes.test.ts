@@ -120,16 +120,16 @@ test('a RAID rings for each member that it loses', async () => {
   expect(posts().map(({ text }) => /CRITICAL.*has lost (\w+) member/s.exec(text)?.[1])).toEqual(['a', '2'])
 })
 
-test('a lost internet connection during which a drill fails does not ring afterwards, and its account is silent', async () => {
+test('a lost internet connection in which a drill fails makes no sound afterwards, and the drill is repeated at once', async () => {
   const { site, wait, posts } = await open()
   site.network.isInternetDown = true
   void site.ask('a drill', (daemon) => daemon.alerting.drill(undefined))
   await wait(20)
   site.network.isInternetDown = false
   await wait(6)
-  const sounding = posts().filter(({ message }) => !message.isSilent)
-  expect(sounding.map(({ text }) => text.split('\n')[0])).toEqual(['⚠️ WARNING The alert delivery drill failed'])
-  expect(posts().at(-1).text).toContain('RESOLVED')
+  expect(posts().filter(({ message }) => !message.isSilent)).toEqual([])
+  expect(posts().map(({ text }) => text)).toContainEqual(expect.stringContaining('The drill passed'))
+  expect(site.watchdog.daemon.checkHealth().reasons).toEqual([])
 })
 
 test('a router that restarts three times in a day gets a warning afterwards, and never a ring', async () => {
