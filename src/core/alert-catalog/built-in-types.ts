@@ -158,7 +158,7 @@ export type AlertFacts = {
   readonly applicationIds?: readonly string[]
   /** True if availability is at stake, whatever the alert declares. */
   readonly isDisruptive?: boolean
-  /** The fraction of the space that is free. A firing alert keeps the value with which it was last reported. */
+  /** The fraction of the space that is free. A firing alert keeps the value from which the next halving counts. */
   readonly freeRatio?: number
   /** The number of disks that a pool or an array has lost. */
   readonly failedMembers?: number

@@ -4,6 +4,8 @@ import type { AlertFacts } from './built-in-types.ts'
 
 /** Nothing is reported any more once so little space is left. */
 const MIN_FREE_RATIO = 0.01
+/** Free space that grows by this factor has been tidied up. Less may be the daily cycle of backups and pruning. */
+const TIDIED_FACTOR = 4
 
 /** Returns the facts of a finding about space. The ratio is rounded, so that a disk at 99 % has exactly 1 % left. */
 export function describeFreeSpace(usedRatio: number): AlertFacts {
@@ -22,7 +24,8 @@ function hasHalved({ freeRatio: before = 0 }: AlertFacts, { freeRatio: now = 1 }
 /** Returns the facts of a firing alert that a finding changes, or undefined if there are none. */
 export function findGravityChange(stored: AlertFacts = {}, found: AlertFacts = {}): AlertFacts | undefined {
   const { isDisruptive = stored.isDisruptive, failedMembers = stored.failedMembers } = found
-  const freeRatio = stored.freeRatio === undefined || hasHalved(stored, found) ? found.freeRatio : stored.freeRatio
+  const isTidied = (found.freeRatio ?? 0) > TIDIED_FACTOR * (stored.freeRatio ?? -1)
+  const freeRatio = isTidied || hasHalved(stored, found) ? found.freeRatio : stored.freeRatio
   const isSame =
     isDisruptive === stored.isDisruptive && failedMembers === stored.failedMembers && freeRatio === stored.freeRatio
   return isSame ? undefined : { isDisruptive, failedMembers, freeRatio }

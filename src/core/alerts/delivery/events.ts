@@ -120,13 +120,15 @@ export function findMessageToEdit(
 /**
  * What distinguishes an event from others of its kind. It is a part of the key, so that every release can read it.
  * - `ring`: a problem needs the owner, although no alert has changed.
+ * - `late`: a post that was held back is due.
  * - `worse`: an alert has become worse, although its severity is the same.
  * - `routine`: a reminder that people get only if they have not heard of its alert for a while.
  */
-export type EventTag = 'ring' | 'worse' | 'routine'
+export type EventTag = 'ring' | 'late' | 'worse' | 'routine'
 
 export const tagEvent = (event: AlertEvent, tag: EventTag): AlertEvent => ({ ...event, key: `${tag}:${event.key}` })
 export const hasTag = ({ key }: AlertEvent, tag: EventTag) => key.startsWith(`${tag}:`)
 
 /** Programs follow the alerts themselves, and get no event for which no alert has changed. */
-export const isOnlyForPeople = (event: AlertEvent) => hasTag(event, 'ring') || hasTag(event, 'worse')
+export const isOnlyForPeople = (event: AlertEvent) =>
+  (['ring', 'late', 'worse'] as const).some((tag) => hasTag(event, tag))

@@ -1,6 +1,6 @@
 import type { ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import { MINUTE } from '../../checks/frame/check.ts'
-import { getDependencies, isAt, listServices } from '../../dependencies/queries.ts'
+import { describeProvider, getDependencies, isAt, listServices } from '../../dependencies/queries.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
 import { getConflictRemedy, listOutletConflicts, type OutletConflict } from '../../power/outlet-conflicts.ts'
 import { describeTurnOffCause } from '../../power/outlet-faults.ts'
@@ -178,7 +178,7 @@ export const DEVICE_ALERTS = {
     }),
     summary: (_context, device) => `The power device ${device} is not responding`,
     describe: (context, device) =>
-      `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed. Its address may have changed: look it up in your router, and reserve it there.`,
+      `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed. ${suggestCauseOfAbsence(context, device)}`,
     describeResolution(context, device) {
       const liveState = context.state.liveDevices[device]
       if (liveState?.reachable === true) return `${device} is responding again.`
@@ -357,6 +357,14 @@ function isHubStoppedByUpdate({ state, now }: AlertContext, device: string): boo
           handling !== 'stay' && hub?.providers.some((provider) => isAt(provider, { cluster, guest })),
       ),
   )
+}
+
+function suggestCauseOfAbsence({ state }: AlertContext, device: string): string {
+  const hub = listServices(getDependencies(state), 'power-device').find(({ name }) => name === device)
+  const stopped = hub?.providers.find(({ guest }) => guest?.isStopped)
+  return stopped === undefined
+    ? 'Its address may have changed: look it up in your router, and reserve it there.'
+    : `Its hub is ${describeProvider(stopped)}, which is stopped.`
 }
 
 function lastDeviceErrorMessage({ state }: AlertContext, device: string): string {

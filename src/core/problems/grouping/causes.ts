@@ -247,9 +247,12 @@ function buildCauseMatcher(
     case 'provider': {
       const providers = listProviders(site, labels)
       // The owner may not expect a service to stop with a host that they shut down, except for these.
-      const isObvious = ['qdevice', 'gateway'].includes(findCorrelationRule(labels.alertname)?.service ?? '')
+      // The addresses that the watchdog remembers bridge the reboot of a name server's node.
+      const { service = '' } = findCorrelationRule(labels.alertname) ?? {}
+      const isObvious = ({ due }: Cause) =>
+        ['qdevice', 'gateway'].includes(service) || (service === 'name-server' && due?.what === 'back')
       return (cause) =>
-        (isObvious ? cause.kind !== 'unknown' : isOutage(cause) || ['power', 'update'].includes(cause.kind)) &&
+        (isObvious(cause) ? cause.kind !== 'unknown' : isOutage(cause) || ['power', 'update'].includes(cause.kind)) &&
         providers.some(
           ({ host = '', guest }) => getCauseHostSet(cause).has(host) || (cause.kind === 'power' && guest?.isStopped),
         )

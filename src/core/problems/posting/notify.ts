@@ -29,12 +29,13 @@ type Outgoing = Omit<ProblemMessage, 'mayWait' | 'isUnhurried'>
 
 /** Returns the next message to send to the channel, or undefined if the channel is up to date. */
 export function nextProblemMessage(whole: NotificationContext): ProblemMessage | undefined {
-  const { record, events, ringMode } = whole
-  const context = ringMode.weighsStakes ? { ...whole, members: withoutBriefAbsences(whole) } : whole
+  const { record, events, ringMode, precedesProgram } = whole
+  const context = ringMode.weighsStakes && !precedesProgram ? { ...whole, members: withoutBriefAbsences(whole) } : whole
   if (context.members.length === 0 && whole.members.length > 0) return undefined
   const message = record.ending === undefined ? buildOpenMessage(context) : buildFinalMessage(context, record.ending)
   const isUnhurried = ringMode.weighsStakes && record.ending === undefined && !isAvailabilityAtStake(context)
-  return message && { ...message, mayWait: ringMode.mayBeSilent || events.length === 0, isUnhurried }
+  const mayWait = events.length === 0 || (ringMode.mayBeSilent && !(isUnhurried && precedesProgram))
+  return message && { ...message, mayWait, isUnhurried }
 }
 
 /**

@@ -19,6 +19,7 @@ import {
   listRelapseKeys,
   listSignificantChangeKeys,
   toAlertKey,
+  withWorsenings,
 } from '../wording/news.ts'
 import { toProblem } from '../wording/problem.ts'
 import type { ProblemText } from '../wording/types.ts'
@@ -86,12 +87,12 @@ function decideByNeed(context: NotificationContext): PostDecision {
     cause.mayBeIntended && !isNeeded
       ? isDayOld && !news.includes('day') && members.length > 0 && !built.acknowledgedBy
       : isReminderDue(context)
-  const quietText = { ...built, isReminder, severity: WHEN_NEEDED.lower(built.severity) }
+  const worsened = listWorsenedAlerts(context)
+  const quietText = { ...withWorsenings(built, worsened), isReminder, severity: WHEN_NEEDED.lower(built.severity) }
   const changes =
     isNeeded && !hasReason ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded, postedMs)
   // An alert that has outlasted another problem begins this one with a reminder.
   const isLoudReminder = isReminder && postedMs > 0 && !cause.mayBeIntended && isAvailabilityAtStake(context)
-  const worsened = listWorsenedAlerts(context)
   const isRing = rings.length > 0 || (hasReason && isLoudReminder) || worsened.some(({ stake }) => stake !== undefined)
   const isPost =
     isRing ||
@@ -110,11 +111,16 @@ function decideByNeed(context: NotificationContext): PostDecision {
 }
 
 /** A root disk that fills up with its storage is left to the post about that storage. */
-function listWorsenedAlerts({ events, members }: NotificationContext): readonly ProblemAlert[] {
-  const isWorse = (id: number | undefined) => events.some((event) => event.isWorse && event.incident === id)
+function listWorsenedAlerts({ events, members, channelRecord }: NotificationContext): readonly ProblemAlert[] {
+  const { postedMs = 0, severity = 'info' } = channelRecord ?? {}
+  // A post that was delayed may have told it already.
+  const isTold = (alert: ProblemAlert, atMs: number) =>
+    postedMs > atMs && severityRank(severity) >= severityRank(alert.severity)
+  const isWorse = (alert: ProblemAlert) =>
+    events.some((event) => event.isWorse && event.incident === alert.id && !isTold(alert, event.atMs))
   const isCauseShown = members.some(isPrimaryAlert)
   return members
-    .filter((member) => isOngoing(member) && isWorse(member.alert.id) && !(member.role === 'effect' && isCauseShown))
+    .filter((member) => isOngoing(member) && isWorse(member.alert) && !(member.role === 'effect' && isCauseShown))
     .map(({ alert }) => alert)
 }
 
@@ -153,7 +159,8 @@ function isReminderDue(context: NotificationContext): boolean {
   const hasIntervalElapsed = Math.abs(nowMs - postedMs) >= remindEveryMs / 2
   const firing = members.filter(({ alert }) => alert.status === 'firing').map(({ alert }) => alert)
   const startsMs = Math.min(...firing.map((alert) => alert.startsMs))
-  const isThinnedOut = !isAvailabilityAtStake(context) && !isThinnedReminderDue(startsMs, postedMs, nowMs)
+  const mayThinOut = !context.precedesProgram && !isAvailabilityAtStake(context)
+  const isThinnedOut = mayThinOut && !isThinnedReminderDue(startsMs, postedMs, nowMs)
   return events.some(({ kind, incident, isUnmuteReminder, isRoutine, isWorse }) => {
     if (kind !== 'reminder' || isWorse || (isRoutine && isThinnedOut)) return false
     return firing.some(({ id }) => id === incident) && (hasIntervalElapsed || isUnmuteReminder === true)

@@ -10,6 +10,7 @@ import type { MessageContext, ProblemText } from '../wording/types.ts'
 export type RoutedAlertEvent = {
   readonly incident: number
   readonly kind: AlertEventKind
+  readonly atMs: number
   readonly isUnmuteReminder?: boolean
   /** See `EventTag`. */
   readonly isRoutine?: boolean
@@ -24,6 +25,8 @@ export type NotificationContext = MessageContext & {
   readonly channel: string
   readonly channelRecord: ChannelRecord | undefined
   readonly messageEditSupport: boolean | 'end'
+  /** True if a program, such as a siren, follows unless the reader of this channel acknowledges. */
+  readonly precedesProgram?: boolean
   readonly remindEveryMs: number
   readonly ringMode: RingMode
 }

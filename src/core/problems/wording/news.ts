@@ -6,6 +6,7 @@ import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { findFirstOfKind, isAboutDelivery, isLeftBehind, isOngoing, isUrgentRole } from '../grouping/members.ts'
 import type { Situation } from '../grouping/situation.ts'
 import { asOutage, isOutage, type ProblemMember } from '../grouping/types.ts'
+import type { ProblemAlert } from '../types.ts'
 import { buildProblemText, formatBullets, isCauseHidden } from './message-text.ts'
 import { describeSettling } from './problem.ts'
 import type { MessageContext, ProblemText } from './types.ts'
@@ -168,4 +169,11 @@ export function buildAddendum(context: MessageContext, newcomers: readonly Probl
     severity: highestSeverity(newcomers.map(({ alert }) => alert.severity)),
     announcedIncidentId: undefined,
   }
+}
+
+/** Begins a post with the alerts that have become worse, since its title may be about an earlier fault. */
+export function withWorsenings(text: ProblemText, worsened: readonly ProblemAlert[]): ProblemText {
+  const descriptions = worsened.map(({ description }) => description)
+  const rest = text.lines.filter((line) => !descriptions.includes(line))
+  return { ...text, lines: [...descriptions.map((description) => `Worse than before: ${description}`), ...rest] }
 }

@@ -36,6 +36,7 @@ import {
   type LoadedProblemMember,
   loadProblemMembers,
   mustPostWait,
+  precedesProgram,
   type SentProblemMessage,
 } from '../problems/messages.ts'
 import { findProblemByGroup, saveChannelRecord } from '../problems/records.ts'
@@ -133,7 +134,8 @@ export function prepareDelivery(
 
 /** Reports whether a person would get nothing but reminders of warnings that are not due yet. */
 function isThinnedOut(tx: AlertTransaction, channel: string, events: readonly AlertEvent[]): boolean {
-  if (!tx.setup.isHumanFacing(channel) || !events.every((event) => hasTag(event, 'routine'))) return false
+  if (!events.every((event) => hasTag(event, 'routine'))) return false
+  if (!tx.setup.isHumanFacing(channel) || precedesProgram(tx.setup, channel)) return false
   return tx.rows.incidents(listIncidentIds(events)).every(({ id, severity, startsMs }) => {
     const sent = tx.listDeliveries({ incident: id, channel, states: ['delivered'], limit: MAX_SCANNED_DELIVERIES })
     const postedMs = sent.find((each) => !isEdit(each))?.deliveredMs ?? 0

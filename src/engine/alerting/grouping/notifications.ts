@@ -68,11 +68,17 @@ export function openNotifications(
 }
 
 const isRing = (event: AlertEvent) => hasTag(event, 'ring')
+const isCall = (event: AlertEvent) => isRing(event) || hasTag(event, 'late')
 
-/** Starts the receiver's chain for a problem that needs the owner. Programs get nothing, because no alert has changed. */
-export function openRing(tx: AlertTransaction, group: NotificationGroup, incident: Incident): void {
+/** Starts the receiver's chain for a problem's ring, or for its late post. Programs get nothing, because no alert has changed. */
+export function openCall(
+  tx: AlertTransaction,
+  group: NotificationGroup,
+  incident: Incident,
+  tag: 'ring' | 'late',
+): void {
   const event = { incident: incident.id, kind: 'escalated', atMs: tx.nowMs, key: `${group.group}:${tx.nowMs}` } as const
-  openNotification(tx, group, [tagEvent(event, 'ring')], [incident])
+  openNotification(tx, group, [tagEvent(event, tag)], [incident])
 }
 
 function openNotification(
@@ -328,7 +334,7 @@ function queueDeliveries(
   let queuedCount = 0
   const allEvents = withResolutionEvents(events, incidents)
   for (const { channel, step } of targets) {
-    const unsent = events.some(isRing) ? events : eventsStillToSend(tx, channel, allEvents, incidents)
+    const unsent = events.some(isCall) ? events : eventsStillToSend(tx, channel, allEvents, incidents)
     const toSend = tx.setup.isHumanFacing(channel) ? unsent : unsent.filter((event) => !isOnlyForPeople(event))
     if (toSend.length === 0) continue
     const queuedDelivery = {

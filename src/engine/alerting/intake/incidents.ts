@@ -42,6 +42,7 @@ export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange
     ...(cause === undefined ? [] : [{ kind: 'muted' as const, sentence: describeMuteCause(cause) }]),
     ...(disabled && isNew ? [ALERT_DISABLED_TIMELINE_ENTRY] : []),
   ]
+  const isWorseningOwed = lines.some(({ kind }) => kind === 'unmuted') && hasEscalatedWhileMuted(tx, incident)
   addTimelineEntries(tx, incident.id, lines, atMs)
   const wasInhibiting = tx.muting.inhibits(incident)
   tx.muting.updateCache(incident)
@@ -49,6 +50,7 @@ export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange
   if (disabled) return incident
   if (isNew) assignIncidentToProblem(tx, incident)
   for (const kind of notifiableEvents(incident, change.events)) queueEventForReceivers(tx, incident, kind, atMs)
+  if (isWorseningOwed) queueWorsening(tx, incident, atMs)
   if (incident.status === 'resolved' && !isNew) reviewIncidentNotifications(tx, incident.id)
   return incident
 }
@@ -77,11 +79,15 @@ function findMutingChange(tx: AlertTransaction, incident: Incident): IncidentCha
 const MAX_TIMELINE_ENTRIES = 50
 
 /** Muting withholds a rise in severity, and ends an escalation chain that waits for an acknowledgement. */
-function hasMissedNews({ rows, setup }: AlertTransaction, incident: Incident): boolean {
-  const kinds = rows.timeline(incident.id, MAX_TIMELINE_ENTRIES).map(({ kind }) => kind)
-  const mutedIndex = kinds.indexOf('muted', kinds.lastIndexOf('unmuted') + 1)
-  if (kinds.lastIndexOf('escalated') > mutedIndex) return true
+function hasMissedNews(tx: AlertTransaction, incident: Incident): boolean {
+  const { setup } = tx
+  if (hasEscalatedWhileMuted(tx, incident)) return true
   return selectReceivers(setup.routing, incident).some((name) => setup.receiver(name)?.until === 'acknowledged')
+}
+
+function hasEscalatedWhileMuted({ rows }: AlertTransaction, { id }: Incident): boolean {
+  const kinds = rows.timeline(id, MAX_TIMELINE_ENTRIES).map(({ kind }) => kind)
+  return kinds.lastIndexOf('escalated') > kinds.indexOf('muted', kinds.lastIndexOf('unmuted') + 1)
 }
 
 const REMINDER_BATCH_SIZE = 100
@@ -125,7 +131,11 @@ export function reportWorsening(tx: AlertTransaction, update: AlertUpdate, atMs:
   const incident = tx.rows.findFiringIncident(update.fingerprint)
   if (incident === undefined || !getRingMode(tx.setup.policy).weighsStakes) return
   addTimelineEntries(tx, incident.id, [{ kind: 'escalated', sentence: 'It has become worse.' }], atMs)
-  if (incident.told && incident.muted === undefined) queueEventForReceivers(tx, incident, 'reminder', atMs, 'worse')
+  if (incident.muted === undefined) queueWorsening(tx, incident, atMs)
+}
+
+function queueWorsening(tx: AlertTransaction, incident: Incident, atMs: number): void {
+  if (incident.source === 'own' && incident.told) queueEventForReceivers(tx, incident, 'reminder', atMs, 'worse')
 }
 
 /**

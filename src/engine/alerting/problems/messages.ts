@@ -13,6 +13,7 @@ import { isPostDeferred, nextProblemMessage, recordSentMessage } from '../../../
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/posting/types.ts'
 import { findClockStep } from '../../../core/queries/clock-step.ts'
+import type { AlertingSetup } from '../deps.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { listDown, markWoken } from './down-list.ts'
 import { getProblemRecord, saveChannelRecord } from './records.ts'
@@ -84,6 +85,20 @@ export function listReceivers(
   return [...receivers, ...selectReceivers(routing, { labels, severity: 'critical' })]
 }
 
+/** Reports whether a chain goes on from a channel to a program, such as a siren, unless somebody acknowledges. */
+export function precedesProgram({ policy, isHumanFacing }: AlertingSetup, channel: string): boolean {
+  return policy.receivers.some(({ chain, until }) => {
+    const step = until === 'acknowledged' ? chain.findIndex((channels) => channels.includes(channel)) : -1
+    return (
+      step >= 0 &&
+      !chain
+        .slice(step + 1)
+        .flat()
+        .every(isHumanFacing)
+    )
+  })
+}
+
 /** Reports whether a problem is kept quiet, so that nobody has to acknowledge it. */
 export function isKeptQuiet(tx: AlertTransaction, record: ProblemRecord | undefined): boolean {
   if (record === undefined || !getRingMode(tx.setup.policy).mayBeSilent || record.calls !== undefined) return false
@@ -132,6 +147,7 @@ export function buildNextProblemMessage(
       isWorse: hasTag(event, 'worse'),
     })),
     channelRecord: getChannelRecord(record, channel),
+    precedesProgram: precedesProgram(setup, channel),
     messageEditSupport: setup.getEditSupport(channel),
     inhibitedCount: inhibited - listedInhibitedCount,
     remindEveryMs: setup.policy.remindEveryMs,

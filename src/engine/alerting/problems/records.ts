@@ -249,10 +249,15 @@ export function splitByProblem(
     const incident = incidents.get(id)
     // If no notification has been queued for the incident yet, try again to assign it to a problem. Its root cause may
     // have been detected while the event was waiting to be grouped.
-    const record =
-      incident && (incident.told ? findIncidentProblem(tx, incident) : assignIncidentToProblem(tx, incident))
+    const isPlaced = incident?.told === true && !needsProblemForStake(incident)
+    const record = incident && (isPlaced ? findIncidentProblem(tx, incident) : assignIncidentToProblem(tx, incident))
     return record === undefined ? group : problemGroupName(record)
   })
+}
+
+/** Such an alert has no problem yet if it began under an earlier release, or with `ring: critical`. */
+function needsProblemForStake({ status, labels }: Incident): boolean {
+  return status === 'firing' && findCorrelationRule(labels.alertname)?.opens === 'stake'
 }
 
 export function problemGroupName({ key }: ProblemRecord): string {

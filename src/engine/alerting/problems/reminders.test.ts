@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { ahead, NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../../test/faces/situation.ts'
+import { fakeSendFailure } from '../../../../test/support/engine/alert-channel.ts'
 import { AlertHarness, SkewableClock } from '../../../../test/support/engine/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, receiverPolicy } from '../../../../test/support/engine/alert-samples.ts'
 import type { MemoryAlertStore } from '../../../../test/support/engine/alert-store.ts'
@@ -17,6 +18,10 @@ class SkippingClock extends SkewableClock {
     return { ...now, wallMs: now.wallMs + this.skippedMs, monoMs: now.monoMs + this.skippedMs }
   }
 }
+
+const NOON_MINUTE = Math.floor(NOON.wallMs / 60_000) % 1_440
+const QUIET_AFTERNOON = { fromMinute: NOON_MINUTE - 60, toMinute: NOON_MINUTE + 180 }
+const ROUTE_TO_ALL = { matchers: [], severities: [], receivers: ['all'], goOn: false }
 
 let clock: SkippingClock
 let bench: AlertHarness
@@ -146,8 +151,7 @@ test.each([
 })
 
 test('the reminder of a failing disk waits for the end of quiet hours, although the disk has rung', async () => {
-  const noonMinute = Math.floor(NOON.wallMs / 60_000) % 1_440
-  await fire('PveDiskFailing', { quietHours: { fromMinute: noonMinute - 60, toMinute: noonMinute + 180 } })
+  await fire('PveDiskFailing', { quietHours: QUIET_AFTERNOON })
   await passUntil(28)
   expect(posts.chat).toEqual(['0 rings', '28'])
 })
@@ -179,4 +183,67 @@ test.each(['PveNeverReadable', 'PveUpdatesPending'])('the notice %s makes no sou
   await bench.submitAlerts(update)
   await bench.advance(15_000)
   expect(bench.channel('chat').requests.map(({ message }) => message.isSilent)).toEqual([true])
+})
+
+test.each([
+  ['for ten minutes', 'PowerDeviceUnreachable', {}],
+  ['by quiet hours', 'OutletMissing', { quietHours: QUIET_AFTERNOON }],
+])(
+  'a post that was held back %s goes to the next channel of a chain if the first refuses it',
+  async (_, name, policy) => {
+    await fire(name, {
+      ...policy,
+      receivers: [receiverPolicy('all', { chain: [['chat'], ['siren']] })],
+      routes: [ROUTE_TO_ALL],
+    })
+    Object.assign(bench.channel('siren'), { type: 'email' })
+    bench.channel('chat').respond = () => fakeSendFailure('rejected', { retryAdvice: 'never' })
+    clock.skippedMs += 3.5 * HOUR
+    await bench.advance(15_000)
+    await passUntil(0)
+    expect(posts.siren).toEqual(['3'])
+  },
+)
+
+test('a channel after which a siren waits for an acknowledgement gets every post before that siren', async () => {
+  const receivers = [receiverPolicy('all', { chain: [['chat'], ['siren']], until: 'acknowledged' })]
+  await fire('PowerDeviceUnreachable', { receivers, routes: [ROUTE_TO_ALL], quietHours: QUIET_AFTERNOON })
+  expect(posts.chat).toEqual(['0'])
+  await passUntil(8)
+  expect(posts.chat).toEqual(['0', '4', '8'])
+})
+
+test('an alert about lost protection that began with `ring: critical` stops ringing with `when-needed`', async () => {
+  const update = await fire('OutletMissing', { ringsWhenNeeded: false })
+  await bench.stop()
+  await start(update, {}, bench.store, 1)
+  await passUntil(29)
+  expect(posts.chat).toEqual(['0 rings', '5', '25'])
+})
+
+test('a RAID that loses a further member under a silence rings when that ends', async () => {
+  const update = await fire('PveRaidDegraded')
+  const silence = { matchers: ['alertname=PveRaidDegraded'], forMs: HOUR, by: 'anna', comment: '' }
+  expect(bench.path.createSilence(silence)).toMatchObject({ ok: true })
+  await passUntil(0)
+  await bench.submitAlerts({ ...update, isWorse: true })
+  await passUntil(4)
+  expect(posts.chat).toEqual(['0 rings', '4 rings'])
+})
+
+test('a storage that gets worse while its first post cannot leave is posted once', async () => {
+  const update = alertUpdate('PveStorageFull', {
+    severity: 'warning',
+    labels: { cluster: 'home', severity: 'warning' },
+  })
+  await start(update, {})
+  const chat = bench.channel('chat')
+  chat.respond = () => fakeSendFailure('unreachable')
+  for (const each of [update, { ...update, isWorse: true } as const]) {
+    await bench.submitAlerts(each)
+    await bench.advance(15_000)
+  }
+  chat.respond = () => undefined
+  await bench.advance(4 * 60_000)
+  expect(chat.acceptedMessages).toHaveLength(1)
 })

@@ -3,7 +3,7 @@ import { isOngoing } from '../../../core/problems/grouping/members.ts'
 import { listCalledReasons, type ProblemRecord, type RingReason } from '../../../core/problems/grouping/record.ts'
 import { listRingReasons } from '../../../core/problems/loudness/rings.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
-import { openRing } from '../grouping/notifications.ts'
+import { openCall } from '../grouping/notifications.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { type LoadedProblemMember, listReceivers, loadSituation } from './messages.ts'
 import { problemGroupName } from './records.ts'
@@ -31,7 +31,7 @@ export function ringIfNeeded(
     const routed = members.filter(({ incident }) => listReceivers(tx, incident, true).includes(receiver.name))
     const lead = routed.findLast((member) => isOngoing(member) && !member.incident.acknowledged) ?? routed[0]
     if (lead === undefined || listNewReasons(tx, record, receiver, routed.filter(isGrouped)).length === 0) continue
-    openRing(tx, { receiver, group: problemGroupName(record), isDigest: false }, lead.incident)
+    openCall(tx, { receiver, group: problemGroupName(record), isDigest: false }, lead.incident, 'ring')
     calls.push(...listNewReasons(tx, record, receiver, routed).map((reason) => ({ receiver: receiver.name, reason })))
   }
   return { ...record, calls }

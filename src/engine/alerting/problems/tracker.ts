@@ -1,3 +1,5 @@
+import type { Incident } from '../../../core/alert-catalog/types.ts'
+import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { indexFlappingAlerts } from '../../../core/problems/grouping/alerts.ts'
 import { followDowntime, isRepeated } from '../../../core/problems/grouping/downtime.ts'
 import { isAboutDelivery, isUrgentRole } from '../../../core/problems/grouping/members.ts'
@@ -10,12 +12,13 @@ import { buildResolutionSummary } from '../../../core/problems/wording/resolutio
 import { measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { HOUR_MS } from '../../../core/time.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
-import { queueUpdate } from '../grouping/notifications.ts'
+import { openCall, queueUpdate } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import { listDown } from './down-list.ts'
 import {
   buildNextProblemMessage,
   type LoadedProblemMember,
+  listReceivers,
   loadProblemMembers,
   loadSituation,
   mustPostWait,
@@ -95,6 +98,7 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
   const members = loadProblemMembers(tx, record)
   const { setup, nowMs } = tx
   const leadMember = members.find(({ hasLeftProblem }) => !hasLeftProblem) ?? members[0]
+  const called = new Set<ReceiverPolicy>()
   for (const [channel, channelRecord] of Object.entries(record.channels)) {
     if (!setup.isPresent(channel)) continue
     const message = buildNextProblemMessage(tx, record, members, channel, [])
@@ -111,15 +115,25 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
     )
       continue
     saveChannelRecord(tx, key, channel, { ...channelRecord, queued: sendOptions.shown })
-    queueUpdate(
-      tx,
-      channel,
-      [leadMember.incident],
-      problemGroupName(record),
-      sendOptions.how === 'post' ? 'resolved' : 'update',
-    )
+    const group = problemGroupName(record)
+    // No ring will follow this post, so a failing channel must not swallow it.
+    const isOnlyPost = message.isUnhurried && sendOptions.how === 'post' && !text.isSilent && !sendOptions.isAddendum
+    const receiver = isOnlyPost ? findFallbackReceiver(tx, leadMember.incident, channel) : undefined
+    if (receiver === undefined)
+      queueUpdate(tx, channel, [leadMember.incident], group, sendOptions.how === 'post' ? 'resolved' : 'update')
+    else if (!called.has(receiver)) {
+      called.add(receiver)
+      openCall(tx, { receiver, group, isDigest: false }, leadMember.incident, 'late')
+    }
   }
   return true
+}
+
+/** Finds a receiver of an incident whose chain begins with `channel`, and has a further step. */
+function findFallbackReceiver(tx: AlertTransaction, incident: Incident, channel: string): ReceiverPolicy | undefined {
+  return listReceivers(tx, incident, false)
+    .flatMap((name) => tx.setup.receiver(name) ?? [])
+    .find(({ chain }) => chain.length > 1 && chain[0]?.includes(channel))
 }
 
 function isFinished({ setup }: AlertTransaction, record: ProblemRecord): boolean {

@@ -151,3 +151,20 @@ test('a watchdog that has lost its references, but can still post, rings a minut
   await wait(4)
   expect(titles()).toEqual(['WARNING', 'CRITICAL'].map((label) => `${label} The watchdog has lost its network`))
 })
+
+test('the plugs of a hub whose guest was shut down are not said to have a new address', async () => {
+  const { site, act, wait, posts } = await open({ hub: 'guest' })
+  const hub = site.cluster.guests.find(({ name }) => name === 'hass')
+  act('guest-shutdown', { guest: hub.id })
+  await wait(13)
+  expect(posts().at(-1).text).toMatch(/WARNING The power device .*Its hub is guest hass .*, which is stopped/s)
+})
+
+test('the reboot of the node that runs the name server makes no sound', async () => {
+  const { site, act, wait, posts, listFiring } = await open({ nodes: '3', nameServer: 'guest' })
+  site.world.hosts[0].bootMs = 5 * 60_000
+  act('reboot', { host: 'pve1' })
+  expect(await wait(8, () => listFiring().includes('WatchdogDnsFailing'))).toBe(true)
+  await wait(7)
+  expect(posts().filter(({ message }) => !message.isSilent)).toEqual([])
+})
