@@ -90,10 +90,17 @@ export function isAwaitingConnectionAlerts(tx: AlertTransaction, { id, channel }
   // Some of these alerts begin to end only when a summary that is still awaited has been delivered.
   const isSummaryAwaited = () => listProblemRecords(tx).some((record) => isAwaitingOutcome(tx, record, channel))
   const incidents = tx.rows.incidents(listIncidentIds(tx.rows.listDeliveryEvents(id)))
-  const isAboutConnection = ({ source, labels }: Incident) =>
-    source === 'own' && CONNECTION_ALERTS.includes(labels.alertname ?? '')
   if (!incidents.every(isAboutConnection) || listBacklog(tx, channel).length === 0) return false
   return alerts.some(isEnding) || isSummaryAwaited()
+}
+
+const isAboutConnection = ({ source, labels }: Incident) =>
+  source === 'own' && CONNECTION_ALERTS.includes(labels.alertname ?? '')
+
+/** A warning about the connection that could not leave at first is about an outage that its own delivery has ended. */
+export function isOutdatedByDelivery({ nowMs }: AlertTransaction, delivery: Delivery, incident: Incident): boolean {
+  const wasHeldUp = delivery.lastError !== undefined || nowMs - delivery.createdMs >= MIN_WAIT_MS
+  return wasHeldUp && incident.severity === 'warning' && isAboutConnection(incident)
 }
 
 /**

@@ -51,6 +51,7 @@ import {
   isAwaitingNetwork,
   isAwaitingOutcome,
   isAwaitingRepeatedDrill,
+  isOutdatedByDelivery,
 } from './catch-up.ts'
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
@@ -302,11 +303,12 @@ function prepareMessage(
     { thread, delayNotice },
     setup.senderInfo,
   )
-  const isHarmless = ({ incident: { source, status, severity, labels } }: NotifiedIncident) =>
-    source === 'own' &&
-    (status === 'resolved' ||
-      labels.alertname === 'ProxmoxServiceStarted' ||
-      (severity === 'info' && setup.isHumanFacing(channel)))
+  const isHarmless = ({ incident }: NotifiedIncident) => {
+    const { source, status, severity, labels } = incident
+    if (source !== 'own') return false
+    if (status === 'resolved' || labels.alertname === 'ProxmoxServiceStarted') return true
+    return setup.isHumanFacing(channel) && (severity === 'info' || isOutdatedByDelivery(tx, delivery, incident))
+  }
   return markSending(tx, delivery, {
     message:
       notified.every(isHarmless) && getRingMode(setup.policy).mayBeSilent ? { ...message, isSilent: true } : message,

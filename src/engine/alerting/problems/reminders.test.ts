@@ -247,3 +247,16 @@ test('a storage that gets worse while its first post cannot leave is posted once
   await bench.advance(4 * 60_000)
   expect(chat.acceptedMessages).toHaveLength(1)
 })
+
+test.each([
+  ['at once makes a sound', 0, undefined],
+  ['only after the same outage is silent', 1, true],
+])('a warning about another channel that arrives %s', async (_, failures, isSilent) => {
+  const update = alertUpdate('WatchdogChannelFailing', { severity: 'warning', labels: { channel: 'mail' } })
+  await start(update, {})
+  const chat = bench.channel('chat')
+  chat.respond = () => (chat.requests.length <= failures ? fakeSendFailure('unreachable') : undefined)
+  await bench.submitAlerts(update)
+  await bench.advance(2 * 60_000)
+  expect(chat.acceptedMessages.map((message) => message.isSilent)).toEqual([isSilent])
+})
