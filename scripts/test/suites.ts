@@ -76,7 +76,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/problems/{newest-message,properties,wording}.test.ts',
   'test/sim/together/open-faults/{presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
-  'test/sim/together/*/{changing-year,healthy-month,nights,scrambled,stuck-shutdown}.test.ts',
+  'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */
@@ -89,7 +89,6 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/peers/updates/boot-loaders.test.ts': { BOOT_LOADERS: '1' },
   'test/power-devices/kasa/recordings.test.ts': { KASA_FIXTURES: join(root, '.cache/python-kasa/tests/fixtures') },
   'test/sim/proofs/every-step.test.ts': { PROOFS_DEEP: '1' },
-  'test/sim/together/alerts/healthy-month.test.ts': { HEALTHY_DAYS: '30' },
   'test/sim/together/power-failures/odd-guests.test.ts': { ODD_GUESTS: 'all' },
   'test/sim/together/ordinary/predictions.test.ts': { PLAY_REMEDIES: '1' },
   'test/sim/problems/properties.test.ts': { PROBLEM_NIGHTS: '30' },

@@ -27,23 +27,36 @@ export const QUOTED_NIGHTS = [...namesByEvent.values()].map(
   (names) => names.find((name) => PREFERRED.includes(name)) ?? (names[0] as string),
 )
 
-export function formatPosts(posts: readonly Post[]): string {
-  const blocks = posts.map(({ afterMs, loudness, text }) => `[${toMinutes(afterMs)} min, ${loudness}]\n${text.trim()}`)
+export function formatPosts(posts: readonly Post[], formatTime = (ms: number) => `${toMinutes(ms)} min`): string {
+  const blocks = posts.map(({ afterMs, loudness, text }) => `[${formatTime(afterMs)}, ${loudness}]\n${text.trim()}`)
   return blocks.join('\n\n') || 'Nothing is posted.'
+}
+
+/** Returns the sections of a file that `formatSections` has written, by their names. */
+export function parseSections(text: string): Map<string, string> {
+  const sections = new Map<string, string>()
+  for (const section of text.split(HEADING).slice(1)) {
+    const [name = '', ...lines] = section.split('\n')
+    sections.set(name, lines.join('\n').trim())
+  }
+  return sections
+}
+
+/** Writes the sections that `names` lists, in that order. */
+export function formatSections(
+  introduction: string,
+  names: readonly string[],
+  sections: ReadonlyMap<string, string>,
+): string {
+  const blocks = names.filter((name) => sections.has(name)).map((name) => `${name}\n\n${sections.get(name)}`)
+  return `${[introduction, ...blocks].join(HEADING)}\n`
 }
 
 /** Returns the posts in a file that `formatMessages` has written, by night. */
 export function parseMessages(text: string): Map<string, string> {
-  const postsByNight = new Map<string, string>()
-  for (const section of text.split(HEADING).slice(1)) {
-    const [name = '', ...lines] = section.split('\n')
-    if (QUOTED_NIGHTS.includes(name)) postsByNight.set(name, lines.join('\n').trim())
-  }
-  return postsByNight
+  return new Map([...parseSections(text)].filter(([name]) => QUOTED_NIGHTS.includes(name)))
 }
 
 export function formatMessages(postsByNight: ReadonlyMap<string, string>): string {
-  const names = QUOTED_NIGHTS.filter((name) => postsByNight.has(name))
-  const sections = names.map((name) => `${name}\n\n${postsByNight.get(name)}`)
-  return `${[INTRODUCTION, ...sections].join(HEADING)}\n`
+  return formatSections(INTRODUCTION, QUOTED_NIGHTS, postsByNight)
 }
