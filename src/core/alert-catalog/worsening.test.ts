@@ -17,6 +17,7 @@ test.each([
   { used: [91, 100, 100], worse: [100] },
   { used: [92, 96, 92, 96, 97], worse: [96] },
   { used: [99, 99.9], worse: [] },
+  { used: [98.5, 99.8, 98.5, 99.8], worse: [99.8] },
   { used: [92, 99.2, 91, 96, 100], worse: [99.2, 96, 100] },
 ])('a disk that is $used % full is reported again at $worse', ({ used, worse }) => {
   expect(listWorsenings(used, (percent) => describeFreeSpace(percent / 100))).toEqual(worse)

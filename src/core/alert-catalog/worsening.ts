@@ -4,8 +4,9 @@ import type { AlertFacts } from './built-in-types.ts'
 
 /** Nothing is reported any more once so little space is left. */
 const MIN_FREE_RATIO = 0.01
-/** Free space that grows by this factor has been tidied up. Less may be the daily cycle of backups and pruning. */
+/** Free space that grows by this factor, and to this ratio, has been tidied up. Less may be the daily pruning of backups. */
 const TIDIED_FACTOR = 4
+const MIN_TIDIED_RATIO = 0.05
 
 /** Returns the facts of a finding about space. The ratio is rounded, so that a disk at 99 % has exactly 1 % left. */
 export function describeFreeSpace(usedRatio: number): AlertFacts {
@@ -24,8 +25,9 @@ function hasHalved({ freeRatio: before = 0 }: AlertFacts, { freeRatio: now = 1 }
 /** Returns the facts of a firing alert that a finding changes, or undefined if there are none. */
 export function findGravityChange(stored: AlertFacts = {}, found: AlertFacts = {}): AlertFacts | undefined {
   const { isDisruptive = stored.isDisruptive, failedMembers = stored.failedMembers } = found
-  const isTidied = (found.freeRatio ?? 0) > TIDIED_FACTOR * (stored.freeRatio ?? -1)
-  const freeRatio = isTidied || hasHalved(stored, found) ? found.freeRatio : stored.freeRatio
+  const isTidied = (found.freeRatio ?? 0) >= Math.max(MIN_TIDIED_RATIO, TIDIED_FACTOR * (stored.freeRatio ?? 0))
+  const freeRatio =
+    stored.freeRatio === undefined || isTidied || hasHalved(stored, found) ? found.freeRatio : stored.freeRatio
   const isSame =
     isDisruptive === stored.isDisruptive && failedMembers === stored.failedMembers && freeRatio === stored.freeRatio
   return isSame ? undefined : { isDisruptive, failedMembers, freeRatio }
