@@ -35,3 +35,8 @@ test('an alert of an earlier release takes its first figure without getting wors
   const change = findGravityChange(undefined, { freeRatio: 0.02 })
   expect([change?.freeRatio, isWorse(undefined, change)]).toEqual([0.02, false])
 })
+
+test('a firing alert follows whether it is disruptive, such as a storage that a guest has come to need', () => {
+  expect(findGravityChange({ isDisruptive: false }, { isDisruptive: true })).toEqual({ isDisruptive: true })
+  expect(findGravityChange({ isDisruptive: true }, {})).toBeUndefined()
+})

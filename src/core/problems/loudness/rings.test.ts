@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { HOUR_MS, MINUTE_MS } from '../../time.ts'
 import { mergeRecords, parseProblemRecord } from '../grouping/record.ts'
 import { toSituation } from '../grouping/situation.ts'
-import { listCoveredKeys, listRingReasons } from './rings.ts'
+import { isAvailabilityAtStake, listCoveredKeys, listRingReasons } from './rings.ts'
 
 const member = (id, name, role, more = {}) => ({
   role,
@@ -103,4 +103,17 @@ test.each([
   ['alert', { kind: 'alert' }],
 ])('a cause that version 0.6 stored with flags opens as %s', (kind, cause) => {
   expect(parseProblemRecord({ ...STORED, cause: { ...cause, title: '' } }).cause.kind).toBe(kind)
+})
+
+const FAILING_DISK = member(3, 'PveDiskFailing', 'cause', { stake: 'data' })
+const DISK = { id: 'disk', kind: 'alert', labels: {}, severity: 'critical', sinceMs: 0 }
+
+test.each([
+  ['nothing else', DISK, [], [], false],
+  ['a guest that is down without an alert', DISK, [], [downGuest(0)], true],
+  ['a lost guest', DISK, [LOST], [], true],
+  ['a critical alert of another system', DISK, [member(4, undefined, 'effect')], [], true],
+  ['a failure that no alert reports', OUTAGE, [], [], true],
+])('whether availability is at stake is judged correctly for a failing disk and %s', (_, cause, more, down, is) => {
+  expect(isAvailabilityAtStake({ cause, members: [FAILING_DISK, ...more], down })).toBe(is)
 })

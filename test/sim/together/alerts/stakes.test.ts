@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
+import { Wires } from '../wires.ts'
 
 const BACKUP_SHARE = { name: 'dumps', type: 'nfs', content: 'backup', shared: true, path: '/mnt/pve/dumps' }
 
@@ -57,6 +58,24 @@ test('plugs that are away together share one warning', async () => {
   for (const { name } of site.world.strips) act('strip-offline', { strip: name })
   await wait(13)
   expect(titles()).toEqual(['WARNING 2 power devices are not responding'])
+})
+
+test.each([
+  ['auto-off', 'CRITICAL', 0],
+  ['locked', 'WARNING', 9],
+])('an outlet with the fault %s is posted as %s', async (kind, label, minutes) => {
+  const { wait, titles } = await open({}, (site) => {
+    const strip = site.sockets.replace(Wires.prototype, 'strip', function (...args) {
+      const device = strip.apply(this, args)
+      const readAll = async () => {
+        const { value } = await device.readAll()
+        return { ok: true, value: value.map((outlet) => ({ ...outlet, faults: [{ kind, cause: 'it is set so' }] })) }
+      }
+      return { ...device, readAll }
+    })
+  })
+  await wait(minutes)
+  expect(titles()).toEqual([expect.stringMatching(`^${label} Outlet .* cannot be used to recover its host`)])
 })
 
 test('with `ring: critical`, an absent plug rings at once and fails the heartbeat', async () => {
