@@ -73,8 +73,9 @@ export function raiseAlert(
     context.draft.put('alerts', key, { ...existing, raised })
   } else if (change !== undefined || isNewText(name, existing.raised, sentence)) {
     // A firing alert keeps the other facts that decisions read.
-    const kept = (existing.raised.facts ?? (change && facts)) && {
-      ...(existing.raised.facts ?? facts),
+    const known = existing.raised.facts ?? (change && facts)
+    const kept = known && {
+      ...known,
       ...change,
       firstStep: facts?.firstStep,
       sharedSentence: facts?.sharedSentence,
