@@ -152,8 +152,11 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   ProxmoxRecoveryHeld: { role: 'person', by: ['host'], repeats: 'ProxmoxMaxPowerCycles', isSymptom: true },
   OutletMappingSuspect: { role: 'worse', by: ['host'] },
   KasaOutletHighPower: { role: 'effect', by: ['host'] },
-  OutletNameMismatch: LOST_PROTECTION,
-  OutletMissing: LOST_PROTECTION,
+  OutletNameMismatch: sharedDeviceFault(
+    'outlets have different names on their power devices',
+    'The names of the outlets no longer block recovery',
+  ),
+  OutletMissing: sharedDeviceFault('configured outlets do not exist', 'No configured outlet is missing any more'),
   OutletCannotRecover: {
     ...sharedDeviceFault('outlets cannot be used to recover their hosts', 'The outlets can be used again'),
     isAbsence: true,
@@ -169,8 +172,14 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
     'power devices have rejected the watchdog’s credentials',
     'The power devices no longer reject the watchdog’s credentials',
   ),
-  PowerDeviceProtocolUnsupported: LOST_PROTECTION,
-  PowerDeviceIdentityMismatch: LOST_PROTECTION,
+  PowerDeviceProtocolUnsupported: sharedDeviceFault(
+    'power devices use an unsupported protocol',
+    'The power devices no longer use an unsupported protocol',
+  ),
+  PowerDeviceIdentityMismatch: sharedDeviceFault(
+    'power devices have changed their identities',
+    'No power device has a changed identity any more',
+  ),
   WatchdogDrillFailed: LOST_PROTECTION,
   WatchdogNodeLeftDisarmed: LOST_PROTECTION,
 

@@ -78,7 +78,9 @@ export function buildProblemText(context: MessageContext): ProblemText {
         ? alert
         : { ...alert, description: withoutAdvice(alert.description, alert.name), sharedDescription: undefined },
     )
-  const rest = problem.consequences.filter(({ alert }) => !describedAlerts.some(({ id }) => id === alert))
+  // The descriptions of power devices do not name them, so their summaries are listed too.
+  const namedAlerts = isOneOfMany && findCorrelationRule(latest?.name)?.opens === 'stake' ? [] : describedAlerts
+  const rest = problem.consequences.filter(({ alert }) => !namedAlerts.some(({ id }) => id === alert))
   // Only the description of a check names its subject. The others rely on their summary.
   const descriptions = describedAlerts.map(({ name = '', summary, description }) =>
     description !== '' && (summary === title || isCheckAlert(name)) ? description : `${summary}. ${description}`.trim(),

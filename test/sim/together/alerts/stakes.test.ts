@@ -54,10 +54,17 @@ test('a plug that stays away gets a warning, and its host rings with the reason 
 })
 
 test('plugs that are away together share one warning', async () => {
-  const { site, act, wait, titles } = await open({ nodes: '2', upses: 'two' })
+  const { site, act, wait, titles, posts } = await open({ nodes: '2', upses: 'two' })
   for (const { name } of site.world.strips) act('strip-offline', { strip: name })
   await wait(13)
   expect(titles()).toEqual(['WARNING 2 power devices are not responding'])
+  for (const { name } of site.world.strips)
+    expect(posts()[0].text).toContain(`The power device ${name} is not responding`)
+})
+
+test('outlets that were counted from the wrong number share one warning', async () => {
+  const { titles } = await open({ nodes: '3', mapping: 'counted from 1, named' })
+  expect(titles()).toContain('WARNING 3 outlets have different names on their power devices')
 })
 
 test.each([
