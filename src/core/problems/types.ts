@@ -58,7 +58,7 @@ export type ProblemAlert = {
   readonly name?: string
   readonly labels: Labels
   readonly severity: AlertSeverity
-  /** What is at stake, if the alert is declared as critical. */
+  /** The alert's stake. It is undefined unless the alert is declared as critical. */
   readonly stake?: Stake
   readonly status: Incident['status']
   readonly summary: string

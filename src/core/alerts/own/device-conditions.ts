@@ -6,7 +6,7 @@ import { getConflictRemedy, listOutletConflicts, type OutletConflict } from '../
 import { describeTurnOffCause } from '../../power/outlet-faults.ts'
 import { describeExternalOff, findOutletPolicy, hostsOnOutlet, isBmc } from '../../power/outlets.ts'
 import type { OutletFault } from '../../state/features/power.ts'
-import type { LiveDeviceState } from '../../state/types.ts'
+import type { LiveDeviceState, State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import type { AlertContext, Condition } from './condition.ts'
 import { type Notice, notice, type OwnAlert } from './declaration.ts'
@@ -340,12 +340,16 @@ function isOffAfterTripping({ state }: AlertContext, key: string): boolean {
   )
 }
 
+function findHub(state: State, device: string) {
+  return listServices(getDependencies(state), 'power-device').find(({ name }) => name === device)
+}
+
 /** How long a hub may take to respond again after the update of its host. */
 const HUB_START_MS = 5 * 60_000
 
 /** Reports whether an update has shut down or moved the guest that runs a device's hub, and is going as planned. */
 function isHubStoppedByUpdate({ state, now }: AlertContext, device: string): boolean {
-  const hub = listServices(getDependencies(state), 'power-device').find(({ name }) => name === device)
+  const hub = findHub(state, device)
   const hostUpdates = Object.values(state.updateRuns).flatMap((run) =>
     run.hosts.filter(({ finishedAt }) => finishedAt !== undefined || (run.paused ?? run.ended) === undefined),
   )
@@ -360,7 +364,7 @@ function isHubStoppedByUpdate({ state, now }: AlertContext, device: string): boo
 }
 
 function suggestCauseOfAbsence({ state }: AlertContext, device: string): string {
-  const hub = listServices(getDependencies(state), 'power-device').find(({ name }) => name === device)
+  const hub = findHub(state, device)
   const stopped = hub?.providers.find(({ guest }) => guest?.isStopped)
   return stopped === undefined
     ? 'Its address may have changed: look it up in your router, and reserve it there.'

@@ -99,6 +99,17 @@ function listSmartdFindings(
   })
 }
 
+/** Keeps an alert firing until a newer SMART status shows that its disk has recovered, or the disk is gone. */
+function keepFiringUntilSmartShows(alert: 'PveDiskFailing' | 'PveDiskHot', hasRecovered: (disk: Disk) => boolean) {
+  return keepFiringUntil(alert, (context, { subject, since, facts }) => {
+    const [node, name] = splitNodeSubject(subject)
+    const { disk } = findReportedDisk(context, node, name, since, facts)
+    const isRecovered = disk !== undefined && hasRecovered(disk) && !disk.missingAt
+    const isConfirmed = isRecovered && hasSmartStatusSince(context, node, disk.name, since)
+    return isConfirmed || isDiskGone(context, node, name, since, facts)
+  })
+}
+
 const diskFailing: CheckAlert = {
   severity: 'critical',
   stake: 'data',
@@ -125,13 +136,7 @@ const diskFailing: CheckAlert = {
     ]
   },
   // smartd skips disks in standby, so the absence of new reports does not mean that the disk has recovered.
-  isKnown: keepFiringUntil('PveDiskFailing', (context, { subject, since, facts }) => {
-    const [node, name] = splitNodeSubject(subject)
-    const { disk } = findReportedDisk(context, node, name, since, facts)
-    const isSound = disk !== undefined && (disk.failures === 0 || isOnlyHot(disk))
-    const hasPassed = isSound && !disk.missingAt && hasSmartStatusSince(context, node, disk.name, since)
-    return hasPassed || isDiskGone(context, node, name, since, facts)
-  }),
+  isKnown: keepFiringUntilSmartShows('PveDiskFailing', (disk) => disk.failures === 0 || isOnlyHot(disk)),
   describeResolution(subject, context) {
     const isHot = isOnlyHot(findDisk(context, ...splitNodeSubject(subject)) ?? {})
     const text = isHot ? 'now warns only about its temperature' : 'passes its SMART check again'
@@ -152,13 +157,7 @@ const diskHot: CheckAlert = {
       .filter((disk) => hasFailedCheck(disk) && isOnlyHot(disk))
       .map(({ node, name }) => buildDiskFinding(context, node, name, ' reports a temperature outside its limits.')),
   // A hot disk that gains another warning is reported as failing, but it has not cooled down.
-  isKnown: keepFiringUntil('PveDiskHot', (context, { subject, since, facts }) => {
-    const [node, name] = splitNodeSubject(subject)
-    const { disk } = findReportedDisk(context, node, name, since, facts)
-    const isCool = disk !== undefined && hasNormalTemperature(disk)
-    const hasCooled = isCool && !disk.missingAt && hasSmartStatusSince(context, node, disk.name, since)
-    return hasCooled || isDiskGone(context, node, name, since, facts)
-  }),
+  isKnown: keepFiringUntilSmartShows('PveDiskHot', hasNormalTemperature),
   describeResolution: diskResolutionMessage('PveDiskHot', 'is back at a normal temperature'),
 }
 

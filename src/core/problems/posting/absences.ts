@@ -16,7 +16,7 @@ export function withoutBriefAbsences(context: NotificationContext): readonly Pro
   const { members, nowMs } = context
   const untold = listUntoldAbsences(context)
   const lasting = untold.filter((member) => measureAbsenceMs(member, nowMs) >= BRIEF_ABSENCE_MS)
-  // Things that left together are told together.
+  // Things that left together are reported together.
   const brief = untold.filter(({ alert }) =>
     lasting.every((other) => Math.abs(other.alert.startsMs - alert.startsMs) >= SAME_OUTAGE_MS),
   )

@@ -174,8 +174,9 @@ function prepareProblemMessage(
   const members = loadProblemMembers(tx, record)
   const next = buildNextProblemMessage(tx, record, members, channel, events)
   const mayWait = next?.mayWait === true
-  const isAwaitingConnection = isAwaitingNetwork(tx, record, channel) || isAwaitingRepeatedDrill(tx, record, channel)
-  if (isAwaitingOutcome(tx, record, channel, mayWait) || (mayWait && isAwaitingConnection))
+  const isAwaitingConnection =
+    mayWait && (isAwaitingNetwork(tx, record, channel) || isAwaitingRepeatedDrill(tx, record, channel))
+  if (isAwaitingOutcome(tx, record, channel, mayWait) || isAwaitingConnection)
     return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
   const leadMember = members.find(({ incident }) => incident.id === next?.text.primaryIncidentId) ?? members[0]
   // The problem's tracker sends such a post later, as the problem then stands.
@@ -436,8 +437,12 @@ function postponeDelivery(tx: AlertTransaction, delivery: Delivery, untilMs: num
 }
 
 /** A delivery that is `merged` counts as delivered, so that its receiver's chain does not go on. */
-function completeUnsent(tx: AlertTransaction, delivery: Delivery, state: 'merged' | 'dropped'): PreparedDelivery {
-  tx.rows.updateDelivery({ ...delivery, state, ...(state === 'merged' && { deliveredMs: tx.nowMs }) })
+function completeUnsent(
+  tx: AlertTransaction,
+  delivery: Delivery,
+  state: 'delivered' | 'merged' | 'dropped',
+): PreparedDelivery {
+  tx.rows.updateDelivery({ ...delivery, state, ...(state !== 'dropped' && { deliveredMs: tx.nowMs }) })
   reviewNotification(tx, delivery.notification)
   return TRY_AGAIN
 }
@@ -513,9 +518,7 @@ function dropAlreadySentEvents(tx: AlertTransaction, delivery: Delivery, otherPa
     rows.removeDeliveryEvents(delivery.id, notified)
     return false
   }
-  const state = relayedKeys.size > 0 ? 'dropped' : 'delivered'
-  rows.updateDelivery({ ...delivery, state, ...(state === 'delivered' ? { deliveredMs: tx.nowMs } : {}) })
-  reviewNotification(tx, delivery.notification)
+  completeUnsent(tx, delivery, relayedKeys.size > 0 ? 'dropped' : 'delivered')
   return true
 }
 

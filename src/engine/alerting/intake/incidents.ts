@@ -126,7 +126,7 @@ function mayThinOut({ setup: { policy } }: AlertTransaction, { source }: Inciden
   return source === 'own' && getRingMode(policy).weighsStakes && policy.isRemindEverySet !== true
 }
 
-/** Tells people that a firing alert has become worse. If it is muted, they are told when that ends. */
+/** Notifies people that a firing alert has become worse. If it is muted, they are notified when that ends. */
 export function reportWorsening(tx: AlertTransaction, update: AlertUpdate, atMs: number): void {
   const incident = tx.rows.findFiringIncident(update.fingerprint)
   if (incident === undefined || !getRingMode(tx.setup.policy).weighsStakes) return

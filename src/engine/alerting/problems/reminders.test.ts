@@ -161,14 +161,17 @@ test.each([
   ['PveStorageFull', ['0', '4']],
   ['PveRaidDegraded', ['0 rings', '4 rings']],
   ['PveZfsPoolDegraded', ['0 rings', '4 rings']],
-])('people are told if %s gets worse, even after an acknowledgement, and programs are not', async (name, expected) => {
-  const update = await fire(name)
-  expect(bench.path.acknowledge(bench.incident(name).id, 'anna', '')).toMatchObject({ ok: true })
-  await passUntil(4)
-  await bench.submitAlerts({ ...update, isWorse: true })
-  await passUntil(4)
-  expect(posts).toEqual({ chat: expected, program: [expected[0]], siren: [] })
-})
+])(
+  'people are notified if %s gets worse, even after an acknowledgement, and programs are not',
+  async (name, expected) => {
+    const update = await fire(name)
+    expect(bench.path.acknowledge(bench.incident(name).id, 'anna', '')).toMatchObject({ ok: true })
+    await passUntil(4)
+    await bench.submitAlerts({ ...update, isWorse: true })
+    await passUntil(4)
+    expect(posts).toEqual({ chat: expected, program: [expected[0]], siren: [] })
+  },
+)
 
 test('with `ring: critical`, only the reminders tell that an alert has become worse', async () => {
   const update = await fire('PveGuestDiskFull', { ringsWhenNeeded: false })
