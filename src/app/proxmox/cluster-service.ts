@@ -20,12 +20,12 @@ import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isHaLockLossExpected, isMerelyLeased } from '../../core/queries/plan-impact.ts'
 import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
 import { showsCrash } from '../../core/reboots/live.ts'
-import { isExpectedReboot } from '../../core/reboots/severity.ts'
+import { classifyAbsence } from '../../core/reboots/severity.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { getClusterFeeds } from '../../core/state/initial.ts'
 import { getPolicyIndex } from '../../core/state/policy-index.ts'
-import type { Event, EventFacts } from '../../core/state/types.ts'
+import type { Event } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { guestDurationKey } from '../../core/ups/timing/measured-durations.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
@@ -378,12 +378,6 @@ export class ClusterService {
   #eventsInWindow(window: RebootWindow): readonly Event[] {
     return this.#deps.listEventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
   }
-}
-
-function classifyAbsence({ cause, plannedAs }: RebootVerdict): NonNullable<EventFacts['absence']>['cause'] {
-  if (cause === 'cannot-tell') return 'unknown'
-  const isRecovery = cause === 'own-cycle' && plannedAs === undefined
-  return isExpectedReboot({ cause }) && !isRecovery ? 'planned' : 'failure'
 }
 
 type ImminentFencing = NonNullable<ExternalFacts['imminentFences']>[string]

@@ -22,6 +22,13 @@ export function isExpectedReboot({ cause }: Pick<RebootVerdict, 'cause'>): boole
   return EXPECTED_CAUSES.has(cause)
 }
 
+/** Returns why a node was away before a reboot. A power cycle that recovers it ends a failure. */
+export function classifyAbsence({ cause, plannedAs }: RebootVerdict): 'failure' | 'planned' | 'unknown' {
+  if (cause === 'cannot-tell') return 'unknown'
+  const isRecovery = cause === 'own-cycle' && plannedAs === undefined
+  return isExpectedReboot({ cause }) && !isRecovery ? 'planned' : 'failure'
+}
+
 /** Returns the severity with which a reboot is reported. */
 export function getRebootSeverity({ cause }: Pick<RebootVerdict, 'cause'>): Severity {
   if (EXPECTED_CAUSES.has(cause)) return 'info'

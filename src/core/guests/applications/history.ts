@@ -12,8 +12,9 @@ import { HOUR_MS, MINUTE_MS } from '../../time.ts'
 import { findAllowanceMs } from './allowances.ts'
 import { isBeingWorkedOn, type Surroundings } from './excuses.ts'
 import { findDown, listWatched, measureOutcomeMs } from './health.ts'
-import { beginPeriod, dropFuture, MAX_GAP_MS, type Periods } from './periods.ts'
+import { beginPeriod, dropFuture, insertOutage, MAX_GAP_MS, type Periods, type Span } from './periods.ts'
 import type { WatchedGuest } from './restart-evidence.ts'
+import { listUnseenOutages } from './unseen-outages.ts'
 
 // This file decides when the outages of an application, and the times in which it is watched, begin and end.
 
@@ -32,12 +33,12 @@ type Observed = ApplicationPeriod & { readonly delayMs?: number }
 
 /**
  * Brings the history of a guest's applications up to date, and returns the same `history` if nothing has changed.
- * `resumedMs` is the time since which the watchdog has watched without a gap.
+ * `gap` is the last time in which no watchdog is known to have watched.
  */
 export function followHistory(
   watched: WatchedGuest,
   surroundings: Surroundings,
-  resumedMs: number,
+  gap: Span,
 ): Pick<ApplicationRecord, 'history'> & Pick<ApplicationObservations, 'pendingPeriods'> {
   const {
     policy,
@@ -46,13 +47,15 @@ export function followHistory(
     now: { wallMs: nowMs },
   } = watched
   const applications = listWatched(watched)
+  const unseenOutages = applications.length === 0 ? [] : listUnseenOutages(watched.guest, surroundings, gap)
   const before = record.history ?? {}
   const history: Record<string, Periods> = {}
   const pendingPeriods: Record<string, ApplicationPeriod> = {}
   for (const { id } of [...policy.checks, ...record.applications]) {
     let periods = before[id] ?? []
-    if (nowMs - resumedMs >= STEADY_CLOCK_MS) periods = dropFuture(periods, nowMs)
+    if (nowMs - gap.untilMs >= STEADY_CLOCK_MS) periods = dropFuture(periods, nowMs)
     const application = applications.find((each) => each.id === id)
+    if (application !== undefined) for (const outage of unseenOutages) periods = insertOutage(periods, outage, nowMs)
     const observed: Observed | undefined = application
       ? observe(watched, application, periods, surroundings)
       : { state: 'unwatched', sinceMs: nowMs }

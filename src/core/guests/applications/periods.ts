@@ -13,6 +13,8 @@ export const MAX_GAP_MS = 5 * MINUTE_MS
 
 export type Periods = readonly ApplicationPeriod[]
 
+export type Span = { readonly fromMs: number; readonly untilMs: number }
+
 /** `day` is the number of days since 1970 in UTC. */
 type DayTotals = { readonly day: number; upMs: number; downMs: number }
 
@@ -46,6 +48,23 @@ export function beginPeriod(periods: Periods, { state, sinceMs }: ApplicationPer
   const earliestMs = last.sinceMs + (last.state === 'unwatched' ? 0 : MIN_PERIOD_MS)
   const next = { state, sinceMs: Math.round(Math.max(sinceMs, earliestMs)) }
   return [...(periods.length < MAX_PERIODS ? periods : joinByDay(periods, next.sinceMs)), next]
+}
+
+/** Records an outage in the past. Returns `periods` itself if that adds next to nothing, because a node's times vary. */
+export function insertOutage(periods: Periods, span: Span, nowMs: number): Periods {
+  const [fromMs, untilMs] = [Math.round(span.fromMs), Math.round(span.untilMs)]
+  const addedMs = periods.reduce((sum, { state, sinceMs }, index) => {
+    const overlapMs = Math.min(periods[index + 1]?.sinceMs ?? untilMs, untilMs) - Math.max(sinceMs, fromMs)
+    return state === 'down' ? sum : sum + Math.max(0, overlapMs)
+  }, 0)
+  const before = periods.filter(({ sinceMs }) => sinceMs < fromMs)
+  const after = periods.filter(({ sinceMs }) => sinceMs > untilMs)
+  const { state = 'unwatched' } = periods.findLast(({ sinceMs }) => sinceMs <= untilMs) ?? {}
+  if (before.length === 0 || addedMs < MIN_PERIOD_MS) return periods
+  const isShortGap = state === 'unwatched' && (after[0]?.sinceMs ?? nowMs) - untilMs <= MAX_GAP_MS
+  const rest = isShortGap ? after : [{ state, sinceMs: untilMs }, ...after]
+  const all: Periods = [...before, { state: 'down', sinceMs: fromMs }, ...rest]
+  return all.filter(({ state }, index) => state !== all[index - 1]?.state)
 }
 
 /** Drops the expired periods, and joins the outages of each day into one. Every day keeps its totals, and so its colour. */

@@ -11,7 +11,7 @@ import { measureUptimeMs, type Surroundings } from '../../../core/guests/applica
 import { listWatched } from '../../../core/guests/applications/health.ts'
 import { followHistory } from '../../../core/guests/applications/history.ts'
 import { predictRestart } from '../../../core/guests/applications/outlook.ts'
-import { endHistory, isInterrupted } from '../../../core/guests/applications/periods.ts'
+import { endHistory, isInterrupted, type Span } from '../../../core/guests/applications/periods.ts'
 import { buildApplicationReport } from '../../../core/guests/applications/report.ts'
 import {
   collectRestartEvidence,
@@ -51,8 +51,8 @@ export class ApplicationTracker implements ApplicationFacts {
   readonly #unsaved = new Map<string, ApplicationRecord>()
   /** The guests with an application that could not be probed. */
   readonly #uncheckedIds = new Set<string>()
-  /** The wall clock time since which this instance has watched without a gap. */
-  #resumedMs: number | undefined
+  /** The last gap in watching, on the wall clock. This instance has watched since its end. */
+  #gap: Span | undefined
   readonly #listStoredTrouble = memoizeByIdentity((records: State['guestApplications']) => {
     const prefix = this.#vms.keyOf('')
     return Object.entries(records)
@@ -176,11 +176,11 @@ export class ApplicationTracker implements ApplicationFacts {
     const now = clock.now()
     const watchedMs = this.#getWatchedMs()
     const hasGap = isInterrupted(watchedMs, now.wallMs)
-    if (hasGap || this.#resumedMs === undefined) this.#resumedMs = now.wallMs
+    if (hasGap || this.#gap === undefined) this.#gap = { fromMs: watchedMs, untilMs: now.wallMs }
     this.#endHistoriesExcept(hasGap ? [] : guests, watchedMs)
     for (const guest of guests) {
       const watched = this.get(guest, now)
-      const { history, pendingPeriods } = followHistory(watched, surroundings, this.#resumedMs)
+      const { history, pendingPeriods } = followHistory(watched, surroundings, this.#gap)
       this.observe(guest, { pendingPeriods })
       if (history !== watched.record.history) this.update(guest, { history })
     }

@@ -69,6 +69,35 @@ test.each([
 )
 
 test.each([
+  ['a blackout', INSIDE, 59, 64],
+  ['the plan of a power failure', { ...INSIDE, upses: 'one', timing: 'clock', stayUp: 'no' }, 43, 70],
+])('%s is an outage of an application, although the watchdog is down too', async (_, spec, minMinutes, maxMinutes) => {
+  const { site, wait, view } = await watch({ spec })
+  const tick = () => site.atThisMoment(() => site.time.after(5_000, tick))
+  tick()
+  site.act({ kind: 'mains-off' })
+  await wait(60)
+  site.act({ kind: 'mains-on' })
+  await wait(15)
+  expect(view().state).toBe('up')
+  expect(view().availability.downMs / MINUTE_MS).toBeGreaterThan(minMinutes)
+  expect(view().availability.downMs / MINUTE_MS).toBeLessThan(maxMinutes)
+})
+
+test('a blackout is no outage of an application whose guest was stopped on purpose', async () => {
+  const { site, wait, act, states } = await watch({ spec: INSIDE })
+  const tick = () => site.atThisMoment(() => site.time.after(5_000, tick))
+  tick()
+  act('guest-shutdown')
+  await wait(2)
+  site.act({ kind: 'mains-off' })
+  await wait(20)
+  site.act({ kind: 'mains-on' })
+  await wait(6)
+  expect(states()).toBe('up unwatched')
+})
+
+test.each([
   [302, 'redirect', 'only a redirect is watched'],
   [401, 'login', 'only a login prompt is watched'],
 ])(
