@@ -105,6 +105,15 @@ paths:
                     type: array
                     items: { type: string }
                     description: the probes that cannot run
+                  headline:
+                    description: the headline of the page; absent in older versions
+                    type: object
+                    properties:
+                      tone: { type: string, description: "`ok`, `info`, `unknown`, `warning` or `critical`" }
+                      sentence: { type: string }
+                      note: { description: "what still works, or what is not watched", type: string }
+                      problem: { description: the ID of the problem that the sentence names, type: string }
+                    required: [ tone, sentence ]
                   problems:
                     description: the current problems and planned work, most important first
                     type: array
@@ -135,6 +144,7 @@ paths:
                           type: string
                           enum: [ handled, needs-you, over ]
                         needsPerson: { type: boolean }
+                        hasRingReason: { description: "whether the problem has a reason to ring under `ring: when-needed`; absent in older versions", type: boolean }
                         action: { description: what the operator needs to know or do, type: string }
                         consequences:
                           type: array
@@ -754,6 +764,7 @@ paths:
                           type: string
                           enum: [ handled, needs-you, over ]
                         needsPerson: { type: boolean }
+                        hasRingReason: { description: "whether the problem has a reason to ring under `ring: when-needed`; absent in older versions", type: boolean }
                         action: { description: what the operator needs to know or do, type: string }
                         consequences:
                           type: array

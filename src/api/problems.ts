@@ -26,6 +26,10 @@ export const problemSchema = z.object({
     .optional()
     .describe('whether the problem is being handled, needs you or is over; absent in older versions'),
   needsPerson: z.boolean(),
+  hasRingReason: z
+    .boolean()
+    .optional()
+    .describe('whether the problem has a reason to ring under `ring: when-needed`; absent in older versions'),
   action: z.string().optional().describe('what the operator needs to know or do'),
   consequences: z.array(z.object({ sentence: z.string(), severity: severitySchema, alert: z.int().optional() })),
   since: pastTimeSchema,

@@ -157,6 +157,14 @@ function dropUnknownGaps(gaps: unknown): unknown {
   return Array.isArray(gaps) ? gaps.filter((gap) => PROTECTION_GAP_CODES.includes(gap?.code)) : gaps
 }
 
+/** `tone` is not an enum, because released clients would reject a new value. */
+const headlineSchema = z.object({
+  tone: z.string().describe('`ok`, `info`, `unknown`, `warning` or `critical`'),
+  sentence: z.string(),
+  note: z.string().optional().describe('what still works, or what is not watched'),
+  problem: z.string().optional().describe('the ID of the problem that the sentence names'),
+})
+
 export const statusResponse = z.object({
   version: z.string(),
   at: isoTimestampSchema,
@@ -173,6 +181,7 @@ export const statusResponse = z.object({
   selfIsolated: pastTimeSchema.optional().describe('when the watchdog lost contact with all reference targets'),
   storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
+  headline: headlineSchema.optional().describe('the headline of the page; absent in older versions'),
   problems: z.array(problemSchema).optional().describe('the current problems and planned work, most important first'),
   troubles: z
     .array(siteProblemSchema)

@@ -8,6 +8,7 @@ import { notReplicatedFailure, type PairControl } from '../ports/pair.ts'
 import type { AuthenticatedAppOptions } from './access/authenticated-app.ts'
 import { createBaseApp, lazyApp, limitBody, listGetPaths } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
+import { assessSite } from './page/headline.ts'
 import { errorResponse, parseJsonBody, routeResponse, validateInput } from './responses.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
 import { addApplicationChoiceRoutes, addApplicationReadRoute } from './routes/applications.ts'
@@ -21,6 +22,7 @@ import { addUpdateControlRoutes, addUpdateReadRoutes } from './routes/updates.ts
 import { addUpsControlRoutes, addUpsReadRoutes } from './routes/ups.ts'
 import { addWhatIfRoutes } from './routes/what-if.ts'
 import { countAllApplications } from './views/applications.ts'
+import { checkCurrentClusters } from './views/cluster-models.ts'
 import { loadDryRunRecord } from './views/dry-run-record.ts'
 import { toEventQuery, toEventsView } from './views/events.ts'
 import { buildHostReport } from './views/hosts.ts'
@@ -71,10 +73,14 @@ function addMonitoringRoutes(app: Hono, daemon: Daemon, metrics: Metrics): void 
 
 function addStatusRoute(app: Hono, daemon: Daemon, listener: Listener): void {
   app.get(ROUTES.status.path, async (context) => {
-    const status = buildStatusView(daemon, await readRecentEvents(daemon))
+    const events = await readRecentEvents(daemon)
+    const clusters = await checkCurrentClusters(daemon)
+    const status = buildStatusView(daemon, events, clusters)
+    const { headline } = await assessSite(daemon, status, clusters)
     // These risks name weak spots such as readable secrets, and the port may be open to everyone.
     const inspectedRisks = listener === 'socket' ? listInspectedRiskViews(daemon, status.risks) : undefined
-    return routeResponse(context, 'status', { ...status, inspectedRisks, applications: countAllApplications(daemon) })
+    const applications = countAllApplications(daemon)
+    return routeResponse(context, 'status', { ...status, headline, inspectedRisks, applications })
   })
 }
 

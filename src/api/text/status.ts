@@ -1,4 +1,5 @@
 import type { AlertingSummary } from '../alerts.ts'
+import type { Problem } from '../problems.ts'
 import type { Host, Status } from '../status.ts'
 import { formatCount, formatDurationText, formatTimeUntil } from './format.ts'
 import { formatOutletName, formatOutletNotes } from './power.ts'
@@ -7,6 +8,16 @@ export function formatHealthySummary(hosts: readonly Host[], hasProbed: boolean)
   if (hosts.length === 0) return 'No hosts are being monitored.'
   if (!hasProbed) return 'Waiting for the first probe results.'
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
+}
+
+/** Returns the severity whose colour a problem has. It is red while it has a reason to ring. */
+export function getShownSeverity(problem: Pick<Problem, 'severity'> & Partial<Problem>): Problem['severity'] {
+  const { severity, status, silenced, hasRingReason } = problem
+  if (status === 'over') return 'info'
+  if (hasRingReason && !silenced) return 'critical'
+  // An older watchdog says only whether the problem is being handled.
+  const isQuiet = status === 'handled' || (hasRingReason === false && !silenced)
+  return isQuiet && severity === 'critical' ? 'warning' : severity
 }
 
 export function formatDryRunNotice(

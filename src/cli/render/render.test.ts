@@ -8,6 +8,7 @@ import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '
 import { statusResponse as statusSchema } from '../../api/status.ts'
 import { createRisk } from '../../core/risk-catalog/risk.ts'
 import type { State } from '../../core/state/types.ts'
+import { assessSite } from '../../http/page/headline.ts'
 import { buildHostReport } from '../../http/views/hosts.ts'
 import { listDeviceViews, listOutletViews } from '../../http/views/power.ts'
 import { toRiskViews } from '../../http/views/risks.ts'
@@ -131,22 +132,24 @@ const CALM_ALERTS = busyAlertingStatus({
   drill: { startedMs: ago(6 * HOUR).wallMs, ok: true, legs: [] },
 })
 
-const statusOn = (state: State, alerts?: Partial<AlertingStatus>) => (canvas: Canvas) => {
+async function statusOn(state: State, alerts?: Partial<AlertingStatus>) {
   const daemon = daemonWith(state)
   daemon.alerting = new FakeAlerting()
   daemon.alerting.known = alerts ?? CALM_ALERTS
-  return renderStatus(statusSchema.parse(buildStatusView(daemon, daemon.history)), canvas)
+  const status = buildStatusView(daemon, daemon.history)
+  const { headline } = await assessSite(daemon, status, [])
+  return (canvas: Canvas) => renderStatus(statusSchema.parse({ ...status, headline }), canvas)
 }
 const bare = { paint, columns: 0 }
-const statusText = (state: State, alerts?: Partial<AlertingStatus>) => statusOn(state, alerts)(bare)
+const statusText = async (state: State, alerts?: Partial<AlertingStatus>) => (await statusOn(state, alerts))(bare)
 
 describe('rendering of status and explain', () => {
   it.each([
-    ['status-calm', statusOn(healthySiteState())],
-    ['status-cycling', statusOn(powerCyclingState())],
-    ['status-trouble', statusOn(trouble(), busyAlertingStatus())],
-  ])('the status screen %s matches its golden file', async (name, text) => {
-    await expect(atEveryWidth(text)).toMatchFileSnapshot(golden(name))
+    ['status-calm', healthySiteState, undefined],
+    ['status-cycling', powerCyclingState, undefined],
+    ['status-trouble', trouble, busyAlertingStatus()],
+  ])('the status screen %s matches its golden file', async (name, situation, alerts) => {
+    await expect(atEveryWidth(await statusOn(situation(), alerts))).toMatchFileSnapshot(golden(name))
   })
 
   it.each([
@@ -216,6 +219,10 @@ describe('rendering of status and explain', () => {
     expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
   })
 
+  it('status sums up the hosts of an older watchdog, which sends no headline', () => {
+    expect(renderStatus(buildStatusView(daemonWith(healthySiteState()), []), bare)).toMatch(/^All 5 hosts are up\.\n/)
+  })
+
   it('the outlets screen matches its golden file', async () => {
     const state = trouble()
     const text = (canvas: Canvas) =>
@@ -227,28 +234,28 @@ describe('rendering of status and explain', () => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden('outlets'))
   })
 
-  it('status warns if nobody is notified, and omits alerts if alerting is unavailable', () => {
-    expect(statusText(healthySiteState(), {})).toContain('Alerts: none; no notification channel is configured.')
+  it('status warns if nobody is notified, and omits alerts if alerting is unavailable', async () => {
+    expect(await statusText(healthySiteState(), {})).toContain('Alerts: none; no notification channel is configured.')
     const daemon = daemonWith(healthySiteState())
     daemon.alerting = undefined
     const text = renderStatus(statusSchema.parse(buildStatusView(daemon, [])), bare)
     expect(text).not.toContain('Alerts')
   })
 
-  it('status reports an unresolvable address once, next to its host', () => {
+  it('status reports an unresolvable address once, next to its host', async () => {
     const line = ' address: the name pve33.lan cannot be looked up (ENOTFOUND)'
-    expect(statusText(mistyped()).split(line)).toHaveLength(2)
+    expect((await statusText(mistyped())).split(line)).toHaveLength(2)
   })
 
-  it('status shows DRY RUN for a configured or forced dry run', () => {
-    expect(statusText(trouble())).toMatch(
+  it('status shows DRY RUN for a configured or forced dry run', async () => {
+    expect(await statusText(trouble())).toMatch(
       /\nDRY RUN: .* To enable them, run `proxmox-watchdog setup act`, or set mode: act in \/etc\/proxmox-watchdog\/watchdog.yaml\./,
     )
     const forced = healthySiteState({
       meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } },
     })
-    expect(statusText(forced)).toMatch(/\nDRY RUN: .* The state was lost\. Run `resume` to leave dry-run mode\./)
-    expect(statusText(healthySiteState())).not.toContain('DRY RUN')
+    expect(await statusText(forced)).toMatch(/\nDRY RUN: .* The state was lost\. Run `resume` to leave dry-run mode\./)
+    expect(await statusText(healthySiteState())).not.toContain('DRY RUN')
   })
 
   it('escape sequences from a device are neutralized', () => {

@@ -11,6 +11,7 @@ import {
   formatDryRunNotice,
   formatHealthySummary,
   formatIsolationNotice,
+  getShownSeverity,
   hostSortRank,
   listDeliveryProblems,
   listHostWarnings,
@@ -22,7 +23,7 @@ import { sanitizeLine } from '../../core/escape.ts'
 import { formatCount, formatList, limitLines, stripFinalPeriod } from '../../core/format.ts'
 import { maxValue } from '../../core/large-arrays.ts'
 import { wrap } from '../../core/layout.ts'
-import { formatProgressText, getShownSeverity } from '../../core/problems/format.ts'
+import { formatProgressText } from '../../core/problems/format.ts'
 import { DAY_MS } from '../../core/time.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, SEVERITY_STYLE, type Style, VERDICT_STYLE } from '../text/paint.ts'
@@ -37,7 +38,7 @@ const MAX_SHOWN_PROBLEMS = 5
 const MAX_SHOWN_CONSEQUENCES = 5
 
 /**
- * Renders the output of the `status` command. Problems come first, and details about healthy components are omitted.
+ * Renders the output of the `status` command. The headline and the problems come first, and details about healthy components are omitted.
  */
 export function renderStatus(status: Status, canvas: Canvas, showsAllRisks = false): string {
   const { paint } = canvas
@@ -67,48 +68,85 @@ export function renderStatus(status: Status, canvas: Canvas, showsAllRisks = fal
     .join('\n\n')
 }
 
+type Headline = NonNullable<Status['headline']>
 type DisplayedProblem = Pick<Problem, 'title' | 'severity'> & Partial<Problem>
 
-/** Lists the problems and the planned work, or states that there are none. */
+const HEADLINE_STYLES: Readonly<Record<string, Style>> = {
+  ok: 'green',
+  unknown: 'yellow',
+  warning: 'yellow',
+  critical: 'red',
+}
+
+/** Renders the headline, and below it the problems and the planned work. The headline stands in for its problem's title. */
 function siteProblemLines(status: Status, canvas: Canvas): string[] {
   const { paint, columns } = canvas
-  const { hosts, round } = status
   const problems: readonly DisplayedProblem[] = status.problems ?? buildProblemsFromLegacyStatus(status)
   const visibleProblems = problems.filter(({ severity, planned }) => severity !== 'info' || planned === true)
-  const isolationLines = formatIsolationNotice(status).map((sentence) => paint('red', wrap(sentence, columns, '  ')))
-  const hasNoUnplannedProblems = isolationLines.length === 0 && visibleProblems.every(({ planned }) => planned)
-  const isHealthy =
-    hasNoUnplannedProblems && (visibleProblems.length === 0 || hosts.every(({ verdict }) => verdict === 'up'))
-  const problemTexts = visibleProblems.map((problem) => problemLines(problem, canvas).join('\n'))
+  const headline = status.headline ?? buildLegacyHeadline(status, visibleProblems)
+  const topProblem = problems.find(({ id }) => id !== undefined && id === headline?.problem)
+  const otherProblems = visibleProblems.filter((problem) => problem !== topProblem)
+  const isolation = formatIsolationNotice(status).filter((sentence) => sentence !== headline?.sentence)
   return [
-    ...isolationLines,
-    ...(isHealthy
-      ? [paint('green', wrap(formatHealthySummary(hosts, round.started !== undefined), columns, '  '))]
-      : []),
-    ...limitLines(problemTexts, MAX_SHOWN_PROBLEMS),
+    ...(headline === undefined ? [] : [headlineText(headline, canvas)]),
+    ...(topProblem === undefined ? [] : topProblemLines(topProblem, canvas)),
+    ...isolation.map((sentence) => paint('red', wrap(sentence, columns, '  '))),
+    ...limitLines(
+      otherProblems.map((problem) => problemLines(problem, canvas).join('\n')),
+      MAX_SHOWN_PROBLEMS,
+    ),
   ]
 }
 
-function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): string[] {
-  const { title, planned, kind, detail, doing, due, action, acknowledgedBy, consequences = [] } = problem
-  const sentences = consequences.map(({ sentence }) => sentence)
-  const headline = [
-    `${planned === true ? 'In progress: ' : ''}${stripFinalPeriod(title)}.`,
+function headlineText({ tone, sentence, note }: Headline, { paint, columns }: Canvas): string {
+  const text = note === undefined ? sentence : `${sentence} ${note}`
+  return paint(HEADLINE_STYLES[tone], wrap(sanitizeLine(text), columns, '  '))
+}
+
+function topProblemLines(problem: DisplayedProblem, canvas: Canvas): string[] {
+  const summary = summarizeProblem(problem)
+  return indentLines([...(summary.length === 0 ? [] : [summary.join(' ')]), ...listProblemDetails(problem)], canvas)
+}
+
+function problemLines(problem: DisplayedProblem, canvas: Canvas): string[] {
+  const title = `${problem.planned === true ? 'In progress: ' : ''}${stripFinalPeriod(problem.title)}.`
+  const text = wrap(sanitizeLine([title, ...summarizeProblem(problem)].join(' ')), canvas.columns, '  ')
+  return [
+    canvas.paint(SEVERITY_STYLE[getShownSeverity(problem)], text),
+    ...indentLines(listProblemDetails(problem), canvas),
+  ]
+}
+
+/** Returns the sentences that follow a problem's title. */
+function summarizeProblem({ planned, kind, detail, doing, due, silenced, acknowledgedBy }: DisplayedProblem): string[] {
+  return [
     // Omit the details of a host problem, because the host table already shows them. Details of planned work are always
     // shown.
     ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
     ...(doing === undefined ? [] : [formatProgressText(doing, due?.what, due?.at.inMs)]),
-    ...(problem.silenced === true ? ['(silenced)'] : []),
+    ...(silenced === true ? ['(silenced)'] : []),
     ...(acknowledgedBy === undefined ? [] : [`(acknowledged by ${acknowledgedBy})`]),
   ]
-  const detailLines = [
+}
+
+function listProblemDetails({ action, consequences = [] }: DisplayedProblem): string[] {
+  const sentences = consequences.map(({ sentence }) => sentence)
+  return [
     ...(action === undefined ? [] : [`Action required: ${action}`]),
     ...limitLines(sentences, MAX_SHOWN_CONSEQUENCES).map((line) => `- ${line}`),
   ]
-  return [
-    paint(SEVERITY_STYLE[getShownSeverity(problem)], wrap(sanitizeLine(headline.join(' ')), columns, '  ')),
-    ...detailLines.map((line) => `  ${wrap(sanitizeLine(line), columns === 0 ? 0 : columns - 2, '    ')}`),
-  ]
+}
+
+function indentLines(lines: readonly string[], { columns }: Canvas): string[] {
+  return lines.map((line) => `  ${wrap(sanitizeLine(line), columns === 0 ? 0 : columns - 2, '    ')}`)
+}
+
+/** An older watchdog sends no headline. Its hosts are summed up only if nothing is wrong. */
+function buildLegacyHeadline(status: Status, problems: readonly DisplayedProblem[]): Headline | undefined {
+  const { hosts, round, selfIsolated } = status
+  const hasNoUnplannedProblems = selfIsolated === undefined && problems.every(({ planned }) => planned)
+  const isHealthy = hasNoUnplannedProblems && (problems.length === 0 || hosts.every(({ verdict }) => verdict === 'up'))
+  return isHealthy ? { tone: 'ok', sentence: formatHealthySummary(hosts, round.started !== undefined) } : undefined
 }
 
 /**

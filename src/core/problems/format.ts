@@ -1,6 +1,6 @@
 import { capitalize, formatDurationText, formatShortList } from '../format.ts'
 import { MINUTE_MS } from '../time.ts'
-import type { Problem, ProblemAlert } from './types.ts'
+import type { ProblemAlert } from './types.ts'
 
 /** Returns a sentence such as `Power-cycling it (1 of 5), back in about 12 min.` */
 export function formatProgressText(activity: string, dueLabel?: string, inMs?: number): string {
@@ -97,12 +97,6 @@ export function mergeGuestDescriptions(alerts: readonly ProblemAlert[]): readonl
       .slice(0, 1)
       .map((first) => (guests.length > 1 ? withGuests(first, formatNameList(guests)) : describe(first)))
   })
-}
-
-/** Returns the severity whose colour a problem has. Only one that needs the owner is red. */
-export function getShownSeverity({ severity, status }: Pick<Problem, 'severity'> & Partial<Pick<Problem, 'status'>>) {
-  if (status === 'over') return 'info'
-  return status === 'handled' && severity === 'critical' ? 'warning' : severity
 }
 
 export function listGuestTitles(alerts: readonly Pick<ProblemAlert, 'guestTitle'>[]): readonly string[] {

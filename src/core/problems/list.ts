@@ -3,21 +3,29 @@ import type { Incident, Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
 import { findGuestsDownMs } from './down/guest-alerts.ts'
 import { followDown } from './down/records.ts'
-import { listCurrentAlerts } from './grouping/alerts.ts'
+import { listCurrentAlerts, toProblemAlert } from './grouping/alerts.ts'
 import { alertToCause, assignAlertToCause, listCauses } from './grouping/causes.ts'
 import { followDowntime } from './grouping/downtime.ts'
 import { combineOutage, isSameProblem } from './grouping/outages.ts'
 import { toSituation } from './grouping/situation.ts'
 import { type Cause, listParts, type ProblemContext, type ProblemMember } from './grouping/types.ts'
+import { listRingReasons } from './loudness/rings.ts'
 import type { Problem } from './types.ts'
 import { toProblem } from './wording/problem.ts'
 
-/** Returns all problems and planned work, most important first. Ignored alerts are left out. */
+/** `hasRingReason` says whether it would wake its owner under `ring: when-needed`, if nothing were silenced. */
+type ListedProblem = Problem & { readonly hasRingReason: boolean }
+
+/**
+ * Returns all problems and planned work, most important first. Ignored alerts are left out. `notices` are not listed, but
+ * they can be the reason for which a problem rings.
+ */
 export function listProblems(
   stored: ProblemContext,
   firing: readonly Incident[],
   silences: readonly Silence[] = [],
-): readonly Problem[] {
+  notices: readonly Incident[] = [],
+): readonly ListedProblem[] {
   const isIgnored = createIgnoreFilter(silences)
   const allAlerts = listCurrentAlerts(stored, firing)
   const site = { ...stored, down: followDown(stored, allAlerts, stored.down) }
@@ -36,13 +44,27 @@ export function listProblems(
     groups.set(cause.id, group)
     causesByIncident.set(alert.id, cause)
   }
+  const relevantNotices = notices.filter(({ labels }) => !isIgnored(labels))
+  const noticesByCause = groupNotices(site, relevantNotices, causes)
   const problems = joinOutages([...groups.values()]).map(({ cause, members }) => {
     const downMs = cause.downMs ?? findGuestsDownMs(members.map(({ alert }) => alert))
     const before = site.downtimesByCause?.[listParts(cause)[0]?.id ?? cause.id]
     const downtime = downMs === undefined ? undefined : followDowntime(site, before, downMs)
-    return toProblem(toSituation({ cause, downtime }, members, site.down.records, site.now.wallMs))
+    const situation = toSituation({ cause, downtime }, members, site.down.records, site.now.wallMs)
+    const allMembers = [...members, ...listParts(cause).flatMap(({ id }) => noticesByCause.get(id) ?? [])]
+    return { ...toProblem(situation), hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0 }
   })
   return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
+}
+
+/** Returns the notices that each cause has had since it began, by its ID. */
+function groupNotices(site: ProblemContext, notices: readonly Incident[], causes: readonly Cause[]) {
+  const members = notices.flatMap((notice) => {
+    const alert = toProblemAlert(notice, site)
+    const assignment = assignAlertToCause(site, alert, causes)
+    return assignment !== undefined && alert.startsMs >= assignment.cause.sinceMs ? { ...assignment, alert } : []
+  })
+  return Map.groupBy(members, ({ cause }) => cause.id)
 }
 
 type Group = { readonly cause: Cause; readonly members: readonly ProblemMember[] }
@@ -66,10 +88,12 @@ function joinOutages(groups: readonly Group[]): readonly Group[] {
 
 /**
  * Ranks a problem for sorting, with higher values first. A power failure outranks everything except an emergency (an
- * outlet that is stuck off). Planned work comes after failures and before informational problems.
+ * outlet that is stuck off). Those with a reason to ring follow. Planned work comes after failures and before
+ * informational problems.
  */
-function rankProblem({ kind, planned, severity, silenced, status }: Problem): number {
+function rankProblem({ kind, planned, severity, silenced, status, hasRingReason }: ListedProblem): number {
   if (status === 'over') return 0.25
   if (kind === 'power') return severityRank('critical') + 0.5
+  if (hasRingReason && !silenced) return Math.max(severityRank(severity), severityRank('critical')) + 0.25
   return planned ? 0.5 : severityRank(severity) - (silenced ? 0.25 : 0)
 }

@@ -42,5 +42,7 @@ test('the headline counts neither a stopped guest nor one whose alerts are silen
 test('the headline is not green while a cluster cannot be read', async () => {
   const longAgo = { ...NOON, wallMs: NOON.wallMs - 3_600_000, monoMs: NOON.monoMs - 3_600_000 }
   expect((await look([], longAgo)).headline.tone).not.toBe('ok')
-  expect((await look(createGuests(2), longAgo)).guests.map(({ state }) => state)).toEqual(['unknown', 'unknown'])
+  const { guests, headline } = await look(createGuests(2), longAgo)
+  expect(guests.map(({ state }) => state)).toEqual(['unknown', 'unknown'])
+  expect(headline).toEqual({ tone: 'unknown', sentence: '5 hosts are up. The state of 2 guests is unknown.' })
 })

@@ -1,9 +1,14 @@
-import type { OverviewSections, ProblemRow } from '../../api/page.ts'
-import type { Status } from '../../api/status.ts'
+import type { AlertRow, OverviewSections, ProblemRow } from '../../api/page.ts'
+import type { Host, Status } from '../../api/status.ts'
 import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { formatCount, formatList } from '../../core/format.ts'
-import type { AssessedGuest } from './guest-tiles.ts'
+import { mapInSteps } from '../../io/event-loop.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import type { WatchedClusterModel } from '../views/cluster-models.ts'
+import { type AssessedGuest, assessGuests } from './guest-tiles.ts'
+import { buildProblemRows } from './problems.ts'
+import { MAX_PAGE_ALERTS } from './rows.ts'
 
 type Headline = OverviewSections['headline']
 
@@ -14,14 +19,30 @@ type Site = {
 }
 
 /**
- * Chooses the headline of the page. In order of preference, it shows:
+ * Returns the headline of the page and of `status`, with the problems and guests that it sums up. `alerts` only give the
+ * problems their buttons.
+ */
+export async function assessSite(
+  daemon: Daemon,
+  status: Status,
+  clusters: readonly WatchedClusterModel[],
+  alerts: readonly AlertRow[] = [],
+) {
+  const models = clusters.map(({ model }) => model)
+  const problems = buildProblemRows(status, models, alerts, daemon.now())
+  const guests = (await mapInSteps(models, (model) => assessGuests(daemon, model, problems))).flat()
+  return { headline: buildHeadline({ status, models, guests }, problems), problems, guests }
+}
+
+/**
+ * Chooses the headline. In order of preference, it shows:
  * 1. A warning that the watchdog is unhealthy or isolated.
  * 2. The first serious problem.
  * 3. Planned work in progress.
  * 4. The number of firing alerts that are not listed.
  * 5. How many hosts, guests and applications are up. In the three cases before, this becomes the note.
  */
-export function buildHeadline(site: Site, problems: readonly ProblemRow[], unlistedAlerts: number): Headline {
+function buildHeadline(site: Site, problems: readonly ProblemRow[]): Headline {
   const { health } = site.status
   // If the watchdog is unhealthy or isolated, the rest of the page is unreliable, so report that first.
   const [watchdogWarning] = health.live
@@ -36,50 +57,79 @@ export function buildHeadline(site: Site, problems: readonly ProblemRow[], unlis
   const note = summary.sentence
   if (topProblem !== undefined)
     return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id, note }
-  if (unlistedAlerts === 0) return summary
+  const firingCount = Object.values(health.alerting?.firing ?? {}).reduce((sum, count) => sum + count, 0)
+  const unlistedAlerts = firingCount - MAX_PAGE_ALERTS
+  if (unlistedAlerts <= 0) return summary
   const alerts = formatCount(unlistedAlerts, 'older alert is', 'older alerts are')
   return { tone: 'warning', sentence: `${alerts} firing but not listed.`, note }
 }
 
-type Tally = { readonly noun: string; readonly up: number; readonly total: number }
+/** What cannot be read is `unknown`, and counts as neither up nor down. */
+type Standing = 'up' | 'down' | 'unknown'
+type Tally = { readonly noun: string } & Readonly<Record<Standing, number>>
 
-function tally<T>(noun: string, things: readonly T[], isUp: (thing: T) => boolean): Tally {
-  return { noun, up: things.filter(isUp).length, total: things.length }
+function tally(noun: string, standings: readonly Standing[]): Tally {
+  const { up = [], down = [], unknown = [] } = Object.groupBy(standings, (standing) => standing)
+  return { noun, up: up.length, down: down.length, unknown: unknown.length }
+}
+
+function getHostStanding({ verdict, failures }: Host, toleratedMisses: number): Standing {
+  if (verdict === 'unknown') return 'unknown'
+  return verdict === 'up' && failures <= toleratedMisses ? 'up' : 'down'
+}
+
+function getGuestStanding({ tile, isUp }: AssessedGuest): Standing {
+  if (tile.state === 'unknown') return 'unknown'
+  return isUp ? 'up' : 'down'
+}
+
+function listApplicationStandings(guest: AssessedGuest): Standing[] {
+  const isGuestDown = getGuestStanding(guest) === 'down'
+  return guest.tile.applications.flatMap(({ state }) => {
+    if (state === 'off' || (state === 'unknown' && guest.isExcused)) return []
+    if (state === 'unknown' && !isGuestDown) return 'unknown'
+    return state === 'up' ? 'up' : 'down'
+  })
 }
 
 function summarizeSite(site: Site, toleratedMisses: number): Headline {
   const { hosts, health } = site.status
   const guests = site.guests.filter(({ tile, isWatched }) => isWatched && tile.group !== 'stopped')
-  const applications = guests.flatMap(({ tile, isExcused }) =>
-    tile.applications.filter(({ state }) => state !== 'off' && !(isExcused && state === 'unknown')),
-  )
-  const tallies = [
-    tally('host', hosts, ({ verdict, failures }) => verdict === 'up' && failures <= toleratedMisses),
-    tally('guest', guests, ({ isUp }) => isUp),
-    tally('application', applications, ({ tone }) => tone === 'ok'),
-  ].filter(({ total }) => total > 0)
-  if (!health.ready || tallies.length === 0)
+  if (!health.ready || hosts.length + guests.length === 0)
     return { tone: 'unknown', sentence: formatHealthySummary(hosts, health.ready) }
-  const isAllUp = tallies.every(({ up, total }) => up === total)
+  const hostStandings = hosts.map((host) => getHostStanding(host, toleratedMisses))
+  const tallies = [
+    tally('host', hostStandings),
+    tally('guest', guests.map(getGuestStanding)),
+    tally('application', guests.flatMap(listApplicationStandings)),
+  ]
+  const isAllUp = tallies.every(({ down, unknown }) => down + unknown === 0)
+  const sentences = [...describeKnown(tallies), ...describeUnknown(tallies)]
   return {
-    tone: isAllUp && listUnreadClusters(site).length === 0 ? 'ok' : 'unknown',
-    sentence: isAllUp && guests.length === 0 ? formatHealthySummary(hosts, true) : formatTallies(tallies),
+    tone: isAllUp && site.models.every(({ trusted }) => trusted) ? 'ok' : 'unknown',
+    sentence: isAllUp && guests.length === 0 ? formatHealthySummary(hosts, true) : sentences.join(' '),
     note: listBlindSpots(site).join(' ') || undefined,
   }
 }
 
-function formatTallies(tallies: readonly Tally[]): string {
-  const parts = tallies.map(({ noun, up, total }) => `${up < total ? `${up} of ` : ''}${formatCount(total, noun)}`)
-  const isSingular = tallies.length === 1 && tallies[0]?.total === 1
-  return `${formatList(parts)} ${isSingular ? 'is' : 'are'} up.`
+function describeKnown(tallies: readonly Tally[]): string[] {
+  const known = tallies.filter(({ up, down }) => up + down > 0)
+  const parts = known.map(({ noun, up, down }) => `${down > 0 ? `${up} of ` : ''}${formatCount(up + down, noun)}`)
+  const total = known.reduce((sum, { up, down }) => sum + up + down, 0)
+  return total === 0 ? [] : [`${formatList(parts)} ${total === 1 ? 'is' : 'are'} up.`]
 }
 
-const listUnreadClusters = ({ models }: Site) => models.flatMap(({ cluster, trusted }) => (trusted ? [] : cluster))
+function describeUnknown(tallies: readonly Tally[]): string[] {
+  const parts = tallies.flatMap(({ noun, unknown }) => (unknown > 0 ? formatCount(unknown, noun) : []))
+  return parts.length === 0 ? [] : [`The state of ${formatList(parts)} is unknown.`]
+}
 
 /** Says what the summary does not cover. */
 function listBlindSpots(site: Site): string[] {
   if (site.models.length === 0) return ['Guests and applications are not watched.']
-  const unreadClusters = listUnreadClusters(site)
+  const unknownGuests = site.guests.filter((guest) => guest.isWatched && getGuestStanding(guest) === 'unknown')
+  const isCounted = (cluster: string) => unknownGuests.some(({ tile }) => tile.id.startsWith(`${cluster}/`))
+  const unreadClusters = site.models.flatMap(({ cluster, trusted }) => (trusted || isCounted(cluster) ? [] : cluster))
   const running = site.guests.filter(({ isUp }) => isUp)
   const silenced = running.filter(({ isWatched }) => !isWatched).length
   const bare = running.filter(

@@ -13,7 +13,8 @@ import { matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { decide } from '../../core/decide.ts'
 import type { LiveHostState } from '../../core/state/types.ts'
 import { addMs } from '../../core/time.ts'
-import { createOverviewBuilder, MAX_PAGE_ALERTS } from './overview.ts'
+import { createOverviewBuilder } from './overview.ts'
+import { MAX_PAGE_ALERTS } from './rows.ts'
 
 const look = (over: Partial<FakeDaemon> = {}) => createOverviewBuilder(Object.assign(new FakeDaemon(), over))()
 const firing = (...incidents: Incident[]) => ({
@@ -34,9 +35,15 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
   ['a missed round', pve2(hostNow('pve2', 'up', 1)), 'ok', 'All 5 hosts are up.'],
   [
     'a dead host that is being power-cycled',
-    { current: powerCyclingState(), ...firing(incident(1, { annotations: { summary: 'x' } })) },
+    { current: powerCyclingState(), ...firing(incident(1, { severity: 'warning' })) },
     'warning',
     'pve2 is down.',
+  ],
+  [
+    'an alert that rings while a host is being power-cycled',
+    { current: powerCyclingState(), ...firing(incident(1, { annotations: { summary: 'Disk full' } })) },
+    'critical',
+    'Disk full.',
   ],
   ['a host in maintenance that is down', { current: inMaintenance() }, 'info', 'pve2 is in maintenance.'],
   ['an alert from outside', firing(incident(1, { annotations: { summary: 'Disk full' } })), 'critical', 'Disk full.'],

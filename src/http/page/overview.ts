@@ -8,7 +8,6 @@ import { describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
 import { isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import type { Instant } from '../../core/time.ts'
-import { mapInSteps } from '../../io/event-loop.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toAlertingSummary } from '../views/alerts.ts'
@@ -19,11 +18,11 @@ import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { findApplicationRemedy } from './applications.ts'
 import { listDownAfterOffers } from './down-after.ts'
-import { assessGuests, buildGuestSections } from './guest-tiles.ts'
-import { buildHeadline } from './headline.ts'
+import { buildGuestSections } from './guest-tiles.ts'
+import { assessSite } from './headline.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
-import { buildProblemRows, findProblemRequest, getReleaseAction } from './problems.ts'
+import { findProblemRequest, getReleaseAction } from './problems.ts'
 import { buildRiskRows, describeAutomaticRecovery } from './risks.ts'
 import {
   buildAlertRows,
@@ -31,14 +30,11 @@ import {
   buildDeviceRows,
   compareByTone,
   listDeliveryWarnings,
+  MAX_PAGE_ALERTS,
   toStableTimestamp,
 } from './rows.ts'
 import { buildPatchingSection, buildPendingUpdates, buildUpdatesSection } from './updates.ts'
 
-/**
- * The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count.
- */
-export const MAX_PAGE_ALERTS = 200
 /**
  * How long the overview is cached while the state is unchanged. Displayed ages and the stale flag can lag by this much.
  */
@@ -69,7 +65,7 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
     ]
     const isUnchanged = sources.every((source, index) => source === cached?.sources[index])
     if (cached === undefined || !isUnchanged || Math.abs(now.wallMs - cached.at.wallMs) >= OVERVIEW_CACHE_TTL_MS) {
-      const site = checkCurrentClusters(daemon).then((clusters) => buildSiteOverview(daemon, clusters, alerting))
+      const site = checkCurrentClusters(daemon).then((clusters) => buildSiteOverview(daemon, clusters, alerting.alerts))
       cached = { sources, at: now, site }
     }
     const { watchdog, requests, ...site } = await cached.site
@@ -85,22 +81,17 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   }
 }
 
-async function buildSiteOverview(
-  daemon: Daemon,
-  clusters: readonly WatchedClusterModel[],
-  { alerts, firing }: Pick<Overview, 'alerts' | 'firing'>,
-) {
+async function buildSiteOverview(daemon: Daemon, clusters: readonly WatchedClusterModel[], alerts: Overview['alerts']) {
   const now = daemon.now()
   const state = daemon.state()
   const status = buildStatusView(daemon, [], clusters)
   const { version, started, round, health } = status
   const models = clusters.map(({ model }) => model)
-  const problems = buildProblemRows(status, models, alerts, now)
   const hosts = buildHostRows(daemon, status, models, now)
-  const guests = (await mapInSteps(models, (model) => assessGuests(daemon, model, problems))).flat()
+  const { headline, problems, guests } = await assessSite(daemon, status, clusters, alerts)
   const shownRequests = new Set(problems.map((problem) => findProblemRequest(problem, status.requests)))
   return {
-    headline: buildHeadline({ status, models, guests }, problems, firing - alerts.length),
+    headline,
     problems,
     risks: buildRiskRows(status),
     protection: status.protection ?? [],

@@ -177,6 +177,9 @@ function buildStorageRows(storages: readonly ClusterStorage[]): ClusterRow['stor
   return rows.sort((a, b) => unhealthyRank(b) - unhealthyRank(a) || (b.usedRatio ?? -1) - (a.usedRatio ?? -1))
 }
 
+/** The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count. */
+export const MAX_PAGE_ALERTS = 200
+
 /** Returns the alert rows. Alerts that are neither acknowledged nor muted come first, ordered by severity. */
 export function buildAlertRows(
   firing: readonly Incident[],

@@ -10,11 +10,13 @@ import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './timestam
  * state, so this limit does not affect them.
  */
 const MAX_ALERTS = 200
+/** A power failure leaves a few notices for each host. */
+const MAX_NOTICES = 50
 
 export function listProblemViews(daemon: Daemon, watched = currentClusters(daemon)): Problem[] {
   const now = daemon.now()
   const clusters = watched.map(({ model }) => model)
-  const { firing, silences, memory } = readAlerts(daemon)
+  const { firing, notices, silences, memory } = readAlerts(daemon)
   const problems = listProblems(
     {
       state: daemon.state(),
@@ -26,6 +28,7 @@ export function listProblemViews(daemon: Daemon, watched = currentClusters(daemo
     },
     firing,
     silences,
+    notices,
   )
   return problems.map(({ sinceMs, due, consequences, alerts, ...problem }) => ({
     ...problem,
@@ -40,7 +43,8 @@ export function listProblemViews(daemon: Daemon, watched = currentClusters(daemo
 function readAlerts({ alerting }: Daemon) {
   try {
     const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
-    return { firing, silences: alerting?.silences(), memory: alerting?.recallProblems?.() }
+    const notices = alerting?.list({ status: 'notice', limit: MAX_NOTICES })
+    return { firing, notices, silences: alerting?.silences(), memory: alerting?.recallProblems?.() }
   } catch {
     return { firing: [] }
   }

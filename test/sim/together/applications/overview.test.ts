@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
+import { renderStatus } from '../../../../src/cli/render/status.ts'
+import { assessSite } from '../../../../src/http/page/headline.ts'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { currentClusters } from '../../../../src/http/views/cluster-models.ts'
+import { buildStatusView } from '../../../../src/http/views/status.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import { CHECKED, OTHER_CHECKED, open } from './night.ts'
 
@@ -85,7 +89,14 @@ test('a guest that a crash has left down is not folded away, although restarts a
   const { site, wait, daemon } = await open({}, { sections: { guests: {} } })
   site.act({ kind: 'panic', host: 'pve1', rebootsAfterMs: 10_000 })
   await wait(8)
-  expect((await createOverviewBuilder(daemon())()).guests[0]).toMatchObject({ name: 'minecraft', state: 'down' })
+  const { guests, headline } = await createOverviewBuilder(daemon())()
+  expect(guests[0]).toMatchObject({ name: 'minecraft', state: 'down' })
+  // Its alert is only a warning, but it rings.
+  expect(headline.tone).toBe('critical')
+  const status = buildStatusView(daemon(), [])
+  status.headline = (await assessSite(daemon(), status, currentClusters(daemon()))).headline
+  const [firstLine] = renderStatus(status, { paint: (style, text) => `${style}: ${text}`, columns: 0 }).split('\n')
+  expect(firstLine).toBe(`red: ${headline.sentence} ${headline.note}`)
 })
 
 test('a guest that its owner has shut down is stopped, not down, although it has "Start at boot"', async () => {
@@ -94,4 +105,14 @@ test('a guest that its owner has shut down is stopped, not down, although it has
   guest.running = false
   await wait(3)
   expect((await createOverviewBuilder(daemon())()).guests[0]).toMatchObject({ state: 'stopped', tone: 'warning' })
+})
+
+test.for([
+  ['dry-run', 'critical'],
+  ['act', 'warning'],
+])('in %s mode, a power failure has the tone %s, like its post', async ([mode, tone]) => {
+  const { site, wait, daemon } = await open({}, { spec: { nodes: '1', upses: 'one' }, sections: { mode } })
+  site.act({ kind: 'mains-off' })
+  await wait(1)
+  expect((await createOverviewBuilder(daemon())()).headline).toMatchObject({ problem: 'power', tone })
 })

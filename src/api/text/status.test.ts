@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest'
+import { getShownSeverity } from './status.ts'
+
+test.for([
+  [{ severity: 'warning', hasRingReason: true }, 'critical'],
+  [{ severity: 'critical', hasRingReason: false }, 'warning'],
+  [{ severity: 'warning', hasRingReason: true, silenced: true }, 'warning'],
+  [{ severity: 'critical', hasRingReason: false, silenced: true }, 'critical'],
+  [{ severity: 'critical' }, 'critical'],
+  [{ severity: 'critical', status: 'handled' }, 'warning'],
+] as const)('the problem %j has the colour of %s', ([problem, severity]) => {
+  expect(getShownSeverity({ status: 'needs-you', ...problem })).toBe(severity)
+})
