@@ -47,7 +47,7 @@ export async function runNodePackageCommand(
   const { configuration } = selection
   if (subcommand !== 'remove' && configuration.nodes === undefined) {
     const sentence =
-      'The node package is not configured. Run `proxmox-watchdog setup ssh` and select it; see docs/node-package.md for its settings.'
+      'The node package is not configured. Run `proxmox-watchdog setup ssh --ssh-for node-package`; see docs/node-package.md for its settings.'
     return fail(cli, { exit: 'configuration', sentence })
   }
   const canvas = createCanvas(cli.terminal)

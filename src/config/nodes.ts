@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { type ConfigFinding, describeUnknownName } from './checks/finding.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 import { netconsoleSchema } from './schema/proxmox.ts'
@@ -35,10 +36,15 @@ export function isNodeActing({ mode, nodes }: NodeSettings, node: string): boole
   return mode === 'act' || nodes?.actInDryRun?.includes(node) === true
 }
 
+/** Returns whether the owner lets a node start its failed services, or undefined if `setup` can still add the package. */
+export function findServiceRetryConsent({ nodes, recovery }: NodeSettings, node: string): boolean | undefined {
+  if (nodes?.hosts.includes(node)) return (nodes.retryServices ?? recovery.startFailedServices) === true
+  // install.sh lists only its own node, in both lists. Any other list of nodes is the owner's choice.
+  return nodes === undefined || isDeepStrictEqual(nodes.hosts, nodes.actInDryRun) ? undefined : false
+}
+
 export function isNodeRetryingServices(settings: NodeSettings, node: string): boolean {
-  const { nodes, recovery } = settings
-  const isEnabled = nodes?.retryServices ?? recovery.startFailedServices
-  return isEnabled === true && nodes?.hosts.includes(node) === true && isNodeActing(settings, node)
+  return findServiceRetryConsent(settings, node) === true && isNodeActing(settings, node)
 }
 
 type ClusterMembership = {

@@ -4,7 +4,7 @@ import type { HostPolicy, OutletPolicy, Policy } from '../core/state/policy.ts'
 import { isOwnAddress } from './addresses.ts'
 import type { Configuration, PowerDeviceConfiguration, ProbeConfiguration } from './configuration.ts'
 import { exactTypeChecker } from './exactly.ts'
-import { isNodeRetryingServices } from './nodes.ts'
+import { findServiceRetryConsent, isNodeRetryingServices } from './nodes.ts'
 import { DEFAULT_MAX_WATTS } from './schema/power-devices.ts'
 
 /**
@@ -42,6 +42,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
       runsHere: host.runsHere || isOwnAddress(host.address, ownAddresses),
       ...(rescueHosts.has(host.name) && { rescueWaitMs: rescue?.waitMs }),
       ...(isNodeRetryingServices(configuration, host.name) && { retriesServices: true }),
+      mayRetryServices: findServiceRetryConsent(configuration, host.name),
     })),
     references: configuration.references.map((reference) => {
       return { ...reference, channels: reference.channels.map(({ name }) => name) }

@@ -5,7 +5,8 @@ import { formatDurationText } from './format.ts'
 
 type Tone = Exclude<PageTone, 'info'>
 
-export const UPDATES_NOT_CONFIGURED_MESSAGE = 'Host updates are not configured: run `proxmox-watchdog setup ssh`.'
+export const UPDATES_NOT_CONFIGURED_MESSAGE =
+  'Host updates are not configured: run `proxmox-watchdog setup ssh --ssh-for updates`.'
 
 export const RUN_STATE_TONES: Record<UpdateRunResponse['state'], Tone> = {
   running: 'ok',
@@ -43,7 +44,7 @@ export function isTestRun({ kind = 'update' }: UpdateRunResponse): boolean {
 }
 
 export const DRAIN_NOT_CONFIGURED_MESSAGE =
-  'A drain uses the settings of rolling updates. Run `proxmox-watchdog setup ssh` first; that does not start an update.'
+  'A drain uses the settings of rolling updates. Run `proxmox-watchdog setup ssh --ssh-for updates` first; that does not start an update.'
 
 export function formatRunTitle({ kind, securityOnly }: UpdateRunResponse): string {
   if (kind === 'recovery-test') return 'Recovery test'

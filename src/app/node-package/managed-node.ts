@@ -118,7 +118,7 @@ export class ManagedNode {
   async #inspect(): Promise<Result<{ remote: RemotePackage; installed: InstalledPackage }, NodeFailure>> {
     const ssh = this.#configuredCluster()?.ssh
     if (ssh === undefined) {
-      const sentence = `SSH is not configured for ${this.name}: run \`proxmox-watchdog setup ssh\`.`
+      const sentence = `SSH is not configured for ${this.name}: run \`proxmox-watchdog setup ssh --ssh-for node-package\`.`
       return { ok: false, code: 'not-configured', sentence }
     }
     const remote = new RemotePackage(ssh, this.name)

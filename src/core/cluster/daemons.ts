@@ -10,8 +10,12 @@ export const STARTABLE_DAEMONS: readonly string[] = ['pvestatd', 'pvescheduler',
 export const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/
 
 /** Reports whether a service is one of those daemons, and has crashed. After `systemctl stop`, its state is `dead`. */
-export function isFailedDaemon({ name, state, unitState }: ServiceState): boolean {
-  return state === 'failed' && STARTABLE_DAEMONS.includes(name) && !DISABLED_UNIT_STATE.test(unitState)
+export function isFailedDaemon(service: ServiceState): boolean {
+  return service.state === 'failed' && isEnabledDaemon(service)
+}
+
+function isEnabledDaemon({ name, unitState }: ServiceState): boolean {
+  return STARTABLE_DAEMONS.includes(name) && !DISABLED_UNIT_STATE.test(unitState)
 }
 
 /** Reports whether a journal line is systemd's report that one of those daemons has failed. */
@@ -20,12 +24,19 @@ export function reportsFailedDaemon(line: string): boolean {
 }
 
 /**
- * Returns the failed daemons of a node that can be started safely. systemd also starts what a unit wants, which includes
- * corosync by way of pve-cluster. In a cluster, nothing is therefore started while corosync is stopped.
+ * Returns the daemons of a node that could be started safely after a failure. systemd also starts what a unit wants, which
+ * includes corosync by way of pve-cluster. In a cluster, nothing is therefore started while corosync is stopped.
  */
-export function listStartableDaemons(services: readonly ServiceState[], isInCluster: boolean): readonly string[] {
+export function listProtectedDaemons(services: readonly ServiceState[], isInCluster: boolean): readonly ServiceState[] {
   if (isInCluster && !services.some(({ name, state }) => name === 'corosync' && state === 'running')) return []
-  return services.filter(isFailedDaemon).map(({ name }) => name)
+  return services.filter(isEnabledDaemon)
+}
+
+/** Returns those of them that have failed. */
+export function listStartableDaemons(services: readonly ServiceState[], isInCluster: boolean): readonly string[] {
+  return listProtectedDaemons(services, isInCluster)
+    .filter(isFailedDaemon)
+    .map(({ name }) => name)
 }
 
 /** Returns the error of the last request for the cluster status, which a node never forwards to another one. */

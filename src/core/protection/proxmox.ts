@@ -3,15 +3,17 @@ import { FEATURES, oldestMajorVersion } from '../audit/access/features.ts'
 import { hasPrivilegesOnGuest } from '../audit/access/privileges.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import { countApplications, type GuestReport, listGuestReports } from '../checks/guests/application-results.ts'
+import { listProtectedDaemons, STARTABLE_DAEMONS } from '../cluster/daemons.ts'
 import { getGrantedPrivileges } from '../cluster/granted-privileges.ts'
 import { findLoss } from '../cluster/guest-runs.ts'
 import { isManagedByHa } from '../cluster/guest-state.ts'
-import type { GuestModel } from '../cluster/model-types.ts'
+import type { ClusterModel, GuestModel, NodeModel } from '../cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
-import { formatCount, formatGuestName } from '../format.ts'
+import { formatCount, formatGuestName, formatList } from '../format.ts'
 import { isExcludedFromRecovery } from '../guests/recover.ts'
 import { predictRepair } from '../guests/repair-outlook.ts'
 import { nodeToHostName } from '../state/node-hosts.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
 import {
   addRepair,
   type Coverage,
@@ -23,6 +25,7 @@ import {
 } from './coverage.ts'
 
 const NO_PROXMOX: Coverage = { state: 'off', sentence: 'Proxmox is not connected.', command: 'setup proxmox' }
+const API_DAEMONS = 'pveproxy and the other API services'
 
 export function assessGuests(inputs: ProtectionInputs): Coverage {
   if (inputs.clusters.length === 0) return NO_PROXMOX
@@ -33,7 +36,8 @@ export function assessGuests(inputs: ProtectionInputs): Coverage {
 
 function assessGuestStarts(inputs: ProtectionInputs): Coverage {
   if (!inputs.state.policy.guests?.restart) {
-    const sentence = 'Only guests with "Start at boot" or HA return after a crash.'
+    const usesHa = inputs.clusters.some(({ model }) => model.guests.some(isManagedByHa))
+    const sentence = `Only guests with "Start at boot"${usesHa ? ' or HA' : ''} return after a crash.`
     return { state: 'off', sentence, command: 'setup proxmox --restart-guests' }
   }
   const guests = listSubjects(inputs, (context) => listGuests(inputs, context))
@@ -121,24 +125,70 @@ function listRestartableGuests(inputs: ProtectionInputs, context: ClusterContext
     .map((report) => ({ name: report.guest.name, gap: findGap(report) }))
 }
 
+/** The watchdog starts some services through the API. Those of the API itself need the node package. */
 export function assessServices(inputs: ProtectionInputs): Coverage {
   if (inputs.clusters.length === 0) return NO_PROXMOX
+  const starts = assessServiceStarts(inputs)
+  const retries = assessServiceRetries(inputs)
+  const isActive = ({ state }: Coverage) => state === 'on' || state === 'partial'
+  const both = { sentence: `${starts.sentence} ${retries.sentence}`, command: starts.command ?? retries.command }
+  if (starts.state === 'on' && retries.state === 'on') return { ...both, state: 'on' }
+  if (isActive(starts) || isActive(retries)) return { ...both, state: 'partial' }
+  return starts.state === 'dry-run' ? { ...both, state: 'dry-run' } : starts
+}
+
+function assessServiceStarts(inputs: ProtectionInputs): Coverage {
   if (!inputs.state.policy.startFailedServices) {
     const sentence = 'The watchdog only reports a failed Proxmox service.'
     return { state: 'off', sentence, command: 'setup proxmox --start-failed-services' }
   }
   const nodes = listSubjects(inputs, (context) => {
     const holdGaps = mapHoldGaps(inputs, context, 'service-repair')
-    return context.model.nodes.map(({ name, services, inMaintenance }): Subject => {
+    return context.model.nodes.map((node): Subject => {
+      const { name, services, inMaintenance } = node
       if (!services?.fresh) return { name, gap: UNREAD }
       if (inMaintenance) return { name, gap: { state: 'paused', sentence: `${name} is in HA’s maintenance mode.` } }
+      if (listDaemonNames(node, context.model).length === 0)
+        return { name, gap: { state: 'blocked', sentence: `No service of ${name} could be started now.` } }
       return { name, gap: findPrivilegeGap(context, 'Sys.Modify', `/nodes/${name}`) ?? holdGaps.get(name) }
     })
   })
+  const daemons = formatList(listCommonDaemons(inputs))
   return summarizeCoverage(
     nodes,
     'node',
-    (amount, isDryRun) => `Failed Proxmox services ${isDryRun ? 'would be' : 'are'} restarted on ${amount}`,
+    (amount, isDryRun) => `The watchdog ${isDryRun ? 'would restart' : 'restarts'} ${daemons} on ${amount}`,
+  )
+}
+
+function listDaemonNames({ services }: NodeModel, { nodes }: ClusterModel): string[] {
+  return listProtectedDaemons(services?.value ?? [], nodes.length > 1).map(({ name }) => name)
+}
+
+/** Lists the daemons that would be started on every node that has any. The nodes can differ in their version. */
+function listCommonDaemons({ clusters }: ProtectionInputs): string[] {
+  const lists = clusters.flatMap(({ model }) => model.nodes.map((node) => listDaemonNames(node, model)))
+  return STARTABLE_DAEMONS.filter((daemon) => lists.every((names) => names.length === 0 || names.includes(daemon)))
+}
+
+function assessServiceRetries(inputs: ProtectionInputs): Coverage {
+  const { state } = inputs
+  const findGap = (host: string): Coverage | undefined => {
+    const { mayRetryServices, retriesServices } = getPolicyIndex(state.policy).host(host) ?? { mayRetryServices: false }
+    const sentence = `${API_DAEMONS} need the node package.`
+    if (mayRetryServices === undefined) return { state: 'off', sentence, command: 'setup ssh --ssh-for node-package' }
+    if (!mayRetryServices) return { state: 'off', sentence: `${API_DAEMONS} are not restarted.` }
+    if (!retriesServices) return { state: 'dry-run', sentence, command: 'setup act' }
+    const isMissing = state.hosts[host]?.lacksNetworkRescue
+    return isMissing && { state: 'blocked', sentence, command: 'nodes install --all' }
+  }
+  const nodes = listSubjects(inputs, ({ model: { cluster, nodes } }) =>
+    nodes.map(({ name }) => ({ name, gap: findGap(nodeToHostName(state, cluster, name)) })),
+  )
+  return summarizeCoverage(
+    nodes,
+    'node',
+    (amount, isDryRun) => `The node package ${isDryRun ? 'would restart' : 'restarts'} ${API_DAEMONS} on ${amount}`,
   )
 }
 

@@ -24,7 +24,7 @@ export const RISK_CATALOG = {
   /** A host that hangs would stay down, or a healthy one would be cut. */
   hang: {
     'no-power-device': { severity: 'warning', command: 'setup power', isLimit: true },
-    'no-reset': { severity: 'warning', command: 'setup ssh', isLimit: true },
+    'no-reset': { severity: 'warning', command: 'setup ssh --ssh-for timer', isLimit: true },
     'unrecoverable-host': { severity: 'warning' },
     'host-failure': { severity: 'warning' },
     'no-wedged-cycle': { severity: 'warning', command: 'setup power --cycle-wedged-hosts' },

@@ -40,7 +40,9 @@ export function listResetRisks(state: State): Risk[] {
 
 /** Returns the next step towards a proved hardware timer. */
 export function getTimerCommand({ policy, hosts }: State, host: string): string {
-  if (policy.updates === undefined) return 'setup ssh'
+  // `setup` offers the timer only to a lone node. It stands for these two features.
+  const features = policy.hosts.length === 1 ? 'timer' : 'updates,node-package'
+  if (policy.updates === undefined) return `setup ssh --ssh-for ${features}`
   const step = ['pending', 'active'].includes(hosts[host]?.timer?.state ?? '') ? 'test' : 'hardware'
   return `node-watchdog ${step} ${host}`
 }

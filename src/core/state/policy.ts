@@ -100,6 +100,8 @@ export type HostPolicy = {
   readonly rescueWaitMs?: number
   /** Whether the package for nodes starts pveproxy on this host after it has failed. */
   readonly retriesServices?: boolean
+  /** Whether it would do so in act mode. It is undefined if `setup` has yet to add the package for this host. */
+  readonly mayRetryServices?: boolean
   /** `offHoldMs`, `bootGraceMs` and `onWedged` default to the global settings and can be overridden per host. */
   readonly offHoldMs: number
   readonly bootGraceMs: number

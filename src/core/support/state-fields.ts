@@ -170,7 +170,8 @@ const POLICY: Rule<Policy> = {
   ...keep('wakeAfterBlackout', 'startFailedServices', 'offLeavesWithinMs', 'lacksSudo'),
   disabledAlerts: 'alert',
   hosts: {
-    ...keep('runsHere', 'mayBeOff', 'rescueWaitMs', 'retriesServices', 'offHoldMs', 'bootGraceMs', 'onWedged'),
+    ...keep('runsHere', 'mayBeOff', 'rescueWaitMs', 'offHoldMs', 'bootGraceMs', 'onWedged'),
+    ...keep('retriesServices', 'mayRetryServices'),
     name: 'host',
     node: 'host',
     cluster: 'cluster',

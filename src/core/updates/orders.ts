@@ -63,7 +63,7 @@ export function createUpdateRun(
 ): Result<{ run: UpdateRun; policy: UpdatesPolicy }, CodedFailure> {
   const policy = state.policy.updates
   if (policy === undefined)
-    return failure('not-configured', 'Updates are not configured: run `proxmox-watchdog setup ssh`.')
+    return failure('not-configured', 'Updates are not configured: run `proxmox-watchdog setup ssh --ssh-for updates`.')
   const activeRun = activeUpdateRun(state)
   if (activeRun !== undefined) {
     const runLabel = activeRun.isProof ? `A ${getRunDisplayName(activeRun)}` : 'An update'

@@ -33,7 +33,7 @@ export function recommendOutletTest(state: State, host: HostPolicy): OutletTestA
   const alternative = hasLogin
     ? ' In act mode, --drain does that for you.'
     : isNode && canTestByLoad
-      ? ' After `setup ssh`, --by-load tests the outlet without a cut.'
+      ? ' After `setup ssh --ssh-for updates`, --by-load tests the outlet without a cut.'
       : ''
   const sentence = `The test cuts the power, so move or stop what runs on the host first.${alternative}`
   return { command, sentence, isHardCut: true }

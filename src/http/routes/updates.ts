@@ -21,7 +21,7 @@ import { buildUpdatesView, listRunsNewestFirst, toPlacementResponse, toUpdateRun
 const UPDATES_NOT_CONFIGURED = failure('not-configured', UPDATES_NOT_CONFIGURED_MESSAGE)
 const RECOVERY_TEST_NOT_CONFIGURED = failure(
   'not-configured',
-  'Configure rolling updates before running a recovery test or using a hardware timer. Run `proxmox-watchdog setup ssh` and select rolling updates. That will not start any updates.',
+  'Configure rolling updates before running a recovery test or using a hardware timer. Run `proxmox-watchdog setup ssh --ssh-for updates`. That will not start any updates.',
 )
 
 export function addUpdateReadRoutes(app: Hono, daemon: Daemon): void {

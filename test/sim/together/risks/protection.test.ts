@@ -21,7 +21,7 @@ async function open(spec: SiteSpec, sections = {}) {
 
 test('a lone node without an outlet is armed for its guests, until Proxmox stops responding', async () => {
   const { site, wait, line, overview } = await open(LONE)
-  expect(line()).toMatch(/^guests and services on; .*hosts off \(`.+`\); power off \(`setup ups`\)/)
+  expect(line()).toMatch(/^guests on; .*services partial .*hosts off \(`.+`\); power off \(`setup ups`\)/)
   const { mode } = await overview()
   expect(mode).toMatchObject({ state: 'armed', sentence: expect.stringMatching(/^\d guests are restarted/) })
   expect(mode.sentence).not.toContain('power-cycle')
@@ -39,21 +39,54 @@ test('an upgraded configuration gets the command for each repair, which the risk
   expect(line()).toContain(
     'guests off (`setup proxmox --restart-guests`); applications off (`setup proxmox --watch-applications`); services off (`setup proxmox --start-failed-services`)',
   )
+  expect((await overview()).protection[0].sentence).not.toContain('HA')
   const repeated = (await overview()).risks.filter(({ isRepeated }) => isRepeated)
   expect(repeated.map(({ id }) => id)).toEqual(['no-reset', 'no-guest-restart'])
+})
+
+const STARTS = 'The watchdog restarts pvestatd, pvescheduler and qmeventd on 1 node.'
+const API = 'pveproxy and the other API services'
+
+test.for([
+  [{ nodes: undefined }, 'partial', `${STARTS} ${API} need the node package.`, 'setup ssh --ssh-for node-package'],
+  [{ nodes: {} }, 'on', `${STARTS} The node package restarts ${API} on 1 node.`, undefined],
+  [{ nodes: { retryServices: false } }, 'partial', `${STARTS} ${API} are not restarted.`, undefined],
+  [{ nodes: {}, mode: 'dry-run' }, 'dry-run', `The node package would restart ${API}`, 'setup act'],
+] as const)('with %j, the row for services promises only what is started', async ([sections, state, text, command]) => {
+  const row = (await open({ ...LONE, rescue: 'installed' }, sections)).status().protection[2]
+  expect(row).toMatchObject({ state, sentence: expect.stringContaining(text) })
+  expect(row.command?.replace(/.*proxmox-watchdog /, '')).toBe(command)
+})
+
+test('a node package that is configured but missing starts no service', async () => {
+  const { line } = await open(LONE, { nodes: {} })
+  expect(line()).toContain('services partial (`nodes install --all`)')
+})
+
+test('version 8 does not list qmeventd, so its start is not promised', async () => {
+  const { status } = await open({ ...LONE, version: '8.4' })
+  expect(status().protection[2].sentence).toContain('restarts pvestatd and pvescheduler on')
+})
+
+test.for([
+  ['1', 'timer'],
+  ['3', 'updates,node-package'],
+] as const)('for a timer on a site of %s nodes, the command names the features %s', async ([nodes, features]) => {
+  const { status } = await open({ nodes, watchdog: 'guest' }, { updates: undefined })
+  expect(status().protection[3].command).toMatch(new RegExp(`setup ssh --ssh-for ${features}$`))
 })
 
 test('dry-run promises no repair, except by a proved hardware timer', async () => {
   const { daemon, line, status } = await open({ nodes: '1', upses: 'one' }, { mode: 'dry-run' })
   expect(line()).toContain('guests, services, hosts and power dry-run (`setup act`)')
   expect(status().protection[0].sentence).toContain('would be restarted')
-  expect(status().protection[2].sentence).toBe('Failed Proxmox services would be restarted on 1 node.')
+  expect(status().protection[2].sentence).toMatch(/^The watchdog would restart pvestatd, .* on 1 node\./)
   const state = { ...daemon.state(), hosts: { pve1: { timer: { state: 'active', proof: { atMs: 0 } } } } }
   expect(assessHosts({ state, now: daemon.now(), clusters: [], risks: [] }).state).toBe('on')
 })
 
 test('a pause holds back the repairs of its hosts, but not the power failure plan', async () => {
-  const { daemon, wait, line, status, overview } = await open({ upses: 'one' })
+  const { daemon, wait, line, status, overview } = await open({ upses: 'one', rescue: 'installed' })
   const pause = async (target) => {
     void daemon.order({ order: 'pause', target, by: 'anna', reason: '' })
     await wait(0.1)
@@ -64,7 +97,7 @@ test('a pause holds back the repairs of its hosts, but not the power failure pla
   expect(line()).toContain('guests, services and hosts partial')
   expect(status().protection[3].sentence).toMatch(/^2 hosts are .*but not pve3/)
   await pause('*')
-  expect(line()).toMatch(/guests, services and hosts paused.*power on/)
+  expect(line()).toMatch(/guests and hosts paused.*services partial.*power on/)
 })
 
 test.for([
