@@ -1,3 +1,4 @@
+import type { CertificateDates } from '../core/state/features/applications.ts'
 import type { Evidence, LivenessLevel, ProbeOutcome } from '../core/state/features/evidence.ts'
 import type { SettingsSchema } from './settings.ts'
 
@@ -34,6 +35,8 @@ export type ProbeResult = {
   readonly hasTimedOut?: true
   /** Set if the server has completed a TLS handshake, or has refused it with a TLS alert. */
   readonly speaksTls?: true
+  /** The dates of a certificate that the probe has accepted, unless its fingerprint is pinned. */
+  readonly certificate?: CertificateDates
   /** It is below 200 only if no final response has followed an interim one. */
   readonly httpStatus?: number
   /** Set if a 401 names Transmission, as its `Server` and `WWW-Authenticate` headers do. */

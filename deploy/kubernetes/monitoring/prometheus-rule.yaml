@@ -346,6 +346,15 @@ spec:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has updates to install"
             description: Package updates are available for a node. Install the updates at a convenient time.
             runbook_url: docs/runbook.md#pveupdatespending
+        - alert: PveApplicationCertificateExpiring
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationCertificateExpiring"})
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: The certificate of {{ with $labels.expiry }}{{ . }}{{ end }}{{ if or $labels.expiry }} in {{ end }}cluster {{ $labels.cluster }} needs to be renewed
+            description: The certificate of a configured `https` URL has expired or is about to, by the rule of PveCertificateExpiring. The application still counts as up. Renew it on the web server or proxy.
+            runbook_url: docs/runbook.md#pveapplicationcertificateexpiring
         - alert: PveApplicationDown
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationDown"})
           labels:

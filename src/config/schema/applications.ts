@@ -71,7 +71,9 @@ const checkSchema = section({
     .url({ protocol: /^https?$/, error: 'expected a URL such as https://photos.example.com/' })
     .max(500)
     .optional()
-    .describe('A URL to request instead of a port, such as a name behind a proxy. Its certificate is not checked.'),
+    .describe(
+      'A URL to request instead of a port, such as a name behind a proxy. An expiring certificate gets a warning.',
+    ),
   essential: z.boolean().default(false).describe('Whether the failure of this application alone justifies a restart.'),
   downAfter: downAfterSchema.describe(
     'How long it may be off before it counts as down. Default: the guest’s `downAfter`, or 6m.',

@@ -154,7 +154,7 @@ export type AlertFacts = {
   readonly occurrenceId?: string
   /** The start of the outage of a hung VM, or of the applications that failed together. */
   readonly outageMs?: number
-  /** The applications that were down when a restart was announced. */
+  /** The applications that were down when a restart was announced, or the URLs that have shown a certificate. */
   readonly applicationIds?: readonly string[]
   /** True if availability is at stake, whatever the alert declares. */
   readonly isDisruptive?: boolean

@@ -1,6 +1,6 @@
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
-import type { ApplicationReport, RestartOutlook } from '../state/features/applications.ts'
+import type { ApplicationReport, RestartOutlook, SecureUrl } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { SignWait } from '../state/features/guests.ts'
 import type { ClockStep, Instant } from '../time.ts'
@@ -21,6 +21,7 @@ export interface ApplicationFacts {
   /** Lists the guests that may have an application that is down or cannot be probed. Checks need to look at no others. */
   listTroubledIds(): readonly string[]
   listConfiguredVmids(): readonly number[]
+  listSecureUrls(model: ClusterModel): readonly SecureUrl[]
 }
 
 /**

@@ -46,6 +46,8 @@ export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
           timeoutMs,
           signal,
           tls: { connect, pin: pin.pin, servername: isIP(name) === 0 ? name : undefined },
+          // Node returns the server's certificate only once, and the check of a fingerprint takes it.
+          readsCertificate: !('fingerprint' in settings.tls),
           request: buildHttpRequest(name, settings.port, settings.path),
           read: readHttpResponse,
         })

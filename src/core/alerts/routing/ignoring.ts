@@ -15,6 +15,7 @@ const IGNORABLE_POWER_ALERTS =
 /** Maps labels to the noun for an alert's subject. The first label that the alert has decides. */
 const SUBJECT_NOUNS = Object.entries({
   application: 'application',
+  expiry: 'certificate',
   ...{ guest: 'guest', vmid: 'guest', disk: 'disk', pool: 'pool', array: 'array', datastore: 'datastore' },
   ...{ storage: 'storage', job: 'job', backup_job: 'job', server_job: 'job', link: 'link', service: 'service' },
   ...{ outlet: 'outlet', ups: 'UPS', node: 'node', hosts: 'host' },

@@ -228,6 +228,15 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
   PveApplicationDown: { role: 'effect', by: [], milestone: 'down', together: DEAD_APPLICATIONS },
   PveApplicationMissing: { role: 'effect', by: [], milestone: 'missing', together: DEAD_APPLICATIONS },
   PveApplicationRestart: { role: 'effect', by: [], together: DEAD_APPLICATIONS },
+  PveApplicationCertificateExpiring: {
+    role: 'effect',
+    by: [],
+    burstMs: 5 * MINUTE_MS,
+    together: {
+      title: (amount) => `${amount} certificates need to be renewed`,
+      over: 'No certificate is reported as expiring any more',
+    },
+  },
   PveGuestLeftDown: {
     role: 'worse',
     by: ['storage', { alert: 'PveGuestOomKilled', same: 'guest' }, 'aftermath'],

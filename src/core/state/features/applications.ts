@@ -164,6 +164,20 @@ export type GuestNetwork = {
   readonly hasPendingChanges?: boolean
 }
 
+/** The period in which a server's certificate is valid, in Unix time. */
+export type CertificateDates = { readonly notBeforeS: number; readonly notAfterS: number }
+
+/** A configured `https` URL. */
+export type SecureUrl = {
+  /** It has the form `VMID/ID`. */
+  readonly key: string
+  readonly host: string
+  /** Undefined unless the URL is being probed, and its last probe has received a certificate. */
+  readonly certificate?: CertificateDates
+  /** Whether its guest is stopped. */
+  readonly isStopped: boolean
+}
+
 export type ApplicationReply = {
   /** `unknown` means that the probe could not run. */
   readonly outcome: 'answered' | 'failed' | 'unknown'
@@ -173,6 +187,7 @@ export type ApplicationReply = {
   /** Set if no response came in time, or if a proxy says so with 504. */
   readonly isTimeout?: boolean
   readonly speaksTls?: boolean
+  readonly certificate?: CertificateDates
   readonly namesTransmission?: boolean
   /** The IP address that was probed. */
   readonly address?: string

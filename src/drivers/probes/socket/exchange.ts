@@ -15,6 +15,8 @@ export type ExchangeRequest = {
   readonly signal: AbortSignal
   /** `servername` is the name that the certificate must match. It defaults to the address. */
   readonly tls?: { readonly connect: typeof connectTls; readonly pin: Pin; readonly servername?: string }
+  /** Whether the result gets the dates of the server's certificate. */
+  readonly readsCertificate?: boolean
   /** The data to send once the connection is established. */
   readonly request?: string
   /** Interprets the response. If `read` is not set, the probe only checks that the connection is accepted. */
@@ -66,6 +68,15 @@ function openSocket({ address, port, tls }: ExchangeRequest): Socket | TLSSocket
   })
 }
 
+function readCertificateDates(socket: TLSSocket): ProbeResult['certificate'] {
+  const certificate = socket.getPeerX509Certificate()
+  if (certificate === undefined) return undefined
+  const notBeforeS = Date.parse(certificate.validFrom) / 1000
+  const notAfterS = Date.parse(certificate.validTo) / 1000
+  // OpenSSL prints "Bad time value" for a malformed date.
+  return Number.isNaN(notBeforeS) || Number.isNaN(notAfterS) ? undefined : { notBeforeS, notAfterS }
+}
+
 type ExchangeOutcome = Omit<SocketResult, 'durationMs'>
 
 class RunningExchange {
@@ -82,6 +93,7 @@ class RunningExchange {
   /** The outcome that the response has proved so far. It stands even if the connection then fails. */
   #provisional: ExchangeOutcome | undefined
   #receivedBytes: Buffer | undefined
+  #certificate: ProbeResult['certificate']
 
   constructor(request: ExchangeRequest, socket: Socket | TLSSocket, onDone: (outcome: ExchangeOutcome) => void) {
     this.#request = request
@@ -110,8 +122,9 @@ class RunningExchange {
   #checkPin(socket: TLSSocket): void {
     this.#isTlsEstablished = true
     const refusal = this.#request.tls?.pin.getRejectionReason(socket)
-    if (refusal === undefined) this.#sendRequest()
-    else this.#reportKernelAlive(refusal)
+    if (refusal !== undefined) return this.#reportKernelAlive(refusal)
+    if (this.#request.readsCertificate) this.#certificate = readCertificateDates(socket)
+    this.#sendRequest()
   }
 
   #sendRequest(): void {
@@ -189,6 +202,7 @@ class RunningExchange {
       ...(this.#isConnected && { isConnected: true }),
       ...(this.#hasTimedOut && { hasTimedOut: true }),
       ...((this.#isTlsEstablished || this.#hasTlsAlert) && { speaksTls: true }),
+      ...(this.#certificate && { certificate: this.#certificate }),
     })
   }
 }

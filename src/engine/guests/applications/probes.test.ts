@@ -62,6 +62,16 @@ test('only a 5xx status is a failure, over HTTP and with a self-signed certifica
   for (const [target, reply] of expected) expect(replies.get(target)).toMatchObject(reply)
 })
 
+test('an application with an expired certificate answers, and its probe reports the dates', async () => {
+  const respond = (socket: Socket) => socket.on('data', () => respondWith(200)(socket))
+  const { port, close } = await tlsListener(respond, selfSigned('old', LOOPBACK, 'ec', Date.UTC(2020, 0, 2)))
+  onTestFinished(close)
+  expect(await probe({ protocol: 'https', host: 'photos.test', port, path: '/' })).toMatchObject({
+    outcome: 'answered',
+    certificate: { notBeforeS: Date.UTC(2020, 0, 1) / 1000, notAfterS: Date.UTC(2020, 0, 3) / 1000 },
+  })
+})
+
 test.each(['http', 'https', 'tcp'])('a refused %s connection is a failure at a reachable address', async (protocol) => {
   const reply = await probe({ protocol, host: LOOPBACK, port: await closedPort(), path: '/' })
   expect(reply).toMatchObject({ outcome: 'failed', detail: 'connection refused', isReachable: true })

@@ -69,6 +69,7 @@ function toReply({ protocol, host }: ApplicationTarget, result: ProbeResult): Ap
     isConnected,
     isTimeout: outcome === 'silence' || result.hasTimedOut === true || httpStatus === 504,
     speaksTls,
+    certificate: result.certificate,
     namesTransmission,
     address: result.resolvedAddress ?? host,
     isReachable: outcome === 'life',

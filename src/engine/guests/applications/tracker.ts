@@ -1,5 +1,5 @@
 import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
-import type { GuestModel } from '../../../core/cluster/model-types.ts'
+import type { ClusterModel, GuestModel } from '../../../core/cluster/model-types.ts'
 import { formatCount, formatGuestName } from '../../../core/format.ts'
 import {
   type ApplicationChoice,
@@ -21,6 +21,7 @@ import {
   type RestartContext,
   type WatchedGuest,
 } from '../../../core/guests/applications/restart-evidence.ts'
+import { listSecureUrls } from '../../../core/guests/applications/secure-urls.ts'
 import { failure } from '../../../core/result.ts'
 import {
   type ApplicationObservations,
@@ -28,6 +29,7 @@ import {
   type ApplicationReport,
   EMPTY_APPLICATION_RECORD,
   type RestartOutlook,
+  type SecureUrl,
 } from '../../../core/state/features/applications.ts'
 import { memoizeByIdentity } from '../../../core/state/memoize.ts'
 import type { ServiceChange, State } from '../../../core/state/types.ts'
@@ -78,6 +80,11 @@ export class ApplicationTracker implements ApplicationFacts {
 
   listConfiguredVmids(): readonly number[] {
     return [...this.#deps.applications.policy().guests.keys()]
+  }
+
+  listSecureUrls(model: ClusterModel): readonly SecureUrl[] {
+    const { guests } = this.#deps.applications.policy()
+    return model.guests.filter(({ vmid }) => guests.has(vmid)).flatMap((guest) => listSecureUrls(this.get(guest)))
   }
 
   listTroubledIds(): readonly string[] {
