@@ -95,7 +95,7 @@ export function singleNodeLab(): WorldSpec {
     { ...WATCHDOG_CONTAINER, onboot: true, startup: 'order=1', shutdownMs: 15_000 },
   ]
   return {
-    strips,
+    strips: strips?.map((strip) => ({ ...strip, aliases: ['pve1', 'unused', 'unused', 'unused', 'nas', 'unused'] })),
     hosts: hosts.filter(({ name }) => name === 'pve1' || name === 'nas'),
     clusters: [
       {
