@@ -93,6 +93,7 @@ paths:
                   referencesAnswer:
                     type: [ boolean, "null" ]
                   selfIsolated: { description: when the watchdog lost contact with all reference targets, $ref: "#/components/schemas/Past" }
+                  isSingleNode: { description: true if the site has only one Proxmox node, type: boolean }
                   storms:
                     type: array
                     items:
@@ -951,6 +952,7 @@ paths:
                         by: { type: string }
                         comment: { type: string }
                         what: { type: string }
+                        risk: { description: the ID of the risk that the rule accepts, type: string }
                       required: [ id, started, by, comment, what ]
                 required: [ silences ]
         default: { $ref: "#/components/responses/Error" }

@@ -183,7 +183,10 @@ export const silenceSchema = z.object({
 })
 export type Silence = z.infer<typeof silenceSchema>
 
-const ignoreRuleSchema = silenceSchema.omit({ matchers: true, ends: true }).extend({ what: z.string() })
+const ignoreRuleSchema = silenceSchema.omit({ matchers: true, ends: true }).extend({
+  what: z.string(),
+  risk: z.string().optional().describe('the ID of the risk that the rule accepts'),
+})
 export type IgnoreRule = z.infer<typeof ignoreRuleSchema>
 
 export const silenceListSchema = z.object({

@@ -379,6 +379,8 @@ export type GuestRow = {
   readonly tone: Tone
   readonly cpuRatio?: number
   readonly memoryRatio?: number
+  /** How full a container's root disk or a VM's fullest file system is. */
+  readonly diskRatio?: number
   /** The guest's HA state, or undefined if HA does not manage the guest. */
   readonly ha?: string
   readonly lastBackup?: ServerTimeMs

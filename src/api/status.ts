@@ -179,6 +179,7 @@ export const statusResponse = z.object({
     .describe('the leader and the state of each instance; omitted for a standalone instance'),
   referencesAnswer: z.boolean().nullable(),
   selfIsolated: pastTimeSchema.optional().describe('when the watchdog lost contact with all reference targets'),
+  isSingleNode: z.boolean().optional().describe('true if the site has only one Proxmox node'),
   storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
   headline: headlineSchema.optional().describe('the headline of the page; absent in older versions'),

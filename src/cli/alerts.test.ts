@@ -143,6 +143,18 @@ describe('alerts', () => {
     expect(await silence(matcher)).toMatchObject({ code: 0, err })
   })
 
+  it('alerts unignore ends every acceptance of a risk by its name, or by its released name', async () => {
+    const accept = (id: number, risk: string) => {
+      const matchers = ['ignored', JSON.stringify({ id: risk, severity: 'warning', subjects: [], alerts: [] })]
+      return { id, matchers, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: '' }
+    }
+    alerting.silenced = [accept(3, 'one-channel'), accept(4, 'no-way-up'), accept(5, 'one-channel')]
+    expect(await ask('unignore', 'one-channel')).toMatchObject({ code: 0 })
+    expect(await ask('unignore', 'no-way-back')).toMatchObject({ code: 0 })
+    expect(await ask('unignore', 'dry-run')).toMatchObject({ code: 1, err: expect.stringContaining('alerts silences') })
+    expect(alerting.asked.map(([, id]) => id)).toEqual([3, 5, 4])
+  })
+
   it('alerts ignore says how to undo it, and is listed with the silences but apart from them in JSON', async () => {
     const { out } = await ask('ignore', '11', '--comment', 'a test VM')
     expect(out).toBe('Done. To undo this, run `proxmox-watchdog alerts unignore 7`.\n')

@@ -1,5 +1,6 @@
 import type { DrillChannelResult } from '../api/alerts.ts'
 import { wrap } from '../core/layout.ts'
+import { isNameOfRisk } from '../core/risk-catalog/released.ts'
 import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
 import { type Reply, resolveClient } from './client.ts'
@@ -116,7 +117,9 @@ export async function ignoreAlert(
   return printActionResult(
     cli,
     reply,
-    reply.ok ? ` To undo this, run \`proxmox-watchdog alerts unignore ${reply.value.id}\`.` : '',
+    reply.ok
+      ? ` To undo this, run \`proxmox-watchdog alerts unignore ${typeof id === 'string' ? id : reply.value.id}\`.`
+      : '',
   )
 }
 
@@ -124,6 +127,24 @@ export async function removeSilence(cli: Cli, id: number): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   return printActionResult(cli, await found.client.call('endSilence', { id, body: { by: requesterName(cli.env) } }))
+}
+
+/** A risk that has grown and was accepted again has several rules. All of them are ended. */
+export async function removeAcceptance(cli: Cli, name: string): Promise<ExitStatus> {
+  const found = await resolveClient(cli)
+  if (!found.ok) return fail(cli, found)
+  const reply = await found.client.call('silences')
+  if (!reply.ok) return fail(cli, reply)
+  const rules = reply.value.ignored?.filter(({ risk }) => risk !== undefined && isNameOfRisk(name, risk)) ?? []
+  if (rules.length === 0) {
+    const sentence = `Found no accepted risk called ${sanitizeLine(name)}. Run \`alerts silences\`, and use an ID from that list.`
+    return fail(cli, { exit: 'no', sentence })
+  }
+  for (const { id } of rules) {
+    const status = await removeSilence(cli, id)
+    if (status !== 'ok') return status
+  }
+  return 'ok'
 }
 
 export async function replayDeadLetters(

@@ -30,3 +30,10 @@ test('a standalone node without an outlet is shown what is protected, and nothin
   await page.route('**/watchdog/work?*', (route) => route.fulfill({ json: { request, steps: [] } }))
   await button(card(page, 'Node watchdog'), 'Arm').waitFor()
 })
+
+test('the guests of a standalone node are listed with their disks, and without HA', async () => {
+  const page = await visit('#/guests', SCREENS.desktop)
+  await shows(card(page, 'Guests'), /CPU Memory Disk Last backup.*immich \(105\) running pve1( \d+ %){3}/i)
+  await page.setViewportSize(SCREENS.phone.viewport)
+  await shows(card(page, 'Guests'), /immich \(105\) disk \d+ %/)
+})

@@ -63,3 +63,8 @@ export function formatUsage(used: number, total: number): string {
   const value = used / size
   return `${value < 9.95 && size > 1 ? value.toFixed(1) : Math.round(value)} of ${totalText}`
 }
+
+/** For a VM without balloon statistics, Proxmox reports the memory of its QEMU process, which can exceed the VM's size. */
+export function getUsedMemoryBytes(guest: { readonly memoryBytes: number; readonly memoryMaxBytes: number }): number {
+  return Math.min(guest.memoryBytes, guest.memoryMaxBytes)
+}

@@ -6,6 +6,7 @@ const parseId = (text: string): number => {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
   throw new InvalidArgumentError('Expected a number from the ID column.')
 }
+const parseIdOrRisk = (text: string): number | string => (/^[a-z]/.test(text) ? text : parseId(text))
 const collectIds = (text: string, previous: readonly number[] = []): readonly number[] => [...previous, parseId(text)]
 const CHANNEL_OPTION_HELP = 'only for this channel'
 
@@ -77,9 +78,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
   alerts
     .command('ignore')
     .description('stop reporting an alert for its guest, disk, storage or node, or accept a risk, until you undo it')
-    .argument('<id>', 'the ID of the alert, or the name of a risk', (text) =>
-      /^[a-z]/.test(text) ? text : parseId(text),
-    )
+    .argument('<id>', 'the ID of the alert, or the name of a risk', parseIdOrRisk)
     .option('--comment <text>', 'why it is fine')
     .action(async (id: number | string, options) => {
       const { ignoreAlert } = await import('../alerts.ts')
@@ -98,10 +97,10 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .command('unsilence')
     .alias('unignore')
     .description('end a silence or an ignore rule now; alerts that are still firing will be sent')
-    .argument('<id>', 'the ID from `alerts silences`', parseId)
-    .action(async (id: number) => {
-      const { removeSilence } = await import('../alerts.ts')
-      cli.setExitStatus(await removeSilence(cli, id))
+    .argument('<id>', 'the ID from `alerts silences`, or the name of an accepted risk', parseIdOrRisk)
+    .action(async (id: number | string) => {
+      const { removeAcceptance, removeSilence } = await import('../alerts.ts')
+      cli.setExitStatus(await (typeof id === 'string' ? removeAcceptance(cli, id) : removeSilence(cli, id)))
     })
 }
 

@@ -1,6 +1,6 @@
 import type { Guest, GuestCountSummary, GuestsResponse } from '../../api/cluster.ts'
 import { formatGuestCounts } from '../../api/text/cluster.ts'
-import { formatDurationText, formatPercentage, formatUsage } from '../../api/text/format.ts'
+import { formatDurationText, formatPercentage, formatUsage, getUsedMemoryBytes } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -39,7 +39,7 @@ function guestRow(guest: Guest): Cell[] {
     guestStateCell(guest),
     running === true ? formatDurationText(guest.uptimeS * 1000) : '',
     running === true ? formatPercentage(guest.cpuRatio) : '',
-    running === true && guest.memoryMaxBytes > 0 ? formatUsage(guest.memoryBytes, guest.memoryMaxBytes) : '',
+    running === true && guest.memoryMaxBytes > 0 ? formatUsage(getUsedMemoryBytes(guest), guest.memoryMaxBytes) : '',
     haStateCell(guest),
     guest.tags.join(' '),
     { text: guestNotes(guest).join('; '), style: 'yellow' },

@@ -222,7 +222,7 @@ const HOST_COLUMNS = [
 
 function renderHostTable(status: Status, canvas: Canvas): string[] {
   if (status.hosts.length === 0) return []
-  const hasMultipleClusters = new Set(status.hosts.map(({ cluster }) => cluster)).size > 1
+  const hasMultipleClusters = !status.isSingleNode && new Set(status.hosts.map(({ cluster }) => cluster)).size > 1
   const notesByHost = new Map(status.hosts.map((host) => [host, hostNoteLines(host, canvas)]))
   const sortedHosts = status.hosts.toSorted(
     (a, b) => hostSortRank(a, listHostWarnings(a)) - hostSortRank(b, listHostWarnings(b)),

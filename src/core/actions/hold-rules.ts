@@ -258,7 +258,7 @@ export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
   check(state, { host = '' }, now) {
     if (!isPowerFailure(state, now)) return undefined
     if (isAnyUpsOnBattery(state, now))
-      return 'The cluster is on battery, so the power failure plan is in control of the hosts.'
+      return 'A UPS is on battery, so the power failure plan is in control of the hosts.'
     const outage = activePowerOutage(state)
     const progress = outage?.hosts[host]
     if (outage?.phase === 'returning' && (progress === undefined || !isHeldByPlan(progress))) return undefined

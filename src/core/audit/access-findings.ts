@@ -52,13 +52,14 @@ function tokenFindings({ cluster, features: configured, permissions, model }: Au
   const excessPrivileges = Object.entries(findSurplusPrivileges(features, permissions, major)).map(
     ([privilege, paths]) => `${privilege} on ${shortestPath(paths)}`,
   )
+  const owner = model?.nodes.length === 1 ? model.nodes[0]?.name : `cluster ${cluster}`
   const found: Risk[] = []
   if (missingPrivileges.length > 0) {
-    const sentence = `The token for cluster ${cluster} lacks ${formatList(missingPrivileges)}.`
+    const sentence = `The token for ${owner} lacks ${formatList(missingPrivileges)}.`
     found.push(createRisk('token-lacks', sentence, { ...scope, remedy: `Run the commands printed by ${roleCommand}.` }))
   }
   if (excessPrivileges.length > 0) {
-    const sentence = `The token for cluster ${cluster} has more privileges than it needs: ${formatShortList(excessPrivileges, 6)}.`
+    const sentence = `The token for ${owner} has more privileges than it needs: ${formatShortList(excessPrivileges, 6)}.`
     const remedy = `Create a new token with the commands printed by ${roleCommand}.`
     found.push(createRisk('token-too-strong', sentence, { ...scope, remedy }))
   }

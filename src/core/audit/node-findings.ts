@@ -29,7 +29,7 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
     const remedy = `Before you work on its network, run proxmox-watchdog node-watchdog disarm ${node} --for 2h.`
     found.push(createRisk('self-fence-active', sentence, { ...scope, remedy }))
   } else if (isDeviceOpen === true || hasClient === true)
-    found.push(openWatchdogDeviceFinding(facts, hasClient, hasHaServices, scope))
+    found.push(openWatchdogDeviceFinding(facts, hasClient, hasHaServices, model?.nodes.length === 1, scope))
   return [...found, ...nowayoutFindings(facts, isDeviceOpen === true, scope)]
 }
 
@@ -47,13 +47,14 @@ function openWatchdogDeviceFinding(
   facts: NodeFacts,
   hasClient: boolean | undefined,
   hasHaServices: boolean,
+  isSingleNode: boolean,
   scope: NodeRef,
 ): Risk {
   const { node, timer } = facts
   const idleText = hasHaServices
     ? 'HA is idle on that node'
     : hasClient === false
-      ? 'HA does not use it'
+      ? `${isSingleNode ? 'nothing else uses' : 'HA does not use'} it`
       : 'no connected client was detected'
   const usageText =
     hasClient === true ? 'its only client is the HA manager, which disconnects if quorum is lost' : idleText
@@ -63,7 +64,7 @@ function openWatchdogDeviceFinding(
   const remedy =
     timer === 'needed' || usesSoftdog(facts) === false
       ? `Keep it running, so that a hardware timer can reset the node after a hang: see proxmox-watchdog node-watchdog hardware ${node}.`
-      : `If you do not use HA, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`
+      : `${isSingleNode ? 'To close it' : 'If you do not use HA'}, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`
   return createRisk('time-bomb', sentence, { ...scope, remedy })
 }
 

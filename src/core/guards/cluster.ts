@@ -7,9 +7,10 @@ import { hasOwnHaMaintenance } from '../queries/active-update.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import type { Service } from '../state/features/dependencies.ts'
 import type { RequestPurpose } from '../state/features/power.ts'
-import { getClusterFeeds, getMeta } from '../state/initial.ts'
+import { getClusterFeeds } from '../state/initial.ts'
 import { NOT_A_NODE } from '../state/policy.ts'
 import { getPolicyIndex, listHostOutlets } from '../state/policy-index.ts'
+import { isSingleNode } from '../state/single-node.ts'
 import type { ClusterPeerStatus, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
@@ -111,7 +112,7 @@ function findPeerView(context: GuardContext): PeerViewSource {
   const view = peers[host.cluster]
   if (view === undefined) {
     if (!peersConfigured.includes(host.cluster)) return NO_PEERS
-    if (isSingleNode(context) || isLastNode(context)) return { kind: 'alone', view }
+    if (isSingleNode(state, host.cluster) || isLastNode(context)) return { kind: 'alone', view }
     return { kind: 'unheard', sentence: 'Proxmox is configured, but no node has reported the cluster status yet.' }
   }
   // A machine that is not a node of the cluster has no peers.
@@ -133,19 +134,6 @@ function findPeerView(context: GuardContext): PeerViewSource {
   if (rivalNodes === undefined) return { kind: 'peers', view, quorate: report.quorate }
   const sentence = `None of the other responding nodes has quorum. They may be cut off from ${rivalNodes}, which could have quorum without them.`
   return { kind: 'unheard', sentence }
-}
-
-/**
- * Reports whether the host is the only node of its cluster, based on the last reported cluster size. That size is
- * stored across restarts. If Proxmox has never reported a size, the number of configured nodes is used.
- */
-function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
-  const size = getMeta(state).clusterSizes?.[cluster]
-  if (size !== undefined) return size === 1
-  return (
-    getPolicyIndex(state.policy).clusters.get(cluster)?.length === 1 &&
-    getClusterFeeds(state).peersAsked?.[cluster] === 1
-  )
 }
 
 /** Lists the unreachable nodes that could form a quorum of their own. Returns undefined if they have too few votes. */

@@ -69,7 +69,7 @@ export function findClusterResetBlocker(guest: GuestModel, model: ClusterModel, 
   if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
     return {
       code: 'cluster-unknown',
-      sentence: 'No node with quorum has recently reported the VM’s state and tasks.',
+      sentence: 'The VM’s current state and tasks are not known.',
     }
   }
   if (lock !== undefined) return { code: 'locked', sentence: `It is locked (${lock}).` }

@@ -11,9 +11,9 @@ const ADVICE: Readonly<Record<RebootCause, string>> = {
   'watchdog-daemon-stopped':
     'Never stop or restart watchdog-mux while HA is active. Stop the HA services on the node first, or disarm HA.',
   'watchdog-daemon-crashed':
-    'Find out whether watchdog-mux was killed by the OOM killer or by a user. It must keep running while HA is active.',
+    'Find out whether watchdog-mux was killed by the OOM killer or by a user. The node resets if it stops feeding the timer.',
   'watchdog-reset':
-    'Check netconsole and the last minute of the journal to see why the node’s watchdog timer expired. Possible causes are high load, hung storage or lost quorum.',
+    'Check netconsole and the last minute of the journal to see why the node’s watchdog timer expired. Common causes are high load and hung storage.',
   'host-stall': 'Check the node’s disks, cables, disk controller and memory, then its load.',
   'network-card-hang':
     'Turn off the network card’s offloads: `ethtool -K PORT tso off gso off gro off`. With `nodes.networkCards`, the node keeps them off and can reset a hung card.',

@@ -145,7 +145,7 @@ export const RISK_CATALOG = {
     'no-way-down': {
       severity: 'critical',
       remedy:
-        'For a Proxmox node, configure its cluster’s API under `proxmox`, with `ssh` as a fallback in case the cluster loses quorum. For a NAS or any other host, add `ssh` to its entry under `ups.hosts`.',
+        'For a Proxmox node, configure its API under `proxmox`, with `ssh` as a fallback in case the API refuses the shutdown. For a NAS or any other host, add `ssh` to its entry under `ups.hosts`.',
     },
     'login-failed': { severity: 'critical', command: 'ups rehearse' },
     'too-short': { severity: 'critical', remedy: 'Take load off the UPS, or replace its battery.' },
@@ -275,8 +275,7 @@ export const RISK_CATALOG = {
       severity: 'info',
       title: 'A node’s watchdog could not be checked',
       impact: 'Without the journal or SSH, the audit cannot check what would reset the node.',
-      remedy:
-        'Grant Sys.Syslog on /nodes (see proxmox-watchdog proxmox check), and configure ssh for the node’s cluster.',
+      remedy: 'Grant Sys.Syslog on /nodes (see proxmox-watchdog proxmox check), and configure `ssh` under `proxmox`.',
     },
   },
   /** An alert would not reach the owner. */

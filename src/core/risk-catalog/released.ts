@@ -18,6 +18,12 @@ export const RELEASED_CODES: Readonly<Partial<Record<RiskCode, Partial<Record<Ou
 
 export const getReleasedCode = (code: RiskCode, output: Output) => RELEASED_CODES[code]?.[output] ?? code
 
+/** Reports whether `name` is the ID of a risk, or a name that `audit` or `config check` prints for it. */
+export function isNameOfRisk(name: string, riskId: string): boolean {
+  const { audit, config } = RELEASED_CODES[riskId.split('.')[0] as RiskCode] ?? {}
+  return [riskId, audit, config].includes(name)
+}
+
 const PLAN_OBSTACLES: readonly RiskCode[] = [
   'ha-stays-armed',
   'no-access',

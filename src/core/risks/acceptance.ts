@@ -3,7 +3,7 @@ import type { Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter, NEVER_MS } from '../alerts/routing/ignoring.ts'
 import { type AcceptedRisk, IGNORE_MARK, parseAcceptedRisk } from '../alerts/routing/muting.ts'
 import { failure } from '../result.ts'
-import { RELEASED_CODES } from '../risk-catalog/released.ts'
+import { isNameOfRisk } from '../risk-catalog/released.ts'
 import { getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
 
 // Accepted risks are kept with the silences and not in the state, so no guard can see them.
@@ -26,10 +26,7 @@ export function markAccepted(risks: readonly Risk[], silences: readonly Silence[
 
 /** Builds the ignore rule that accepts one of `risks` for its current subjects. `id` may also be a released name. */
 export function buildAcceptance(id: string, risks: readonly Risk[], silences: readonly Silence[]) {
-  const named = risks.filter((risk) => {
-    const { audit, config } = RELEASED_CODES[risk.code] ?? {}
-    return [getRiskId(risk), audit, config].includes(id)
-  })
+  const named = risks.filter((risk) => isNameOfRisk(id, getRiskId(risk)))
   if (named.length === 0)
     return failure(
       'unknown-risk',

@@ -9,6 +9,7 @@ import { getDependencies } from '../dependencies/queries.ts'
 import { listAlertPathRisks } from '../dependencies/risks.ts'
 import { formatList } from '../format.ts'
 import { createRisk, fitToMachine, type Risk } from '../risk-catalog/risk.ts'
+import { wordForSingleNode } from '../state/single-node.ts'
 import type { State } from '../state/types.ts'
 import { listPowerRisks } from '../ups/return-risks.ts'
 import { type CardReset, listHungCardRisks, listRootInVmsRisks, listUnstartedGuestRisks } from './cluster.ts'
@@ -45,7 +46,7 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     .filter(({ subjects }) => !subjects.some((name) => planGuests.includes(name)))
   const risks = [
     needsRestart.length > 0 && createRisk('restart-needed', restartSentence, { subjects: needsRestart }),
-    !hasProxmox && createRisk('no-proxmox', 'Guests, storage, quorum and backups are not monitored.'),
+    !hasProxmox && createRisk('no-proxmox', 'Guests, storage and backups are not monitored.'),
     dependencies.unmatchedRunsIn !== undefined && createUnmatchedRunsInRisk(dependencies.unmatchedRunsIn),
     ...listResetRisks(state),
     ...found,
@@ -67,5 +68,6 @@ export function listRisks(state: State, facts: RiskFacts): Risk[] {
     state.policy.mode === 'dry-run' &&
       createRisk('dry-run', 'The watchdog is in dry-run mode, so it only reports what it would do.'),
   ]
-  return fitToMachine(risks.filter((risk) => risk !== false).sort(compareSeverity), state.policy)
+  const worded = risks.flatMap((risk) => (risk ? { ...risk, sentence: wordForSingleNode(state, risk.sentence) } : []))
+  return fitToMachine(worded.sort(compareSeverity), state.policy)
 }

@@ -303,7 +303,7 @@ function reportStalledRestore(edit: OutageEditor, missing: readonly HostProgress
       : `The watchdog will keep trying, and may power-cycle ${formatList(cycled)}. Check this in Proxmox, and run proxmox-watchdog pause before you start a host by hand.`
   edit.report(
     'power-return-stuck',
-    `The cluster has not fully recovered: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. ${advice}`,
+    `The site has not fully recovered: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. ${advice}`,
   )
 }
 

@@ -14,6 +14,7 @@ import type { Provider } from '../state/features/dependencies.ts'
 import type { PowerPlanCluster } from '../state/features/ups-observation.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
+import { isSingleNode } from '../state/single-node.ts'
 import type { State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { countRemainingVotes } from './ha/quorum.ts'
@@ -110,7 +111,7 @@ function hostRisks(
   const subjects = [host]
   if (shutdownBy.length === 0) risks.push(createNoShutdownRisk(host))
   else if (hasOwnSsh !== true && isKnownNotToBeNode(state, host)) {
-    const sentence = `${host} is not a Proxmox node, so it cannot be shut down through its cluster.`
+    const sentence = `${host} is not a Proxmox node, so it cannot be shut down through Proxmox.`
     risks.push(createRisk('no-way-down', sentence, { subjects, remedy: 'Add `ssh` to its entry under `ups.hosts`.' }))
   }
   const loginFailure = getClusterFeeds(state).loginFailures?.[host]
@@ -193,7 +194,7 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
       risk(
         'onboot',
         `${title} runs ${describeService(service)}, but does not start at boot, so the plan could not finish.`,
-        'Turn on its onboot option, even if HA manages it.',
+        `Turn on its onboot option${isSingleNode(state, cluster) ? '' : ', even if HA manages it'}.`,
         true,
       ),
     isOwn &&
@@ -209,7 +210,7 @@ function essentialRisks(state: State, { stages }: UpsPolicy, { service, provider
       findRemaining(state) === undefined &&
       risk(
         'hub',
-        `The plan shuts down ${title}, so no outlet behind it can start a host until the cluster is back.`,
+        `The plan shuts down ${title}, so no outlet behind it can start a host until that guest is back.`,
         'Run `proxmox-watchdog setup ups --ups-wake HOST=MAC` to use Wake-on-LAN, or set the firmware to boot when power returns.',
       ),
     routedHosts.length > 0 &&

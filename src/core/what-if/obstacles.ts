@@ -5,7 +5,7 @@ import { formatShortList } from '../format.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import type { Provider, ServiceKind } from '../state/features/dependencies.ts'
-import { getClusterFeeds } from '../state/initial.ts'
+import { isSingleNode } from '../state/single-node.ts'
 import type { State } from '../state/types.ts'
 import { GUARDS_BY_PRECEDENCE, getGuardPersistence } from './guard-persistence.ts'
 import type { SimulatedFailure } from './types.ts'
@@ -64,7 +64,7 @@ export function listObstacles(state: State, failure: SimulatedFailure, holds: re
 
 /** Returns a clause that offers HA as a further remedy, unless there is no other node on which HA could start a guest. */
 function offerHa(state: State, { host }: SimulatedFailure, guest: string): string {
-  return getClusterFeeds(state).peers[host.cluster]?.size === 1 ? '' : `, or let HA manage ${guest}`
+  return isSingleNode(state, host.cluster) ? '' : `, or let HA manage ${guest}`
 }
 
 function explainWatchdogStop(state: State, failure: SimulatedFailure): Explanation | undefined {

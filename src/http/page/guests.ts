@@ -1,6 +1,7 @@
 import type { GuestAction, GuestDetails, GuestList, GuestRow, TimelineRow } from '../../api/page.ts'
-import { formatUsage } from '../../api/text/format.ts'
+import { formatUsage, getUsedMemoryBytes } from '../../api/text/format.ts'
 import { buildBackupReport } from '../../core/checks/backups/report.ts'
+import { listFileSystems } from '../../core/checks/guests/container-disks.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
@@ -52,8 +53,10 @@ export function buildGuestRows(daemon: Daemon, model: ClusterModel, guests: read
   const { cluster } = model
   const readState = createGuestStateReader(daemon, model)
   const backups = summarizeBackups(model)
+  const context = getCheckContext(model)
   return guests.map((guest) => {
     const { id, vmid, name, node, row } = guest
+    const [fullest] = listFileSystems(context, guest) ?? []
     return {
       id: `${cluster}/${id}`,
       cluster,
@@ -63,7 +66,8 @@ export function buildGuestRows(daemon: Daemon, model: ClusterModel, guests: read
       tags: guest.tags,
       ...readState(guest),
       cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
-      memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
+      memoryRatio: guest.running ? roundedRatio(getUsedMemoryBytes(row), row.memoryMaxBytes) : undefined,
+      diskRatio: fullest && Math.floor(fullest.usedRatio * 100) / 100,
       ha: guest.ha?.state,
       ...backups.get(id),
       action: getGuestAction(guest, model),
@@ -130,7 +134,7 @@ function listGuestFacts(guest: GuestModel): GuestDetails['facts'] {
     'QEMU state': guest.frozen,
     Uptime: running ? formatDurationText(Math.floor(row.uptimeS / 60) * 60_000) : undefined,
     CPU: row.cpus > 0 ? formatCount(row.cpus, 'core') : undefined,
-    Memory: row.memoryMaxBytes > 0 ? formatUsage(running ? row.memoryBytes : 0, row.memoryMaxBytes) : undefined,
+    Memory: row.memoryMaxBytes > 0 ? formatUsage(running ? getUsedMemoryBytes(row) : 0, row.memoryMaxBytes) : undefined,
     Disk: row.diskBytes > 0 ? formatUsage(row.diskBytes, row.diskMaxBytes) : undefined,
     Storage: needs.join(', '),
     Addresses: guest.addresses.join(', '),

@@ -7,6 +7,7 @@ import { formatDryRunNotice } from '../../api/text/status.ts'
 import { describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
 import { isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
+import { isSingleNode } from '../../core/state/single-node.ts'
 import type { Instant } from '../../core/time.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -29,6 +30,7 @@ import {
   buildClusterRow,
   buildDeviceRows,
   compareByTone,
+  fitToSingleNode,
   listDeliveryWarnings,
   MAX_PAGE_ALERTS,
   toStableTimestamp,
@@ -123,7 +125,7 @@ async function buildSiteOverview(daemon: Daemon, clusters: readonly WatchedClust
     devices: buildDeviceRows(status, listOutletViews(state, now)),
     clusters: clusters
       .map(({ model, watch }) => ({
-        ...buildClusterRow(model, hosts),
+        ...buildClusterRow(model, hosts, isSingleNode(state, model.cluster)),
         url: watch.endpoints().find(({ ok }) => ok)?.endpoint,
       }))
       .sort(compareByTone),
@@ -195,7 +197,7 @@ function buildAlertingSections(daemon: Daemon, now: Instant): AlertingSections {
     const firingCount = Object.values(status.firing).reduce((sum, count) => sum + count, 0)
     return {
       undelivered: listDeliveryWarnings(toAlertingSummary(status, now)),
-      alerts,
+      alerts: alerts.map((row) => fitToSingleNode(daemon.state(), row)),
       firing: alerts.length < MAX_PAGE_ALERTS ? alerts.length : Math.max(firingCount, alerts.length),
       silences: alerting.silences().map((silence) => {
         const { id, matchers, endsMs, by, comment } = silence

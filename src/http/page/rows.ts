@@ -35,6 +35,8 @@ import { getAlertSummary } from '../../core/alerts/incidents/incident.ts'
 import { findIgnorableSubject } from '../../core/alerts/routing/ignoring.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { capitalize } from '../../core/format.ts'
+import { findSingleNodeCluster, wordForSingleNode } from '../../core/state/single-node.ts'
+import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { findFailingSubjects, toClusterView } from '../views/cluster.ts'
 
@@ -90,7 +92,8 @@ function toOutletRow(source: Outlet): OutletRow {
   return { ...names, state, watts, overLimit, protected: source.protected, remarks }
 }
 
-export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]): ClusterRow {
+/** `wasSingleNode` is what the state remembers. It decides until a node has responded. */
+export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[], wasSingleNode = false): ClusterRow {
   const cluster = toClusterView(model)
   const { name, trusted, nodes, ha, ceph } = cluster
   const plannedOffNodes = new Set(
@@ -101,7 +104,7 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]):
   return {
     id: name,
     trusted,
-    isStandalone: isStandalone(model),
+    isStandalone: nodes.length === 0 ? wasSingleNode : isStandalone(model),
     tone: cluster.troubles?.[0]?.severity ?? 'ok',
     // Do not show a loss of quorum as an error while nodes are intentionally off, because the power failure plan gives
     // up quorum on purpose.
@@ -201,6 +204,13 @@ export function buildAlertRows(
       ignorable: findIgnorableSubject(incident),
       matchers: buildSilenceMatchers(incident.labels),
     }))
+}
+
+/** Rewords the row of an alert if the site has only one node. */
+export function fitToSingleNode(state: State, row: AlertRow): AlertRow {
+  if (findSingleNodeCluster(state) === undefined) return row
+  const ignorable = row.ignorable === 'cluster' ? 'node' : row.ignorable
+  return { ...row, summary: wordForSingleNode(state, row.summary), ignorable }
 }
 
 /** Lists the problems with delivering notifications. They are critical if all configured channels are failing. */

@@ -3,6 +3,7 @@ import type { Health, Status } from '../../api/status.ts'
 import type { SiteProblem } from '../../api/values.ts'
 import { toUnprotectedJson } from '../../core/risk-catalog/released.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
+import { findSingleNodeCluster, wordForSingleNode } from '../../core/state/single-node.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { toAlertingSummary } from './alerts.ts'
 import type { WatchedClusterModel } from './cluster-models.ts'
@@ -54,13 +55,17 @@ export function buildStatusView(
     risks: mapDefined(risks, toRiskViews),
     protection: risks && listProtectionViews(daemon, risks),
     unprotected: risks?.flatMap(toUnprotectedJson),
+    isSingleNode: findSingleNodeCluster(state) === undefined ? undefined : true,
     hosts,
     references: listReferenceViews(context),
     devices: listDeviceViews(state, now),
     otherOutlets: context.outlets.filter((outlet) => outlet.host === undefined),
     operations: listOperationViews(state, now),
     requests: Object.values(state.requests).map((request) => toRequestView(request, now)),
-    events: toEventsView(recentEvents).events,
+    events: toEventsView(recentEvents).events.map((event) => ({
+      ...event,
+      sentence: wordForSingleNode(state, event.sentence),
+    })),
   }
 }
 

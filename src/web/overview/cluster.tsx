@@ -11,6 +11,13 @@ export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
   const { votes = quorum.sentence, margin } = quorum
   const aside = !trusted && <Badge tone="unknown">last known state</Badge>
   if (cluster.isStandalone) {
+    if (nodes.length === 0) {
+      return (
+        <Card title="Storage">
+          <Note tone="unknown">Proxmox has not responded yet.</Note>
+        </Card>
+      )
+    }
     return (
       <Card title={`Storage of ${nodes[0]?.name}`} aside={aside}>
         <DefinitionList rows={[['Ceph', renderStatus(cluster.ceph)]]} />

@@ -25,13 +25,15 @@ const STATE_COLUMN: Column = {
   title: 'State',
   key: ({ tone, state }) => TONE_RANKS[tone] + Number(state === 'template'),
 }
+const HA_COLUMN: Column = { title: 'HA', key: ({ ha }) => ha ?? '', startsDescending: true, isHiddenOnMobile: true }
 const COLUMNS: readonly Column[] = [
   { title: 'Guest', key: ({ name }) => name },
   STATE_COLUMN,
   { title: 'Node', key: ({ node }) => node, isHiddenOnMobile: true },
   { title: 'CPU', key: ({ cpuRatio }) => cpuRatio ?? -1, startsDescending: true },
   { title: 'Memory', key: ({ memoryRatio }) => memoryRatio ?? -1, startsDescending: true },
-  { title: 'HA', key: ({ ha }) => ha ?? '', startsDescending: true, isHiddenOnMobile: true },
+  { title: 'Disk', key: ({ diskRatio }) => diskRatio ?? -1, startsDescending: true, isHiddenOnMobile: true },
+  HA_COLUMN,
   { title: 'Last backup', key: ({ lastBackup }) => lastBackup ?? 0, isHiddenOnMobile: true },
 ]
 
@@ -40,6 +42,7 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
   const [search, setSearch] = useState('')
   const guestList = useFetch<GuestList>(PAGE_PATHS.guests, { refreshIntervalMs: 5_000, refetchKey: overview.events })
   const clusters = overview.clusters.filter(({ id }) => cluster === '' || id === cluster)
+  const isSingleNode = overview.clusters.length === 1 && overview.clusters[0]?.isStandalone
   const isShown = (guest: GuestRow) =>
     (cluster === '' || guest.cluster === cluster) &&
     matchesSearch(search, guest.id, guest.name, guest.node, guest.state, ...guest.tags)
@@ -64,7 +67,10 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
               <>
                 {outdated.length > 0 && (
                   <Note tone="warning">
-                    Cannot reach a node with quorum in {formatList(outdated)}. Showing the last known state.
+                    {isSingleNode
+                      ? 'Proxmox is not responding.'
+                      : `Cannot reach a node with quorum in ${formatList(outdated)}.`}{' '}
+                    Showing the last known state.
                   </Note>
                 )}
                 <GuestTable guests={guests.filter(isShown)} showCluster={clusters.length > 1} />
@@ -80,6 +86,8 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
 export function GuestTable({ guests, showCluster }: { guests: readonly GuestRow[]; showCluster: boolean }) {
   const [{ column, isDescending }, setOrder] = useState({ column: STATE_COLUMN, isDescending: false })
   if (guests.length === 0) return <p class="dim">No matching guests.</p>
+  const showHa = guests.some(({ ha }) => ha !== undefined)
+  const columns = COLUMNS.filter((each) => showHa || each !== HA_COLUMN)
   const sorted = guests.toSorted(
     (a, b) => compare(column.key(a), column.key(b)) * (isDescending ? -1 : 1) || a.vmid - b.vmid,
   )
@@ -89,7 +97,7 @@ export function GuestTable({ guests, showCluster }: { guests: readonly GuestRow[
     <table class="guests">
       <thead>
         <tr>
-          {COLUMNS.map((header) => (
+          {columns.map((header) => (
             <th
               key={header.title}
               class={header.isHiddenOnMobile ? 'wide' : undefined}
@@ -104,7 +112,7 @@ export function GuestTable({ guests, showCluster }: { guests: readonly GuestRow[
       </thead>
       <VirtualTableBody
         items={sorted}
-        renderRow={(guest) => <GuestLine key={guest.id} guest={guest} showCluster={showCluster} />}
+        renderRow={(guest) => <GuestLine key={guest.id} guest={guest} showCluster={showCluster} showHa={showHa} />}
       />
     </table>
   )
@@ -116,8 +124,9 @@ function compare(a: string | number, b: string | number): number {
   return typeof a === 'number' ? a - Number(b) : collator.compare(a, String(b))
 }
 
-function GuestLine({ guest, showCluster }: { guest: GuestRow; showCluster: boolean }) {
-  const { id, name, vmid, ha, lastBackup, action } = guest
+function GuestLine({ guest, showCluster, showHa }: { guest: GuestRow; showCluster: boolean; showHa: boolean }) {
+  const { id, name, vmid, ha, diskRatio, lastBackup, action } = guest
+  const disk = diskRatio !== undefined && `disk ${Math.round(diskRatio * 100)} %`
   const node = showCluster ? `${guest.cluster}/${guest.node}` : guest.node
   const backup = lastBackup === undefined ? undefined : `${formatApproximateAge(lastBackup)} ago`
   return (
@@ -126,7 +135,7 @@ function GuestLine({ guest, showCluster }: { guest: GuestRow; showCluster: boole
         <a class="name" href={linkTo('guest', id)}>
           <span>{name}</span> <span class="dim">({vmid})</span>
         </a>
-        <p class="dim narrow">{joinWithDots(node, ha && 'HA', backup && `backup ${backup}`)}</p>
+        <p class="dim narrow">{joinWithDots(disk, node, ha && 'HA', backup && `backup ${backup}`)}</p>
       </td>
       <td>
         <div class="row">
@@ -140,7 +149,10 @@ function GuestLine({ guest, showCluster }: { guest: GuestRow; showCluster: boole
       <td>
         <Gauge ratio={guest.memoryRatio} />
       </td>
-      <td class="wide">{ha}</td>
+      <td class="wide">
+        <Gauge ratio={diskRatio} />
+      </td>
+      {showHa && <td class="wide">{ha}</td>}
       <td class="wide">{backup ?? <span class="dim">none found</span>}</td>
     </tr>
   )

@@ -138,10 +138,9 @@ export const POWER_ALERTS = {
       const outage = activePowerOutage(state)
       return outage?.phase === 'returning' && outage.notBackReported === true ? 'holds' : 'over'
     },
-    summary: () => 'The cluster has not fully recovered after the power failure',
+    summary: () => 'The site has not fully recovered after the power failure',
     quotesEvent: true,
-    describe: (context) =>
-      lastEventMessage(context, 'power-return-stuck') ?? 'Check the hosts, HA and the guests in Proxmox.',
+    describe: (context) => lastEventMessage(context, 'power-return-stuck') ?? 'Check in Proxmox what is still down.',
     describeResolution: (context) => lastEventMessage(context, 'power-outage-over') ?? 'The power failure is over.',
   },
   PowerPlanImpossible: {

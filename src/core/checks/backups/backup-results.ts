@@ -376,7 +376,7 @@ const notBackedUpAlert: CheckAlert = {
       if (!unscheduledGuests.includes(guest)) return `${name} is now exempt from backups.`
       return hasRegularBackups(guest, context)
         ? `${name} has a recent backup.`
-        : 'This guest is still not backed up. No backup job is enabled, so you will get one cluster-wide alert instead.'
+        : 'This guest is still not backed up. No backup job is enabled, so you will get one alert for all guests instead.'
     })(subject, context)
   },
 }

@@ -59,7 +59,7 @@ const apiUnreadableAlert: CheckAlert = {
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       .map(([endpoint, { code, sentence }]) => ({
         subject: endpoint,
-        sentence: `Could not fetch the cluster status from ${endpoint}: ${sentence}${consequence}`,
+        sentence: `Could not fetch the status from ${endpoint}: ${sentence}${consequence}`,
         series: [{ endpoint, code }],
       }))
     const nodes = model.nodes.flatMap(({ name, endpoint = '', errors }) => {

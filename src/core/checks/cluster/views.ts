@@ -74,7 +74,7 @@ const staleViewAlert: CheckAlert = {
       return [
         {
           subject: CLUSTER_SUBJECT,
-          sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on the cluster status are blocked.${describeDeadEndpoint(model)}`,
+          sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on that status are blocked.${describeDeadEndpoint(model)}`,
           suppressedBy: areAllAway ? 'All of its nodes are expected to be away.' : tokenNote,
         },
       ]
@@ -94,7 +94,7 @@ const staleViewAlert: CheckAlert = {
     return context.model.trusted || isExplainedByToken(context, 'PveViewStale', subject)
   },
   describeResolution(subject, context) {
-    if (subject === CLUSTER_SUBJECT) return 'The cluster is reporting its status again.'
+    if (subject === CLUSTER_SUBJECT) return `Cluster ${context.source} is reporting its status again.`
     return nodeResolutionMessage(({ name, online, viewQuality }) => {
       if (viewQuality === 'fresh' || viewQuality === 'no-quorum') return `${name} is reporting its status again.`
       return online === true ? `${name} is no longer polled.` : `${name} is now offline.`

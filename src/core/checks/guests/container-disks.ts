@@ -29,7 +29,7 @@ function diskUsageRatio({ type, running, row }: GuestModel): number | undefined 
 }
 
 /** Returns the usage of a container's root disk or of a VM's file systems, the fullest first, if it is known. */
-function listFileSystems(context: ClusterContext, guest: GuestModel): readonly FileSystem[] | undefined {
+export function listFileSystems(context: ClusterContext, guest: GuestModel): readonly FileSystem[] | undefined {
   const usedRatio = diskUsageRatio(guest)
   return usedRatio === undefined ? findAgentRecord(context, guest)?.fileSystems : [{ mountPoint: '/', usedRatio }]
 }

@@ -243,7 +243,7 @@ const diskMissing: CheckAlert = {
         .filter((disk) => isMissing(context, disk))
         .map(({ name, model, serial }) => ({
           subject: `${node}/${name}`,
-          sentence: `Disk ${name} on ${node} (${model}, serial ${serial}) has vanished. If you removed it on purpose, add its serial number to removedDisks in the cluster’s configuration.`,
+          sentence: `Disk ${name} on ${node} (${model}, serial ${serial}) has vanished. If you removed it on purpose, add its serial number to proxmox[].removedDisks in the configuration.`,
           facts: { serial },
         })),
     ),

@@ -48,7 +48,7 @@ type SignDefinition = {
 /** The evidence that transitions.ts refers to. The names appear in the API. */
 export const SIGNS = {
   'seen-off': {
-    reason: 'it went silent in a power failure, and neither a meter nor its cluster shows it running',
+    reason: 'it went silent in a power failure, and neither a meter nor Proxmox shows it running',
     find({ state, host, now, live, stop, meter }) {
       const outage = activePowerOutage(state)
       const progress = outage?.hosts[host.name]

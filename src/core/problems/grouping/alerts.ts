@@ -14,6 +14,7 @@ import { findCondition } from '../../power/presence/presence.ts'
 import { Draft } from '../../state/draft.ts'
 import { withoutFirstStep, withShortGuestNames } from '../../state/released-text.ts'
 import { listAlertRecords } from '../../state/rows.ts'
+import { wordForSingleNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { assessGuestAlert, isAboutSleep } from '../down/guest-alerts.ts'
@@ -37,8 +38,9 @@ const CLUSTER_REJOIN_TIME_MS = 3 * 60_000
 /** Shortens the guest names in a built-in alert's text, and omits the cluster name if the site has only one cluster. */
 function shortenAlertText(text: string, site: ProblemContext | undefined): string {
   const [firstCluster, ...others] = site?.clusters ?? []
+  const worded = site === undefined ? text : wordForSingleNode(site.state, text)
   return withShortGuestNames(
-    firstCluster === undefined || others.length > 0 ? text : stripClusterName(text, firstCluster.cluster),
+    firstCluster === undefined || others.length > 0 ? worded : stripClusterName(worded, firstCluster.cluster),
   )
 }
 

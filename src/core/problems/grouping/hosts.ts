@@ -14,6 +14,7 @@ import type { PowerOperation, PowerRequest } from '../../state/features/power.ts
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import { listOperations, listRequests } from '../../state/rows.ts'
+import { isSingleNode } from '../../state/single-node.ts'
 import type { LiveHostState, State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { isPortClosed } from '../down/closed-port.ts'
@@ -313,8 +314,10 @@ function describeCleanStop(site: ProblemContext, host: HostPolicy, hasReturned: 
     leftMs: (liveHost?.verdict === 'up' ? now : (liveHost?.silentAfter ?? stop?.at))?.wallMs,
     sinceMs: (stop?.at ?? liveHost?.silentAfter ?? liveHost?.verdictSince ?? now).wallMs,
   }
-  if (hasReturned && stop === undefined)
-    return { ...common, title: `${name} is starting`, doing: 'Waiting for it to rejoin its cluster' }
+  if (hasReturned && stop === undefined) {
+    const doing = isSingleNode(state, cluster) ? 'Waiting for Proxmox to start' : 'Waiting for it to rejoin its cluster'
+    return { ...common, title: `${name} is starting`, doing }
+  }
   if (rebootsUntil === undefined) {
     const shutdownText = stop?.isGuess && isGuess ? 'was shut down or rebooted' : 'was shut down cleanly'
     const title = stop?.kind === 'shut-down' ? `${name} ${shutdownText}` : `${name} is off or asleep`

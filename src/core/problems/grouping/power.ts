@@ -204,9 +204,9 @@ function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOu
   const starting = listHostsInSteps(outage, 'starting')
   if (starting.length === 0) {
     const offHosts = listHostsInSteps(outage, 'off', 'not-off')
-    return {
-      doing: offHosts.length > 0 ? `Waiting to start ${formatNameList(offHosts)}` : 'Restoring HA and the guests',
-    }
+    if (offHosts.length > 0) return { doing: `Waiting to start ${formatNameList(offHosts)}` }
+    const restoresHa = Object.values(outage.clusters).some(({ haMethod }) => haMethod !== undefined)
+    return { doing: restoresHa ? 'Restoring HA and the guests' : 'Restoring the guests' }
   }
   const remainingTimesMs = starting.map((host) => {
     const bootMs = findMeasuredBootMs(state, host) ?? bootPatienceMs
