@@ -82,7 +82,9 @@ const HEADLINE_STYLES: Readonly<Record<string, Style>> = {
 function siteProblemLines(status: Status, canvas: Canvas): string[] {
   const { paint, columns } = canvas
   const problems: readonly DisplayedProblem[] = status.problems ?? buildProblemsFromLegacyStatus(status)
-  const visibleProblems = problems.filter(({ severity, planned }) => severity !== 'info' || planned === true)
+  const visibleProblems = problems.filter(
+    ({ severity, planned, hasRingReason }) => severity !== 'info' || planned || hasRingReason,
+  )
   const headline = status.headline ?? buildLegacyHeadline(status, visibleProblems)
   const topProblem = problems.find(({ id }) => id !== undefined && id === headline?.problem)
   const otherProblems = visibleProblems.filter((problem) => problem !== topProblem)
