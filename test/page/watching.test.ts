@@ -65,7 +65,7 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
 
   await shows(headline(problem), /^pve3 is back after/)
   await shows(card(problem, 'What happened'), /pve3 is down.*being power-cycled.*being turned on.*responding again/)
-  await shows(card(problem, 'Its guests now'), /c3 \(103\) pve3.* running/)
+  await shows(card(problem, 'Its guests now'), /c3 \(103\) disk \d+ % · pve3.* running/)
   expect(await accessibilityProblems(problem)).toEqual([])
 
   await link(pve3, 'pve3').tap()
