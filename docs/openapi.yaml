@@ -1983,6 +1983,54 @@ paths:
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/guests/restart:
+    post:
+      tags: [ guests ]
+      operationId: restartGuest
+      description: |-
+        Reboots a guest in which an application is down, even if restarts are not allowed for it. Responds with the code `restarting` once Proxmox has accepted the request.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
+                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
+              required: [ by, cluster, guest ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused. The `ok` field in the response is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/applications:
     get:
       tags: [ applications ]

@@ -51,6 +51,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   replay: { requiredAccess: 'operator' },
   startGuest: { requiredAccess: 'operator' },
   resumeGuest: { requiredAccess: 'operator' },
+  restartGuest: { requiredAccess: 'operator' },
   chooseApplication: { requiredAccess: 'operator' },
   confirmApplications: { requiredAccess: 'operator' },
   enableGuestWatchdog: { requiredAccess: 'operator' },

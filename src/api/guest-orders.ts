@@ -32,4 +32,10 @@ export const GUEST_ORDER_ROUTES = {
     path: '/api/v1/guests/resume',
     description: 'Resumes a VM that is paused or frozen by an I/O error, if its storage has recovered.',
   },
+  restartGuest: {
+    ...COMMON_ROUTE_FIELDS,
+    path: '/api/v1/guests/restart',
+    description:
+      'Reboots a guest in which an application is down, even if restarts are not allowed for it. Responds with the code `restarting` once Proxmox has accepted the request.',
+  },
 } as const satisfies Record<string, Route>

@@ -207,6 +207,10 @@ export type ProblemRow = Pick<
   readonly guestActions?: readonly GuestAction[]
   /** The remedies of its alerts. */
   readonly alertRemedies?: readonly AlertRemedy[]
+  /** It is set for every problem of dead applications, and empty if none of their guests can be restarted now. */
+  readonly restarts?: readonly RestartAction[]
+  /** Set if each of its alerts has a remedy, which then takes the place of "Acknowledge". */
+  readonly hasRemedyForAll?: boolean
   readonly downAfterOffers?: readonly DownAfterOffer[]
 }
 
@@ -350,6 +354,8 @@ export type GuestAction = {
   readonly name: string
 }
 
+export type RestartAction = Omit<GuestAction, 'order'> & { readonly order: 'restart-guest' }
+
 /** `name` is the application or the guest, for the title of the confirmation dialog. */
 export type ApplicationAction = Omit<ApplicationChoiceRequest, 'by'> & {
   readonly order: 'choose-application'
@@ -456,6 +462,7 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary' | 'ign
   readonly acknowledgedBy?: string
   readonly muted?: 'silence' | 'ignore' | 'inhibition'
   readonly remedy?: AlertRemedy
+  readonly restart?: RestartAction
   readonly downAfterOffers?: readonly DownAfterOffer[]
   /** The matchers that would silence this alert. */
   readonly matchers: readonly string[]
@@ -587,6 +594,7 @@ export type Action =
   | WithoutCaller<OrderRequest>
   | UpdateAction
   | GuestAction
+  | RestartAction
   | AlertRemedy
   | { readonly order: 'acknowledge'; readonly id: number; readonly comment?: string }
   | {

@@ -1,14 +1,22 @@
+import type { Hold } from '../core/codes.ts'
 import type { ApplicationChoice, ChoiceFailure } from '../core/guests/applications/choices.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { GuestOrderRequest } from './guest-orders.ts'
+import type { OrderResponse } from './updates.ts'
 
 export type ChoiceOutcome = Result<
   { sentence: string },
   CodedFailure<ChoiceFailure | 'not-leader' | 'store-unavailable'>
 >
 
-/** Stores what an operator chooses about the applications of a guest. */
+/** `hold` is the reason why an order to restart a guest would be refused. Warnings refuse nothing. */
+export type RestartPreview = { readonly hold?: Hold; readonly warnings: readonly string[] }
+
+/** Carries out what an operator chooses about the applications of a guest. */
 export interface ApplicationChoices {
   choose(request: GuestOrderRequest & { readonly by: string }, choice: ApplicationChoice): ChoiceOutcome
   confirmAll(by: string): ChoiceOutcome
+  previewRestart(request: GuestOrderRequest): Promise<RestartPreview>
+  /** Resolves once Proxmox has accepted the reboot. The restart is then followed like an automatic one. */
+  restart(request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
 }

@@ -9,7 +9,7 @@ import { getDependencies, isWatchdogGuest } from '../../core/dependencies/querie
 import { isStallExplainedBySite } from '../../core/guests/hang-report.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
-import { failure } from '../../core/result.ts'
+import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { http } from '../../drivers/probes/http.ts'
 import { https } from '../../drivers/probes/https.ts'
@@ -24,6 +24,7 @@ import { GuestOrderService } from '../../engine/guests/orders.ts'
 import { findHostForGuest, GuestProbes } from '../../engine/guests/probes.ts'
 import type { ApplicationChoices } from '../../ports/applications.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
 import { listLocalAddresses } from '../configuration/machine-facts.ts'
 import { isLeaderRecording, listReservedAddresses, readAnnouncement } from './application-inputs.ts'
 import type { ClusterServiceDeps } from './deps.ts'
@@ -67,6 +68,14 @@ export class GuestService {
     confirmAll: (by) => {
       const trackers = this.#monitors().map(({ applications }) => applications)
       return confirmAllApplications(trackers, { ...this.#deps, journal: this.#deps }, by)
+    },
+    previewRestart: async (request) => {
+      const found = this.#findGuest(request)
+      return found.ok ? found.monitor.restarts.previewOrder(found.guest) : { hold: found, warnings: [] }
+    },
+    restart: async (request) => {
+      const found = this.#findGuest(request)
+      return found.ok ? found.monitor.restarts.runOrder(found.guest, request.by) : found
     },
   }
 
@@ -128,6 +137,17 @@ export class GuestService {
   async stop(): Promise<void> {
     await Promise.all([...this.#runningMonitors.values()].map(({ stop }) => stop()))
     await Promise.all([this.commands.waitForHangTests(), this.#probes.close(), this.#applicationProbes.close()])
+  }
+
+  #findGuest({
+    cluster,
+    guest: id,
+  }: GuestOrderRequest): Result<{ monitor: GuestMonitor; guest: GuestModel }, CodedFailure> {
+    const monitor = this.getMonitor(cluster)
+    const guest = monitor?.deps.model().guests.find((each) => each.id === id)
+    return monitor && guest
+      ? { ok: true, monitor, guest }
+      : failure('no-such-target', `Cluster ${cluster} has no guest ${id}.`)
   }
 
   #monitors(): readonly GuestMonitor[] {

@@ -203,7 +203,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     ...OPERATOR_HOLD_RULES,
   },
   'guest-order': {
-    description: 'Start or resume a guest at an operator’s request',
+    description: 'Start, resume or restart a guest at an operator’s request',
     ...OPERATOR_HOLD_RULES,
     work: [
       powerCutBlockedRule('updating', 'update', 'recovery'),

@@ -162,6 +162,8 @@ export type AlertFacts = {
   readonly freeRatio?: number
   /** The number of disks that a pool or an array has lost. */
   readonly failedMembers?: number
+  /** When the restart that an operator ordered for a dead application failed, or 0 if none has. */
+  readonly orderFailedMs?: number
 }
 
 /**

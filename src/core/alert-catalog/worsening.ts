@@ -13,9 +13,11 @@ export function describeFreeSpace(usedRatio: number): AlertFacts {
   return { freeRatio: Math.max(0, Math.round((1 - usedRatio) * 10_000) / 10_000) }
 }
 
-/** Reports whether the free space has halved, or a further disk has failed. */
+/** Reports whether the free space has halved, or a further disk or an ordered restart has failed. */
 export function isWorse(before: AlertFacts = {}, now: AlertFacts = {}): boolean {
-  return hasHalved(before, now) || (now.failedMembers ?? 0) > (before.failedMembers ?? Number.POSITIVE_INFINITY)
+  const hasGrown = (fact: 'failedMembers' | 'orderFailedMs') =>
+    (now[fact] ?? 0) > (before[fact] ?? Number.POSITIVE_INFINITY)
+  return hasHalved(before, now) || hasGrown('failedMembers') || hasGrown('orderFailedMs')
 }
 
 function hasHalved({ freeRatio: before = 0 }: AlertFacts, { freeRatio: now = 1 }: AlertFacts): boolean {
@@ -24,11 +26,14 @@ function hasHalved({ freeRatio: before = 0 }: AlertFacts, { freeRatio: now = 1 }
 
 /** Returns the facts of a firing alert that a finding changes, or undefined if there are none. */
 export function findGravityChange(stored: AlertFacts = {}, found: AlertFacts = {}): AlertFacts | undefined {
-  const { isDisruptive = stored.isDisruptive, failedMembers = stored.failedMembers } = found
+  const { isDisruptive = stored.isDisruptive, failedMembers = stored.failedMembers, orderFailedMs } = found
   const isTidied = (found.freeRatio ?? 0) >= Math.max(MIN_TIDIED_RATIO, TIDIED_FACTOR * (stored.freeRatio ?? 0))
   const freeRatio =
     stored.freeRatio === undefined || isTidied || hasHalved(stored, found) ? found.freeRatio : stored.freeRatio
   const isSame =
-    isDisruptive === stored.isDisruptive && failedMembers === stored.failedMembers && freeRatio === stored.freeRatio
-  return isSame ? undefined : { isDisruptive, failedMembers, freeRatio }
+    isDisruptive === stored.isDisruptive &&
+    failedMembers === stored.failedMembers &&
+    freeRatio === stored.freeRatio &&
+    orderFailedMs === stored.orderFailedMs
+  return isSame ? undefined : { isDisruptive, failedMembers, freeRatio, orderFailedMs }
 }

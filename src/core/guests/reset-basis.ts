@@ -13,7 +13,12 @@ export function describeResetBasis({ evidence, heldBy }: RecordedReset): string[
   ]
 }
 
-function describeDeadApplications({ applications, recentRestarts }: RestartEvidence): string[] {
+function describeDeadApplications({ applications, recentRestarts, isOrdered }: RestartEvidence): string[] {
+  if (isOrdered)
+    return [
+      'Order: an operator asked for this restart while an application was down.',
+      'Guest: it had no lock or task, its storage was active, and its cluster had quorum.',
+    ]
   const down = applications.filter(({ isDown }) => isDown)
   return [
     `Applications: ${down.length} of ${applications.length} had failed for at least ${formatDurationText(DOWN_AFTER_MS)}, none of them with a 503.`,

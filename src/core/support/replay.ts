@@ -1,5 +1,6 @@
 import { decide } from '../decide.ts'
 import { decideRestart } from '../guests/applications/restart.ts'
+import { findOrderHold } from '../guests/applications/restart-order.ts'
 import { decideRecovery, findGlobalResetBlocker } from '../guests/recover.ts'
 import { decideWithMultipleInstances } from '../pair/decide.ts'
 import { EMPTY_SNAPSHOT } from '../state/initial.ts'
@@ -48,7 +49,8 @@ export function markIfNotReplayable(decision: RecordedDecision): RecordedDecisio
 function replayReset(state: State, input: Input | null): Outcome[] {
   if (input?.kind !== 'noted' || input.reset === undefined) return []
   const { evidence, target } = input.reset
-  const globalHold = findGlobalResetBlocker(state, target, evidence.now)
+  const findHold = 'applications' in evidence && evidence.isOrdered ? findOrderHold : findGlobalResetBlocker
+  const globalHold = findHold(state, target, evidence.now)
   const decision =
     'applications' in evidence ? decideRestart(evidence, globalHold) : decideRecovery(evidence, globalHold)
   const verb = 'applications' in evidence ? 'restarted' : 'reset'

@@ -42,7 +42,7 @@ const RECOVERY_TIMES = keep('noticeMs', 'bootMs', 'readyMs', 'downMs', 'drainMs'
 const ALERT_FACTS = {
   ...keys('hosts'),
   ...text('guestTitle', 'sharedSentence'),
-  ...keep('forMs'),
+  ...keep('forMs', 'orderFailedMs'),
   ...text('firstStep'),
   serial: 'serial',
   smartdMessages: 'omit',
@@ -498,7 +498,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     run: 'omit',
     down: 'omit',
     history: 'omit',
-    restart: { ...keep('stage', 'at', 'announcedMs', 'outageMs'), ...text('sentence') },
+    restart: { ...keep('stage', 'at', 'announcedMs', 'outageMs', 'isOrdered'), ...text('sentence') },
   },
   serviceRepairs: { ...keep('startTimes', 'wouldStartAt'), ...keys('cluster', 'node', 'service'), attempt: ATTEMPT },
   dependencies: {
@@ -619,10 +619,11 @@ const RESET: Rule<RecordedReset> = {
   ...codes('heldBy'),
   target: { ...keep('patching'), ...keys('node', 'host', 'guestHost') },
   evidence: {
-    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts'),
+    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts', 'isOrdered'),
     applications: keep(
       'isDown',
       'isOverdue',
+      'isLooping',
       'isCause',
       'isAnswering',
       'isEssential',

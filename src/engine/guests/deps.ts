@@ -44,7 +44,7 @@ export type GuestMonitorDeps = {
   readonly isStallExplained: (target: HoldTarget) => boolean
   /** Performs an action on a VM, such as a reset. */
   readonly runAction: (
-    purpose: 'guest-recovery' | 'reboot-stop' | 'order',
+    purpose: 'guest-recovery' | 'guest-order' | 'reboot-stop' | 'order',
     guest: GuestModel,
     work: VmActionRequest,
   ) => Promise<ActionResult>

@@ -37,8 +37,8 @@ export class GuestMonitor {
   readonly deps: GuestMonitorDeps
   readonly guestStates: GuestTracker
   readonly applications: ApplicationTracker
+  readonly restarts: ApplicationRestarts
   readonly #checker: ApplicationChecker
-  readonly #restarts: ApplicationRestarts
   readonly #signs: LifeSignWatcher
   #recovery: GuestRecovery
   /**
@@ -56,7 +56,7 @@ export class GuestMonitor {
     this.guestStates = new GuestTracker(deps)
     this.applications = new ApplicationTracker(deps, this.guestStates)
     this.#checker = new ApplicationChecker(deps, this.applications)
-    this.#restarts = new ApplicationRestarts(deps, this.applications, this.#checker, this.guestStates)
+    this.restarts = new ApplicationRestarts(deps, this.applications, this.#checker, this.guestStates)
     this.#signs = new LifeSignWatcher(deps, this.guestStates, this.applications)
     this.#recovery = new GuestRecovery(deps, this.guestStates)
   }
@@ -85,7 +85,7 @@ export class GuestMonitor {
     const surroundings = this.applications.getSurroundings()
     const guests = await this.#checker.runRound(surroundings)
     if (this.deps.signal.aborted || !this.isLeader) return this.applications.forgetAll()
-    await this.#restarts.step(guests, surroundings)
+    await this.restarts.step(guests, surroundings)
     this.applications.saveRound(surroundings)
   }
 

@@ -1,13 +1,17 @@
 import type { ApplicationChoiceRequest, ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
-import type { AlertRow } from '../../api/page.ts'
+import type { AlertRow, RestartAction } from '../../api/page.ts'
 import { formatDownAfter } from '../../api/text/down-after.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
+import { indexGuestsById } from '../../core/cluster/guest-state.ts'
+import { formatGuestName } from '../../core/format.ts'
 import { formatApplication, getApplicationId } from '../../core/guests/applications/ports.ts'
 import { isApplicationAlert } from '../../core/problems/grouping/correlation-rules.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
+import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
 import { buildApplicationsView } from '../views/applications.ts'
+import { findClusterByName } from '../views/cluster-models.ts'
 import { previewDownAfter } from './down-after.ts'
 import { findGuests } from './guests.ts'
 import type { PreviewDetails } from './preview-order.ts'
@@ -31,9 +35,37 @@ export function findApplicationRemedy(state: State, incident: Incident): AlertRo
     return isPending ? { order: 'cancel-restart', id: incident.id, name: `${cluster}/${guest}` } : undefined
   }
   const application = record?.applications.find((each) => each.id === id && !each.isIgnored)
-  if (alertname !== 'PveApplicationMissing' || application === undefined) return undefined
+  if (application?.origin !== 'found') return undefined
   const name = `${formatApplication(application)} in guest ${vmid}`
   return { order: 'choose-application', cluster, guest, name, choice: { do: 'stop-watching', id: application.id } }
+}
+
+export function findRestartOffer(daemon: Daemon, incident: Incident): RestartAction | undefined {
+  const { cluster = '', guest: id = '' } = incident.labels
+  const record = findRecord(daemon.state(), incident)
+  if (record === undefined || record.down.length === 0 || record.restart?.stage === 'sent') return undefined
+  const model = findClusterByName(daemon, cluster)?.model
+  const guest = model && indexGuestsById(model.guests).get(id)
+  return guest?.running ? { order: 'restart-guest', cluster, guest: id, name: formatGuestName(guest) } : undefined
+}
+
+export async function previewRestart(daemon: Daemon, request: GuestOrderRequest): Promise<PreviewDetails> {
+  const key = `${request.cluster}/${request.guest}`
+  const { hold, warnings } = (await daemon.applicationChoices?.()?.previewRestart(request)) ?? {}
+  const guest = findGuests(daemon, key)[0]?.guest
+  if (guest === undefined || warnings === undefined)
+    return { will: [], refused: { code: 'not-found', sentence: `There is no guest ${request.guest}.` } }
+  const isAnnounced = daemon.state().guestApplications[key]?.restart?.stage === 'announced'
+  const name = formatGuestName(guest)
+  return {
+    will: [
+      `${name} will be rebooted cleanly on ${guest.node}${isAnnounced ? ' now, instead of at the announced time' : ''}.`,
+      'Its applications will have ten minutes to come back.',
+    ],
+    against: warnings,
+    refused: hold && { code: hold.code, sentence: `${name} cannot be restarted now. ${hold.sentence}` },
+    facts: [name, guest.node, warnings],
+  }
 }
 
 /** Says what acknowledging an alert does to the restart of its guest. */

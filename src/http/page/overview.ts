@@ -17,7 +17,7 @@ import { toEventsView } from '../views/events.ts'
 import { listOutletViews } from '../views/power.ts'
 import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
-import { findApplicationRemedy } from './applications.ts'
+import { findApplicationRemedy, findRestartOffer } from './applications.ts'
 import { listDownAfterOffers } from './down-after.ts'
 import { buildGuestSections } from './guest-tiles.ts'
 import { assessSite } from './headline.ts'
@@ -192,6 +192,7 @@ function buildAlertingSections(daemon: Daemon, now: Instant): AlertingSections {
     const status = alerting.status()
     const alerts = buildAlertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }), (incident) => ({
       remedy: findApplicationRemedy(daemon.state(), incident),
+      restart: findRestartOffer(daemon, incident),
       downAfterOffers: listDownAfterOffers(daemon, incident),
     }))
     const firingCount = Object.values(status.firing).reduce((sum, count) => sum + count, 0)

@@ -27,7 +27,7 @@ import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { DisarmRequest, NodeSelector } from '../../ports/node-watchdog.ts'
 import { type InputValidationResult, validateInput } from '../responses.ts'
-import { previewApplicationChoice, previewRestartCancellation } from './applications.ts'
+import { previewApplicationChoice, previewRestart, previewRestartCancellation } from './applications.ts'
 import { previewGuestAction } from './guests.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
@@ -49,6 +49,7 @@ const actionSchema = z.discriminatedUnion('order', [
   UPDATE_REQUEST_SCHEMAS.abort.extend({ order: z.literal('abort-update') }),
   drainRequest.omit({ forMs: true }).extend({ order: z.literal('drain') }),
   guestOrderRequest.extend({ order: z.enum(['start-guest', 'resume-guest']), name: z.string().optional() }),
+  guestOrderRequest.extend({ order: z.literal('restart-guest'), name: z.string().optional() }),
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   acknowledgeRequest.extend({ order: z.literal('cancel-restart'), id: rowIdSchema, name: z.string().optional() }),
   applicationChoiceRequest.extend({ order: z.literal('choose-application'), name: z.string().optional() }),
@@ -122,6 +123,8 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       return ['startGuest', await previewGuestAction(daemon, action)]
     case 'resume-guest':
       return ['resumeGuest', await previewGuestAction(daemon, action)]
+    case 'restart-guest':
+      return ['restartGuest', await previewRestart(daemon, action)]
     case 'choose-application':
       return ['chooseApplication', previewApplicationChoice(daemon, action)]
     case 'confirm-applications':

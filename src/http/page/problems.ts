@@ -8,6 +8,7 @@ import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { stripFinalPeriod } from '../../core/format.ts'
 import { stripTitlePrefix } from '../../core/problems/format.ts'
+import { isApplicationAlert } from '../../core/problems/grouping/correlation-rules.ts'
 import type { Instant } from '../../core/time.ts'
 import { getGuestAction } from './guests.ts'
 import { compareByTone, toStableTimestamp } from './rows.ts'
@@ -50,8 +51,7 @@ export function buildProblemRows(
       alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
       remedy: advised?.remedy ?? findRemedy(problem, status, models),
       guestActions: listGuestActions(problem, models),
-      alertRemedies: listAlertRemedies(problem, alerts),
-      downAfterOffers: collectDownAfterOffers(problem, alerts),
+      ...collectApplicationActions(problem, alerts),
     }
   })
 }
@@ -82,17 +82,23 @@ function listGuestActions(problem: Problem, models: readonly ClusterModel[]): Pr
 /** Any further alerts have their buttons under the problem's details. */
 const MAX_ALERT_REMEDIES = 5
 
-function listAlertRemedies(problem: Problem, alerts: readonly AlertRow[]): ProblemRow['alertRemedies'] {
-  const remedies = alerts.flatMap(({ id, remedy }) => (remedy && problem.alerts.includes(id) ? remedy : []))
-  return remedies.length === 0 ? undefined : remedies.slice(0, MAX_ALERT_REMEDIES)
+/** Collects the actions on the applications of a problem. Several of its alerts may offer the same one. */
+function collectApplicationActions(
+  problem: Problem,
+  allAlerts: readonly AlertRow[],
+): Pick<ProblemRow, 'restarts' | 'alertRemedies' | 'hasRemedyForAll' | 'downAfterOffers'> {
+  const alerts = allAlerts.filter(({ id, name }) => isApplicationAlert(name) && problem.alerts.includes(id))
+  if (alerts.length === 0) return {}
+  return {
+    restarts: listDistinct(alerts.flatMap(({ restart }) => restart ?? [])),
+    alertRemedies: listDistinct(alerts.flatMap(({ remedy }) => remedy ?? [])),
+    hasRemedyForAll: alerts.every(({ remedy }) => remedy !== undefined),
+    downAfterOffers: listDistinct(alerts.flatMap(({ downAfterOffers }) => downAfterOffers ?? [])),
+  }
 }
 
-function collectDownAfterOffers(problem: Problem, alerts: readonly AlertRow[]): ProblemRow['downAfterOffers'] {
-  const offers = alerts.flatMap(({ id, downAfterOffers }) =>
-    downAfterOffers && problem.alerts.includes(id) ? downAfterOffers : [],
-  )
-  const byName = new Map(offers.map((offer) => [offer.name, offer]))
-  return offers.length === 0 ? undefined : [...byName.values()].slice(0, MAX_ALERT_REMEDIES)
+function listDistinct<Offer extends { readonly name: string }>(offers: readonly Offer[]): Offer[] {
+  return [...new Map(offers.map((offer) => [offer.name, offer])).values()].slice(0, MAX_ALERT_REMEDIES)
 }
 
 /** If the advice for a failed host names a command, returns the equivalent button and advice that names the button. */

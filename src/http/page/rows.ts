@@ -186,7 +186,7 @@ export const MAX_PAGE_ALERTS = 200
 /** Returns the alert rows. Alerts that are neither acknowledged nor muted come first, ordered by severity. */
 export function buildAlertRows(
   firing: readonly Incident[],
-  findRemedies: (incident: Incident) => Pick<AlertRow, 'remedy' | 'downAfterOffers'>,
+  findRemedies: (incident: Incident) => Pick<AlertRow, 'remedy' | 'restart' | 'downAfterOffers'>,
 ): AlertRow[] {
   const handledRank = ({ acknowledged, muted }: Incident) => Number(acknowledged !== undefined || muted !== undefined)
   return firing

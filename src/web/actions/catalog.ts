@@ -46,6 +46,8 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return ['Start', `Start ${action.name}`]
     case 'resume-guest':
       return ['Resume', `Resume ${action.name}`]
+    case 'restart-guest':
+      return ['Restart guest', `Restart ${action.name}`]
     case 'choose-application':
       return choiceLabels(action)
     case 'confirm-applications':

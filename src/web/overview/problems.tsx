@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
-import type { Overview, ProblemRow } from '../../api/page.ts'
+import type { Action, Overview, ProblemRow } from '../../api/page.ts'
 import { formatProgressText } from '../../core/problems/format.ts'
-import { ActionButton } from '../actions/button.tsx'
+import { ActionButton, shouldShowActionButtons } from '../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
 import { DownAfterOffers } from '../actions/down-after-offers.tsx'
 import { toRelativeUrl } from '../data/api-client.ts'
@@ -176,33 +176,54 @@ function Consequences({ consequences }: { consequences: ProblemRow['consequences
  * save space on phones.
  */
 function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
-  const { remedy, link, runbook, alert, alerts, planned, acknowledgedBy, silenced, isOpened } = problem
+  const { remedy, link, runbook, alerts, planned, isOpened, restarts, alertRemedies = [] } = problem
   const showsDetails = !isOpened && alerts.length > 0 && link?.screen !== 'ups'
-  const isOpen = alert !== undefined && !planned && !silenced
-  const { alertRemedies = [] } = problem
-  const cancelsRestart = alertRemedies.some((action) => action.order === 'cancel-restart' && action.id === alert?.id)
+  const mutingActions = listMutingActions(problem)
+  // Dead applications have so many ways to be muted that all but one are folded.
+  const isFolded = ({ order }: Action) => restarts !== undefined && (order !== 'acknowledge' || problem.hasRemedyForAll)
+  const folded = mutingActions.filter(isFolded)
+  const shown = mutingActions.filter((action) => !isFolded(action))
   return (
-    <div class="row actions">
-      {remedy && <ActionButton action={remedy} />}
-      {problem.guestActions?.map((action) => (
-        <ActionButton key={action.guest} isNamed action={action} />
-      ))}
-      {alertRemedies.map((action) => (
-        <ActionButton key={action.name} isNamed={alerts.length > 1} action={action} />
-      ))}
-      <DownAfterOffers offers={problem.downAfterOffers} isNamed={alerts.length > 1} />
-      {showsDetails && <a href={linkToProblem(problem)}>Details</a>}
-      {!showsDetails && link && <SubjectLink {...link} />}
-      {runbook && !planned && <a href={toRelativeUrl(`/runbook#${runbook}`)}>Runbook</a>}
-      {isOpen && acknowledgedBy === undefined && !cancelsRestart && (
-        <ActionButton isLinkStyle action={{ order: 'acknowledge', id: alert.id }} />
+    <>
+      <div class="row actions">
+        {restarts?.map((action) => (
+          <ActionButton key={action.guest} isNamed={restarts.length > 1} action={action} />
+        ))}
+        {remedy && <ActionButton action={remedy} />}
+        {problem.guestActions?.map((action) => (
+          <ActionButton key={action.guest} isNamed action={action} />
+        ))}
+        {restarts && shown.map((action) => <ActionButton key={action.order} action={action} />)}
+        {alertRemedies.map((action) => (
+          <ActionButton key={action.name} isNamed={alerts.length > 1} action={action} />
+        ))}
+        {showsDetails && <a href={linkToProblem(problem)}>Details</a>}
+        {!showsDetails && link && <SubjectLink {...link} />}
+        {runbook && !planned && <a href={toRelativeUrl(`/runbook#${runbook}`)}>Runbook</a>}
+        {!restarts && shown.map((action) => <ActionButton key={action.order} isLinkStyle action={action} />)}
+      </div>
+      {restarts && shouldShowActionButtons() && (
+        <details>
+          <summary>More actions</summary>
+          <div class="row actions">
+            <DownAfterOffers offers={problem.downAfterOffers} isNamed={alerts.length > 1} />
+            {folded.map((action) => (
+              <ActionButton key={action.order} isLinkStyle action={action} />
+            ))}
+          </div>
+        </details>
       )}
-      {isOpen && (
-        <ActionButton isLinkStyle action={{ order: 'silence', matchers: alert.matchers, forMs: DEFAULT_DURATION_MS }} />
-      )}
-      {!planned && alert?.ignorable && (
-        <ActionButton isLinkStyle action={{ order: 'ignore', id: alert.id, name: alert.ignorable }} />
-      )}
-    </div>
+    </>
   )
+}
+
+function listMutingActions({ alert, alertRemedies, planned, acknowledgedBy, silenced }: ProblemRow): Action[] {
+  if (alert === undefined || planned) return []
+  const { id, matchers, ignorable } = alert
+  const cancelsRestart = alertRemedies?.some((action) => action.order === 'cancel-restart' && action.id === id)
+  const actions: Action[] = []
+  if (!silenced && acknowledgedBy === undefined && !cancelsRestart) actions.push({ order: 'acknowledge', id })
+  if (!silenced) actions.push({ order: 'silence', matchers, forMs: DEFAULT_DURATION_MS })
+  if (ignorable) actions.push({ order: 'ignore', id, name: ignorable })
+  return actions
 }

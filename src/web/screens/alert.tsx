@@ -65,6 +65,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
   const { alert } = report
   const { id, status, labels, muted, link } = alert
   const host = overview.hosts.find((row) => row.id === labels.host)
+  const alertRow = overview.alerts.find((row) => row.id === id)
   return (
     <div class="tight">
       <p class="dim">
@@ -82,8 +83,9 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
             acknowledgedBy={alert.acknowledged?.by}
             muted={muted?.ignored ? 'ignore' : muted?.by}
             ignorable={alert.ignorable}
-            remedy={overview.alerts.find((row) => row.id === id)?.remedy}
-            downAfterOffers={overview.alerts.find((row) => row.id === id)?.downAfterOffers}
+            remedy={alertRow?.remedy}
+            restart={alertRow?.restart}
+            downAfterOffers={alertRow?.downAfterOffers}
             matchers={buildSilenceMatchers(labels)}
           />
         )}

@@ -53,10 +53,15 @@ export function AlertButtons({
   matchers,
   ignorable,
   remedy,
+  restart,
   downAfterOffers,
-}: Pick<AlertRow, 'id' | 'acknowledgedBy' | 'muted' | 'matchers' | 'ignorable' | 'remedy' | 'downAfterOffers'>) {
+}: Pick<
+  AlertRow,
+  'id' | 'acknowledgedBy' | 'muted' | 'matchers' | 'ignorable' | 'remedy' | 'restart' | 'downAfterOffers'
+>) {
   return (
     <div class="row">
+      {restart && <ActionButton action={restart} />}
       {remedy && <ActionButton action={remedy} />}
       <DownAfterOffers offers={downAfterOffers} />
       {acknowledgedBy === undefined && muted !== 'ignore' && remedy?.order !== 'cancel-restart' && (

@@ -31,7 +31,8 @@ export function isWorthRinging({ restart, restartHold }: ApplicationReport, { or
 
 function findSuppression({ restart, excuse }: ReportedGuest, { down, isProvenDown }: ApplicationStatus) {
   if (restart?.stage === 'failed' && excuse?.code !== 'shut-down') return undefined
-  if (restart !== undefined && (down?.sinceMs ?? 0) < restart.announcedMs) return 'A restart has been announced.'
+  if (restart !== undefined && (down?.sinceMs ?? 0) < restart.announcedMs)
+    return restart.isOrdered ? 'The guest is being restarted.' : 'A restart has been announced.'
   return isProvenDown ? undefined : (excuse?.sentence ?? 'The application is being given time to recover.')
 }
 
@@ -61,10 +62,22 @@ function describeAllowance(guest: GuestModel, applications: readonly Application
   return `Port ${off.port} in ${formatGuestName(guest)} is still off, which you allow for ${formatDurationText(off.downAfterMs)}.`
 }
 
-function explainNoRestart({ guest, mayRestart, restart, restartHold, isRebootOutstanding }: ReportedGuest): string {
+function explainNoRestart(reported: ReportedGuest): string {
+  const { guest, mayRestart, restart, restartHold, isRebootOutstanding } = reported
   const progress = guest.running ? ' It has not finished shutting down.' : ' It is not running again yet.'
   if (restart?.stage === 'failed') return ` ${restart.sentence}${isRebootOutstanding ? progress : ''}`
-  return mayRestart && restartHold !== undefined ? ` The guest is not being restarted. ${restartHold.sentence}` : ''
+  if (!mayRestart) return ''
+  if (restartHold !== undefined) return ` The guest is not being restarted. ${restartHold.sentence}`
+  return lacksEssentialMark(reported)
+    ? ' Another application still answers, so the guest is restarted only if you mark the dead one as essential.'
+    : ''
+}
+
+/** A restart loop alone never restarts a guest, whether or not the application is essential. */
+function lacksEssentialMark(reported: ReportedGuest): boolean {
+  const dead = listDown(reported).filter(({ down }) => !down?.isLooping)
+  const isAnyUp = reported.applications.some(({ state }) => state === 'up')
+  return isAnyUp && dead.length > 0 && !dead.some(({ isEssential }) => isEssential)
 }
 
 /** The applications of a guest that failed together get the same sentence, so that their message has it only once. */
@@ -74,6 +87,9 @@ function listFindings(
 ): Finding[] {
   return listTroubledGuests(context).flatMap((reported) => {
     const selected = listDown(reported).filter((application) => select(reported, application))
+    const { restart } = reported
+    // An alert that has rung before the order rings again, because this fact makes it worse.
+    const orderFailedMs = restart?.isOrdered && restart.stage === 'failed' ? restart.at.wallMs : 0
     return selected.map((application) => {
       const { title, name, host, down } = application
       const together = selected.filter((other) => other.down?.outageMs === down?.outageMs)
@@ -82,7 +98,11 @@ function listFindings(
         subject: toSubject(reported, application),
         sentence: describeFailures(reported, together) + explainNoRestart(reported),
         labels: { guest: reported.guest.id },
-        facts: { guestTitle: `${subjectTitle} in ${formatGuestName(reported.guest)}`, outageMs: down?.outageMs },
+        facts: {
+          guestTitle: `${subjectTitle} in ${formatGuestName(reported.guest)}`,
+          outageMs: down?.outageMs,
+          orderFailedMs,
+        },
         suppressedBy: findSuppression(reported, application) ?? describeWait(reported.guest, context),
       }
     })
@@ -182,7 +202,10 @@ const applicationRestart: CheckAlert = {
     listTroubledGuests(context).flatMap((reported) => {
       const { guest, restart } = reported
       if (restart === undefined || restart.stage === 'failed') return []
-      const { facts } = findAnnouncement(reported, context) ?? {}
+      const announcement = findAnnouncement(reported, context)
+      // An order announces nothing, but the alert of a restart that it has replaced goes on.
+      if (restart.isOrdered && announcement?.facts?.occurrenceId !== String(restart.announcedMs)) return []
+      const { facts } = announcement ?? {}
       const announcedIds = facts?.outageMs === restart.outageMs ? facts.applicationIds : undefined
       return {
         subject: guest.id,

@@ -3,7 +3,13 @@ import { getGrantedPrivileges } from '../../cluster/granted-privileges.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import type { Hold } from '../../codes.ts'
-import { describeService, getDependencies, listServices, listServicesAt } from '../../dependencies/queries.ts'
+import {
+  describeService,
+  getDependencies,
+  isWatchdogGuest,
+  listServices,
+  listServicesAt,
+} from '../../dependencies/queries.ts'
 import { formatGuestName } from '../../format.ts'
 import type { GuestApplications, RestartAnnouncement, RestartEvidence } from '../../state/features/applications.ts'
 import type { State } from '../../state/types.ts'
@@ -46,6 +52,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
   const { guest, record, observations, now } = watched
   const applications = listWatched(watched).map(({ id, host, isEssential = false }) => ({
     isDown: findDown(watched, id) !== undefined && !isOnlyLooping(watched, id),
+    isLooping: isOnlyLooping(watched, id),
     isOverdue: isOverdue(watched, id),
     isCause: record.down.some((down) => down.id === id && down.outageMs === record.restart?.outageMs),
     isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
@@ -72,21 +79,33 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
   }
 }
 
-/** Returns a reason why a guest is never restarted, unless its owner changes something. */
+/** Returns a reason why the watchdog never restarts a guest by itself, unless its owner changes something. */
 export function findLastingBlocker(
   guest: GuestModel,
   cluster: string,
   state: State,
-  { privileges }: ExternalFacts,
+  facts: ExternalFacts,
 ): Hold | undefined {
   if (isExcludedFromRecovery(guest)) return { code: 'tag', sentence: 'It has the tag no-recover or maintenance.' }
-  const map = getDependencies(state)
-  const [service] = listServicesAt(map, { cluster, guest: guest.id })
+  const [service] = listServicesAt(getDependencies(state), { cluster, guest: guest.id })
   if (service !== undefined) return { code: 'needed', sentence: `It runs ${describeService(service)}.` }
-  const tag = guest.tags.find((each) => /^provides-/i.test(each))
-  if (tag !== undefined) return { code: 'needed', sentence: `Its tag ${tag} says that others need it.` }
-  if (listServices(map, 'watchdog').some(({ uncheckedGuests }) => uncheckedGuests?.[cluster]?.includes(guest.id)))
+  return checkProviderTag(guest) ?? checkOwnGuest(guest, cluster, state) ?? checkPrivilege(guest, facts)
+}
+
+export function checkProviderTag({ tags }: GuestModel): Hold | undefined {
+  const tag = tags.find((each) => /^provides-/i.test(each))
+  return tag === undefined ? undefined : { code: 'needed', sentence: `Its tag ${tag} says that others need it.` }
+}
+
+export function checkOwnGuest({ id }: GuestModel, cluster: string, state: State): Hold | undefined {
+  const map = getDependencies(state)
+  if (isWatchdogGuest(map, cluster, id)) return { code: 'needed', sentence: 'It runs this watchdog.' }
+  if (listServices(map, 'watchdog').some(({ uncheckedGuests }) => uncheckedGuests?.[cluster]?.includes(id)))
     return { code: 'needed', sentence: 'The watchdog may be running in it.' }
+  return undefined
+}
+
+export function checkPrivilege(guest: GuestModel, { privileges }: ExternalFacts): Hold | undefined {
   if (privileges === undefined || getGrantedPrivileges(`/vms/${guest.vmid}`, privileges).includes('VM.PowerMgmt'))
     return undefined
   return {

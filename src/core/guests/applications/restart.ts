@@ -20,8 +20,9 @@ export type RestartDecision =
   | { readonly action: 'hold' | 'withdraw'; readonly hold: Hold }
   | { readonly action: 'fail'; readonly sentence: string }
 
-/** `globalHold` is the result of `findGlobalResetBlocker`. */
+/** `globalHold` is the result of `findGlobalResetBlocker`, or of `findOrderHold` for an operator's order. */
 export function decideRestart(evidence: RestartEvidence, globalHold: Hold | undefined): RestartDecision {
+  if (evidence.isOrdered) return decideOrder(evidence, globalHold)
   const { restart, applications, announcement, mayRestart, now } = evidence
   const isBroken = listReasons(evidence).length > 0
   const causes = applications.filter(({ isCause }) => isCause)
@@ -51,6 +52,19 @@ export function decideRestart(evidence: RestartEvidence, globalHold: Hold | unde
     case 'failed':
       return { action: isOver ? 'end' : 'nothing' }
   }
+}
+
+/** An order needs neither consent nor an announcement, and is not limited to one for each outage. */
+function decideOrder(
+  { restart, applications, blocker }: RestartEvidence,
+  globalHold: Hold | undefined,
+): RestartDecision {
+  const refuse = (hold: Hold) => ({ action: 'hold', hold }) as const
+  if (globalHold !== undefined) return refuse(globalHold)
+  if (restart?.stage === 'sent') return refuse({ code: 'in-progress', sentence: 'It is already being restarted.' })
+  if (blocker !== undefined) return refuse(blocker)
+  if (applications.some(({ isDown, isLooping }) => isDown || isLooping)) return { action: 'restart' }
+  return refuse({ code: 'wrong-state', sentence: 'None of its applications is down.' })
 }
 
 /** Returns the applications that call for a restart: all of them if all are down, or else the essential ones that are. */

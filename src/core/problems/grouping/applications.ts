@@ -1,6 +1,9 @@
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { ProblemAlert } from '../types.ts'
+import { isApplicationAlert } from './correlation-rules.ts'
 import type { PlainCause, ProblemContext } from './types.ts'
+
+const RESTARTING = 'The guest is being restarted. You are needed only if that does not help within ten minutes.'
 
 /** Identifies the problem that an alert shares with those of the applications that failed together with it. */
 export function findApplicationOutage({ state }: ProblemContext, labels: Labels): Pick<PlainCause, 'id' | 'outageMs'> {
@@ -10,18 +13,20 @@ export function findApplicationOutage({ state }: ProblemContext, labels: Labels)
   return { id: `applications/${cluster}/${outageMs}`, outageMs }
 }
 
-/** The alert that announces a restart keeps firing until the applications are back. This says how far the restart is. */
+/** The alerts about applications keep firing until those are back. This says how far the restart of their guest is. */
 export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefined): ProblemAlert {
   const { name, status, labels, guestTitle } = alert
-  if (name !== 'PveApplicationRestart' || site === undefined || guestTitle === undefined) return alert
-  const stage = site.state.guestApplications[`${labels.cluster}/${labels.guest}`]?.restart?.stage
+  if (!isApplicationAlert(name) || site === undefined || guestTitle === undefined) return alert
+  const { stage, isOrdered } = site.state.guestApplications[`${labels.cluster}/${labels.guest}`]?.restart ?? {}
+  if (name !== 'PveApplicationRestart')
+    return status === 'firing' && stage === 'sent' && isOrdered ? { ...alert, description: RESTARTING } : alert
   const summary = `An application in ${guestTitle} is down`
   if (status !== 'firing') return { ...alert, summary }
   if (stage === 'announced')
     return { ...alert, summary: `${guestTitle} will be restarted in five minutes`, isAnnouncement: true }
   const description =
     stage === 'sent'
-      ? 'The guest is being restarted. You are needed only if that does not help within ten minutes.'
+      ? RESTARTING
       : `${stage === 'cancelled' ? 'The restart of the guest was cancelled' : 'No restart of the guest is planned now'}.`
   return { ...alert, summary, description }
 }

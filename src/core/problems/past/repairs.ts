@@ -150,7 +150,10 @@ function hasResetHelped(attempt: Attempt): boolean {
 function hasRestartHelped(attempt: Attempt): boolean {
   const { wallMs } = attempt.event.at
   const { endsMs } = findFiringAlert(attempt, 'PveApplicationRestart', wallMs) ?? {}
+  const [previous] = attempt.earlier
+  const isOrdered = previous?.code === 'guest-order' && wallMs - previous.at.wallMs < MINUTE_MS
   return (
+    !isOrdered &&
     endsMs !== undefined &&
     !isFollowedByEvent(attempt, ['guest-restart-failed', 'applications-changed'], endsMs - wallMs + MINUTE_MS)
   )

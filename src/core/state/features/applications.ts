@@ -98,13 +98,15 @@ export type BackupObservations = {
 
 export const RESTART_STAGES = ['announced', 'cancelled', 'sent', 'failed'] as const
 
-/** The one restart that an outage may have. */
+/** The one restart that an outage may have, unless an operator orders another. */
 export type ApplicationRestart = {
   readonly stage: (typeof RESTART_STAGES)[number]
   /** When this stage began. */
   readonly at: Instant
+  /** When it was announced, or ordered without an announcement. */
   readonly announcedMs: number
   readonly outageMs: number
+  readonly isOrdered?: true
   /** Why it has failed. */
   readonly sentence?: string
 }
@@ -246,11 +248,15 @@ export type RestartAnnouncement = { readonly sentMs?: number; readonly isAcknowl
 
 /** The facts from which a restart is decided. The holds of the site come from the state. */
 export type RestartEvidence = {
+  /** Set if the decision is about an operator's order. */
+  readonly isOrdered?: true
   readonly mayRestart: boolean
   readonly applications: readonly {
     readonly isDown: boolean
     /** Whether the current probes prove that too. */
     readonly isOverdue: boolean
+    /** Whether it is reported only for a restart loop, which does not count as `isDown`. */
+    readonly isLooping?: boolean
     /** Whether it is down in the outage for which the restart was announced. */
     readonly isCause: boolean
     readonly isAnswering: boolean

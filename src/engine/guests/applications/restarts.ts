@@ -1,3 +1,5 @@
+import type { HoldTarget } from '../../../core/actions/hold-rules.ts'
+import type { Permissions } from '../../../core/audit/access/privileges.ts'
 import type { GuestModel } from '../../../core/cluster/model-types.ts'
 import { getNodeTimes } from '../../../core/cluster/node-times.ts'
 import type { Hold } from '../../../core/codes.ts'
@@ -11,9 +13,18 @@ import {
   mayRestart,
   type RestartContext,
 } from '../../../core/guests/applications/restart-evidence.ts'
+import {
+  collectOrderEvidence,
+  findOrderHold,
+  listOrderWarnings,
+} from '../../../core/guests/applications/restart-order.ts'
 import { describeResetBasis } from '../../../core/guests/reset-basis.ts'
-import type { ApplicationRestart } from '../../../core/state/features/applications.ts'
+import { failure } from '../../../core/result.ts'
+import type { ApplicationRestart, RestartEvidence } from '../../../core/state/features/applications.ts'
+import type { ActionResult } from '../../../core/state/features/cluster-actions.ts'
 import type { RecordedReset } from '../../../core/state/features/guests.ts'
+import type { RestartPreview } from '../../../ports/applications.ts'
+import type { OrderResponse } from '../../../ports/updates.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
 import { runFinalCheck } from '../final-check.ts'
 import { formatGuestWithNode, type GuestTracker } from '../tracker.ts'
@@ -22,7 +33,21 @@ import type { ApplicationTracker } from './tracker.ts'
 
 type DecisionWithRecord = RestartDecision & { readonly reset: RecordedReset }
 
-/** Announces and requests the restarts that the core decides on. They have the holds and the last check of a reset. */
+/** What has been read again for an order. `hold` says why the reading is incomplete. */
+type OrderCheck = { readonly privileges?: Permissions; readonly guest?: GuestModel; readonly hold?: Hold }
+
+const NOT_RECORDED = 'The guest was not restarted, because that could not be recorded on disk.'
+
+function decideWithRecord(
+  evidence: RestartEvidence,
+  target: HoldTarget,
+  globalHold: Hold | undefined,
+): DecisionWithRecord {
+  const decision = decideRestart(evidence, globalHold)
+  return { ...decision, reset: { evidence, target, heldBy: 'hold' in decision ? decision.hold.code : undefined } }
+}
+
+/** Announces and requests the restarts that the core decides on or an operator orders. All have the final check of a reset. */
 export class ApplicationRestarts {
   readonly #deps: GuestMonitorDeps
   readonly #tracker: ApplicationTracker
@@ -63,22 +88,18 @@ export class ApplicationRestarts {
     const collected = collectRestartEvidence(watched, { ...context, announcement })
     const evidence = { ...collected, blocker: collected.blocker ?? finalCheckFailure }
     const target = context.toHoldTarget(guest)
-    const decision = decideRestart(evidence, findGlobalHold(target))
-    return { ...decision, reset: { evidence, target, heldBy: 'hold' in decision ? decision.hold.code : undefined } }
+    return decideWithRecord(evidence, target, findGlobalHold(target))
   }
 
   #record(guest: GuestModel, decision: DecisionWithRecord): void {
-    const { record, observations, now } = this.#tracker.get(guest)
+    const { observations } = this.#tracker.get(guest)
     const restartHold = 'hold' in decision ? decision.hold : undefined
     if (restartHold !== undefined && restartHold.code !== observations.restartHold?.code)
       this.#reportHold(guest, restartHold, decision.reset)
     this.#tracker.observe(guest, { restartHold })
     switch (decision.action) {
-      case 'announce': {
-        const outageMs = Math.max(...record.down.map((down) => down.outageMs))
-        const restart = { stage: 'announced', at: now, announcedMs: Math.floor(now.wallMs), outageMs } as const
-        return this.#tracker.update(guest, { restart })
-      }
+      case 'announce':
+        return this.#tracker.update(guest, { restart: this.#createRestart(guest) })
       case 'cancel':
         this.#tracker.update(guest, { restart: this.#toStage(guest, 'cancelled') })
         return this.#vms.report(guest, {
@@ -109,22 +130,81 @@ export class ApplicationRestarts {
     const decision = check.ok
       ? this.#decide(check.guest, context)
       : this.#decide(guest, context, { code: 'last-look', sentence: check.sentence })
-    if (decision.action === 'restart') await this.#restart(guest, decision.reset, context)
     // Only the final check sees this hold, so the restart would be announced and withdrawn again and again.
-    else if (decision.action === 'withdraw') this.#fail(guest, `The guest was not restarted. ${decision.hold.sentence}`)
-    else this.#record(guest, decision)
+    if (decision.action === 'withdraw')
+      return this.#fail(guest, `The guest was not restarted. ${decision.hold.sentence}`)
+    if (decision.action !== 'restart') return this.#record(guest, decision)
+    const result = await this.#restart(guest, this.#toStage(guest, 'sent'), decision.reset, context)
+    if (result === undefined) this.#fail(guest, NOT_RECORDED)
   }
 
-  /** Records the guest as wanted, and requests one reboot. A request that times out may still have taken effect. */
-  async #restart(guest: GuestModel, reset: RecordedReset, { model }: Surroundings): Promise<void> {
+  /** Runs the final check of an order, and sends nothing. */
+  async previewOrder(guest: GuestModel): Promise<RestartPreview> {
+    const { decision, context } = this.#decideOrder(guest, await this.#checkOrder(guest))
+    if ('hold' in decision) return { hold: decision.hold, warnings: [] }
+    return { warnings: listOrderWarnings(this.#tracker.get(guest), context) }
+  }
+
+  async runOrder(guest: GuestModel, by: string): Promise<OrderResponse> {
+    const name = formatGuestWithNode(guest)
+    // Nothing is awaited between the decision and its commit, so no other restart can come in between.
+    const { decision, context } = this.#decideOrder(guest, await this.#checkOrder(guest))
+    this.#vms.report(guest, { code: 'guest-order', sentence: `${by} asked to restart ${name}.` })
+    if ('hold' in decision) {
+      const sentence = `${name} cannot be restarted now. ${decision.hold.sentence}`
+      this.#vms.report(guest, { code: 'guest-not-restarted', sentence, reset: decision.reset })
+      return failure(decision.hold.code, sentence)
+    }
+    const { record, now } = this.#tracker.get(guest)
+    const replaced = record.restart?.stage === 'failed' ? undefined : record.restart
+    const restart = { ...(replaced ?? this.#createRestart(guest)), stage: 'sent', at: now, isOrdered: true } as const
+    const result = await this.#restart(guest, restart, decision.reset, context)
+    if (result === undefined) return failure('store-unavailable', NOT_RECORDED)
+    if (result.outcome === 'done') return { ok: true, code: 'restarting', sentence: `${name} is being restarted.` }
+    return result.outcome === 'unclear'
+      ? failure('unclear', `It is not known whether ${name} is being restarted. ${result.sentence}`)
+      : failure(result.code, `${name} could not be restarted. ${result.sentence}`)
+  }
+
+  /** Reads the token's privileges and the guest again. A guest that is refused anyway is not probed. */
+  async #checkOrder(guest: GuestModel): Promise<OrderCheck> {
+    const permissions = await this.#deps.watch.permissions(this.#deps.signal)
+    if (!permissions.ok) return { hold: { code: 'last-look', sentence: permissions.sentence } }
+    const privileges = permissions.value
+    const { decision } = this.#decideOrder(guest, { privileges })
+    if ('hold' in decision) return { privileges, hold: decision.hold }
+    const check = await runFinalCheck(this.#deps, guest, { probe: () => this.#checker.recheck(guest) })
+    if (check?.ok) return { privileges, guest: check.guest }
+    return { privileges, hold: { code: 'last-look', sentence: check?.sentence ?? `It is no longer on ${guest.node}.` } }
+  }
+
+  #decideOrder(guest: GuestModel, check: OrderCheck): { decision: DecisionWithRecord; context: RestartContext } {
+    const surroundings = this.#tracker.getSurroundings()
+    const facts = { ...surroundings.facts, privileges: check.privileges }
+    const context = this.#tracker.createRestartContext({ ...surroundings, facts })
+    const collected = collectOrderEvidence(this.#tracker.get(check.guest ?? guest), context)
+    const evidence = { ...collected, blocker: collected.blocker ?? check.hold }
+    const target = context.toHoldTarget(guest)
+    return { decision: decideWithRecord(evidence, target, findOrderHold(context.state, target, evidence.now)), context }
+  }
+
+  /**
+   * Records the guest as wanted, and requests one reboot. A request that times out may still have taken effect. Returns
+   * undefined, and sends nothing, if the record cannot be written.
+   */
+  async #restart(
+    guest: GuestModel,
+    restart: ApplicationRestart | undefined,
+    reset: RecordedReset,
+    { model }: Surroundings,
+  ): Promise<ActionResult | undefined> {
     const watched = this.#tracker.get(guest)
     const isCommitted = this.#tracker.commit(guest, {
-      restart: this.#toStage(guest, 'sent'),
+      restart,
       restarts: [...listRecentRestarts(watched), watched.now],
       rebootRequestedS: getNodeTimes(model, guest.node).nowS,
     })
-    if (!isCommitted)
-      return this.#fail(guest, 'The guest was not restarted, because that could not be recorded on disk.')
+    if (!isCommitted) return undefined
     this.#vms.report(guest, {
       code: 'guest-restarting',
       sentence: `${formatGuestWithNode(guest)} has a dead application, and is being restarted.`,
@@ -132,11 +212,12 @@ export class ApplicationRestarts {
       reset,
     })
     const request = { do: 'reboot-guest', type: guest.type, timeoutS: getRebootTimeoutS(guest) } as const
-    const result = await this.#deps.runAction('guest-recovery', guest, request)
-    if (result.outcome !== 'failed') return
+    const result = await this.#deps.runAction(restart?.isOrdered ? 'guest-order' : 'guest-recovery', guest, request)
+    if (result.outcome !== 'failed') return result
     const mayHaveBegun = result.code === 'server-error' || result.code === 'malformed-answer'
-    if (!mayHaveBegun) this.#tracker.update(guest, { rebootRequestedS: undefined })
+    if (!mayHaveBegun) this.#tracker.update(guest, { rebootRequestedS: watched.record.rebootRequestedS })
     this.#fail(guest, `The guest could not be restarted. ${result.sentence}`)
+    return result
   }
 
   async #followReboot(guest: GuestModel, surroundings: Surroundings): Promise<void> {
@@ -158,6 +239,12 @@ export class ApplicationRestarts {
       code: 'guest-restart-failed',
       sentence: `${formatGuestWithNode(guest)} still has a dead application. ${sentence}`,
     })
+  }
+
+  #createRestart(guest: GuestModel): ApplicationRestart {
+    const { record, now } = this.#tracker.get(guest)
+    const outageMs = Math.max(...record.down.map((down) => down.outageMs))
+    return { stage: 'announced', at: now, announcedMs: Math.floor(now.wallMs), outageMs }
   }
 
   #toStage(guest: GuestModel, stage: ApplicationRestart['stage'], sentence?: string): ApplicationRestart | undefined {

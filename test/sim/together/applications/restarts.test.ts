@@ -89,10 +89,11 @@ test('the fourth outage of a day rings, also after a restart of the watchdog', a
 
 test.each([false, true])('one of two applications causes a restart only if it is essential (%s)', async (essential) => {
   const ports = [{ port: 8096, essential }, { port: 81 }]
-  const { wait, act, requests } = await open(withRestart({ checks: ports }), { guest: { applications: ports } })
+  const { wait, act, posts, requests } = await open(withRestart({ checks: ports }), { guest: { applications: ports } })
   act('application-die', { port: 8096 })
   await wait(15)
   expect(requests()).toEqual(essential ? ['reboot'] : [])
+  expect(/CRITICAL.*still answers.*as essential/s.test(posts()[0])).toBe(!essential)
 })
 
 const openConsole = ({ site }) =>
