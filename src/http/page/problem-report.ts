@@ -1,4 +1,5 @@
 import { type ProblemReport, SEVERITY_TONE, type TimelineRow } from '../../api/page.ts'
+import { rewordForPage } from '../../api/text/on-page.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { findLingeringAlerts, toProblemAlert } from '../../core/problems/grouping/alerts.ts'
 import { alertToCause } from '../../core/problems/grouping/causes.ts'
@@ -72,6 +73,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
   )
   return {
     ...state,
+    lines: state.lines.map(rewordForPage),
     id: state.ended === undefined ? (listParts(cause)[0] ?? cause).id : undefined,
     link: buildProblemLink({ ...cause, kind: toProblemKind(cause), runbook: linked.name?.toLowerCase() }),
     guests: (await buildGuestList(daemon)).guests.filter(({ id }) => guestIds.has(id)),

@@ -2,6 +2,7 @@ import { type Action, type AlertRow, type ProblemRow, SEVERITY_TONE } from '../.
 import type { PowerRequest } from '../../api/power.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
+import { rewordForPage } from '../../api/text/on-page.ts'
 import { DEFAULT_REASON } from '../../api/text/power.ts'
 import { getShownSeverity } from '../../api/text/status.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
@@ -30,7 +31,7 @@ export function buildProblemRows(
     const alert = alerts.find((row) => row.id === problem.alerts[0])
     // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.
     const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
-    const withoutTitle = (text: string | undefined) => text && stripTitlePrefix(text, stripFinalPeriod(title))
+    const withoutTitle = (text: string | undefined) => text && rewordForPage(stripTitlePrefix(text, stripFinalPeriod(title)))
     const advised = findAdvisedButton(problem)
     const action = advised?.advice ?? problem.action
     return {

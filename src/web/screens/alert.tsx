@@ -7,6 +7,7 @@ import {
   listOtherAnnotations,
 } from '../../api/text/alerts.ts'
 import { formatLocalTime } from '../../api/text/format.ts'
+import { rewordForPage } from '../../api/text/on-page.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { linkTo } from '../data/route.ts'
 import { DefinitionList } from '../parts/card.tsx'
@@ -73,7 +74,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
       </p>
       {describeAlertDetails(report).map((text) => (
         <p key={text} class="prose">
-          {text}
+          {rewordForPage(text)}
         </p>
       ))}
       <div class="row">
