@@ -570,6 +570,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused. The `ok` field in the response is false.
@@ -582,6 +583,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/reload:
@@ -1921,6 +1923,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused. The `ok` field in the response is false.
@@ -1933,6 +1936,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/guests/resume:
@@ -1969,6 +1973,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused. The `ok` field in the response is false.
@@ -1981,6 +1986,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/guests/restart:
@@ -2017,6 +2023,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused. The `ok` field in the response is false.
@@ -2029,6 +2036,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/applications:
@@ -2202,6 +2210,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused. The `ok` field in the response is false.
@@ -2214,6 +2223,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/applications/confirm-all:
@@ -2248,6 +2258,7 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused. The `ok` field in the response is false.
@@ -2260,6 +2271,64 @@ paths:
                   code: { type: string }
                   sentence: { type: string }
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/applications/allow-restarts:
+    post:
+      tags: [ applications ]
+      operationId: allowRestarts
+      description: |-
+        Allows restarts for dead applications in several guests. If that is refused for one, nothing changes.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+                guests:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
+                      guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
+                    required: [ cluster, guest ]
+                    additionalProperties: false
+              required: [ by, guests ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused. The `ok` field in the response is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/what-if:

@@ -54,6 +54,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   restartGuest: { requiredAccess: 'operator' },
   chooseApplication: { requiredAccess: 'operator' },
   confirmApplications: { requiredAccess: 'operator' },
+  allowRestarts: { requiredAccess: 'operator' },
   enableGuestWatchdog: { requiredAccess: 'operator' },
   disableGuestWatchdog: { requiredAccess: 'operator' },
   testGuestWatchdog: { requiredAccess: 'operator' },

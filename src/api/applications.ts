@@ -117,6 +117,10 @@ export const applicationChoiceRequest = guestOrderRequest.extend({
 })
 export type ApplicationChoiceRequest = z.infer<typeof applicationChoiceRequest>
 
+export const restartConsentRequest = guestOrderRequest
+  .pick({ by: true })
+  .extend({ guests: z.array(guestOrderRequest.omit({ by: true })) })
+
 export const APPLICATION_ROUTES = {
   applications: {
     method: 'GET',
@@ -142,6 +146,16 @@ export const APPLICATION_ROUTES = {
     on: 'socket',
     description: 'Confirms all applications that were found, are watched and answer.',
     body: guestOrderRequest.pick({ by: true }),
+    response: orderResponse,
+    refusalStatus: 409,
+  },
+  allowRestarts: {
+    method: 'POST',
+    path: '/api/v1/applications/allow-restarts',
+    on: 'socket',
+    description:
+      'Allows restarts for dead applications in several guests. If that is refused for one, nothing changes.',
+    body: restartConsentRequest,
     response: orderResponse,
     refusalStatus: 409,
   },

@@ -12,6 +12,8 @@ export type GuestApplicationRows = Omit<GuestApplicationsView, 'applications'> &
   readonly applications: readonly ApplicationRow[]
   /** How many of them "Confirm all" covers. */
   readonly confirmableCount: number
+  /** Whether "Allow restarts" lists the guest. */
+  readonly isConsentOffered: boolean
 }
 
 export type ApplicationList = { readonly guests: readonly GuestApplicationRows[] }

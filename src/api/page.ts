@@ -356,6 +356,11 @@ export type GuestAction = {
 
 export type RestartAction = Omit<GuestAction, 'order'> & { readonly order: 'restart-guest' }
 
+export type RestartConsentAction = {
+  readonly order: 'allow-restarts'
+  readonly guests: readonly Pick<GuestAction, 'cluster' | 'guest'>[]
+}
+
 /** `name` is the application or the guest, for the title of the confirmation dialog. */
 export type ApplicationAction = Omit<ApplicationChoiceRequest, 'by'> & {
   readonly order: 'choose-application'
@@ -591,6 +596,7 @@ export type UpdateAction =
  */
 export type Action =
   | { readonly order: 'confirm-applications' }
+  | RestartConsentAction
   | WithoutCaller<OrderRequest>
   | UpdateAction
   | GuestAction

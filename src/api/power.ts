@@ -164,4 +164,5 @@ export const orderResponse = z.object({
   code: z.string(),
   sentence: z.string(),
   operation: z.string().optional().describe('the ID of the power operation for this request, if one has started'),
+  hasWarning: z.boolean().optional().describe('set if the request has succeeded, but `sentence` includes a warning'),
 })

@@ -245,8 +245,8 @@ export class Engine {
         if (committed) this.#removeBreadcrumbs()
         return
       case 'answer': {
-        const { ok, code, sentence, operation } = effect
-        void this.#respondToOrder({ ok, code, sentence, operation })
+        const { ok, code, sentence, operation, hasWarning } = effect
+        void this.#respondToOrder({ ok, code, sentence, operation, hasWarning })
       }
     }
   }

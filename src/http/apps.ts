@@ -178,6 +178,7 @@ function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
     'endSilence',
     'chooseApplication',
     'confirmApplications',
+    'allowRestarts',
     'disarmNodeWatchdog',
     'armNodeWatchdog',
   ] as const) {

@@ -16,6 +16,7 @@ export type RestartPreview = { readonly hold?: Hold; readonly warnings: readonly
 export interface ApplicationChoices {
   choose(request: GuestOrderRequest & { readonly by: string }, choice: ApplicationChoice): ChoiceOutcome
   confirmAll(by: string): ChoiceOutcome
+  allowRestarts(guests: readonly GuestOrderRequest[], by: string): ChoiceOutcome
   previewRestart(request: GuestOrderRequest): Promise<RestartPreview>
   /** Resolves once Proxmox has accepted the reboot. The restart is then followed like an automatic one. */
   restart(request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>

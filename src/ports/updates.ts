@@ -52,4 +52,5 @@ export type OrderResponse = {
   readonly code: string
   readonly sentence: string
   readonly operation?: string
+  readonly hasWarning?: boolean
 }

@@ -90,7 +90,6 @@ test('maintenance is started and ended with the keyboard alone', async () => {
   ] as const) {
     await press(button(card(page, 'State'), verb))
     await press(button(dialog(page), verb))
-    await press(button(dialog(page), 'Close'))
     await expect.poll(() => hasFocus(button(card(page, 'State'), next))).toBe(true)
   }
 })
@@ -277,7 +276,7 @@ test('two people who cycle one host at once cut its power once, and one of them 
 
 test('the power plan is rehearsed, and starts after the name of the UPS is typed', async () => {
   const page = await visit('#/ups', { as: 'admin' })
-  expect(await act(card(page, 'UPS'), 'Rehearse')).toMatch(/pve1.*: ok/)
+  expect(await act(card(page, 'UPS'), 'Rehearse')).toMatch(/pve1.*: ok|found no problem/)
   expect(await act(card(page, 'UPS'), 'Shut down ups', 'ups')).not.toContain('Not done')
   await card(page, 'Power failure').waitFor()
 })

@@ -11,7 +11,7 @@ import { findGuests } from '../../src/http/page/guests.ts'
 import { getCheckContext } from '../../src/http/views/cluster-models.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { act, button, card, dialog, link, row, shows, useSite } from './visits.ts'
+import { act, button, card, confirm, dialog, link, row, shows, useSite } from './visits.ts'
 
 const openPorts = new Set([80, 2283, 7000, 8096, 8123])
 
@@ -68,7 +68,12 @@ test('a viewer sees the applications and the guests that are not watched, and ca
   await shows(card(page, 'Applications'), /192.0.2.103.*Immich/)
   await button(page, /Details of Immich/).click()
   expect(await button(card(page, 'Applications'), /^(?!Details)/).count()).toBe(0)
-  for (const { path } of [ROUTES.chooseApplication, ROUTES.confirmApplications]) {
+  for (const { path } of [
+    ROUTES.chooseApplication,
+    ROUTES.confirmApplications,
+    ROUTES.allowRestarts,
+    ROUTES.restartGuest,
+  ]) {
     const response = await page.request.post(new URL(path, site().url).href, { data: {} })
     expect(await response.text()).toContain('only operators')
   }
@@ -109,7 +114,9 @@ test('on a phone, an operator confirms an application and adds another, but not 
 test('the link in the message about a missing application leads to "Stop watching", which can be undone', async () => {
   openPorts.delete(2283)
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationMissing')}`, { ...SCREENS.phone, as: 'admin' })
-  await shows(page.getByRole('main'), /It may be off for\s*an hour\s*a day/)
+  await shows(card(page, 'Problem'), /may be off here\. Restart guest Stop watching .*More actions$/)
+  await page.getByText('More actions').click()
+  await shows(card(page, 'Problem'), /It may be off for\s*an hour\s*a day Acknowledge Silence Ignore/)
   await button(page, 'Stop watching').click()
   await shows(card(page, 'Outcome'), 'stopped watching Immich')
   openPorts.add(2283)
@@ -143,7 +150,16 @@ test('an operator allows restarts for an essential application, and cancels one 
   const applications = card(page, 'Applications')
   await button(page, /Details of Wiki/).click()
   await act(row(applications, 'Wiki'), 'Mark as essential')
-  await act(applications, 'Allow restarts')
+  await link(page.getByRole('navigation'), 'Applications').click()
+  await button(page, 'Allow restarts').click()
+  await shows(dialog(page), /What will happen/i)
+  expect(await button(dialog(page), 'Allow restarts').isDisabled()).toBe(true)
+  await dialog(page).getByRole('checkbox', { name: 'c3 (103)', checked: false }).check()
+  expect(await accessibilityProblems(page)).toEqual([])
+  expect(await confirm(page, 'Allow restarts')).toContain('turned on restarts for dead applications in c3 (103)')
+  expect(await dialog(page).count()).toBe(0)
+  await link(page, 'c3 (103)').first().click()
+  await button(page, /Details of Wiki/).click()
   await shows(row(applications, 'Wiki'), 'Restarts guest, then rings')
   openPorts.delete(7000)
   await waitForAlert('PveApplicationRestart')
@@ -152,4 +168,16 @@ test('an operator allows restarts for an essential application, and cancels one 
   await shows(applications, 'The restart was cancelled')
   await act(applications, 'Delete')
   await link(applications, 'Wiki').waitFor({ state: 'detached' })
+})
+
+test('on a phone, the card of a dead application restarts its guest after a warning about what still answers', async () => {
+  openPorts.delete(2283)
+  const page = await visit(`#/alerts/${await waitForAlert('PveApplicationDown')}`, { ...SCREENS.phone, as: 'admin' })
+  await shows(card(page, 'Problem'), /as essential.*Restart guest Acknowledge .*More actions$/)
+  expect(await accessibilityProblems(page)).toEqual([])
+  await button(card(page, 'Problem'), 'Restart guest').click()
+  await shows(dialog(page), /will be rebooted cleanly.*what still answers/)
+  expect(await confirm(page, 'Restart guest')).toContain('is being restarted')
+  await shows(card(page, 'Problem'), 'The guest is being restarted')
+  expect(await button(page, 'Restart guest').count()).toBe(0)
 })

@@ -86,12 +86,18 @@ export async function logIn(part: Part, name: string, password = PASSWORD): Prom
 /** Confirms the open dialog, repeating that if a guard has changed in the meantime. Returns the text of the outcome. */
 export async function confirm(page: Page, verb: string, typed?: string): Promise<string> {
   const [agree, close] = [button(dialog(page), verb), button(dialog(page), 'Close')]
+  const notice = card(page, 'Outcome')
+  if (await notice.isVisible())
+    await button(notice, 'Dismiss')
+      .dispatchEvent('click', {}, { timeout: 1_000 })
+      .catch(() => {})
   const askedAgain = dialog(page).locator('[aria-busy=false]').getByText('Something changed')
   do {
     if (typed !== undefined) await page.getByLabel(`Type ${typed} to confirm`).fill(typed)
     await agree.click()
-    await close.or(askedAgain).waitFor()
-  } while (!(await close.isVisible()))
+    await close.or(askedAgain).or(notice).waitFor()
+  } while (await askedAgain.isVisible())
+  if (!(await close.isVisible())) return textOf(notice.getByRole('list'))
   const outcome = await textOf(dialog(page).getByRole('status'))
   await close.click()
   return outcome

@@ -16,7 +16,7 @@ import { https } from '../../drivers/probes/https.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { tcp } from '../../drivers/probes/tcp.ts'
 import { ApplicationProbes } from '../../engine/guests/applications/probes.ts'
-import { confirmAllApplications } from '../../engine/guests/applications/tracker.ts'
+import { allowRestarts, confirmAllApplications } from '../../engine/guests/applications/tracker.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import type { ApplicationDeps } from '../../engine/guests/deps.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
@@ -68,6 +68,15 @@ export class GuestService {
     confirmAll: (by) => {
       const trackers = this.#monitors().map(({ applications }) => applications)
       return confirmAllApplications(trackers, { ...this.#deps, journal: this.#deps }, by)
+    },
+    allowRestarts: (requests, by) => {
+      const targets = []
+      for (const request of requests) {
+        const found = this.#findGuest(request)
+        if (!found.ok) return found
+        targets.push({ tracker: found.monitor.applications, guest: found.guest })
+      }
+      return allowRestarts(targets, { ...this.#deps, journal: this.#deps }, by)
     },
     previewRestart: async (request) => {
       const found = this.#findGuest(request)
@@ -142,12 +151,12 @@ export class GuestService {
   #findGuest({
     cluster,
     guest: id,
-  }: GuestOrderRequest): Result<{ monitor: GuestMonitor; guest: GuestModel }, CodedFailure> {
+  }: GuestOrderRequest): Result<{ monitor: GuestMonitor; guest: GuestModel }, CodedFailure<'not-found'>> {
     const monitor = this.getMonitor(cluster)
-    const guest = monitor?.deps.model().guests.find((each) => each.id === id)
+    const guest = monitor?.deps.model().guests.find((each) => each.id === id && !each.template)
     return monitor && guest
       ? { ok: true, monitor, guest }
-      : failure('no-such-target', `Cluster ${cluster} has no guest ${id}.`)
+      : failure('not-found', `Cluster ${cluster} has no guest ${id}.`)
   }
 
   #monitors(): readonly GuestMonitor[] {

@@ -9,7 +9,7 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import type { OperatorRequest } from '../state/types.ts'
 import { addMs } from '../time.ts'
 import { handlePostponeRequest, listPauseWarnings } from './postpone-order.ts'
-import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './respond.ts'
+import { acceptWithWarnings, refuseOperatorRequest, respondToOperator, unknownHostMessage } from './respond.ts'
 import { handleSwitchRequest } from './switch-order.ts'
 
 /** Carries out an operator's request or refuses it with a reason. Each request gets exactly one response. */
@@ -56,7 +56,7 @@ function pauseRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'p
   const durationPhrase = order.forMs === undefined ? 'until resumed' : `for ${formatDurationText(order.forMs)}`
   const sentence = `Recovery of ${targetLabel} is paused ${durationPhrase}. A power cycle already in progress will finish.`
   draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
-  respondToOperator(draft, true, 'paused', [sentence, ...listPauseWarnings(draft.state)].join(' '))
+  acceptWithWarnings(draft, 'paused', sentence, listPauseWarnings(draft.state))
 }
 
 function resumeRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'resume' }>): void {
@@ -113,11 +113,10 @@ function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'cl
   // This request cannot clear outlet conflicts, because they are derived from the device's outlets and their names.
   // List the remaining conflicts in the response.
   const host = findHostPolicy(draft.state, order.host)
-  const conflictMessages =
-    host === undefined ? [] : listOutletConflicts(draft.state, host).map((conflict) => ` ${conflict.sentence}`)
-  const sentence = `Cleared ${formatList(cleared)} for ${order.host}.${conflictMessages.join('')}`
-  draft.report('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
-  respondToOperator(draft, true, 'cleared', sentence)
+  const conflicts = host === undefined ? [] : listOutletConflicts(draft.state, host).map(({ sentence }) => sentence)
+  const sentence = `Cleared ${formatList(cleared)} for ${order.host}.`
+  draft.report('lockout-cleared', `${order.by}: ${[sentence, ...conflicts].join(' ')}`, { host: order.host })
+  acceptWithWarnings(draft, 'cleared', sentence, conflicts)
 }
 
 /** Deletes the pinned identity of a power device. The next successful poll pins the device's new identity. */
@@ -146,8 +145,9 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
   draft.put('pins', order.device, undefined)
   const deviceState = draft.state.liveDevices[order.device]
   if (deviceState !== undefined) draft.put('liveDevices', order.device, { ...deviceState, identityOk: undefined })
-  const sentence = `The identity of ${order.device} will be recorded the next time the device responds. Verify the outlet of each connected host: proxmox-watchdog outlets verify HOST.`
-  draft.report('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
+  const sentence = `The identity of ${order.device} will be recorded the next time the device responds.`
+  const warning = 'Verify the outlet of each connected host: proxmox-watchdog outlets verify HOST.'
+  draft.report('identity-accepted', `${order.by}: ${sentence} ${warning}`, { device: order.device })
   for (const host of getPolicyIndex(draft.state.policy).hostsOnDevice(order.device)) {
     const suspect = {
       at: draft.now,
@@ -160,5 +160,5 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
       loadTestedMapping: undefined,
     })
   }
-  respondToOperator(draft, true, 'accepted', sentence)
+  acceptWithWarnings(draft, 'accepted', sentence, [warning])
 }

@@ -13,6 +13,12 @@ export function respondToOperator(
   draft.addEffect({ kind: 'answer', ok, code, sentence, operation: operationId })
 }
 
+/** Accepts a request. If there are warnings, the response is marked, so that the page keeps showing it. */
+export function acceptWithWarnings(draft: Draft, code: string, sentence: string, warnings: readonly string[]): void {
+  const hasWarning = warnings.length > 0 || undefined
+  draft.addEffect({ kind: 'answer', ok: true, code, sentence: [sentence, ...warnings].join(' '), hasWarning })
+}
+
 export function refuseOperatorRequest(
   draft: Draft,
   order: OperatorRequest,

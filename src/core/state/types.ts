@@ -718,6 +718,7 @@ export type Effect =
       readonly code: string
       readonly sentence: string
       readonly operation?: string
+      readonly hasWarning?: boolean
     }
 
 export type Decision = {

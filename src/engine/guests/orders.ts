@@ -82,6 +82,7 @@ export class GuestOrderService implements GuestOrders {
     const { id, node } = guest
     const [name, pastTense] = [`${formatGuestName(guest)} on ${node}`, order === 'start' ? 'started' : 'resumed']
     const warningText = warning === undefined ? '' : ` Warning: ${warning}`
+    const hasWarning = warning !== undefined || undefined
     const facts = { guest: `${cluster}/${id}` }
     dispatch({ kind: 'noted', code: 'guest-order', sentence: `${by} asked to ${order} ${name}.`, facts })
     if (request.do === 'request-ha-state') {
@@ -91,11 +92,12 @@ export class GuestOrderService implements GuestOrders {
         ok: true,
         code: 'starting',
         sentence: `HA will be asked to start ${name} again, which takes about a minute.${warningText}`,
+        hasWarning,
       }
     }
     const result = await perform({ purpose: 'guest-order', cluster, request, target, limitMs: ORDER_TIMEOUT_MS })
     if (result.outcome === 'done')
-      return { ok: true, code: pastTense, sentence: `${name} has been ${pastTense}.${warningText}` }
+      return { ok: true, code: pastTense, sentence: `${name} has been ${pastTense}.${warningText}`, hasWarning }
     const failureText =
       result.outcome === 'unclear'
         ? `It is not known whether ${name} was ${pastTense}`

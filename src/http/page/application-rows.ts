@@ -4,7 +4,7 @@ import { BUILT_IN_ALERTS } from '../../core/alerts/own/catalog.ts'
 import { findMatchingSilence, parseSilences } from '../../core/alerts/routing/muting.ts'
 import { checkAlertLabels } from '../../core/checks/catalog.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { listConfirmableIds } from '../../core/guests/applications/choices.ts'
+import { isConsentOffered, listConfirmableIds } from '../../core/guests/applications/choices.ts'
 import { type ApplicationAlertName, predictFailure } from '../../core/guests/applications/outlook.ts'
 import { yieldToTimers } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -42,7 +42,12 @@ export function createApplicationRowBuilder(daemon: Daemon, model: ClusterModel)
       return { ...toApplicationView(application, model.at), name, url, outlook }
     })
     const confirmableCount = listConfirmableIds(report).length
-    return { ...toGuestView(model, { ...report, guest, applications: [] }), applications, confirmableCount }
+    return {
+      ...toGuestView(model, { ...report, guest, applications: [] }),
+      applications,
+      confirmableCount,
+      isConsentOffered: isConsentOffered(report),
+    }
   }
 }
 

@@ -79,11 +79,13 @@ export function previewRestartCancellation(state: State, incident: Incident): Pr
 }
 
 export function previewApplicationChoice(daemon: Daemon, request: ApplicationChoiceRequest): PreviewDetails {
-  const { cluster, guest, choice } = request
-  const [found] = findGuests(daemon, `${cluster}/${guest}`)
-  const view = found && buildApplicationsView(found.model, found.guest)
+  const { guest, choice } = request
+  const view = findView(daemon, request)
   if (view === undefined) return { will: [], refused: { code: 'not-found', sentence: `There is no guest ${guest}.` } }
-  if (choice.do === 'allow-restart') return previewRestartConsent(daemon.state(), view, choice.isAllowed)
+  if (choice.do === 'allow-restart') {
+    if (choice.isAllowed) return previewRestartConsent(daemon.state(), view.title, [view])
+    return { will: [`${view.title} will no longer be restarted when its applications are down.`] }
+  }
   if (choice.do === 'add') {
     const title = formatApplication({ ...choice, id: getApplicationId(choice), origin: 'added' })
     return {
@@ -142,19 +144,29 @@ function previewDeletion(subject: string, { state }: ApplicationView): PreviewDe
   }
 }
 
-function previewRestartConsent(state: State, view: GuestApplicationsView, isAllowed: boolean): PreviewDetails {
-  const { hold } = view.restart
-  if (!isAllowed) return { will: [`${view.title} will no longer be restarted when its applications are down.`] }
+export function previewRestartConsents(daemon: Daemon, guests: readonly GuestOrderRequest[]): PreviewDetails {
+  const views = guests.flatMap((request) => findView(daemon, request) ?? [])
+  return previewRestartConsent(daemon.state(), 'Each guest that you tick', views)
+}
+
+function previewRestartConsent(state: State, subject: string, views: readonly GuestApplicationsView[]): PreviewDetails {
   return {
     will: [
-      `${view.title} will be rebooted cleanly if all its watched applications are down, or an essential one is.`,
+      `${subject} will be rebooted cleanly if all its watched applications are down, or an essential one is.`,
       'You will be warned five minutes ahead, also in quiet hours. Acknowledging that warning cancels the restart.',
       'It will be restarted once for each outage, and at most three times a day.',
     ],
     against: [
-      ...(hold === undefined ? [] : [`It would not be restarted now. ${hold.sentence}`]),
+      ...views.flatMap(({ title, restart: { hold } }) =>
+        hold ? `${title} would not be restarted now. ${hold.sentence}` : [],
+      ),
       ...(getEffectiveMode(state) === 'act' ? [] : ['Nothing is restarted in dry-run mode.']),
     ],
-    facts: [view.title, hold?.code],
+    facts: views.map(({ title, restart }) => [title, restart.hold?.code]),
   }
+}
+
+function findView(daemon: Daemon, { cluster, guest }: GuestOrderRequest): GuestApplicationsView | undefined {
+  const [found] = findGuests(daemon, `${cluster}/${guest}`)
+  return found && buildApplicationsView(found.model, found.guest)
 }

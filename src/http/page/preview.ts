@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { acknowledgeRequest, drillRequest, endSilenceRequest, MAX_ALERTS, silenceRequest } from '../../api/alerts.ts'
-import { applicationChoiceRequest } from '../../api/applications.ts'
+import { applicationChoiceRequest, restartConsentRequest } from '../../api/applications.ts'
 import { armRequest, disarmRequest } from '../../api/audit.ts'
 import { guestOrderRequest } from '../../api/guest-orders.ts'
 import type { ActionPreview } from '../../api/page.ts'
@@ -27,7 +27,12 @@ import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { DisarmRequest, NodeSelector } from '../../ports/node-watchdog.ts'
 import { type InputValidationResult, validateInput } from '../responses.ts'
-import { previewApplicationChoice, previewRestart, previewRestartCancellation } from './applications.ts'
+import {
+  previewApplicationChoice,
+  previewRestart,
+  previewRestartCancellation,
+  previewRestartConsents,
+} from './applications.ts'
 import { previewGuestAction } from './guests.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
@@ -54,6 +59,7 @@ const actionSchema = z.discriminatedUnion('order', [
   acknowledgeRequest.extend({ order: z.literal('cancel-restart'), id: rowIdSchema, name: z.string().optional() }),
   applicationChoiceRequest.extend({ order: z.literal('choose-application'), name: z.string().optional() }),
   z.strictObject({ order: z.literal('confirm-applications'), by: callerSchema }),
+  restartConsentRequest.extend({ order: z.literal('allow-restarts') }),
   silenceRequest.extend({ order: z.literal('silence') }),
   acknowledgeRequest.extend({
     order: z.literal('ignore'),
@@ -132,6 +138,8 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
         'confirmApplications',
         { will: ['All found applications that are watched and answer will be confirmed.'] },
       ]
+    case 'allow-restarts':
+      return ['allowRestarts', previewRestartConsents(daemon, action.guests)]
     case 'rehearse':
       return ['rehearseUps', previewPowerPlanCheck(daemon)]
     case 'force-shutdown':

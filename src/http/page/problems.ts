@@ -31,7 +31,8 @@ export function buildProblemRows(
     const alert = alerts.find((row) => row.id === problem.alerts[0])
     // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.
     const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
-    const withoutTitle = (text: string | undefined) => text && rewordForPage(stripTitlePrefix(text, stripFinalPeriod(title)))
+    const withoutTitle = (text: string | undefined) =>
+      text && rewordForPage(stripTitlePrefix(text, stripFinalPeriod(title)))
     const advised = findAdvisedButton(problem)
     const action = advised?.advice ?? problem.action
     return {

@@ -10,7 +10,7 @@ export function addApplicationReadRoute(app: Hono, daemon: Daemon): void {
 }
 
 export function addApplicationChoiceRoutes(app: Hono, daemon: Daemon): void {
-  const { chooseApplication, confirmApplications } = ROUTES
+  const { chooseApplication, confirmApplications, allowRestarts } = ROUTES
   const respond = (context: Context, choose: (choices: ApplicationChoices) => ChoiceOutcome) => {
     const choices = daemon.applicationChoices?.()
     if (choices === undefined) return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
@@ -29,5 +29,10 @@ export function addApplicationChoiceRoutes(app: Hono, daemon: Daemon): void {
     const body = await parseJsonBody(context, confirmApplications.body)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     return respond(context, (choices) => choices.confirmAll(body.value.by))
+  })
+  app.post(allowRestarts.path, async (context) => {
+    const body = await parseJsonBody(context, allowRestarts.body)
+    if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
+    return respond(context, (choices) => choices.allowRestarts(body.value.guests, body.value.by))
   })
 }

@@ -86,7 +86,8 @@ export function addUpdateControlRoutes(app: Hono, daemon: Daemon): void {
     const { by, ...options } = body.value
     const { ok, code, sentence } =
       (await daemon.updates?.()?.startDrain(options, by)) ?? failure('not-configured', DRAIN_NOT_CONFIGURED_MESSAGE)
-    return context.json({ ok, code, sentence }, ok ? 200 : ROUTES.drainHost.refusalStatus)
+    // A drain that has begun always warns not to shut the host down yet.
+    return context.json({ ok, code, sentence, hasWarning: ok || undefined }, ok ? 200 : ROUTES.drainHost.refusalStatus)
   })
   for (const order of ['run', 'pause', 'resume', 'abort'] as const) {
     const route = ROUTES[`${order}Update`]

@@ -52,6 +52,8 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return choiceLabels(action)
     case 'confirm-applications':
       return ['Confirm all', 'Confirm all applications']
+    case 'allow-restarts':
+      return ['Allow restarts', 'Allow restarts for dead applications']
     case 'cancel-restart':
       return ['Acknowledge and cancel the restart', `Cancel the restart of guest ${action.name.split('/').at(-1)}`]
     case 'acknowledge':

@@ -10,8 +10,9 @@ import { Note } from '../parts/tone.tsx'
 import { LoginForm } from '../screens/login.tsx'
 import { proposeAction, proposedAction } from './button.tsx'
 import { actionLabels, isDangerous, NOTE_FIELD_BY_ACTION } from './catalog.ts'
-import { sendAction } from './immediate.tsx'
+import { sendAction, showNotice } from './immediate.tsx'
 import { ActionOptions } from './options.tsx'
+import { isPlainSuccess } from './outcome.ts'
 
 const MAX_NOTE_LENGTH = 500
 
@@ -19,7 +20,7 @@ const close = () => proposedAction.set(undefined)
 
 /**
  * The confirmation dialog for actions. It asks the user to log in if necessary and previews the action. After the
- * user confirms, it shows the result.
+ * user confirms, a plain success closes it, and it shows any other result.
  */
 export function ActionDialog({ session }: { session: Session }) {
   const action = useObservable(proposedAction)
@@ -44,7 +45,13 @@ function Dialog({ action, session }: { action: Action; session: Session }) {
     // Requests to switch power use the short timeout, because a browser may resend a pending request when its
     // connection breaks. A request that is resent late could start a second power cycle.
     const timeoutMs = action.order === 'switch' ? undefined : SLOW_REQUEST_TIMEOUT_MS
-    setOutcome(await sendAction(call, timeoutMs))
+    const messages = await sendAction(call, timeoutMs)
+    // The user may have stopped waiting, and opened another dialog since.
+    if (!dialog.current?.isConnected) return showNotice(messages)
+    // The plan of an update is there to be read, even if nothing in it is wrong.
+    if (!isPlainSuccess(messages) || action.order === 'plan-update') return setOutcome(messages)
+    close()
+    showNotice(messages)
   }
   return (
     <dialog ref={dialog} aria-labelledby="action" onClose={({ currentTarget }) => currentTarget.isConnected && close()}>
@@ -122,6 +129,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Actio
   const ready =
     previewState?.action === action &&
     !checking &&
+    (action.order !== 'allow-restarts' || action.guests.length > 0) &&
     errorMessage === undefined &&
     (name === undefined || typedName.trim() === name)
 

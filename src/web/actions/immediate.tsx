@@ -3,7 +3,7 @@ import type { Action, ActionPreview, StatusMessage } from '../../api/page.ts'
 import { Observable, useObservable } from '../data/observable.ts'
 import { post, session } from '../data/session.ts'
 import { StatusList } from '../parts/text.tsx'
-import { type ActionResponse, describeActionReply } from './outcome.ts'
+import { type ActionResponse, describeActionReply, isPlainSuccess } from './outcome.ts'
 
 // This file sends the few actions that need no dialog, because they change no machine and can be undone.
 
@@ -12,6 +12,7 @@ const SUCCESS_SHOWN_MS = 5_000
 
 const outcome = new Observable<readonly StatusMessage[]>([])
 const dismiss = () => outcome.set([])
+export const showNotice = (messages: readonly StatusMessage[]) => outcome.set(messages)
 
 /** The number of actions that have been answered, with or without a dialog. Lists refresh when it changes. */
 export const answeredActionCount = new Observable(0)
@@ -32,14 +33,14 @@ export function findImmediateCall(action: Action): ActionPreview['call'] | undef
 }
 
 export async function sendImmediately(call: ActionPreview['call']): Promise<void> {
-  outcome.set(await sendAction(call))
+  showNotice(await sendAction(call))
 }
 
-/** Shows the outcome of the last action without a dialog. Only a success goes away by itself. */
+/** Shows the outcome of the last action, unless its dialog does. Only a success goes away by itself. */
 export function ActionToast() {
   const messages = useObservable(outcome)
   useEffect(() => {
-    const timer = messages[0]?.tone === 'ok' ? setTimeout(dismiss, SUCCESS_SHOWN_MS) : undefined
+    const timer = messages.length > 0 && isPlainSuccess(messages) ? setTimeout(dismiss, SUCCESS_SHOWN_MS) : undefined
     return () => clearTimeout(timer)
   }, [messages])
   return (

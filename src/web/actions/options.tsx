@@ -3,6 +3,7 @@ import { HOUR_MS } from '../../core/time.ts'
 import { liveOverview } from '../data/live.ts'
 import { Checkbox, SelectField, type SelectOptions } from '../parts/fields.tsx'
 import { POWER_ACTION_LABELS, switchAction } from './catalog.ts'
+import { RestartConsents } from './restart-consents.tsx'
 
 const DURATION_OPTIONS: SelectOptions<number> = [
   [HOUR_MS / 4, '15 minutes'],
@@ -178,6 +179,8 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
           )}
         </>
       )
+    case 'allow-restarts':
+      return <RestartConsents action={action} onChange={onChange} />
     default:
       return null
   }

@@ -3,6 +3,7 @@ import type { StatusMessage } from '../../api/page.ts'
 import { describePlannedGuests, describePlannedHost, summarizeUpdatePlan } from '../../api/text/updates.ts'
 import type { UpdatePlan } from '../../api/updates.ts'
 import type { PlanCheckResponse } from '../../api/ups.ts'
+import { formatCount } from '../../core/format.ts'
 import type { Reply } from '../data/api-client.ts'
 
 /**
@@ -10,7 +11,7 @@ import type { Reply } from '../data/api-client.ts'
  * have their own format.
  */
 export type ActionResponse =
-  | { readonly ok: boolean; readonly sentence: string }
+  | { readonly ok: boolean; readonly sentence: string; readonly hasWarning?: boolean }
   | { readonly legs: readonly DrillChannelResult[] }
   | { readonly parts: readonly PlanCheckResponse[] }
   | UpdatePlan
@@ -34,8 +35,11 @@ export function describeActionReply(reply: Reply<ActionResponse>): readonly Stat
   if ('objections' in response) return describeUpdatePlan(response)
   if ('legs' in response) return describeDrillResults(response.legs)
   if ('parts' in response) return describePlanCheckResults(response.parts)
-  return [{ tone: response.ok ? 'ok' : 'critical', sentence: response.sentence }]
+  const { ok, hasWarning, sentence } = response
+  return [{ tone: ok ? (hasWarning ? 'warning' : 'ok') : 'critical', sentence }]
 }
+
+export const isPlainSuccess = (messages: readonly StatusMessage[]) => messages.every(({ tone }) => tone === 'ok')
 
 function describeUpdatePlan(plan: UpdatePlan): readonly StatusMessage[] {
   const objections = [plan, ...plan.hosts].flatMap((item) => item.objections)
@@ -54,6 +58,13 @@ function describeUpdatePlan(plan: UpdatePlan): readonly StatusMessage[] {
 
 /** Lists the results of a rehearsal. Failures come first, so that none is hidden below a screenful of successes. */
 function describePlanCheckResults(checks: readonly PlanCheckResponse[]): readonly StatusMessage[] {
+  if (checks.length > 0 && checks.every(({ result }) => result === 'ok'))
+    return [
+      {
+        tone: 'ok',
+        sentence: `The rehearsal has passed ${formatCount(checks.length, 'check')}, and found no problem.`,
+      },
+    ]
   return (['failed', 'hint', 'ok'] as const).flatMap((result) =>
     checks
       .filter((check) => check.result === result)

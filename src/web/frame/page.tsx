@@ -133,7 +133,7 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
     case 'guest':
       return <GuestScreen id={id} overview={overview} />
     case 'applications':
-      return <ApplicationsScreen overview={overview} />
+      return <ApplicationsScreen />
     case 'backups':
       return <BackupsScreen />
     case 'storage':

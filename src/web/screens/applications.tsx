@@ -1,10 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
-import { type Overview, PAGE_PATHS } from '../../api/page.ts'
-import type { ApplicationList, ApplicationRow, GuestApplicationRows } from '../../api/page-applications.ts'
+import { PAGE_PATHS } from '../../api/page.ts'
+import type { ApplicationList, ApplicationRow } from '../../api/page-applications.ts'
 import { isOffByHabit } from '../../api/text/down-after.ts'
 import { formatCount } from '../../core/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { answeredActionCount } from '../actions/immediate.tsx'
+import { labelGuest } from '../actions/restart-consents.tsx'
 import { linkTo } from '../data/route.ts'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
 import { matchesSearch, TextField } from '../parts/fields.tsx'
@@ -17,27 +18,28 @@ const HOW_TO_BEGIN =
 
 const MIN_ROWS_FOR_SEARCH = 16
 
-type ListProps = ApplicationList & { labelGuest: (view: GuestApplicationRows) => string }
-
 const rankTrouble = (row: ApplicationRow) => (isOffByHabit(row) ? -1 : ['failing', 'down'].indexOf(row.state))
 
 /** Lists the applications of all guests, and the guests that are not watched. */
-export function ApplicationsScreen({ overview }: { overview: Overview }) {
+export function ApplicationsScreen() {
   const state = useFetch<ApplicationList>(PAGE_PATHS.applications, { refreshIntervalMs: 10_000 })
   useEffect(() => answeredActionCount.subscribe(state.rerun), [])
   const confirmableCount = state.value?.guests.reduce((sum, view) => sum + view.confirmableCount, 0) ?? 0
-  const labelGuest = ({ title, cluster }: GuestApplicationRows) =>
-    overview.clusters.length > 1 ? `${title} in ${cluster}` : title
   return (
     <>
       <div class="row spread">
         <h1>Applications</h1>
-        {confirmableCount > 0 && (
-          <div class="row">
-            <p class="dim">{confirmableCount} to confirm</p>
-            <ActionButton action={{ order: 'confirm-applications' }} />
-          </div>
-        )}
+        <div class="row">
+          {confirmableCount > 0 && (
+            <>
+              <p class="dim">{confirmableCount} to confirm</p>
+              <ActionButton action={{ order: 'confirm-applications' }} />
+            </>
+          )}
+          {state.value?.guests.some((view) => view.isConsentOffered) && (
+            <ActionButton action={{ order: 'allow-restarts', guests: [] }} />
+          )}
+        </div>
       </div>
       <FetchedContent state={state}>
         {({ guests }) => (
@@ -47,8 +49,8 @@ export function ApplicationsScreen({ overview }: { overview: Overview }) {
                 <InlineText text={HOW_TO_BEGIN} />
               </p>
             )}
-            <ApplicationLines guests={guests} labelGuest={labelGuest} />
-            <UnwatchedGuests guests={guests} labelGuest={labelGuest} />
+            <ApplicationLines guests={guests} />
+            <UnwatchedGuests guests={guests} />
           </>
         )}
       </FetchedContent>
@@ -56,7 +58,7 @@ export function ApplicationsScreen({ overview }: { overview: Overview }) {
   )
 }
 
-function ApplicationLines({ guests, labelGuest }: ListProps) {
+function ApplicationLines({ guests }: ApplicationList) {
   const [search, setSearch] = useState('')
   const rows = guests.flatMap((view) => view.applications.map((application) => ({ view, application })))
   if (rows.length === 0) return null
@@ -92,7 +94,7 @@ function ApplicationLines({ guests, labelGuest }: ListProps) {
   )
 }
 
-function UnwatchedGuests({ guests, labelGuest }: ListProps) {
+function UnwatchedGuests({ guests }: ApplicationList) {
   const unwatched = guests.filter(({ notWatched }) => notWatched)
   if (unwatched.length === 0) return null
   return (

@@ -175,3 +175,14 @@ export function followIdentity(
   const value = { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, history, down: [] }
   return [removal, { collection, key: newKey, value }]
 }
+
+/** A guest that the site needs or that is tagged no-recover would not be restarted, even if that were allowed. */
+export function isConsentOffered({
+  mayRestart,
+  isRestartConfigured,
+  restartHold,
+  applications,
+}: ApplicationReport): boolean {
+  if (mayRestart || isRestartConfigured || restartHold?.code === 'needed' || restartHold?.code === 'tag') return false
+  return applications.some(({ state }) => state !== 'ignored' && state !== 'learning')
+}

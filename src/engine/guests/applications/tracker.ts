@@ -1,6 +1,6 @@
 import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
 import type { ClusterModel, GuestModel } from '../../../core/cluster/model-types.ts'
-import { formatCount, formatGuestName } from '../../../core/format.ts'
+import { formatCount, formatGuestName, formatShortList } from '../../../core/format.ts'
 import {
   type ApplicationChoice,
   applyChoice,
@@ -168,9 +168,7 @@ export class ApplicationTracker implements ApplicationFacts {
 
   /** Writes the records that have changed. Returns whether all records are on disk now. */
   save(): boolean {
-    const changes = [...this.#unsaved].map(
-      ([id, value]): ServiceChange => ({ collection: 'guestApplications', key: this.#vms.keyOf(id), value }),
-    )
+    const changes = [...this.#unsaved].map(([id, value]) => this.toChange(id, value))
     if (changes.length > 0 && !this.#deps.journal.write(changes)) return false
     this.#unsaved.clear()
     return true
@@ -233,9 +231,12 @@ export class ApplicationTracker implements ApplicationFacts {
     return this.#deps.model().guests.flatMap((guest) => {
       const ids = listConfirmableIds(this.describe(guest))
       if (ids.length === 0) return []
-      const value = confirmApplications(this.get(guest), ids)
-      return { change: { collection: 'guestApplications', key: this.#vms.keyOf(guest.id), value }, count: ids.length }
+      return { change: this.toChange(guest.id, confirmApplications(this.get(guest), ids)), count: ids.length }
     })
+  }
+
+  toChange(id: string, value: ApplicationRecord): ServiceChange {
+    return { collection: 'guestApplications', key: this.#vms.keyOf(id), value }
   }
 
   /** Discards what is in memory about a guest whose ID may now belong to another. */
@@ -254,20 +255,50 @@ export class ApplicationTracker implements ApplicationFacts {
   }
 }
 
-/** Confirms the applications of all clusters in one write, so that either all are confirmed or none is. */
+type WriteDeps = Pick<GuestMonitorDeps, 'gate' | 'journal' | 'dispatch'>
+
 export function confirmAllApplications(
   trackers: readonly ApplicationTracker[],
-  { gate, journal, dispatch }: Pick<GuestMonitorDeps, 'gate' | 'journal' | 'dispatch'>,
+  deps: WriteDeps,
   by: string,
 ): ChoiceOutcome {
-  if (gate?.getRefusalReason() !== undefined) return NOT_LEADER
+  if (deps.gate?.getRefusalReason() !== undefined) return NOT_LEADER
   const plans = trackers.flatMap((tracker) => tracker.planConfirmations())
   if (plans.length === 0) return { ok: true, sentence: 'There is nothing to confirm.' }
-  // An unsaved record would overwrite its confirmation later.
-  if (!trackers.every((tracker) => tracker.save())) return NOT_SAVED
-  if (!journal.write(plans.map(({ change }) => change))) return NOT_SAVED
   const total = plans.reduce((sum, { count }) => sum + count, 0)
   const sentence = `${by} confirmed ${formatCount(total, 'application')} in ${formatCount(plans.length, 'guest')}.`
+  const changes = plans.map(({ change }) => change)
+  return writeTogether(trackers, changes, sentence, deps)
+}
+
+export function allowRestarts(
+  targets: readonly { readonly tracker: ApplicationTracker; readonly guest: GuestModel }[],
+  deps: WriteDeps,
+  by: string,
+): ChoiceOutcome {
+  if (deps.gate?.getRefusalReason() !== undefined) return NOT_LEADER
+  if (targets.length === 0) return { ok: true, sentence: 'No guest was chosen.' }
+  const changes: ServiceChange[] = []
+  for (const { tracker, guest } of targets) {
+    const result = applyChoice(tracker.get(guest), { do: 'allow-restart', isAllowed: true })
+    if (!result.ok) return failure(result.code, `${formatGuestName(guest)}: ${result.sentence}`)
+    changes.push(tracker.toChange(guest.id, result.record))
+  }
+  const names = formatShortList(targets.map(({ guest }) => formatGuestName(guest)))
+  const trackers = targets.map(({ tracker }) => tracker)
+  return writeTogether(trackers, changes, `${by} turned on restarts for dead applications in ${names}.`, deps)
+}
+
+/** Stores the choices about several guests in one write, so that either all are stored or none is. */
+function writeTogether(
+  trackers: readonly ApplicationTracker[],
+  changes: readonly ServiceChange[],
+  sentence: string,
+  { journal, dispatch }: WriteDeps,
+): ChoiceOutcome {
+  // An unsaved record would overwrite its choice later.
+  if (!trackers.every((tracker) => tracker.save())) return NOT_SAVED
+  if (!journal.write(changes)) return NOT_SAVED
   dispatch({ kind: 'noted', code: 'applications-changed', sentence })
   return { ok: true, sentence }
 }

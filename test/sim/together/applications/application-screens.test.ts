@@ -5,6 +5,7 @@ import { ROUTES } from '../../../../src/api/routes.ts'
 import { renderStatus } from '../../../../src/cli/render/status.ts'
 import { createSocketApp } from '../../../../src/http/apps.ts'
 import { createMetrics } from '../../../../src/http/metrics/metrics.ts'
+import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
 import { loadGuestDetails } from '../../../../src/http/page/guests.ts'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
@@ -157,10 +158,18 @@ test('the problem of an application that was only found ends with its "Stop watc
   await revive()
 })
 
+test('restarts are allowed for all ticked guests or for none, and an allowed guest is no longer offered', async () => {
+  const listOffered = async () => (await buildApplicationList(daemon())).guests.filter((view) => view.isConsentOffered)
+  const guests = [GUEST, 'qemu/999'].map((guest) => ({ cluster: cluster(), guest }))
+  expect((await request(ROUTES.allowRestarts.path, { guests })).status).toBe(409)
+  expect(await listOffered()).toMatchObject([{ guest: GUEST }])
+  await act({ order: 'allow-restarts', guests: guests.slice(0, 1) })
+  expect(await listOffered()).toEqual([])
+})
+
 test('the alert that announces a restart has a button that cancels it', async () => {
   await choose({ do: 'confirm', id: '8123' })
   await choose({ do: 'mark-essential', id: '8123', isEssential: true })
-  await choose({ do: 'allow-restart', isAllowed: true })
   await site.pass(2 * MINUTE_MS)
   await kill(8123)
   expect(await act((await findAlert('PveApplicationRestart')).remedy!)).toContain('will be cancelled')
