@@ -52,7 +52,10 @@ test('an action without a login asks for one, and runs only after the right pass
   await logIn(dialog(page), 'admin')
   await shows(dialog(page), /What will happen/i)
   expect(reported()).not.toContain('admin')
-  await confirm(page, 'Pause')
+  await button(dialog(page), 'Pause').tap()
+  // This success has a warning, so its dialog stays.
+  await shows(dialog(page).getByRole('status'), /is paused.*does not prevent/)
+  await button(dialog(page), 'Close').tap()
   await shows(topBar(page), 'Paused')
   expect(reported()).toContain('admin')
   expect(await page.evaluate(() => document.cookie)).toBe('')

@@ -114,7 +114,7 @@ test('on a phone, an operator confirms an application and adds another, but not 
 test('the link in the message about a missing application leads to "Stop watching", which can be undone', async () => {
   openPorts.delete(2283)
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationMissing')}`, { ...SCREENS.phone, as: 'admin' })
-  await shows(card(page, 'Problem'), /may be off here\. Restart guest Stop watching .*More actions$/)
+  await shows(card(page, 'Problem'), /may be off\. Restart guest Stop watching .*More actions$/)
   await page.getByText('More actions').click()
   await shows(card(page, 'Problem'), /It may be off for\s*an hour\s*a day Acknowledge Silence Ignore/)
   await button(page, 'Stop watching').click()

@@ -1,6 +1,7 @@
 import type { HoldTarget } from '../../actions/hold-rules.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
+import { CONSOLE_TASKS } from '../../cluster/tasks.ts'
 import type { Hold } from '../../codes.ts'
 import { describeService, getDependencies, isAt, listLostServices } from '../../dependencies/queries.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
@@ -34,8 +35,15 @@ export function collectOrderEvidence(watched: WatchedGuest, context: RestartCont
     checkOwnGuest(guest, model.cluster, state) ??
     checkPrivilege(guest, facts) ??
     findExcuse(guest, context) ??
+    checkConsole(guest) ??
     findClusterResetBlocker(guest, model)
   return { ...collectRestartEvidence(watched, context), isOrdered: true, blocker }
+}
+
+/** The alert advises opening the console, whose task has a name that few would recognize. */
+function checkConsole({ task }: GuestModel): Hold | undefined {
+  if (!CONSOLE_TASKS.has(task?.type ?? '')) return undefined
+  return { code: 'task', sentence: 'Its console is open in Proxmox. Close that first.' }
 }
 
 export function listOrderWarnings(watched: WatchedGuest, surroundings: Surroundings): string[] {

@@ -126,6 +126,11 @@ test('the final check refuses an order for what has happened since the last poll
   site.atThisMoment(() =>
     addTask(site.world, site.cluster, { node: 'pve1', type: 'vncproxy', id: '103', forMs: MINUTE }),
   )
+  expect(await order()).toMatchObject({ code: 'task', sentence: expect.stringContaining('console is open') })
+  await wait(2)
+  site.atThisMoment(() =>
+    addTask(site.world, site.cluster, { node: 'pve1', type: 'qmconfig', id: '103', forMs: MINUTE }),
+  )
   expect((await order()).code).toBe('task')
   await wait(2)
   site.act({ kind: 'task-log-fail', host: 'pve1' })
