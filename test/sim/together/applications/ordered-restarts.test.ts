@@ -103,10 +103,12 @@ test('the dialog warns of each harm, and neither those nor dry-run mode refuse t
 })
 
 test('an order is refused in a power failure, if it cannot be recorded, and once the application is back', async () => {
-  const { site, wait, act, order, requests } = await openOutage(WATCHED, { spec: { nodes: '1', upses: 'one' } })
+  const { site, wait, act, order, requests, daemon } = await openOutage(WATCHED, { spec: { nodes: '1', upses: 'one' } })
   act('mains-off')
   await wait(0.5)
   expect((await order()).code).toBe('power-failure')
+  // The runner would refuse too, but only after the restart had been recorded.
+  expect(daemon().state().guestApplications['main/qemu/103'].restarts).toEqual([])
   act('mains-on')
   await wait(3)
   site.watchdog.isDiskFull = true
@@ -152,6 +154,13 @@ test('an order is refused without VM.PowerMgmt, while a storage is missing, and 
   await wait(1.5)
   permissions.mockResolvedValue({ ok: true, value: { '/': ['VM.PowerMgmt'] } })
   expect([(await order()).code, requests()]).toEqual(['cluster-unknown', []])
+})
+
+test('an order is refused for a paused VM, which cannot shut down', async () => {
+  const { wait, act, order, requests } = await openOutage()
+  act('guest-pause')
+  await wait(0.5)
+  expect([(await order()).code, requests()]).toEqual(['frozen', []])
 })
 
 test('an order is refused for the guest that runs the watchdog', async () => {
