@@ -220,10 +220,10 @@ function checkCycleLimit({ state, now, record, ownOperation }: GuardContext): st
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
   if (cycles >= maxCyclesPerOutage)
-    return `${describeCycles(record, cycles)}. That is the limit for one outage (recovery.maxCyclesPerOutage).`
+    return `${describeCycles(record, cycles)}, the limit for one outage (recovery.maxCyclesPerOutage).`
   const recentCycles = countCyclesInLastDay(state, record, now)
   if (recentCycles >= maxCyclesPerDay)
-    return `${describeCycles(record, recentCycles)}. That is the limit for 24 hours (recovery.maxCyclesPerDay).`
+    return `${describeCycles(record, recentCycles)}, the limit for 24 hours (recovery.maxCyclesPerDay).`
   return undefined
 }
 

@@ -91,7 +91,7 @@ function adviseOnWedgedNode(host: string, refusals: readonly Hold<GuardCode>[]):
     ? 'use its reset or power button'
     : `run proxmox-watchdog outlets cycle ${host}`
   const guests = isSeenByPeers(refusals) ? 'It is still in its cluster, and its guests' : 'Its guests'
-  return `${guests} may be running. Log in over SSH or at its console, and run systemctl start pveproxy. If you cannot log in or get I/O errors, reset it, which stops its guests: ${reset}.`
+  return `${guests} may be running. Log in and run systemctl start pveproxy. If you cannot, or get I/O errors, reset it, which stops its guests: ${reset}.`
 }
 
 /** Reports whether a probe gets no reply from the host on which the watchdog runs, and which must therefore be running. */

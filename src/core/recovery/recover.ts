@@ -249,10 +249,12 @@ function lockOutIfCycleLimitReached(
   const limit = refusals.find(({ code }) => code === 'cycle-limit')
   if (limit === undefined || refusals.some(({ code }) => code === 'boot-grace')) return refusals
   if (getHostRecord(draft.state, host.name).lockout !== undefined) return refusals
-  const sentence = `${limit.sentence} It will not be power-cycled again until the lockout is cleared.`
+  const { sentence } = limit
   draft.updateHostRecord(host.name, { lockout: { at: draft.now, sentence } })
-  draft.report('cycle-limit', sentence, { host: host.name })
-  return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))
+  draft.report('cycle-limit', `${sentence} It will not be power-cycled again until the lockout is cleared.`, {
+    host: host.name,
+  })
+  return refusals
 }
 
 const isBootHold = ({ code }: Hold<GuardCode>) => code === 'boot-grace' || code === 'rebooting'

@@ -197,7 +197,7 @@ export class UpdateRunEditor {
     const persistentBlockers = blockers.filter((blocker) => blocker.lasting)
     const reportedBlockers = persistentBlockers.length > 0 ? persistentBlockers : blockers
     if (reportedBlockers[0] === undefined) return false
-    const sentence = [...new Set(reportedBlockers.map((blocker) => blocker.sentence))].join(' ')
+    const sentence = joinBlockers(reportedBlockers)
     if (persistentBlockers.length > 0) this.stop(reportedBlockers[0].code, sentence)
     else this.wait(reportedBlockers[0].code, sentence)
     return true
@@ -356,4 +356,10 @@ export function describeUpdateAction(work: UpdateActionPayload, { host, cluster 
     default:
       return describeAction({ ...work, cluster })
   }
+}
+
+/** Several blockers often end in the same remedy, which then stands once, after the last of them. */
+function joinBlockers(blockers: readonly Hold[]): string {
+  const sentences = blockers.flatMap(({ sentence }) => sentence.split(/(?<=\.) /))
+  return sentences.filter((sentence, index) => sentences.lastIndexOf(sentence) === index).join(' ')
 }

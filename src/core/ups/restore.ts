@@ -116,7 +116,7 @@ function reportBlindWait(edit: OutageEditor): void {
   const waitMs = Math.max(0, ...rows.map((row) => estimateMaxBatteryRuntimeMs(row) - elapsedMs(row.lastReplyAt, now)))
   edit.report(
     'power-mains-unwatched',
-    `The UPS stopped responding during the power failure. Without it, the return of mains power cannot be detected. ${formatList(hosts.map(({ host }) => host))} will stay off for another ${formatDurationText(waitMs + policy.stableMs)}, until the battery must be empty. If mains is back sooner, start the machine that runs upsd.`,
+    `The UPS stopped responding during the power failure. ${formatList(hosts.map(({ host }) => host))} will stay off for another ${formatDurationText(waitMs + policy.stableMs)}, until the battery must be empty. If mains is back sooner, start the machine that runs upsd.`,
   )
 }
 

@@ -1,4 +1,4 @@
-import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
 import type { HaService } from '../../cluster/types.ts'
 import { formatDurationText, formatGuestName } from '../../format.ts'
 import { elapsedMs } from '../../time.ts'
@@ -11,7 +11,7 @@ import {
   nodeResolutionMessage,
 } from '../frame/subjects.ts'
 import { isProlongedByBoot } from '../guests/guest-stuck.ts'
-import { describePendingRepair, explainStillDown, isAwaitingHaRepair } from '../guests/losses.ts'
+import { describePendingRepair, explainStillDown, isAwaitingHaRepair, quoteStartError } from '../guests/losses.ts'
 import { haStartsReading, quoteHaStartError } from './ha-start-errors.ts'
 
 /**
@@ -29,15 +29,14 @@ function haServiceIdToGuestId(sid: string): string {
   return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
 }
 
-/**
- * HA recovers a guest by moving only its configuration, and cannot move it back in state `error`. A disabled service
- * follows its configuration to another node (`next_state_stopped` in PVE/HA/Manager.pm).
- */
-function describeLocalDisk({ storages, replication }: ClusterModel, { node, vmid, type, needs }: GuestModel): string {
+/** HA recovers a guest by moving only its configuration. The runbook says how to move that back. */
+function explainHaError(guest: GuestModel, context: ClusterContext): string {
+  const { node, vmid, needs } = guest
+  const { storages, replication } = context.model
   const local = storages.find((entry) => entry.node === node && !entry.shared && needs?.includes(entry.storage))
-  if (local === undefined || replication.some(({ id }) => id.startsWith(`${vmid}-`))) return ''
-  const file = `/etc/pve/nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
-  return ` Its disk is on ${local.storage}, which is not shared. After a failover, the disk is still on the former node, and ${file} must be moved back to that node’s folder while HA is disabled for the guest.`
+  if (local === undefined || replication.some(({ id }) => id.startsWith(`${vmid}-`)))
+    return explainStillDown(guest, context)
+  return `${quoteStartError(guest, context)} Its disk on ${local.storage} may still be on its former node: see the runbook.`
 }
 
 const haErrorAlert: CheckAlert = {
@@ -45,8 +44,7 @@ const haErrorAlert: CheckAlert = {
   stake: 'availability',
   subjectKind: 'guest',
   description: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
-  firstStep:
-    'Fix the cause, then press Start in the watchdog’s web UI, or set the guest’s HA state to disabled and back to started. To leave it off, keep it disabled.',
+  firstStep: 'Fix the cause, then press Start in the watchdog’s web UI, or set its HA state to disabled, then started.',
   forMs: MINUTE,
   keepFiringMs: 0,
   summary: (subjectName) => `HA has given up on ${subjectName}`,
@@ -56,12 +54,7 @@ const haErrorAlert: CheckAlert = {
       .map(({ sid, node }) => {
         const subject = haServiceIdToGuestId(sid)
         const guest = findGuestById(context.model, subject)
-        const hint =
-          guest === undefined
-            ? ''
-            : quoteHaStartError(guest, context) +
-              explainStillDown(guest, context) +
-              describeLocalDisk(context.model, guest)
+        const hint = guest === undefined ? '' : quoteHaStartError(guest, context) + explainHaError(guest, context)
         return {
           subject,
           series: [{ service: sid, node }],

@@ -52,14 +52,14 @@ export function isAwaitingHaRepair(alert: 'PveHaError' | 'PveGuestDown', id: str
 export function explainStillDown(guest: GuestModel, context: ClusterContext): string {
   if (context.boots[guest.node]?.gate === 'closed' && awaitsGatedStart(guest, context))
     return ` It is waiting for the boot gate of ${guest.node}.`
-  const error = context.evidence.guestRuns?.[guest.id]?.stop?.failure?.error
   const outlook = findOutlook(guest, context)
-  const sentences = [
-    error && `Its start failed with "${stripFinalPeriod(error)}".`,
-    outlook && OUTLOOK_SENTENCES[outlook.kind],
-    outlook?.reason,
-  ]
-  return sentences.map((sentence) => (sentence ? ` ${sentence}` : '')).join('')
+  const sentences = [outlook && OUTLOOK_SENTENCES[outlook.kind], outlook?.reason]
+  return quoteStartError(guest, context) + sentences.map((sentence) => (sentence ? ` ${sentence}` : '')).join('')
+}
+
+export function quoteStartError(guest: GuestModel, context: ClusterContext): string {
+  const error = context.evidence.guestRuns?.[guest.id]?.stop?.failure?.error
+  return error ? ` Its start failed with "${stripFinalPeriod(error)}".` : ''
 }
 
 /** Replaces the advice to start a guest if a start has already failed, and the watchdog will not try again. */
