@@ -97,7 +97,7 @@ function saveProblem(rows: AlertRows, past: PastFailure): void {
     cause: host === undefined ? cause : { ...cause, id: `host/${host}`, kind: 'host', host, hosts: [host] },
     members: [{ id: incident.id, role: 'cause' }],
     guests: guests.map((guest) => toGuestKey(cluster, guest)),
-    ending: { ...ending, guests: returned, isClean: true },
+    ending: { ...ending, overMs: ending.atMs, guests: returned, isClean: true },
     channels: {},
   })
 }

@@ -10,7 +10,7 @@ test.each([
   const refusals = [guard, 'peers-see-it'].map((code) => ({ code, sentence: '' }))
   const liveHosts = { pve2: { ...hostNow('pve2', 'wedged', 0), wedgedRounds: 3, refusals } }
   expect(describeRemedy({ ...healthySiteState(), liveHosts }, 'pve2', [guard])).toMatch(
-    new RegExp(`systemctl start pveproxy. If you cannot log in.*${reset}$`),
+    new RegExp(`systemctl start pveproxy. If you cannot, .*${reset}$`),
   )
 })
 

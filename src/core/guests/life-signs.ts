@@ -3,6 +3,7 @@ import { indexGuestsById } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes, STATUS_LAG_S } from '../cluster/node-times.ts'
 import type { Application, GuestApplications } from '../state/features/applications.ts'
+import { type GuestRepair, getLostS } from '../state/features/guest-repairs.ts'
 import {
   type GuestRecord,
   LIFE_SIGNS,
@@ -45,6 +46,17 @@ export function findSignWait({ signs }: GuestRecord, run: GuestRun | undefined):
   const sinceS = signs.resetS ?? (failedS > signs.atS ? failedS : undefined)
   const { kinds, pausedS, countedFromS } = signs
   return sinceS === undefined ? undefined : { sinceS, kinds, pausedS, countedFromS }
+}
+
+/** Reports whether a guest that has signs of life has shown none since this time. */
+export function isSilentSince({ guestRecords }: State, key: string, sinceS: number): boolean {
+  const { signs } = guestRecords[key] ?? {}
+  return signs !== undefined && isWorthAwaiting(signs.kinds) && signs.atS < sinceS
+}
+
+/** Reports whether a guest that the watchdog has started is not back yet, because it owes a sign of life. */
+export function isSignAwaited(state: State, repair: GuestRepair): boolean {
+  return isSilentSince(state, `${repair.cluster}/${repair.guest}`, getLostS(repair))
 }
 
 /** Pauses a wait while none of the signs is being probed, and resumes it afterwards. */

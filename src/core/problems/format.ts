@@ -102,16 +102,3 @@ export function mergeGuestDescriptions(alerts: readonly ProblemAlert[]): readonl
 export function listGuestTitles(alerts: readonly Pick<ProblemAlert, 'guestTitle'>[]): readonly string[] {
   return [...new Set(alerts.flatMap(({ guestTitle }) => guestTitle ?? []))]
 }
-
-/** Returns the guests that a text names, such as `web1 (100)`. */
-export function findGuestNames(text: string): readonly string[] {
-  return text.match(/\S+ \(\d+\)/g) ?? []
-}
-
-/** If many sentences differ only in their guest, keeps the first and counts the others. */
-export function foldGuestSentences(sentences: readonly string[]): readonly string[] {
-  const groups = Map.groupBy(new Set(sentences), (sentence) => sentence.replace(findGuestNames(sentence)[0] ?? '', ''))
-  return [...groups.values()].flatMap((group) =>
-    group.length > MAX_NAMES ? `${group[0]} (likewise ${group.length - 1} more guests)` : group,
-  )
-}

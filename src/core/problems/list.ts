@@ -8,7 +8,7 @@ import { alertToCause, assignAlertToCause, listCauses } from './grouping/causes.
 import { followDowntime } from './grouping/downtime.ts'
 import { combineOutage, isSameProblem } from './grouping/outages.ts'
 import { toSituation } from './grouping/situation.ts'
-import { type Cause, listParts, type ProblemContext, type ProblemMember } from './grouping/types.ts'
+import { type Cause, getBeginMs, listParts, type ProblemContext, type ProblemMember } from './grouping/types.ts'
 import { listRingReasons } from './loudness/rings.ts'
 import type { Problem } from './types.ts'
 import { toProblem } from './wording/problem.ts'
@@ -52,7 +52,11 @@ export function listProblems(
     const downtime = downMs === undefined ? undefined : followDowntime(site, before, downMs)
     const situation = toSituation({ cause, downtime }, members, site.down.records, site.now.wallMs)
     const allMembers = [...members, ...listParts(cause).flatMap(({ id }) => noticesByCause.get(id) ?? [])]
-    return { ...toProblem(situation), hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0 }
+    return {
+      ...toProblem(situation),
+      sinceMs: Math.min(getBeginMs(cause), site.sinceMsByCause?.[cause.id] ?? cause.sinceMs),
+      hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0,
+    }
   })
   return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
 }

@@ -6,6 +6,7 @@ import {
   formatShortList,
   formatTruncatedList,
 } from '../format.ts'
+import { isSilentSince } from '../guests/life-signs.ts'
 import { findCondition, findPresence } from '../power/presence/presence.ts'
 import { isIdle } from '../queries/plan-progress.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
@@ -22,6 +23,7 @@ import { recordOwnReturn } from './own-return.ts'
 const MAX_KEPT_OUTAGES = 50
 const WATT_MS_PER_WH = HOUR_MS
 export const ALL_CLEAR = 'Everything that was running before is running again.'
+const ALL_STARTED = 'Every host and guest has been started again, but not all guests have shown a sign of life yet.'
 
 /** Marks the power failure as over and reports a summary. Its record is kept, and the oldest records are pruned. */
 export function endOutage(edit: OutageEditor): void {
@@ -40,10 +42,20 @@ export function endOutage(edit: OutageEditor): void {
     }
   }
   recordOwnReturn(edit, isFullyRestored(edit.outage))
-  const sentence = summarizeOutage(edit.outage)
+  const sentence = summarizeOutage(edit.outage, isAnySignAwaited(edit))
   edit.report('power-outage-over', sentence, isFullyRestored(edit.outage) ? { severity: 'info' } : {})
   endLeases(edit.draft)
   for (const id of outageIdsToPrune(edit.state)) edit.draft.put('powerOutages', id, undefined)
+}
+
+/** The plan ends once the guests run, and does not wait for their signs of life. */
+function isAnySignAwaited({ state, outage, now }: OutageEditor): boolean {
+  const mainsBackS = (outage.mainsBackAt ?? now).wallMs / 1000
+  return Object.entries(outage.guests).some(([key, { stopAskedAt, host = '' }]) => {
+    const { shutdownAt, offAt, onAt } = outage.hosts[host] ?? {}
+    const wasDown = (stopAskedAt ?? shutdownAt ?? offAt ?? onAt) !== undefined
+    return wasDown && isSilentSince(state, key, mainsBackS)
+  })
 }
 
 /**
@@ -113,7 +125,7 @@ export function batteryEnergyWh({ units }: PowerOutage): number | undefined {
 }
 
 /** Summarizes a power failure: its duration, the energy used, when each host went down, and what did not come back. */
-export function summarizeOutage(outage: PowerOutage): string {
+export function summarizeOutage(outage: PowerOutage, isSignAwaited = false): string {
   const { startedAt, mainsBackAt, units, hosts } = outage
   const upsSummaries = Object.values(units).map((usage) => {
     const { unit, onBatteryMs, earlierMs = 0, unwatchedMs = 0, lowestChargePercent } = usage
@@ -142,7 +154,7 @@ export function summarizeOutage(outage: PowerOutage): string {
     ...(upsSummaries.length === 0 ? [] : [`UPS ${formatList(upsSummaries)}.`]),
     ...(wh === undefined ? [] : [`Battery energy used: ${wh < 10 ? wh.toFixed(1) : Math.round(wh)} Wh.`]),
     ...(hostSummaries.length === 0 ? [] : [`${hostSummaries.join('; ')}.${describeSparedHosts(outage)}`]),
-    ...describeRestoration(outage, hostSummaries.length > 0, formatList),
+    ...describeRestoration(outage, hostSummaries.length > 0, formatList, isSignAwaited ? ALL_STARTED : ALL_CLEAR),
   ].join(' ')
 }
 
@@ -165,7 +177,7 @@ export function summarizeOutageBriefly(outage: PowerOutage): string {
     ...(charges.length === 0 ? [] : [`The lowest battery charge was ${Math.round(Math.min(...charges))} %.`]),
     ...(stopped.length === 0 ? [] : [`The watchdog shut down ${formatTruncatedList(stopped)}.`]),
     ...(lost.length === 0 ? [] : [`${formatShortList(lost)} went down.`]),
-    ...describeRestoration(outage, hosts.length > 0, formatShortList),
+    ...describeRestoration(outage, hosts.length > 0, formatShortList, ALL_CLEAR),
   ].join(' ')
 }
 
@@ -191,6 +203,7 @@ function describeRestoration(
   outage: PowerOutage,
   wasAnyHostDown: boolean,
   formatNames: (names: readonly string[]) => string,
+  allClear: string,
 ): string[] {
   const missing = listUnrestoredResources(outage)
   const unseen = Object.values(outage.hosts).flatMap((host) => (host.unseen && !isIdle(host) ? host.host : []))
@@ -201,6 +214,6 @@ function describeRestoration(
       `The watchdog did not see ${formatList(unseen)} running, and has not started ${unseen.length === 1 ? 'it' : 'them'}.`,
     )
   if (missing.length > 0) sentences.push(`Not restored: ${formatNames(missing)}.`)
-  else if (unseen.length === 0) sentences.push(ALL_CLEAR)
+  else if (unseen.length === 0) sentences.push(allClear)
   return sentences
 }

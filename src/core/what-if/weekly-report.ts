@@ -349,7 +349,7 @@ function describeEvents(events: WeeklyReportInput['events']): string {
   const otherClauses = events.flatMap(({ code, severity, host, at, day, facts }, index) => {
     if (code === 'ups-on-battery' || code === 'trouble-observed') return []
     if (code === 'guest-started')
-      return SECONDARY_LOSSES.includes(facts?.loss) ? [] : `a failed guest was brought back on ${day}`
+      return SECONDARY_LOSSES.includes(facts?.loss) ? [] : `a failed guest was started on ${day}`
     if (code === 'guest-restarting') return `a guest with a dead application was restarted on ${day}`
     if (code === 'guest-restart-failed') return `a guest’s restart failed or did not help on ${day}`
     if (code === 'guest-recovering' || code === 'guest-watchdog-expired') return `a hung VM was reset on ${day}`

@@ -55,7 +55,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
   const starts = [...history.causes.map(getFirstMs), ...alerts.map((a) => a.startsMs)]
   const [fromMs, toMs] = [
     Math.min(...starts) - SLACK_MS,
-    Math.max(state.ended ?? site.now.wallMs, ...starts) + SLACK_MS,
+    Math.max(record?.ending?.atMs ?? state.ended ?? site.now.wallMs, ...starts) + SLACK_MS,
   ]
   const stored = await daemon.events({ sinceWallMs: fromMs, untilWallMs: toMs, limit: MAX_SEARCHED_EVENTS })
   // These events repeat alerts, and the problem's own alerts are listed anyway.
@@ -100,12 +100,14 @@ function describeState(
   if (ending !== undefined) {
     const lines = [
       ...ending.lines,
-      ...(ending.stillOpen ?? []).map((sentence) => `At that time: ${sentence}.`),
+      ...[...(ending.calledDown?.sentences ?? []), ...(ending.stillOpen ?? [])].map(
+        (sentence) => `At that time: ${sentence}.`,
+      ),
       ...alerts
         .filter((alert) => alert.status === 'firing' && alert.name !== 'PveNodeRebooted')
         .map(({ summary }) => `Still open: ${summary}.`),
     ]
-    return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.atMs }
+    return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.overMs }
   }
   const { title, detail, severity } = cause
   const loaded = members.flatMap(({ id, role }) => alerts.flatMap((alert) => (alert.id === id ? { alert, role } : [])))

@@ -113,9 +113,9 @@ test('a tagged guest and one that fails to start are reported with their reasons
   Object.assign(findGuest(site, 'postgres'), MISSING_DEVICE)
   site.act(CRASH)
   await wait(17)
-  expect(posts()).toContainEqual(expect.stringContaining('has brought back wiki (102).'))
+  expect(findGuest(site, 'wiki').running).toBe(true)
   expect(posts()).toContainEqual(expect.stringMatching(/minecraft \(103\) is still down.*tag no-recover/s))
-  expect(posts()).toContainEqual(expect.stringMatching(/did not start postgres.*PCI device/))
+  expect(posts()).toContainEqual(expect.stringMatching(/postgres.*did not start when pve1 booted.*PCI device/))
   expect(await listButtons()).toEqual(['minecraft (103)', 'postgres (101)'])
 })
 

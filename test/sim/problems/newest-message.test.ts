@@ -156,8 +156,10 @@ test('each critical message about a guest that HA has given up says what to do, 
   site.act({ kind: 'hang', host: 'pve3' })
   await wait(8)
   const texts = audience.arrivals.flatMap(({ text }) => (/CRITICAL HA has given up/.test(text) ? text : []))
-  expect(texts).toContainEqual(expect.stringContaining('some of its consequences remain'))
-  expect(texts.filter((text) => /to be resolved/.test(text) || !/must be moved|newer message/.test(text))).toEqual([])
+  expect(texts).toContainEqual(expect.stringContaining('pve3 had stopped responding'))
+  expect(texts.filter((text) => /to be resolved/.test(text) || !/on its former node|newer message/.test(text))).toEqual(
+    [],
+  )
 })
 
 test('hosts that are being woken after a blackout are not reported as a network failure', async () => {
@@ -177,7 +179,11 @@ test('each unexpected reboot is one post, and the third of a day rings and stays
     await wait(4)
   }
   const back = expect.stringContaining('RESOLVED pve1 is back after rebooting unexpectedly')
-  expect(texts(/pve1 rebooted/)).toEqual([back, back, expect.stringMatching(/CRITICAL.*failure number 3/s)])
+  expect(texts(/pve1 rebooted|CRITICAL pve1 has rebooted/)).toEqual([
+    back,
+    back,
+    expect.stringMatching(/CRITICAL.*failure number 3/s),
+  ])
 })
 
 test('a lone node that stays dead is one problem, and is not called partially monitored', async () => {

@@ -1,7 +1,8 @@
 import { describeStop } from '../../cluster/guest-stops.ts'
 import type { EventCode } from '../../codes.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
-import type { GuestRepair } from '../../state/features/guest-repairs.ts'
+import { isSignAwaited } from '../../guests/life-signs.ts'
+import { type GuestRepair, getLostS } from '../../state/features/guest-repairs.ts'
 import { findEventHost } from '../../state/node-hosts.ts'
 import type { State } from '../../state/types.ts'
 import { MINUTE_S } from '../../time.ts'
@@ -33,11 +34,7 @@ export function findRepairNotices({ draft, state, previousState }: AlertContext)
   const repaired = (isLate ? [latest] : related).filter(({ startedAt }) => startedAt !== undefined)
   if (related.some(isAwaitingTurn) || repaired.every((repair) => hasFiringAlert(state, repair))) return []
   const subject = findEventHost(state, latest.cluster, latest.node) ?? latest.node
-  return [{ subject, message: describeRepairs(repaired) }]
-}
-
-function getLostS({ loss, history }: GuestRepair): number {
-  return loss?.atS ?? history.at(-1)?.lostS ?? 0
+  return [{ subject, message: describeRepairs(state, repaired) }]
 }
 
 function isAwaitingTurn(repair: GuestRepair | undefined): boolean {
@@ -53,7 +50,7 @@ function hasFiringAlert({ alerts }: State, { cluster, guest }: GuestRepair): boo
   return GUEST_ALERTS.some((name) => alerts[`${name}/${cluster}/${guest}`]?.state === 'firing')
 }
 
-function describeRepairs(repairs: readonly GuestRepair[]): string {
+function describeRepairs(state: State, repairs: readonly GuestRepair[]): string {
   const byStop = Map.groupBy(repairs, ({ history }) => {
     const last = history.at(-1)
     return last === undefined ? 'was down' : describeStop(last, last.node)
@@ -62,5 +59,6 @@ function describeRepairs(repairs: readonly GuestRepair[]): string {
     const [pronoun, clause] = group.length === 1 ? ['It', stop] : ['They', stop.replace(/^was /, 'were ')]
     return `${byStop.size === 1 ? pronoun : `${group.length} of them`} ${clause}.`
   })
-  return [`The watchdog has brought back ${formatShortList(repairs.map(formatGuestName))}.`, ...sentences].join(' ')
+  const verb = repairs.some((repair) => isSignAwaited(state, repair)) ? 'started' : 'brought back'
+  return [`The watchdog has ${verb} ${formatShortList(repairs.map(formatGuestName))}.`, ...sentences].join(' ')
 }

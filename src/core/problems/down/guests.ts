@@ -1,22 +1,28 @@
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { isSilentWhenAsked, isWaitPaused, measurePausesMs } from '../../checks/guests/guest-stuck.ts'
+import { awaitsSignOfLife, isSilentWhenAsked, isWaitPaused, measurePausesMs } from '../../checks/guests/guest-stuck.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { type GuestStop, isLoss } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
-import { findCondition } from '../../power/presence/presence.ts'
 import { isGuestPending } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { nodeToHostName } from '../../state/node-hosts.ts'
 import { guestKey } from '../../ups/guests/progress.ts'
 import type { ProblemAlert, Site } from '../types.ts'
 import { assessGuest, reportsStoppedGuest } from './guest-alerts.ts'
-import { isBeingWorkedOn } from './hosts.ts'
+import { isBeingWorkedOn, isNodeDead } from './hosts.ts'
 import { findCheckContext, listAlertGuests } from './site.ts'
 import type { DownIndex, DownRecord, Observation } from './types.ts'
 
 // This file finds the guests that are down.
+
+/**
+ * - `down`: the guest is stopped, or its node is dead.
+ * - `awaited`: it has been started, but has not shown a sign of life yet.
+ * - `unknown`: its status cannot be read, or does not show that it works.
+ */
+export type GuestCondition = 'back' | 'down' | 'awaited' | 'unknown'
 
 type Evidence = {
   readonly site: Site
@@ -45,6 +51,9 @@ export function observeGuests(
       return [...known.values()].filter(({ key }) => key.startsWith(toGuestRecordKey(cluster, '')))
     return guests.flatMap((guest) => {
       const key = toGuestRecordKey(cluster, guest.id)
+      const condition = findGuestCondition(site, guest, context, known.has(key))
+      // Only the instance that asks a guest for its signs may raise an alarm about their absence.
+      if (condition === 'back' || (condition === 'awaited' && !isSilentWhenAsked(guest, context))) return []
       const host = nodeToHostName(site.state, cluster, guest.node)
       const evidence = {
         site,
@@ -53,7 +62,7 @@ export function observeGuests(
         known: known.get(key),
         reports: reports.get(key) ?? [],
       }
-      return isBack(guest, evidence) ? [] : (observeGuest(guest, key, host, evidence) ?? [])
+      return observeGuest(guest, key, host, evidence) ?? []
     })
   })
 }
@@ -70,12 +79,29 @@ function indexReports(site: Site, alerts: readonly ProblemAlert[]): ReadonlyMap<
 }
 
 /** Proxmox lists the guests of a dead node as running for a while, and again just after its boot. */
-function isBack(guest: GuestModel, { site, context, downHost, known }: Evidence): boolean {
+function findGuestCondition(
+  site: Site,
+  guest: GuestModel,
+  context: ClusterContext,
+  hasRecord: boolean,
+): GuestCondition {
   const { model, evidence } = context
-  if (guest.running === undefined) return isWatchdogGuest(getDependencies(site.state), model.cluster, guest.id)
-  if (!guest.running || guest.frozen === 'io-error' || isSilentWhenAsked(guest, context)) return false
-  if (downHost?.host !== undefined && findCondition(site.state, downHost.host) === 'down') return false
-  return known === undefined || evidence.guestRuns?.[guest.id]?.upMs !== undefined
+  if (guest.running === undefined && isWatchdogGuest(getDependencies(site.state), model.cluster, guest.id))
+    return 'back'
+  if (guest.running === false || isNodeDead(site, model, guest.node)) return 'down'
+  if (guest.running === undefined || guest.frozen === 'io-error') return 'unknown'
+  if (hasRecord && evidence.guestRuns?.[guest.id]?.upMs === undefined) return 'unknown'
+  return awaitsSignOfLife(guest, context) ? 'awaited' : 'back'
+}
+
+/**
+ * A guest with a record is missing. One without a record is not thereby back: it may be unread, or may have stayed off
+ * after planned work. If it was shut down with its node, it is missing only if it should have started at boot.
+ */
+export function assessReturn(site: Site, guest: GuestModel, context: ClusterContext, hasRecord: boolean) {
+  const condition = findGuestCondition(site, guest, context, hasRecord)
+  const isLeftOff = context.evidence.guestRuns?.[guest.id]?.stop?.cause === 'node-stop' && shouldRun(guest) === false
+  return { condition, isMissing: condition !== 'back' && (hasRecord || !isLeftOff) }
 }
 
 function observeGuest(guest: GuestModel, key: string, host: string, evidence: Evidence): Observation | undefined {

@@ -29,6 +29,10 @@ export function isRepeated(downtime: Downtime | undefined, sinceMs: number): boo
   return failuresMs.length >= REPEATED_FAILURE_COUNT && endedMs >= sinceMs
 }
 
+export function countFailuresSince(downtime: Downtime | undefined, sinceMs: number): number {
+  return downtime?.failuresMs.filter((ms) => ms >= sinceMs).length ?? 0
+}
+
 /** Returns the time of a problem's latest failure. A power failure is one failure, whatever it stops and starts. */
 export function getFailureMs({ cause, downtime }: { readonly cause: Cause; readonly downtime?: Downtime }): number {
   return (cause.kind === 'power' ? undefined : downtime?.failuresMs.at(-1)) ?? cause.sinceMs

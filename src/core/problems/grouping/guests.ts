@@ -1,19 +1,19 @@
 import { compareSeverity } from '../../alert-catalog/severity.ts'
 import { buildFailoverFacts } from '../../checks/cluster/failover-readings.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { awaitsSignOfLife, hasHadTimeToBoot, isSilentWhenAsked, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
+import { hasHadTimeToBoot, isSilentWhenAsked, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
 import { awaitsGatedStart, findOutlook, isLeftDown } from '../../checks/guests/losses.ts'
-import { isSurelyRunning, recallGuest, wasRunningOn } from '../../cluster/guest-runs.ts'
+import { recallGuest, wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
 import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import { type Failover, isUnrecoverable, predictFailover } from '../../placement/failover.ts'
 import { buildFailoverContext } from '../../placement/failover-context.ts'
-import { findCondition, findPresence } from '../../power/presence/presence.ts'
+import { findPresence } from '../../power/presence/presence.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
+import { assessReturn, type GuestCondition, toGuestRecordKey } from '../down/guests.ts'
 import { findCheckContext, hostToNodeName } from '../down/site.ts'
 import { formatNameList } from '../format.ts'
 import type { Consequence } from '../types.ts'
@@ -27,7 +27,9 @@ export type GuestFate = {
   readonly guest: GuestModel
   /** The form in which a problem's record lists the guest, such as `main/qemu/100`. */
   readonly key: string
-  readonly state: 'running' | 'down' | 'unknown'
+  readonly condition: GuestCondition
+  readonly isMissing: boolean
+  readonly hasRecord: boolean
   readonly isMoved: boolean
   /** When the guest was first seen running again. */
   readonly upMs?: number
@@ -41,6 +43,7 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
   // Nothing is known to have happened to the guests of a host whose state is unknown.
   if (id === 'unknown') return []
   const known = new Set(site.previousGuestsByCause?.[id])
+  const downKeys = new Set(site.down?.records.map(({ key }) => key))
   const policies = getPolicyIndex(site.state.policy)
   return site.clusters.flatMap(({ cluster }) => {
     const members = hosts.filter((host) => (outage.cluster ?? policies.host(host)?.cluster) === cluster)
@@ -49,17 +52,6 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
     if (context === undefined) return []
     const { model, evidence } = context
     const runs = evidence.guestRuns
-    // A node that is only offline may be cut off from the others, and one that only fails its probes may be cut off
-    // from the watchdog. Both still run their guests.
-    const isDead = (node: string) => {
-      const host = hostsByNode.get(node) ?? ''
-      const { failures = 0 } = site.state.liveHosts[host] ?? {}
-      if (findPresence(site.state, host)?.evidence === 'runs-watchdog') return false
-      return (
-        findCondition(site.state, host) === 'down' ||
-        (failures > 0 && model.nodes.some(({ name, online }) => name === node && online === false))
-      )
-    }
     const hasAnnouncedStop = (node: string) => findPresence(site.state, hostsByNode.get(node) ?? '')?.stop !== undefined
     return model.guests.flatMap((guest): GuestFate[] => {
       const [key, run, isMoved] = [`${cluster}/${guest.id}`, runs?.[guest.id], !hostsByNode.has(guest.node)]
@@ -73,14 +65,11 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
         isManagedByHa(guest) || (run?.stop?.cause === 'person' && (!outage.planned || id === 'power'))
       const isUnwanted = guest.template || (isDeliberate && shouldRun(guest) === false)
       if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
-      const isDown = guest.running === false || isDead(guest.node)
-      const isRunning =
-        guest.running === undefined
-          ? isWatchdogGuest(getDependencies(site.state), cluster, guest.id)
-          : isSurelyRunning(guest, runs, context.now.wallMs)
-      const state = isDown ? 'down' : isRunning && !awaitsSignOfLife(guest, context) ? 'running' : 'unknown'
-      const outlook = isDown ? predictReturn(guest, context, outage, hasAnnouncedStop) : undefined
-      return [{ guest: recallGuest(guest, run), key, state, outlook, context, isMoved, upMs: run?.upMs }]
+      const hasRecord = downKeys.has(toGuestRecordKey(cluster, guest.id))
+      const { condition, isMissing } = assessReturn(site, guest, context, hasRecord)
+      const outlook = condition === 'down' ? predictReturn(guest, context, outage, hasAnnouncedStop) : undefined
+      const recalled = recallGuest(guest, run)
+      return [{ guest: recalled, key, condition, isMissing, hasRecord, outlook, context, isMoved, upMs: run?.upMs }]
     })
   })
 }
@@ -106,25 +95,19 @@ function predictReturn(
     : outlook
 }
 
-/** A guest that was shut down with its node is missing only if it should have started at boot. */
-export function isMissing({ guest, state, context }: GuestFate): boolean {
-  const cause = context.evidence.guestRuns?.[guest.id]?.stop?.cause
-  const isLeftOff = cause === 'node-stop' && shouldRun(guest) === false
-  return (state === 'down' || guest.running !== true || awaitsSignOfLife(guest, context)) && !isLeftOff
-}
-
 /** Describes the guests that have not come back with their hosts, although the owner wants them to. */
 export function describeMissingGuests(site: ProblemContext, outage: Outage) {
   const isWanted = ({ guest, context }: GuestFate) =>
     !isSilenced(guest) && context.evidence.guestRuns?.[guest.id]?.stop?.cause !== 'person'
-  const missing = listGuestFates(site, outage).filter((fate) => isMissing(fate) && isWanted(fate))
+  const missing = listGuestFates(site, outage).filter((fate) => fate.isMissing && isWanted(fate))
   return { effects: describeGuestFates(missing), isWaiting: missing.some(isAwaited) }
 }
 
 /** Reports whether the problem of its host must follow a missing guest. One that nothing will start is left to its alert. */
 function isAwaited({ guest, context, outlook }: GuestFate): boolean {
   if (outlook?.kind === 'expected' || awaitsGatedStart(guest, context)) return true
-  const alerts = [...context.open('PveGuestDown'), ...context.open('PveHaError'), ...context.open('PveGuestStuck')]
+  const names = ['PveGuestDown', 'PveHaError', 'PveGuestStuck', 'PveGuestFrozen'] as const
+  const alerts = names.flatMap((name) => context.open(name))
   return !isLeftDown(guest, context) && !alerts.some(({ subject, firing }) => subject === guest.id && firing)
 }
 
@@ -147,15 +130,16 @@ export function describeGuestFates(fates: readonly GuestFate[]): readonly CauseE
   const groups = [...Map.groupBy(lines, ({ texts }) => texts[0]).values()].map((group): CauseEffect => {
     const { severity, texts } = group[0] as (typeof lines)[number]
     const names = group.map(({ fate }) => formatGuestName(fate.guest))
-    const downGuests = group.flatMap(({ fate }) => (fate.state === 'down' ? fate.guest.id : []))
+    const downGuests = group.flatMap(({ fate }) => (fate.condition === 'down' ? fate.guest.id : []))
     const text = (names.length > 1 ? texts.at(-1) : texts[0]) ?? ''
-    return { severity, sentence: text.replace('#', () => formatNameList(names)), downGuests }
+    const guests = group.map(({ fate }) => fate.guest.id)
+    return { severity, sentence: text.replace('#', () => formatNameList(names)), guests, downGuests }
   })
   return groups.toSorted((a, b) => compareSeverity(b, a))
 }
 
-function isLeftToHa({ guest, state, isMoved }: GuestFate): boolean {
-  return state === 'down' && !isMoved && guest.running !== false && isManagedByHa(guest)
+function isLeftToHa({ guest, condition, isMoved }: GuestFate): boolean {
+  return condition === 'down' && !isMoved && guest.running !== false && isManagedByHa(guest)
 }
 
 /** A severity, the text for one guest, and the text for several if that differs. `#` stands for the names. */
@@ -189,7 +173,7 @@ function describeBoot({ guest, context }: GuestFate): Wording {
 }
 
 function describeFate(fate: GuestFate, failover?: Failover): Wording | undefined {
-  const { guest, state, isMoved, context } = fate
+  const { guest, condition, isMoved, context } = fate
   const down = (severity: Wording[0], one = '', many = one): Wording => [
     severity,
     `# is down${one}`,
@@ -202,11 +186,11 @@ function describeFate(fate: GuestFate, failover?: Failover): Wording | undefined
       `, and HA ${verb} them${/\bits?\b/.test(reason) ? '. For each,' : ':'} ${reason}`,
     )
   const isHa = isManagedByHa(guest)
-  if (state === 'running') return isMoved && isHa ? ['info', 'HA moved #'] : undefined
-  if (state === 'unknown' && awaitsSignOfLife(guest, context)) return describeBoot(fate)
+  if (condition === 'back') return isMoved && isHa ? ['info', 'HA moved #'] : undefined
+  if (condition === 'awaited') return describeBoot(fate)
   if (guest.ha?.state === 'error') return down('critical', ': HA has given up on it', ': HA has given up on them')
   if (isMoved && isHa && guest.running !== undefined) return ['warning', `HA is trying to start # on ${guest.node}`]
-  if (state === 'unknown') return guest.running === true ? undefined : ['warning', '# may be down']
+  if (condition === 'unknown') return guest.running === true ? undefined : ['warning', '# may be down']
   if (!isHa && guest.onboot === false) return down('critical', ...describeOutlook(fate))
   if (!isLeftToHa(fate)) return down('critical')
   const { trusted, ha, viewComparison } = context.model

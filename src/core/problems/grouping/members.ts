@@ -59,3 +59,18 @@ export function isLeftBehind(member: ProblemMember, { hasEnded, hosts }: Cause):
 export function isAboutDelivery({ alert: { name } }: Pick<ProblemMember, 'alert'>): boolean {
   return name === 'WatchdogUplinkDown' || name === 'WatchdogChannelFailing'
 }
+
+const RESTATEMENTS: readonly unknown[] = [
+  'PveNodeOffline',
+  'PveViewStale',
+  'PveViewsDisagree',
+  'PveMarginZero',
+  'PveVotesMissing',
+  'PveHaFence',
+]
+
+/** Reports whether an alert only says again that a node is away, or shows the extent of its cause. */
+export function isRestatement({ alert: { name, labels } }: ProblemMember, members: readonly ProblemMember[]): boolean {
+  if (RESTATEMENTS.includes(name) || findCorrelationRule(name)?.isSymptom) return true
+  return labels.service === 'pveproxy' && members.some(({ alert }) => alert.name === 'ProxmoxHostWedged')
+}

@@ -55,6 +55,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
   const spell = nameSpell(outage)
   const impact = {
     spell,
+    silence: describeSilence(site, outage, silence),
     hosts: [...new Set([...leasedHosts, ...(hostsShutDownByPlan(state) ?? []), ...recoveredHosts])],
     clusters: [...new Set(affectedHosts.flatMap((host) => outage.hosts[host]?.cluster ?? []))],
     effects: describeOutageEffects(site, outage, leasedHosts),
@@ -76,7 +77,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       severity: 'info',
       title: isPresumed ? 'Mains power is assumed to be back' : 'Mains power is back',
       lateTitle: describeLateReturn(site, outage),
-      detail: describeSilence(site, outage, silence) ?? describeRecharge(site, outage),
+      detail: impact.silence ?? describeRecharge(site, outage),
       ...(silence?.ownStop && adviseOnReturn(site, outage, { silence })),
       improvedMs: outage.mainsBackAt.wallMs,
       ...describeRestartProgress(site, outage),
@@ -93,7 +94,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
     planned: false,
     severity: 'critical',
     title,
-    detail: [common.detail, describeSilence(site, outage, silence)].filter(Boolean).join(' ') || undefined,
+    detail: [common.detail, impact.silence].filter(Boolean).join(' ') || undefined,
     isHandled: listStagedHosts(state).length > 0,
     mayFallSilent: isRouterStaged(state) || outage.urgent !== undefined || silence !== undefined,
     ...adviseOnReturn(site, outage, { silence, affectedHosts, isStageNear: isStageNear(site, outage) }),

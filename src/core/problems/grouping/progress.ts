@@ -1,7 +1,9 @@
 import { isAlive } from '../../power/presence/presence.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
+import { activePowerOutage } from '../../queries/supply.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { findGuestsDownMs, reportsStoppedGuest } from '../down/guest-alerts.ts'
+import type { DownRecord } from '../down/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { assignAlertToCause, type CauseAssignment, findCause } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
@@ -10,6 +12,7 @@ import { describeMissingGuests, listGuestFates } from './guests.ts'
 import { isOngoing } from './members.ts'
 import { combineOutage, isSameProblem } from './outages.ts'
 import type { ProblemRecord } from './record.ts'
+import { toSituation } from './situation.ts'
 import { asOutage, type Cause, type Downtime, isOutage, type ProblemContext, type ProblemMember } from './types.ts'
 
 // The causes are derived anew from each state. This file follows a stored problem from one state to the next.
@@ -112,11 +115,29 @@ export function followProblem(
   const [first] = parts
   const next = first === undefined ? clearCause(site, record, members) : renewCause(site, record, members, first, parts)
   const downMs = next.cause.downMs ?? findGuestsDownMs(members.filter(isOngoing).map(({ alert }) => alert))
+  const { down } = toSituation(next, members, site.down?.records ?? [], site.now.wallMs)
+  const guests = [...listGuestFates(site, next.cause).map(({ key }) => key), ...listPlanGuests(site, next.cause)]
   return {
     ...next,
-    guests: [...new Set([...record.guests, ...listGuestFates(site, next.cause).map(({ key }) => key)])],
+    guests: [...new Set([...record.guests, ...guests])],
     downtime: followDowntime(site, countQuickFailure(site, record, members), downMs),
+    downEndsMs: followDownEnds(site, record, down),
   }
+}
+
+/** A power failure also takes down guests whose hosts the plan leaves alone, because they stay up or because of dry-run. */
+function listPlanGuests({ state }: ProblemContext, { kind }: Cause): readonly string[] {
+  const { guests = {} } = (kind === 'power' && activePowerOutage(state)) || {}
+  return Object.entries(guests).flatMap(([key, { isUnwanted }]) => (isUnwanted ? [] : key))
+}
+
+/** A record is followed to its end, even if its alert has joined another problem. */
+function followDownEnds(site: ProblemContext, { downEndsMs }: ProblemRecord, down: readonly DownRecord[]) {
+  const lasting = new Set(site.down?.records.map(({ key }) => key))
+  const next = { ...downEndsMs }
+  for (const [key, endMs] of Object.entries(next)) if (endMs === null && !lasting.has(key)) next[key] = site.now.wallMs
+  for (const { key } of down) next[key] = null
+  return next
 }
 
 /** HA can restart a guest so quickly that it is never seen down. */

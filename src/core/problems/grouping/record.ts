@@ -1,7 +1,7 @@
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import { isRecord } from '../../json.ts'
 import { getFailureMs } from './downtime.ts'
-import type { AlertRole, Cause, CauseBase, Downtime } from './types.ts'
+import { type AlertRole, type Cause, type CauseBase, type Downtime, getBeginMs } from './types.ts'
 
 /** The stored state of one occurrence of a problem. It allows notifications to continue after a restart. */
 export type ProblemRecord = {
@@ -21,6 +21,8 @@ export type ProblemRecord = {
    */
   readonly goneMs?: number
   readonly downtime?: Downtime
+  /** When the down record of each thing that the problem has taken down ended, by its key. It is null until then. */
+  readonly downEndsMs?: Readonly<Record<string, number | null>>
   /** The reasons for which a ring has been sent along each receiver's chain. Undefined until there is a reason. */
   readonly calls?: readonly { readonly receiver: string; readonly reason: RingReason }[]
   /** The keys of the records that this one has absorbed. Queued messages may still refer to them. */
@@ -46,14 +48,21 @@ export type RingReason =
 
 /** The summary of a problem that has ended. */
 export type ResolutionSummary = {
+  /** When the last of its alerts and consequences ended. */
   readonly atMs: number
+  /** When the outage itself was over. Messages and the page give this time, since an alert can outlast it by minutes. */
+  readonly overMs: number
   readonly writtenMs?: number
   readonly title: string
   /** The title without the guests that are still down. */
   readonly plainTitle?: string
   readonly lines: readonly string[]
-  /** How long a guest or its applications were down, if the problem was about them. */
-  readonly downForMs?: number
+  /** The IDs of the guests whose return the title or the lines report. */
+  readonly namedGuests?: readonly string[]
+  /** The guests that the title calls down, and what is known about each. */
+  readonly calledDown?: { readonly guests: readonly string[]; readonly sentences: readonly string[] }
+  /** The guests of a group, such as `web1 (100)`. They may be deleted later. */
+  readonly guestTitles?: readonly string[]
   /** How many guests of the failed hosts had started again, how many had not, and when the last one had. */
   readonly guests?: { readonly back: number; readonly down: number; readonly backMs?: number }
   /** Whether everything returned to normal. If false, the summary is sent as a warning. */
@@ -65,6 +74,9 @@ export type ResolutionSummary = {
   /** Set if nothing had failed after all, so that only a channel that has heard of the problem needs the summary. */
   readonly isFalseAlarm?: boolean
 }
+
+/** A sentence without a period, and the incident that it is about. */
+export type RingTopic = { readonly sentence: string; readonly incident?: number }
 
 /** Tracks the messages that have been sent to one channel about a problem. */
 export type ChannelRecord = {
@@ -78,6 +90,8 @@ export type ChannelRecord = {
   readonly rings?: readonly RingReason[]
   /** The keys of the alerts and guests that its posts have named. */
   readonly named?: readonly string[]
+  /** What its rings were about, if that was not the cause itself. */
+  readonly ringTopics?: readonly RingTopic[]
   /** The severity of the last post. `postedMs` is the time at which it was sent. */
   readonly severity: AlertSeverity
   readonly postedMs: number
@@ -93,7 +107,17 @@ export type ChannelRecord = {
 
 /** Returns undefined if a stored record is corrupt. Its alerts are then sent as ordinary messages. */
 export function parseProblemRecord(value: unknown): ProblemRecord | undefined {
-  return isProblemRecord(value) ? upgradeRings({ ...value, cause: upgradeCause(value.cause) }) : undefined
+  if (!isProblemRecord(value)) return undefined
+  return upgradeEnding(upgradeRings({ ...value, cause: upgradeCause(value.cause) }))
+}
+
+/** Version 0.7 stored the length of an outage only for a guest or its applications. */
+function upgradeEnding(record: ProblemRecord): ProblemRecord {
+  const { cause, ending, goneMs } = record
+  if (!isRecord(ending) || ending.overMs !== undefined) return record
+  const { atMs, guests, downForMs }: ResolutionSummary & { readonly downForMs?: number } = ending
+  const overMs = downForMs ? getBeginMs(cause) + downForMs : Math.max(goneMs ?? atMs, guests?.backMs ?? 0)
+  return { ...record, ending: { ...ending, overMs } }
 }
 
 /** Version 0.6 stored only the kinds of the API, and told the others apart by flags. */
@@ -159,6 +183,7 @@ export function mergeRecords(kept: ProblemRecord, other: ProblemRecord): Problem
     channels,
     members: [...kept.members, ...other.members],
     guests: [...new Set([...kept.guests, ...other.guests])],
+    downEndsMs: { ...other.downEndsMs, ...kept.downEndsMs },
     formerKeys: [...(kept.formerKeys ?? []), other.key, ...(other.formerKeys ?? [])],
     downtime: countFailures(other) > countFailures(kept) ? other.downtime : kept.downtime,
     calls: kept.calls?.concat(other.calls ?? []) ?? other.calls,
@@ -176,6 +201,7 @@ function mergeChannelRecords(a: ChannelRecord, b: ChannelRecord): ChannelRecord 
     news: [...new Set([...older.news, ...newer.news])],
     rings: [...(older.rings ?? []), ...(newer.rings ?? [])],
     named: older.named?.concat(newer.named ?? []) ?? newer.named,
+    ringTopics: [...(older.ringTopics ?? []), ...(newer.ringTopics ?? [])],
     isDeferred: older.isDeferred ?? newer.isDeferred,
   }
 }

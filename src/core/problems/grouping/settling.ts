@@ -1,4 +1,5 @@
 import { awaitsSignOfLife, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
+import { isSurelyRunning } from '../../cluster/guest-runs.ts'
 import { shouldRun } from '../../cluster/guest-state.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
@@ -14,7 +15,7 @@ import { asOutage, type ProblemContext } from './types.ts'
 /** How long the end of a problem waits for the guests that should start. */
 const GUEST_START_MS = 5 * 60_000
 /** It waits longer for guests that the watchdog is still trying to start. */
-export const GUEST_REPAIR_MS = 45 * 60_000
+const GUEST_REPAIR_MS = 45 * 60_000
 
 /**
  * Reports whether a problem whose cause has cleared must stay open, because its guests may still be starting. `firing`
@@ -53,9 +54,14 @@ export function isAwaitingGuests(
     GUEST_DOWN_ALERTS.some((name) => site.state.alerts[`${name}/${key}`]?.state === 'firing')
   if (fates.some((fate) => fate.outlook?.kind === 'expected' && mayWait(fate))) return true
   if (waitedMs >= GUEST_START_MS) return false
-  const mayStart = ({ guest, state }: GuestFate) =>
-    state === 'unknown' || (state === 'down' && shouldRun(guest) !== false && guest.ha?.state !== 'error')
   return areGuestsUnread(site, record) || fates.some(mayStart)
+}
+
+/** A guest that has only just been listed as running may still have its status from before the failure. */
+function mayStart({ guest, condition, context }: GuestFate): boolean {
+  if (condition === 'down') return shouldRun(guest) !== false && guest.ha?.state !== 'error'
+  if (condition !== 'back') return true
+  return guest.running === true && !isSurelyRunning(guest, context.evidence.guestRuns, context.now.wallMs)
 }
 
 export function areGuestsUnread(site: ProblemContext, { cause, guests }: ProblemRecord): boolean {

@@ -15,8 +15,8 @@ import type { Consequence, ProblemAlert, ProblemBase, ProblemKind, Site } from '
 export type AlertRole = 'cause' | 'step' | 'effect' | 'expected' | 'worse' | 'person' | 'why'
 export type ProblemMember = { readonly alert: ProblemAlert; readonly role: AlertRole }
 
-/** A consequence that has no alert. `downGuests` has the IDs of the guests that it reports as down. */
-export type CauseEffect = Consequence & { readonly downGuests?: readonly string[] }
+/** A consequence that has no alert. `guests` has the IDs of the guests that it names, and `downGuests` of those that are down. */
+export type CauseEffect = Consequence & { readonly guests?: readonly string[]; readonly downGuests?: readonly string[] }
 
 export type CauseBase = ProblemBase & {
   /**
@@ -89,6 +89,8 @@ export type PowerCause = CauseBase & {
   readonly kind: 'power'
   /** True if the watchdog or its way out may stop, so that it cannot promise to call the owner later. */
   readonly mayFallSilent?: boolean
+  /** The part of `detail` which says that the watchdog or its way out is about to stop. */
+  readonly silence?: string
   /** Names this spell on battery. Each has its own last message. */
   readonly spell?: string
   /** True if `action` is only there because the watchdog may be unable to call later. */
@@ -127,6 +129,11 @@ export function getFirstMs(cause: Cause): number {
   return asOutage(cause)?.firstMs ?? cause.sinceMs
 }
 
+/** Returns the beginning of an outage, as messages, the page and `status` give it. */
+export function getBeginMs(cause: Cause): number {
+  return (cause.kind === 'group' ? cause.outageMs : undefined) ?? cause.sinceMs
+}
+
 /** The API has fewer kinds. */
 export function toProblemKind({ kind }: Cause): ProblemKind {
   if (kind === 'work') return 'host'
@@ -149,6 +156,8 @@ export type ProblemMemory = {
    * them because Proxmox does not record where a guest ran before HA moved it.
    */
   readonly previousGuestsByCause?: Readonly<Record<string, readonly string[]>>
+  /** When each open problem began, keyed by problem ID. The state shows only the latest of several failures in a row. */
+  readonly sinceMsByCause?: Readonly<Record<string, number | undefined>>
   /** The stored downtime of each open problem, keyed by problem ID. */
   readonly downtimesByCause?: Readonly<Record<string, Downtime | undefined>>
 }

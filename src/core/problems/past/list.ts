@@ -2,7 +2,7 @@ import { MINUTE_MS } from '../../time.ts'
 import { alertToCause } from '../grouping/causes.ts'
 import { isUrgentRole } from '../grouping/members.ts'
 import type { ProblemRecord } from '../grouping/record.ts'
-import { type Cause, getFirstMs } from '../grouping/types.ts'
+import { type Cause, getBeginMs } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { getAlertSubject, type Repair, VERDICT_MS } from './repairs.ts'
 
@@ -103,7 +103,7 @@ function fromRecord(record: ProblemRecord, alertsById: ReadonlyMap<unknown, Prob
     alerts,
     repairs: [],
     subjects: new Set([...(cause.hosts ?? []), ...guests, ...alerts.map(getAlertSubject)]),
-    startMs: (cause.kind === 'group' ? cause.outageMs : undefined) ?? Math.min(getFirstMs(cause), cause.sinceMs),
+    startMs: getBeginMs(cause),
     endMs: ending?.atMs ?? Number.POSITIVE_INFINITY,
   }
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Event } from '../../state/types.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { alertToCause } from '../grouping/causes.ts'
-import type { ProblemRecord } from '../grouping/record.ts'
+import { type ProblemRecord, parseProblemRecord } from '../grouping/record.ts'
 import type { ProblemAlert, Site } from '../types.ts'
 import { listPastProblems } from './list.ts'
 import { listRepairs } from './repairs.ts'
@@ -13,7 +13,10 @@ const policy = {
   devices: [],
   clusters: [],
 }
-const site = { now: { wallMs: 60 * MINUTE_MS }, state: { policy, guestRecords: {} } } as unknown as Site
+const site = {
+  now: { wallMs: 60 * MINUTE_MS },
+  state: { policy, guestRecords: {}, guestRepairs: {} },
+} as unknown as Site
 
 const event = (minute: number, code: Event['code'], facts: Event['facts'] = {}) =>
   ({ code, facts, host: 'pve1', at: { wallMs: minute * MINUTE_MS } }) as Event
@@ -64,6 +67,32 @@ test.each<[string, number, Event[], ProblemAlert?]>([
   expect(listRepairs(site, events, setback ? [setback] : [])).toHaveLength(count)
 })
 
+test.each([
+  [0, 0],
+  [3_600, 1],
+])('the start of a guest whose last sign of life was at second %i counts as %i repairs', (atS, count) => {
+  const guest = 'main/qemu/100'
+  const state = {
+    guestRecords: { [guest]: { signs: { kinds: ['agent'], atS } } },
+    guestRepairs: { [guest]: { cluster: 'main', guest: 'qemu/100', history: [{ lostS: 3_000 }] } },
+  }
+  expect(listRepairs({ ...site, state }, [event(55, 'guest-started', { guest })], [])).toHaveLength(count)
+})
+
+test('the outage of an application keeps the length that an earlier release has stored, and a deleted guest its name', () => {
+  const down = { ...alert('PveApplicationDown', 7, 30), labels: { vmid: '107' } }
+  const list = (fields: object) => {
+    const cause = { ...alertToCause(down), kind: 'group', outageMs: MINUTE_MS }
+    const ending = { atMs: 30 * MINUTE_MS, isClean: true, ...fields }
+    const record = parseProblemRecord({ key: 7, cause, members: [{ id: 7 }], guests: [], channels: {}, ending })
+    return listPastProblems([record], [down], []).map(describePastProblem)
+  }
+  expect(list({ downForMs: 20 * MINUTE_MS })).toEqual(['An application in guest 107 was down for 20 min'])
+  expect(list({ overMs: 9 * MINUTE_MS, guestTitles: ['media (107)'] })).toEqual([
+    'An application in media (107) was down for 8 min',
+  ])
+})
+
 test('an alert without a problem shares its line with the notice of its repair, and a firing one has none', () => {
   const notice = { ...alert('ProxmoxServiceStarted', 3), status: 'notice' } as const
   const problems = listPastProblems([], [alert('PveServiceDown', 1, 4), notice, alert('PveStorageFull', 5)], [])
@@ -81,7 +110,7 @@ test('a problem that an earlier release has stored gets a line without guests, u
       channels: {},
       ending: { atMs: 4 * MINUTE_MS, title: '', lines: [], isClean: true },
     }
-    return listPastProblems([record], [down], []).map(describePastProblem)
+    return listPastProblems([parseProblemRecord(record)], [down], []).map(describePastProblem)
   }
   expect(list(false)).toEqual(['pve1 stopped responding, back after 3 min'])
   expect(list(true)).toEqual([])

@@ -1,5 +1,5 @@
 import type { EventCode } from '../../codes.ts'
-import { isSilentSinceReset } from '../../guests/life-signs.ts'
+import { isSignAwaited, isSilentSinceReset } from '../../guests/life-signs.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { Event } from '../../state/types.ts'
 import { MINUTE_MS } from '../../time.ts'
@@ -123,7 +123,10 @@ function hasCycleHelped(attempt: Attempt): boolean {
 
 /** The start that completes a restart is judged with that restart. */
 function hasStartHelped(attempt: Attempt): boolean {
-  const { event, earlier } = attempt
+  const { event, earlier, site } = attempt
+  const repair = site.state.guestRepairs[event.facts?.guest ?? '']
+  if (site.now.wallMs - event.at.wallMs < VERDICT_MS && repair !== undefined && isSignAwaited(site.state, repair))
+    return false
   const isOrdered = earlier[0]?.code === 'guest-order' && event.at.wallMs - earlier[0].at.wallMs < VERDICT_MS
   return (
     !isOrdered &&

@@ -1,6 +1,7 @@
 import { capitalize, formatCount, formatList } from '../../format.ts'
-import { findGuestNames, formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
+import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
 import { isApplicationAlert } from '../grouping/correlation-rules.ts'
+import { countFailuresSince } from '../grouping/downtime.ts'
 import { isOutage, type OutageCause } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import type { PastProblem } from './list.ts'
@@ -45,7 +46,7 @@ export function describePastProblem(problem: PastProblem): string {
   const { record, lead, startMs } = problem
   if (isApplicationAlert(lead.name) && !isOutage(problem.cause) && problem.cause.kind !== 'power')
     return describeDeadApplications(problem)
-  const { length } = record?.downtime?.failuresMs.filter((ms) => ms >= startMs) ?? []
+  const length = countFailuresSince(record?.downtime, startMs)
   const isRepeated = length > 1 && problem.cause.kind !== 'power' && (problem.cause.hosts?.length ?? 1) === 1
   const down = record?.ending?.guests?.down
   const outcome = isRepeated ? `${length} times in a row` : describeOutcome(problem)
@@ -56,10 +57,10 @@ export function describePastProblem(problem: PastProblem): string {
 
 function describeDeadApplications(problem: PastProblem): string {
   const alerts = problem.alerts.filter(({ name }) => isApplicationAlert(name))
-  // A guest that has been deleted since has no title.
-  const guests = [
-    ...new Set(alerts.map(({ guestTitle, summary }) => guestTitle ?? findGuestNames(summary).at(-1) ?? 'a guest')),
-  ]
+  // Older releases did not store the names, and a guest that has been deleted since has no title.
+  const { guestTitles = [] } = problem.record?.ending ?? {}
+  const toTitle = ({ guestTitle, labels }: ProblemAlert) => guestTitle ?? `guest ${labels.vmid ?? labels.guest}`
+  const guests = guestTitles.length > 0 ? guestTitles : [...new Set(alerts.map(toTitle))]
   const names = [...new Set(alerts.flatMap((alert) => findApplicationNames(alert, problem.cause.detail)))]
   const subject = guests.length > 1 ? 'Applications' : capitalize(formatNameList(names) || 'an application')
   const verb = guests.length > 1 || names.length > 1 ? 'were' : 'was'
@@ -76,7 +77,7 @@ function findApplicationNames({ name, summary }: ProblemAlert, detail = ''): str
 }
 
 function getDownForMs({ record, startMs, endMs }: PastProblem): number {
-  return record?.ending?.downForMs ?? (record?.goneMs ?? endMs) - startMs
+  return (record?.ending?.overMs ?? endMs) - startMs
 }
 
 function describeFailure({ cause, lead, alerts }: PastProblem): string {
@@ -101,17 +102,14 @@ function describeOutage({ origin, hosts = [], title }: OutageCause, alerts: Past
 }
 
 function describeOutcome(problem: PastProblem): string | undefined {
-  const { cause, record, lead, alerts, repairs, startMs, endMs } = problem
+  const { cause, record, lead, repairs, startMs } = problem
   if (record?.ending === undefined && lead.status === 'notice') return undefined
   const { guests, isClean = true, isQuiet, plainTitle } = record?.ending ?? {}
   const after = (ms: number) => `after ${formatRoundedDuration(ms - startMs)}`
   if (plainTitle !== undefined || (!isClean && !isQuiet)) return 'not everything recovered'
   if (guests?.backMs !== undefined) return `${formatCount(guests.back, 'guest')} back ${after(guests.backMs)}`
-  // The problem also covers the wait for stable mains.
-  if (cause.kind === 'power')
-    return `over ${after(alerts.findLast(({ name }) => name === 'UpsOnBattery')?.endsMs ?? endMs)}`
   // An alert also ends if its guest is deleted, or is no longer watched.
-  const state = isOutage(cause) || repairs.length > 0 ? 'back' : 'over'
+  const state = isOutage(cause) || (repairs.length > 0 && cause.kind !== 'power') ? 'back' : 'over'
   return `${state} ${after(startMs + getDownForMs(problem))}`
 }
 

@@ -1,8 +1,14 @@
-import { highestSeverity, severityRank } from '../../alert-catalog/severity.ts'
+import { highestSeverity, isCriticalOrWorse, severityRank } from '../../alert-catalog/severity.ts'
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { isUrgentRole } from '../grouping/members.ts'
-import { type ChannelRecord, getChannelRecord, type ProblemRecord, type ResolutionSummary } from '../grouping/record.ts'
+import {
+  type ChannelRecord,
+  getChannelRecord,
+  type ProblemRecord,
+  type ResolutionSummary,
+  type RingTopic,
+} from '../grouping/record.ts'
 import { isAvailabilityAtStake, listCoveredKeys } from '../loudness/rings.ts'
 import { getStatus } from '../loudness/status.ts'
 import { buildClosingText } from '../wording/closing.ts'
@@ -21,6 +27,7 @@ import type { NotificationContext, ProblemMessage, ProblemSendOptions } from './
 // This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
 
 const SUPERSEDED_MESSAGE = 'There is a newer message about this problem.'
+const MAX_RING_TOPICS = 3
 const PENDING_POST_WINDOW_MS = 30_000
 /** Newcomers are collected for this long, so that one post names them all within five minutes. */
 const NEWCOMER_WAIT_MS = 3 * MINUTE_MS
@@ -72,7 +79,8 @@ function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
   if (isPost) {
     const replacedRef = messageEditSupport === 'end' ? ref : undefined
     const covers = listCoveredKeys(context, rings)
-    return { text, sendOptions: { ...sending, how: 'post', ref: replacedRef, rings, covers } }
+    const ringTopic = isCriticalOrWorse(text.severity) ? text.topic : undefined
+    return { text, sendOptions: { ...sending, how: 'post', ref: replacedRef, rings, covers, ringTopic } }
   }
   const addendum = findAddendum(context)
   if (addendum !== undefined) return { text: addendum, sendOptions: { ...sending, how: 'post', isAddendum: true } }
@@ -123,7 +131,9 @@ function buildFinalMessage(context: NotificationContext, ending: ResolutionSumma
     channelRecord?.ended !== true && members.length > 0 && (channelRecord !== undefined || events.length > 0)
   const isPost = shouldNotify && (messageEditSupport !== true || ref === undefined || hasNewInformation)
   if (!isPost && ref === undefined) return undefined
-  const closing = buildClosingText(context, ending, isRing)
+  // A channel that can edit or withdraw its messages does not keep the text of a ring.
+  const topics = messageEditSupport === false ? [] : channelRecord?.ringTopics
+  const closing = buildClosingText(context, ending, isRing, topics)
   const { severity } = closing
   const text: ProblemText = {
     ...closing,
@@ -171,15 +181,20 @@ export function recordSentMessage(
 }
 
 function recordPost(sent: ChannelRecord, options: ProblemSendOptions, nowMs: number): Partial<ChannelRecord> {
-  const { news, severity, rings = [], isAddendum } = options
+  const { news, severity, rings = [], ringTopic, isAddendum } = options
   const named = [...new Set([...(sent.named ?? []), ...(options.named ?? [])])]
   if (isAddendum) return { named }
   return {
     named,
     news: [...new Set([...sent.news, ...news])],
     rings: [...(sent.rings ?? []), ...rings],
+    ringTopics: ringTopic === undefined ? sent.ringTopics : addTopic(sent.ringTopics ?? [], ringTopic),
     severity,
     postedMs: nowMs,
     isDeferred: undefined,
   }
+}
+
+function addTopic(topics: readonly RingTopic[], topic: RingTopic): readonly RingTopic[] {
+  return [...topics.filter(({ incident }) => incident !== topic.incident), topic].slice(-MAX_RING_TOPICS)
 }

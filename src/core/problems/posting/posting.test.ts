@@ -24,6 +24,7 @@ test('a guest that its owner has stopped gets one silent reminder, after a day',
     ringMode: getRingMode({ ringsWhenNeeded: true }),
     cause,
     down: [],
+    calls: [],
   }
   const posts = []
   for (let nowMs = 0; nowMs < 3 * DAY_MS; nowMs += 4 * HOUR_MS) {
@@ -56,6 +57,7 @@ const GUEST_DOWN = toMember(2, 'PveGuestDown', { cluster: 'main', guest: 'qemu/1
 const post = (members, channelRecord, more = {}) =>
   nextProblemMessage({
     ...{ cause: STORAGE, record: { cause: STORAGE, members: [] }, members, channelRecord, down: [], events: [] },
+    calls: [],
     ...{ messageEditSupport: false, ringMode: getRingMode({ ringsWhenNeeded: true }), nowMs: HOUR_MS, ...more },
   })
 

@@ -18,6 +18,7 @@ import {
   listMilestoneKeys,
   listRelapseKeys,
   listSignificantChangeKeys,
+  listTaskKeys,
   toAlertKey,
   withWorsenings,
 } from '../wording/news.ts'
@@ -89,8 +90,10 @@ function decideByNeed(context: NotificationContext): PostDecision {
       : isReminderDue(context)
   const worsened = listWorsenedAlerts(context)
   const quietText = { ...withWorsenings(built, worsened), isReminder, severity: WHEN_NEEDED.lower(built.severity) }
-  const changes =
-    isNeeded && !hasReason ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded, postedMs)
+  const changes = [
+    ...(isNeeded && !hasReason ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded)),
+    ...listTaskKeys(context, [...context.calls, ...rings]),
+  ]
   // An alert that has outlasted another problem begins this one with a reminder.
   const isLoudReminder = isReminder && postedMs > 0 && !cause.mayBeIntended && isAvailabilityAtStake(context)
   const isRing = rings.length > 0 || (hasReason && isLoudReminder) || worsened.some(({ stake }) => stake !== undefined)

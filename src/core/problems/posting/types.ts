@@ -1,5 +1,5 @@
 import type { AlertEventKind, AlertSeverity } from '../../alert-catalog/types.ts'
-import type { ChannelRecord, RingReason } from '../grouping/record.ts'
+import type { ChannelRecord, RingReason, RingTopic } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import type { MessageContext, ProblemText } from '../wording/types.ts'
 
@@ -69,6 +69,7 @@ export type ProblemSendOptions = {
   readonly news: readonly string[]
   readonly named?: readonly string[]
   readonly rings?: readonly RingReason[]
+  readonly ringTopic?: RingTopic
   /** The keys of the things that are down, and that this ring covers. */
   readonly covers?: readonly string[]
   /** Set if the post only names newcomers. It neither replaces the last post nor delays the next reminder. */

@@ -22,7 +22,7 @@ export function advise(situation: Situation): string | undefined {
   return undefined
 }
 
-function adviseOnDelay({ hosts, hasEnded, kind }: Cause): string {
+export function adviseOnDelay({ hosts, hasEnded, kind }: Cause): string {
   const delay = `This has not been repaired within ${formatRoundedDuration(PATIENCE_MS)}.`
   if (kind === 'power')
     return `${delay} Check the breakers and the guests, and press the power button of any host that stays off.`

@@ -30,13 +30,14 @@ test('a closing message leaves out the symptoms that have ended, but not a faile
 })
 
 test('a closing message does not repeat that the guest in its title is down', () => {
-  const down = member('PveGuestLeftDown', { status: 'firing', summary: 'web (100) is still down' })
-  expect(close([down], { plainTitle: 'pve1 is back', title: 'pve1 is back, but web (100) is still down' })).toEqual([])
+  const down = member('PveGuestLeftDown', { status: 'firing', labels: { guest: 'qemu/100' } })
+  expect(close([down])).toEqual(['Still open:', '• PveGuestLeftDown'])
+  expect(close([down], { calledDown: { guests: ['qemu/100'], sentences: [] } })).toEqual([])
 })
 
 test('a closing message counts the guests if more than five have the same alert', () => {
   const frozen = [1, 2, 3, 4, 5, 6].map((id) =>
-    member('PveGuestFrozen', { status: 'firing', summary: `vm (${id}) is frozen` }),
+    member('PveGuestFrozen', { status: 'firing', summary: `vm (${id}) is frozen`, labels: { guest: `qemu/${id}` } }),
   )
   expect(close(frozen)).toEqual(['Still open:', '• vm (1) is frozen (likewise 5 more guests)'])
 })

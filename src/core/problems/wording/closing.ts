@@ -1,10 +1,12 @@
 import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
-import { findGuestNames, formatPastSummary, formatRoundedDuration, mergeGuestDescriptions } from '../format.ts'
+import { formatPastSummary, formatRoundedDuration, mergeGuestDescriptions } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
+import { countFailuresSince } from '../grouping/downtime.ts'
 import { isAboutDelivery } from '../grouping/members.ts'
-import type { ResolutionSummary } from '../grouping/record.ts'
-import type { Cause, ProblemMember } from '../grouping/types.ts'
-import { formatBullets, truncateLines } from './message-text.ts'
+import type { ProblemRecord, ResolutionSummary, RingTopic } from '../grouping/record.ts'
+import { type Cause, getBeginMs, type ProblemMember } from '../grouping/types.ts'
+import { type Bullet, formatBullets, truncateLines } from './bullets.ts'
+import { findGuestRepairMs } from './outage-end.ts'
 import { isListedConsequence, withOneQuorumLoss } from './problem.ts'
 import type { MessageContext, ProblemText } from './types.ts'
 
@@ -23,24 +25,33 @@ const LASTING_HARMS: readonly string[] = [
   'OutletMappingSuspect',
 ]
 
-export function buildClosingText(context: MessageContext, ending: ResolutionSummary, isRing: boolean): ProblemText {
+/** `topics` are those of the rings that the message replaces. */
+export function buildClosingText(
+  context: MessageContext,
+  ending: ResolutionSummary,
+  isRing: boolean,
+  topics: readonly RingTopic[] = [],
+): ProblemText {
   const { record, members } = context
   const { cause } = record
-  const { title, lines, isClean, downForMs, stillOpen = [] } = withoutOutdatedGuests(ending, context)
+  const { title, lines, isClean, namedGuests = [], stillOpen = [], calledDown } = withoutOutdatedGuests(ending, context)
   const isGroup = cause.kind === 'group'
   const story = isGroup ? describeOutcomes(members.filter(({ alert }) => alert.status !== 'firing')) : lines
   const consequences = members.filter((member) => isListedConsequence(member) && member.role !== 'why')
-  const named = new Set([title, ...story].flatMap(findGuestNames))
-  const calledDown = findGuestNames(title.slice(ending.plainTitle?.length ?? title.length))
-  const open = describeOpenConsequences(consequences, stillOpen, new Set(calledDown))
-  const past = consequences.filter((member) => !isGroup && isWorthRecalling(member, cause, named))
+  const open = listOpenConsequences(consequences, calledDown?.guests ?? [])
+  // A ring is about what is still down, and not about the setbacks on the way.
+  const recalled = isRing ? consequences.filter(({ alert }) => alert.name !== 'PowerFailureTrouble') : consequences
+  const past = recalled.filter((member) => !isGroup && isWorthRecalling(member, cause, namedGuests))
+  const listed = [...members.filter(({ alert }) => alert.status === 'firing'), ...past].map(({ alert }) => alert.id)
+  const earlier = topics.filter(({ incident }) => incident === undefined || !listed.includes(incident))
   const summary = [
     ...story,
-    ...(isClean && downForMs !== undefined ? [`The outage had lasted about ${formatRoundedDuration(downForMs)}.`] : []),
-    ...formatSection('Still open:', open),
+    ...(isClean ? describeLength(record, ending) : []),
+    ...new Set(earlier.map(({ sentence }) => `Earlier: ${sentence}.`)),
+    ...formatSection('Still open:', [...stillOpen.map((sentence) => ({ sentence })), ...open]),
     ...formatSection(
       'Meanwhile:',
-      past.map(({ alert }) => formatPastSummary(alert)),
+      past.map(({ alert }) => ({ sentence: formatPastSummary(alert), alert })),
     ),
   ]
   return {
@@ -52,6 +63,14 @@ export function buildClosingText(context: MessageContext, ending: ResolutionSumm
     isReminder: false,
     primaryIncidentId: members[0]?.alert.id,
   }
+}
+
+/** The titles of the other endings have a length already. One that spans several failures would overstate them. */
+function describeLength(record: ProblemRecord, { overMs }: ResolutionSummary): readonly string[] {
+  const { cause, downtime } = record
+  const isOneGuestFailure = findGuestRepairMs(record) !== undefined && countFailuresSince(downtime, cause.sinceMs) <= 1
+  if (!isOneGuestFailure && (cause.kind !== 'group' || cause.outageMs === undefined)) return []
+  return [`The outage had lasted about ${formatRoundedDuration(overMs - getBeginMs(cause))}.`]
 }
 
 /** A summary that has waited, as for quiet hours, leaves out the guests that have had messages of their own since. */
@@ -68,40 +87,37 @@ function describeOutcomes(members: readonly ProblemMember[]): readonly string[] 
   return members.length > 1 ? truncateLines(mergeGuestDescriptions(members.map(({ alert }) => alert))) : []
 }
 
-function formatSection(heading: string, sentences: readonly string[]): readonly string[] {
-  return sentences.length === 0 ? [] : [heading, ...formatBullets(sentences)]
+function formatSection(heading: string, bullets: readonly Bullet[]): readonly string[] {
+  return bullets.length === 0 ? [] : [heading, ...formatBullets(bullets)]
 }
 
-/** Lists what remains. It leaves out the guests that the title has already called down. */
-function describeOpenConsequences(
+/** Lists the alerts that remain. It leaves out the guests that the title has already called down. */
+function listOpenConsequences(
   consequences: readonly ProblemMember[],
-  stillOpen: readonly string[],
-  calledDown: ReadonlySet<string>,
-): readonly string[] {
-  const isNews = (sentence: string) => {
-    const guests = findGuestNames(sentence)
-    return guests.length === 0 || guests.some((guest) => !calledDown.has(guest))
-  }
+  calledDown: readonly string[],
+): readonly Bullet[] {
   const firing = consequences.filter((member) => member.alert.status === 'firing' && !isAboutDelivery(member))
-  const summaries = withOneQuorumLoss(firing).flatMap(({ alert: { name, labels, summary } }) => {
+  return withOneQuorumLoss(firing).flatMap(({ alert }) => {
+    const { name, labels, summary } = alert
     // A summary that was held up may be sent when it is no longer known that a host was only out of reach.
-    if (name === 'ProxmoxHostDown') return `${labels.host} is not responding`
-    return GUEST_DOWN_ALERTS.includes(name) && !isNews(summary) ? [] : summary
+    if (name === 'ProxmoxHostDown') return { sentence: `${labels.host} is not responding` }
+    return GUEST_DOWN_ALERTS.includes(name) && calledDown.includes(labels.guest ?? '')
+      ? []
+      : { sentence: summary, alert }
   })
-  return [...stillOpen.filter(isNews), ...summaries]
 }
 
 /**
  * Reports whether a consequence that has ended belongs in the summary, since no post may have named it. A symptom that
  * ended with its cause is left to the problem's screen.
  */
-function isWorthRecalling({ alert, role }: ProblemMember, cause: Cause, named: ReadonlySet<string>): boolean {
-  const { name = '', status, guestTitle = '' } = alert
+function isWorthRecalling({ alert, role }: ProblemMember, cause: Cause, namedGuests: readonly string[]): boolean {
+  const { name = '', status, labels } = alert
   const rule = findCorrelationRule(name)
   if (status === 'firing' || rule?.isSymptom) return false
   if (LASTING_HARMS.includes(name) || rule?.opens === 'disk') return true
   if (role === 'expected') return false
   // The summary of a host accounts for its guests.
-  if (GUEST_DOWN_ALERTS.includes(name)) return cause.hosts === undefined && !named.has(guestTitle)
+  if (GUEST_DOWN_ALERTS.includes(name)) return cause.hosts === undefined && !namedGuests.includes(labels.guest ?? '')
   return status === 'notice'
 }

@@ -1,15 +1,41 @@
 import { expect, test } from 'vitest'
-import { listMilestoneKeys } from './news.ts'
+import { listTaskKeys } from './news.ts'
 
-const BOOT_MS = 1_000_000
 const CALLS = [{ kind: 'failure', failureMs: 0 }]
 
+function listKeys(name: string, { calls = CALLS, sinceMs = 0, ...fields } = {}) {
+  const members = [{ role: 'effect', alert: { name, fingerprint: 'a', status: 'firing', labels: {}, ...fields } }]
+  const down = [{ key: 'guest/main/qemu/100', kind: 'guest', sinceMs, alerts: ['a'] }]
+  return listTaskKeys({ cause: { kind: 'host' }, members, down }, calls)
+}
+
+test('after a ring, each alert that asks something else of the owner is news', () => {
+  const keys = ['ProxmoxHostWedged', 'ProxmoxHostDown', 'PveGuestStuck', 'PveHaError'].flatMap((name) => listKeys(name))
+  expect(new Set(keys).size).toBe(4)
+})
+
+test('a second host that falls silent is news too', () => {
+  const [first, second] = ['pve1', 'pve2'].map((host) => listKeys('ProxmoxHostDown', { labels: { host } }))
+  expect(first).not.toEqual(second)
+})
+
+test('a silent host is news only if it had been reported as wedged', () => {
+  const member = (name, status) => ({ alert: { name, status, fingerprint: name, labels: { host: 'pve1' } } })
+  const down = [
+    { key: 'host/pve1', kind: 'host', host: 'pve1', repair: 'expected', sinceMs: 0, alerts: ['ProxmoxHostDown'] },
+  ]
+  const count = (...earlier) =>
+    listTaskKeys({ cause: { kind: 'host' }, members: [...earlier, member('ProxmoxHostDown', 'firing')], down }, CALLS)
+      .length
+  expect([count(), count(member('ProxmoxHostWedged', 'resolved'))]).toEqual([0, 1])
+})
+
 test.each([
-  ['is news if the owner was called before its boot', CALLS, BOOT_MS - 1, ['stuck']],
-  ['is no news after a post during its boot', CALLS, BOOT_MS + 1, []],
-  ['is left to the ring if the owner has not been called', undefined, BOOT_MS - 1, []],
-])('a stuck VM %s', (_, calls, postedMs, keys) => {
-  const cause = { kind: 'host' }
-  const members = [{ alert: { name: 'PveGuestStuck', status: 'firing', downMs: BOOT_MS } }]
-  expect(listMilestoneKeys({ cause, members, record: { cause, members, calls } }, true, postedMs)).toEqual(keys)
+  ['before any ring', 'PveGuestStuck', { calls: [] }],
+  ['about a later failure, which rings by itself', 'PveGuestStuck', { sinceMs: 3_600_000 }],
+  ['that only repeats that a guest is down', 'PveGuestDown', {}],
+  ['about a guest that waits for its storage', 'PveGuestLeftDown', { isHeldUp: true }],
+  ['that has ended', 'PveGuestStuck', { status: 'resolved' }],
+])('an alert %s is no news', (_, name, fields) => {
+  expect(listKeys(name, fields)).toEqual([])
 })

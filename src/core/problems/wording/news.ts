@@ -2,12 +2,23 @@ import { highestSeverity } from '../../alert-catalog/severity.ts'
 import { MINUTE_MS, skipStep } from '../../time.ts'
 import { reportsStoppedGuest } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
+import type { DownRecord } from '../down/types.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
-import { findFirstOfKind, isAboutDelivery, isLeftBehind, isOngoing, isUrgentRole } from '../grouping/members.ts'
+import {
+  findFirstOfKind,
+  isAboutDelivery,
+  isLeftBehind,
+  isOngoing,
+  isRestatement,
+  isUrgentRole,
+} from '../grouping/members.ts'
+import type { RingReason } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import { asOutage, isOutage, type ProblemMember } from '../grouping/types.ts'
+import { listCoveredKeys } from '../loudness/rings.ts'
 import type { ProblemAlert } from '../types.ts'
-import { buildProblemText, formatBullets, isCauseHidden } from './message-text.ts'
+import { formatBullets } from './bullets.ts'
+import { buildProblemText, isCauseHidden } from './message-text.ts'
 import { describeSettling } from './problem.ts'
 import type { MessageContext, ProblemText } from './types.ts'
 
@@ -16,14 +27,13 @@ import type { MessageContext, ProblemText } from './types.ts'
 /** After a relapse, mains power must last this long before its return is posted. */
 const MAINS_BACK_DELAY_MS = 2 * MINUTE_MS
 
-/** These alerts only say again that a node is away. */
-const RESTATEMENTS: readonly unknown[] = [
-  'PveNodeOffline',
-  'PveViewStale',
-  'PveViewsDisagree',
-  'PveMarginZero',
-  'PveVotesMissing',
-  'PveHaFence',
+/** Each of these alerts asks something else of the owner. */
+const TASK_ALERTS: readonly unknown[] = [
+  'ProxmoxHostWedged',
+  'ProxmoxHostDown',
+  'PveGuestStuck',
+  'PveGuestLeftDown',
+  'PveHaError',
 ]
 
 export const toAlertKey = ({ alert }: Pick<ProblemMember, 'alert'>) => `#${alert.id}`
@@ -49,35 +59,33 @@ export function listSignificantChangeKeys(context: MessageContext): readonly str
 }
 
 /** Returns the changes that are worth a quiet post. The steps of a repair are not, and a shutdown is posted only once. */
-export function listMilestoneKeys(context: MessageContext, isNeeded: boolean, postedMs: number): readonly string[] {
+export function listMilestoneKeys(context: MessageContext, isNeeded: boolean): readonly string[] {
   const { cause, members } = context
   const { kind, milestones = [] } = cause
   if (kind === 'group' || isCauseHidden(context)) return listSignificantChangeKeys(context)
   if (!isNeeded && members.some((member) => isLeftBehind(member, cause) && member.alert.isHeldUp)) return ['held-up']
-  if (kind !== 'power')
-    return [...(isNeeded ? milestones : []), ...listHangKeys(context), ...listStuckKeys(context, postedMs)]
+  if (kind !== 'power') return isNeeded ? milestones : []
   return [
     ...(isUneventful(context) ? [] : milestones).map((key) => (key === 'urgent' ? 'shutdown' : key)),
     ...members.filter(({ role }) => role === 'person').map(toAlertKey),
-    // A ring before the shutdown covers this guest, but a later post has said that the site is coming back.
-    ...(context.record.calls && members.some(({ alert }) => alert.name === 'PveGuestStuck') ? ['stuck'] : []),
   ]
 }
 
-/** An owner who was called to log in to a wedged host must learn that it has fallen silent since. */
-function listHangKeys({ members, record }: MessageContext): readonly string[] {
-  if (record.calls === undefined) return []
-  const listNamed = (name: string) => members.filter(({ alert }) => alert.name === name)
-  const wedgedHosts = new Set(listNamed('ProxmoxHostWedged').map(({ alert }) => alert.labels.host))
-  return listNamed('ProxmoxHostDown')
-    .filter((member) => isOngoing(member) && wedgedHosts.has(member.alert.labels.host))
-    .map(toAlertKey)
-}
-
-/** An owner who was called for a host has no reason to look at its guests once it is back, unless a post says so. */
-function listStuckKeys({ members, record }: MessageContext, postedMs: number): readonly string[] {
-  const isUntold = ({ alert: { name, downMs = 0 } }: ProblemMember) => name === 'PveGuestStuck' && downMs > postedMs
-  return record.calls !== undefined && members.some(isUntold) ? ['stuck'] : []
+/**
+ * What a ring covers does not ring again, so a change in what the owner must do about it gets one post. For example, a
+ * wedged host falls silent, or a host returns and one of its guests sticks in its boot.
+ */
+export function listTaskKeys(situation: Situation, calls: readonly RingReason[]): readonly string[] {
+  const { down, members } = situation
+  const covered = new Set(listCoveredKeys(situation, calls))
+  const tasks = members.filter(({ alert }) => TASK_ALERTS.includes(alert.name) && !alert.isHeldUp)
+  // The ring for a host has already asked for what its first alert asks, even if that alert fires later.
+  const isChange = ({ kind, host }: DownRecord) =>
+    kind !== 'host' || tasks.filter(({ alert }) => alert.labels.host === host).length > 1
+  const reports = new Set(down.flatMap((record) => (covered.has(record.key) && isChange(record) ? record.alerts : [])))
+  return tasks
+    .filter((member) => isOngoing(member) && reports.has(member.alert.fingerprint))
+    .map(({ alert: { name, labels } }) => `task-${name}-${labels.host ?? ''}`)
 }
 
 /** A power failure that has stopped nothing, and has not called for the owner, needs only its first and its last post. */
@@ -147,9 +155,8 @@ export function listNewcomers({ members }: Situation, named: readonly string[]):
   return members.filter((member) => {
     const { name, status, labels } = member.alert
     if (named.includes(toAlertKey(member)) || member.role === 'step' || member.role === 'expected') return false
-    if (RESTATEMENTS.includes(name) || findCorrelationRule(name)?.isSymptom || isAboutDelivery(member)) return false
+    if (isRestatement(member, members) || isAboutDelivery(member)) return false
     if (member.alert.severity === 'info' && member.role !== 'why') return false
-    if (labels.service === 'pveproxy' && members.some(({ alert }) => alert.name === 'ProxmoxHostWedged')) return false
     const { cluster, guest = '' } = labels
     const isGuestNamed = named.includes(guest) || named.includes(toGuestRecordKey(cluster, guest))
     if (name === 'PveGuestDown' && isGuestNamed) return false
@@ -159,8 +166,10 @@ export function listNewcomers({ members }: Situation, named: readonly string[]):
 
 /** Words a post that names only the newcomers, under the title of their problem. */
 export function buildAddendum(context: MessageContext, newcomers: readonly ProblemMember[]): ProblemText {
-  const describe = ({ alert, role }: ProblemMember) =>
-    role === 'why' ? `${alert.summary} ${context.formatTime(alert.startsMs)}` : alert.summary
+  const describe = ({ alert, role }: ProblemMember) => ({
+    sentence: role === 'why' ? `${alert.summary} ${context.formatTime(alert.startsMs)}` : alert.summary,
+    alert,
+  })
   const { cause, members } = context
   const progress = cause.hasEnded && !isOutage(cause) ? [`${describeSettling(cause, members)}.`] : []
   return {

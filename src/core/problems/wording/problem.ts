@@ -147,7 +147,7 @@ function listConsequences(cause: Cause, members: readonly ProblemMember[]): Cons
   const isListed = (member: ProblemMember) =>
     isListedConsequence(member) || (toProblemKind(cause) === 'host' && member.alert.name === 'PveQuorumLost')
   return [
-    ...effects.map(({ downGuests: _, ...consequence }) => consequence),
+    ...effects.map(({ sentence, severity }) => ({ severity, sentence })),
     ...withOneQuorumLoss(members)
       .filter((member) => isListed(member) && !isRepeated(member))
       .map(toConsequence),

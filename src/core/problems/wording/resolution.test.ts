@@ -41,11 +41,20 @@ test.each([
 ])('the end of an outage waits for a guest that %s, and is then no all-clear', (_, spec, suffix, line) => {
   const site = siteWith(spec)
   expect([4, 5].map((minutes) => isAwaitingGuests(site, goneFor(minutes), []))).toEqual([true, false])
-  expect(buildResolutionSummary(site, goneFor(5), [])).toMatchObject({
+  const summary = buildResolutionSummary(site, goneFor(5), [])
+  expect(summary).toMatchObject({
     title: `pve1 is back after 25 min${suffix}`,
     isClean: false,
-    stillOpen: [line],
   })
+  expect([...(summary.calledDown?.sentences ?? []), ...(summary.stillOpen ?? [])]).toEqual([line])
+})
+
+test('the guests are back when their records have ended, however long before that they were listed as running', () => {
+  const site = siteWith({ guests: [guest(100, 'pve2')] })
+  const backMs = NOON.wallMs - 2 * MINUTE
+  const summary = buildResolutionSummary(site, { ...goneFor(9), downEndsMs: { 'guest/home/qemu/100': backMs } }, [])
+  expect(summary).toMatchObject({ title: 'pve1 is back after 21 min', overMs: backMs, guests: { back: 1, backMs } })
+  expect(summary.lines.at(-1)).toBe('Its guest is running again after 28 min.')
 })
 
 test('a dead host does not explain the crash of a guest long after HA has moved it', () => {

@@ -1,29 +1,32 @@
 import { isLeftDown } from '../../checks/guests/losses.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { formatCount, formatGuestName } from '../../format.ts'
+import { isSignAwaited } from '../../guests/life-signs.ts'
 import { findPresence } from '../../power/presence/presence.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { RebootCause } from '../../reboots/types.ts'
 import type { PowerOutage } from '../../state/features/ups.ts'
+import { MINUTE_MS } from '../../time.ts'
 import { ALL_CLEAR, isFullyRestored, summarizeOutageBriefly, withRunningGuests } from '../../ups/report.ts'
-import { findCheckContext, findClusterModel, hostToNodeName } from '../down/site.ts'
+import { findClusterModel, hostToNodeName } from '../down/site.ts'
 import { describeHeldCycle, formatUtcTime } from '../dry-run.ts'
 import {
   formatNameList,
   formatNamesWithState,
   formatRoundedDuration,
   formatStorageName,
+  listGuestTitles,
   MAX_NAMES,
   splitTitle,
 } from '../format.ts'
 import { listCurrentAlerts } from '../grouping/alerts.ts'
 import { findCause, findLocalStorageNode } from '../grouping/causes.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
-import { describeGuestFates, type GuestFate, isMissing, listGuestFates } from '../grouping/guests.ts'
+import { describeGuestFates, type GuestFate, listGuestFates } from '../grouping/guests.ts'
 import { isAboutDelivery, isOngoing, isPrimaryAlert, isRepairNotice } from '../grouping/members.ts'
 import { describeDryRunStages } from '../grouping/power.ts'
 import type { ProblemRecord, ResolutionSummary } from '../grouping/record.ts'
-import { areGuestsUnread, GUEST_REPAIR_MS } from '../grouping/settling.ts'
+import { areGuestsUnread } from '../grouping/settling.ts'
 import {
   type Cause,
   getFirstMs,
@@ -32,6 +35,8 @@ import {
   type ProblemContext,
   type ProblemMember,
 } from '../grouping/types.ts'
+import type { ProblemAlert } from '../types.ts'
+import { countGuests, findOverMs } from './outage-end.ts'
 import { listFrozenGuests } from './problem.ts'
 import { describeFailureCause, describeReboots } from './reboots.ts'
 
@@ -51,100 +56,79 @@ export function buildResolutionSummary(
     cause.hosts?.every((host) => findPresence(site.state, host)?.stop !== undefined)
   ) {
     const title = formatNamesWithState(cause.hosts, 'away on purpose')
-    return { title, lines: [], atMs: goneMs, isClean: true, isFalseAlarm: true }
+    return { title, lines: [], atMs: goneMs, overMs: goneMs, isClean: true, isFalseAlarm: true }
   }
   const fates = listGuestFates(site, cause)
-  const missing = fates.filter(isMissing)
-  const firing = members.flatMap(({ alert }) => (alert.status === 'firing' ? [alert] : []))
+  const missing = fates.filter(({ isMissing }) => isMissing)
+  const isUnread = areGuestsUnread(site, record)
+  const alerts = members.map(({ alert }) => alert)
   const pending = listCurrentAlerts(site, []).filter(
     (alert) =>
       alert.isPending && cause.hosts === undefined && alert.startsMs <= goneMs && findCause(site, alert, [cause]),
   )
-  const isUnread = areGuestsUnread(site, record)
-  const stillOpen = [
-    ...describeGuestFates(missing.filter(({ guest }) => !firing.some(({ labels }) => labels.guest === guest.id))).map(
-      ({ sentence }) => sentence,
-    ),
-    ...pending.map(({ summary }) => summary),
-    ...(isUnread ? ['The state of its guests is unknown'] : []),
-  ]
-  const endsMs = [
-    ...members.map(({ alert, role }) => (role === 'why' ? undefined : alert.endsMs)),
-    ...fates.map(({ upMs }) => upMs),
-    // After so long a wait, the problem can end before the record has the start of its last guest.
-    site.now.wallMs - goneMs >= GUEST_REPAIR_MS ? record.downtime?.endedMs : undefined,
-  ].reduce((latest: number, ms = 0) => Math.max(latest, ms), goneMs)
   const ending = describeEnding(
     site,
     cause,
     goneMs,
     members.filter((member) => !isRepairNotice(member)),
   )
+  const repairs = describeGuestRepairs(site, cause, members, fates)
+  const guests = countGuests(record, goneMs, fates)
+  const overMs = findOverMs(site, record, listEndedOutages(site, cause).at(-1), guests.backMs)
+  const endsMs = members.map(({ alert, role }) => (role === 'why' ? 0 : (alert.endsMs ?? 0)))
+  const isAllRunning = isOutage(cause) && ending.isClean && missing.length === 0 && !isUnread
+  const isAnyGuestLost = isUnread || missing.some(({ hasRecord, condition }) => hasRecord || condition === 'awaited')
   const isAnythingOpen = pending.length > 0 || members.some((member) => isOngoing(member) && !isAboutDelivery(member))
+  const hasFiringAlert = ({ guest }: GuestFate) =>
+    alerts.some(({ status, labels }) => status === 'firing' && labels.guest === guest.id)
+  const guestSentences = describeGuestFates(missing.filter((fate) => !hasFiringAlert(fate))).map(
+    ({ sentence }) => sentence,
+  )
+  const otherSentences = [
+    ...pending.map(({ summary }) => summary),
+    ...(isUnread ? ['The state of its guests is unknown'] : []),
+  ]
   const summary = {
     ...ending,
     lines: [
-      ...ending.lines,
-      ...describeGuestRepairs(site, cause, members, fates),
-      ...(isOutage(cause) && ending.isClean && missing.length === 0 && !isUnread ? describeRunningGuests(fates) : []),
+      ...ending.lines.filter((line) => line !== ALL_CLEAR || !isAnyGuestLost),
+      ...repairs.lines,
+      ...(isAllRunning ? describeRunningGuests(fates, goneMs - cause.sinceMs, overMs - cause.sinceMs) : []),
     ],
-    stillOpen,
-    guests: countGuests(cause, goneMs, fates),
-    downForMs: findDownForMs(site, record, goneMs),
+    namedGuests: [...(ending.namedGuests ?? []), ...repairs.guests],
+    guestTitles: cause.kind === 'group' ? listGuestTitles(alerts) : undefined,
+    stillOpen: [...guestSentences, ...otherSentences],
+    guests,
     writtenMs: site.now.wallMs,
     isFalseAlarm: cause.planned && cause.isPremature,
     ...(ending.isClean && isAnythingOpen && { isClean: false, isQuiet: true }),
-    atMs: Math.min(endsMs, site.now.wallMs),
+    atMs: Math.min(Math.max(goneMs, overMs, ...endsMs), site.now.wallMs),
+    overMs,
   }
-  const hasOwnAlert = ({ guest }: GuestFate) =>
-    guest.running === false && shouldRun(guest) === true && !isSilenced(guest)
   // The plan restores only the guests that ran when it began, and not those of a host that had just failed.
   const isGuestForgotten =
     cause.kind === 'power' &&
-    missing.some((fate) => (fate.state === 'down' || fate.guest.running) && !hasOwnAlert(fate))
+    missing.some((fate) => (fate.condition === 'down' || fate.guest.running) && !hasOwnAlert(fate))
   if (!(isOutage(cause) || isGuestForgotten) || !ending.isClean || (missing.length === 0 && !isUnread)) return summary
   const names = missing.map(({ guest }) => formatGuestName(guest))
-  const state = missing.every((fate) => fate.state === 'down') ? 'still down' : 'not known to be running'
-  const title = isUnread ? summary.title : `${summary.title}, but ${formatNamesWithState(names, state)}`
+  const state = missing.every(({ condition }) => condition === 'down') ? 'still down' : 'not known to be running'
+  const isEachNamed = !isUnread && missing.length <= MAX_NAMES
   return {
     ...summary,
-    title,
+    title: isUnread ? summary.title : `${summary.title}, but ${formatNamesWithState(names, state)}`,
     plainTitle: summary.title,
     lines: summary.lines.filter((line) => line !== ALL_CLEAR),
+    ...(isEachNamed && {
+      calledDown: { guests: missing.map(({ guest }) => guest.id), sentences: guestSentences },
+      stillOpen: otherSentences,
+    }),
     isClean: false,
     isQuiet: !isUnread && missing.every((fate) => hasOwnAlert(fate) || isLeftDown(fate.guest, fate.context)),
   }
 }
 
-/** A guest that has run throughout, as on a host that was only out of reach, has not come back. */
-function countGuests(
-  { kind, sinceMs }: Cause,
-  goneMs: number,
-  fates: readonly GuestFate[],
-): ResolutionSummary['guests'] {
-  const hasNodeBooted = ({ guest, context: { model, now } }: GuestFate) =>
-    model.nodes.some(({ name, uptimeS }) => name === guest.node && uptimeS && now.wallMs - uptimeS * 1000 > sinceMs)
-  const backTimesMs = fates.flatMap((fate) => {
-    const { guest, isMoved, upMs = 0 } = fate
-    const hasStarted = isMoved || hasNodeBooted(fate) || (kind === 'power' && upMs > sinceMs)
-    if (!hasStarted || !guest.running || isMissing(fate)) return []
-    // A watchdog that went down too may never have seen the guest stopped.
-    return upMs > sinceMs ? upMs : goneMs
-  })
-  return {
-    back: backTimesMs.length,
-    down: fates.filter((fate) => isMissing(fate) && fate.state === 'down').length,
-    backMs: backTimesMs.length === 0 ? undefined : Math.max(...backTimesMs),
-  }
-}
-
-/** The alert about an application begins minutes after its failure, and that about a kill outlasts the repair. */
-function findDownForMs(site: ProblemContext, { cause, downtime }: ProblemRecord, goneMs: number): number | undefined {
-  if (cause.kind === 'group') return cause.outageMs && goneMs - cause.outageMs
-  const { failuresMs = [], endedMs = 0 } = downtime ?? {}
-  if (cause.kind !== 'alert' || endedMs <= cause.sinceMs) return undefined
-  const upMs = findCheckContext(site, cause.cluster)?.evidence.guestRuns?.[cause.guest ?? '']?.upMs
-  return upMs && Math.max(upMs, endedMs) - Math.max(...failuresMs)
+function hasOwnAlert({ guest }: GuestFate): boolean {
+  return !isSilenced(guest) && (guest.frozen === 'io-error' || (guest.running === false && shouldRun(guest) === true))
 }
 
 function describeEnding(
@@ -152,7 +136,7 @@ function describeEnding(
   cause: Cause,
   goneMs: number,
   members: readonly ProblemMember[],
-): Omit<ResolutionSummary, 'atMs'> {
+): Pick<ResolutionSummary, 'title' | 'lines' | 'isClean' | 'namedGuests'> {
   const { host, cluster = '' } = cause
   const duration = formatRoundedDuration(goneMs - cause.sinceMs)
   const isBack = (name: string) => (site.state.liveHosts[name]?.failures ?? 0) === 0
@@ -195,14 +179,19 @@ function describeEnding(
     const title = `${formatStorageName({ storage: cause.storage, node })} is active again after ${duration}`
     return { title, lines: [], isClean: true }
   }
-  const thawed = listFrozenGuests(members.filter(({ alert }) => alert.status === 'resolved'))
-  if (thawed.length > 1 && !members.some(isPrimaryAlert))
-    return { title: formatNamesWithState(thawed, 'no longer frozen'), lines: [], isClean: true }
-  const { title = cause.title, lines } = splitTitle(summarizePowerFailure(site, cause) ?? finalDescription(members))
+  const resolved = members.filter(({ alert }) => alert.status === 'resolved')
+  const thawed = listFrozenGuests(resolved)
+  if (thawed.length > 1 && !members.some(isPrimaryAlert)) {
+    const namedGuests = resolved.flatMap(({ alert }) => (alert.name === 'PveGuestFrozen' && alert.labels.guest) || [])
+    return { title: formatNamesWithState(thawed, 'no longer frozen'), lines: [], isClean: true, namedGuests }
+  }
+  const final = findFinalAlert(members)
+  const { title = cause.title, lines } = splitTitle(summarizePowerFailure(site, cause) ?? final?.description ?? '')
   return {
     title,
     lines: [...describeHeldStages(site, cause), ...lines, ...describeReboots(site, cause, members)],
     isClean: hasEndedCleanly(site, cause, members),
+    namedGuests: [final?.labels.guest ?? cause.guest ?? []].flat(),
   }
 }
 
@@ -235,7 +224,7 @@ function describeGuestRepairs(
   cause: Cause,
   members: readonly ProblemMember[],
   fates: readonly GuestFate[],
-): readonly string[] {
+): { readonly lines: readonly string[]; readonly guests: readonly string[] } {
   const repairs = Object.entries(state.guestRepairs).filter(
     ([, { startedAt }]) => startedAt !== undefined && startedAt.wallMs >= getFirstMs(cause),
   )
@@ -245,8 +234,8 @@ function describeGuestRepairs(
     cause.kind !== 'group' &&
     repairs.some(([key]) => key === `${cause.cluster}/${cause.guest}`)
   )
-    return ['The watchdog has started it.']
-  const missingKeys = new Set(fates.filter(isMissing).map(({ key }) => key))
+    return { lines: ['The watchdog has started it.'], guests: [] }
+  const missingKeys = new Set(fates.flatMap(({ key, isMissing }) => (isMissing ? key : [])))
   const ownKeys = new Set(fates.map(({ key }) => key))
   // A notice also covers the guests of other hosts that were lost at the same time.
   const hasNotice = members.some(isRepairNotice)
@@ -256,26 +245,33 @@ function describeGuestRepairs(
     .map(({ guest }) => formatGuestName(guest))
   const format = (names: readonly string[]) =>
     started.size + moved.length > MAX_NAMES ? formatCount(names.length, 'guest') : formatNameList(names)
-  return [
-    ...(moved.length === 0 ? [] : [`HA moved ${format(moved)}.`]),
-    ...(started.size === 0
-      ? []
-      : [`The watchdog has brought back ${format([...started.values()].map(formatGuestName))}.`]),
-  ]
+  const isAnyAwaited = [...started.values()].some((repair) => isSignAwaited(state, repair))
+  const startedNames = format([...started.values()].map(formatGuestName))
+  return {
+    lines: [
+      ...(moved.length === 0 ? [] : [`HA moved ${format(moved)}.`]),
+      ...(started.size === 0 ? [] : [`The watchdog has ${isAnyAwaited ? 'started' : 'brought back'} ${startedNames}.`]),
+    ],
+    guests: [...started.values()].map(({ guest }) => guest),
+  }
 }
 
-function describeRunningGuests(fates: readonly GuestFate[]): readonly string[] {
+/** The title gives the time of the hosts. If the guests took much longer, this gives the length of the whole outage. */
+function describeRunningGuests(fates: readonly GuestFate[], hostsMs: number, wholeMs: number): readonly string[] {
   const { length } = fates.filter(({ guest }) => guest.running)
   if (length === 0) return []
+  const running = wholeMs - hostsMs < MINUTE_MS ? 'running' : `running again after ${formatRoundedDuration(wholeMs)}`
   // A guest that was shut down with its node is not missed, but rules out the word "all".
-  if (length < fates.length) return [`${length} of ${fates.length} guests ${length === 1 ? 'is' : 'are'} running.`]
-  return [`${['Its guest is', 'Both guests are'][length - 1] ?? `All ${length} guests are`} running.`]
+  if (length < fates.length) return [`${length} of ${fates.length} guests ${length === 1 ? 'is' : 'are'} ${running}.`]
+  return [`${['Its guest is', 'Both guests are'][length - 1] ?? `All ${length} guests are`} ${running}.`]
 }
 
 /** Lists the power failures that have ended in a problem. A guest that the plan gave up on may have come back since. */
 function listEndedOutages(site: ProblemContext, cause: Cause): readonly PowerOutage[] {
   if (cause.kind !== 'power') return []
-  const runningKeys = new Set(listGuestFates(site, cause).flatMap(({ key, state }) => (state === 'running' ? key : [])))
+  const runningKeys = new Set(
+    listGuestFates(site, cause).flatMap(({ key, condition }) => (condition === 'back' ? key : [])),
+  )
   return Object.values(site.state.powerOutages)
     .filter(({ endedAt }) => endedAt !== undefined && endedAt.wallMs >= cause.sinceMs)
     .map((outage) => withRunningGuests(outage, runningKeys))
@@ -298,20 +294,20 @@ function describeHeldStages(site: ProblemContext, { kind, sinceMs }: Cause): rea
 }
 
 /**
- * Returns the description of the alert that best explains how the problem ended. In order of preference:
+ * Returns the alert whose description best explains how the problem ended. In order of preference:
  * 1. The final report of a power failure, update or recovery test.
  * 2. The last `cause` alert that is no longer firing.
  * 3. The last `step` alert that is no longer firing.
  * 4. The last resolved alert.
  */
-function finalDescription(members: readonly ProblemMember[]): string {
+function findFinalAlert(members: readonly ProblemMember[]): ProblemAlert | undefined {
   const report = members.findLast(
     ({ alert }) => alert.name === 'PowerFailureOver' || RUN_REPORT_ALERTS.includes(alert.name),
   )
   const findLastEnded = (targetRole: ProblemMember['role']) =>
     members.findLast(({ alert, role }) => role === targetRole && alert.status !== 'firing')
   const resolved = members.findLast(({ alert }) => alert.status === 'resolved')
-  return (report ?? findLastEnded('cause') ?? findLastEnded('step') ?? resolved)?.alert.description ?? ''
+  return (report ?? findLastEnded('cause') ?? findLastEnded('step') ?? resolved)?.alert
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import type { ClockStep } from '../../time.ts'
-import type { ProblemRecord } from '../grouping/record.ts'
+import type { ProblemRecord, RingTopic } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import type { TimeFormatter } from '../types.ts'
 
@@ -21,6 +21,8 @@ export type ProblemText = {
   readonly planned: boolean
   readonly isReminder: boolean
   readonly isSilent?: boolean
+  /** What the owner is needed for, if the problem's closing message would not show that. */
+  readonly topic?: RingTopic
   /** The ID of the incident whose restart the message announces. Such a message ignores quiet hours. */
   readonly announcedIncidentId?: number
   /** The ID of the incident that the message links to. */

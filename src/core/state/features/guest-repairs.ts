@@ -137,3 +137,7 @@ export type RepairAction = {
   readonly request: StartAction | ClusterActionByKind<'start-service'>
   readonly limitMs: number
 }
+
+export function getLostS({ loss, history }: GuestRepair): number {
+  return loss?.atS ?? history.at(-1)?.lostS ?? 0
+}

@@ -7,7 +7,7 @@ import { formatUtcTime } from '../../../core/problems/dry-run.ts'
 import { splitTitle, stripTitlePrefix } from '../../../core/problems/format.ts'
 import { toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
-import { asOutage, isOutage } from '../../../core/problems/grouping/types.ts'
+import { asOutage, getBeginMs, isOutage } from '../../../core/problems/grouping/types.ts'
 import { listNeeds } from '../../../core/problems/loudness/status.ts'
 import type { ProblemMessage } from '../../../core/problems/posting/types.ts'
 import type { Site } from '../../../core/problems/types.ts'
@@ -228,7 +228,7 @@ function listProblemStories(
   if (!message || !incident || mustPostWait(tx, record, delivery.channel, message)) return []
   const { text, sendOptions } = message
   if (sendOptions.how !== 'post' || sendOptions.ref !== undefined) return []
-  const times = { startsMs: record.cause.sinceMs, endsMs: record.ending.atMs }
+  const times = { startsMs: getBeginMs(record.cause), endsMs: record.ending.overMs }
   return [{ ...text, ...times, delivery, events, incident, problem: { ...sendOptions, key: record.key } }]
 }
 

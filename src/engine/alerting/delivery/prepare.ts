@@ -23,6 +23,7 @@ import { isFromWebhook, newAlertEvent } from '../../../core/alerts/incidents/inc
 import { isCheckAlert } from '../../../core/checks/catalog.ts'
 import { parseJson } from '../../../core/json.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
+import { getBeginMs } from '../../../core/problems/grouping/types.ts'
 import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { isThinnedReminderDue } from '../../../core/problems/posting/thinning.ts'
@@ -196,7 +197,7 @@ function prepareProblemMessage(
   if (confirmed === 'wait') return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
   const { sendOptions, text } = confirmed
   const late = sendOptions.how === 'post' ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
-  const times = { startsMs: record.cause.sinceMs, endsMs: record.ending?.atMs, nowMs: tx.nowMs }
+  const times = { startsMs: getBeginMs(record.cause), endsMs: record.ending?.overMs, nowMs: tx.nowMs }
   const lines = formatLines(tx, text.lines)
   const thread = buildThreadId((members[0] ?? leadMember).incident)
   // If only a cause that has not fired keeps the problem open, the runbook of an alert that has ended does not apply.

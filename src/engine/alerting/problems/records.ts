@@ -146,6 +146,7 @@ export function recallOpenProblems(records: readonly ProblemRecord[]): ProblemMe
     previousGuestsByCause: Object.fromEntries(
       open.filter(({ guests }) => guests.length > 0).map(({ cause, guests }) => [cause.id, guests]),
     ),
+    sinceMsByCause: Object.fromEntries(open.map(({ cause }) => [cause.id, cause.sinceMs])),
     downtimesByCause: Object.fromEntries(
       open.flatMap(({ cause, downtime }) => listParts(cause).map(({ id }) => [id, downtime])),
     ),

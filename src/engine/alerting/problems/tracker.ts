@@ -233,10 +233,22 @@ function detachAlerts(
 }
 
 /** Leaves out details and countdowns, which change too often to justify a write. */
-function summarizeForStorage({ cause, goneMs, guests, downtime, calls }: ProblemRecord): string {
+function summarizeForStorage({ cause, goneMs, guests, downtime, downEndsMs, calls }: ProblemRecord): string {
   const { id, title, doing, planned, milestones } = cause
   const parts = listParts(cause).map(({ id, hosts }) => [id, hosts])
-  return JSON.stringify([id, title, doing, planned, milestones, parts, goneMs, guests.length, downtime, calls])
+  return JSON.stringify([
+    id,
+    title,
+    doing,
+    planned,
+    milestones,
+    parts,
+    goneMs,
+    guests.length,
+    downtime,
+    downEndsMs,
+    calls,
+  ])
 }
 
 /**

@@ -1,9 +1,11 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { GuestProbes } from '../../../../src/engine/guests/probes.ts'
+import { loadPastProblems } from '../../../../src/http/page/past-problems.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { CHECKED, open as openWithApplications } from '../applications/night.ts'
 import { openSite } from '../open-faults/known-failure.ts'
+import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
 import { playStory } from '../sites/night.ts'
 import type { SiteSpec } from '../sites/traits.ts'
 
@@ -18,7 +20,7 @@ async function open(spec: SiteSpec, fields: object = { agent: true }, name = 'wi
   const posts = (title: RegExp) =>
     audience.on('slack').flatMap(({ text }) => (title.test(text.split('\n')[0]) ? text : []))
   return {
-    ...{ guest, wait, act, posts },
+    ...{ site, audience, guest, wait, act, posts },
     /** Lets the guest hang as soon as it has been started again. */
     async stick() {
       await wait(20, () => !guest.running)
@@ -39,6 +41,44 @@ test('a VM that sticks in its boot after a crash rings once after 15 minutes, an
   guest.system.frozen = undefined
   await wait(2)
   expect(posts(/RESOLVED/)).toHaveLength(1)
+})
+
+test('the ring, the closing message and the history tell one story about a stuck VM', async () => {
+  const { site, audience, guest, act, wait, stick, posts } = await open(
+    { watchdog: 'guest', outlets: 'none' },
+    { agent: true, onboot: false },
+  )
+  await wait(9)
+  act(CRASH)
+  await stick()
+  await wait(20)
+  const [ring] = posts(/CRITICAL/)
+  expect(countWords(ring)).toBeLessThanOrEqual(MAX_RING_WORDS)
+  expect(ring.match(/console|rebooted unexpectedly|Action required/g)).toHaveLength(3)
+  expect(posts(/./).join()).not.toMatch(/brought back[^.]*wiki/)
+
+  guest.system.frozen = undefined
+  await wait(2)
+  const { text, how, message } = audience.on('discord').findLast(({ text }) => text.includes('guests are running'))
+  expect(how).toBe('edit')
+  expect(text).toContain('Earlier: wiki (102) shows no sign of life.')
+  const minutes = Math.round((message.alerts[0].endsMs - message.alerts[0].startsMs) / 60_000)
+  expect(minutes).toBeGreaterThan(20)
+  expect(text).toContain(`running again after ${minutes} min`)
+  const { problems } = await loadPastProblems(site.watchdog.daemon)
+  expect(problems[0].sentence).toContain(`guests back after ${minutes} min`)
+})
+
+test('the end of the power failure plan does not say that everything runs while a sign of life is awaited', async () => {
+  const { diary } = await playStory({
+    site: { nodes: '1', upses: 'one', agent: 'wiki' },
+    episodes: [
+      [0, 'guest sticks', 'wiki'],
+      [1, 'blackout', '', 17],
+    ],
+  })
+  const reports = diary.filter((line) => line.includes('power-outage-over'))
+  expect(reports).toEqual([expect.stringContaining('not all guests have shown a sign of life yet')])
 })
 
 test('a VM that HA has moved and that sticks in its boot rings once', async () => {

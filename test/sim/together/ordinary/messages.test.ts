@@ -1,20 +1,19 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { MAX_RING_WORDS, withoutTimesAndLinks } from '../sites/arrivals.ts'
 import { parseMessages } from './messages.ts'
-
-const TIMES_AND_LINKS = /^(?:(?:Since|From|At) \d{4}-|Runbook: |Open: ).*/gm
 
 const POSTS = [...parseMessages(readFileSync(new URL('messages.txt', import.meta.url), 'utf8'))].flatMap(
   ([night, posts]) =>
     posts
       .split(/^\[[\d.]+ min, \w+\]\n/m)
       .slice(1)
-      .map((post) => ({ night, text: post.replace(TIMES_AND_LINKS, '').trim() })),
+      .map((post) => ({ night, post, text: withoutTimesAndLinks(post) })),
 )
 const CLOSING_POSTS = POSTS.filter(({ text }) => text.startsWith('✅'))
 
 test.each([
-  ['post', 80, POSTS],
+  ['post', MAX_RING_WORDS, POSTS],
   ['closing post', 50, CLOSING_POSTS],
 ])('no %s of an ordinary night has more than %i words with its title', (_, limit, posts) => {
   expect(posts.length).toBeGreaterThan(10)
@@ -31,4 +30,15 @@ test('a closing post names no guest twice, and lists no symptoms', () => {
 
 test('the end of a power failure gives the time without mains', () => {
   expect(CLOSING_POSTS.find(({ night }) => night.startsWith('ups-7min'))?.text).toContain('after 7 min without mains')
+})
+
+test('the length that a closing post gives last is that between its times', () => {
+  const measured = CLOSING_POSTS.flatMap(({ night, post }) => {
+    const [, length] = [...post.matchAll(/(?:after|about) (\d+) min/g)].at(-1) ?? []
+    const [from, to] = [...post.matchAll(/(\d\d):(\d\d) UTC/g)].map(([, hour, minute]) => hour * 60 + Number(minute))
+    // The restart of what the plan has shut down takes longer than the time without mains.
+    return length === undefined || post.includes('shut down ') ? [] : { night, gap: Math.abs(to - from - length) }
+  })
+  expect(measured.length).toBeGreaterThan(10)
+  expect(measured.filter(({ gap }) => gap > 2)).toEqual([])
 })

@@ -12,3 +12,11 @@ export function isUnresolved(post: Arrival, arrivals: readonly Arrival[]): boole
     ({ status, fingerprint }) => status === 'firing' && !resolved.some((alert) => alert.fingerprint === fingerprint),
   )
 }
+
+export const MAX_RING_WORDS = 80
+
+const TIMES_AND_LINKS = /^(?:(?:Since|From|At) \d{4}-|Delivered .* late|Runbook: |Open: ).*/gm
+
+export const withoutTimesAndLinks = (text: string) => text.replace(TIMES_AND_LINKS, '').trim()
+
+export const countWords = (text: string) => withoutTimesAndLinks(text).split(/\s+/).length

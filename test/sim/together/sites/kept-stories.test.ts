@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { deepTest, sample } from '../../../support/sampling.ts'
-import { checkStory } from './check.ts'
+import { countWords, isRing, MAX_RING_WORDS } from './arrivals.ts'
+import { describeNewFinding } from './check.ts'
 import { RULES } from './findings.ts'
 import { FIXED_STORIES } from './fixed-stories.ts'
 import { KNOWN_FAILURES } from './known-failures.ts'
@@ -21,14 +22,27 @@ const LESSER_FINDINGS = [
   'cycle promised',
   'blocked in silence',
 ]
+/** The word limits of the rings that have to name more than fits into the usual one. */
+const LONG_RINGS: Readonly<Record<string, number>> = {
+  'an update does not reboot a node that a Ceph pool needs': 100,
+  'a late message does not ask the owner to restart a host that is already booting': 130,
+  'a new leader repeats what a stopped update needs from the owner': 85,
+  'a spare that hangs during packet loss is reported, although its hub cannot rule out a blackout': 90,
+}
 const STORIES = sample(Object.entries(FIXED_STORIES), ([, { broke }]) => !LESSER_FINDINGS.includes(broke))
 
 test('every fixed story names the rule that it broke', () => {
   expect(Object.values(FIXED_STORIES).filter(({ broke }) => !(broke in RULES))).toEqual([])
 })
 
-test.each(STORIES)('%s', async (_title, story) => {
-  expect(await checkStory(story)).toBe('')
+/** A late post can combine several messages, and is measured by its first. */
+const toFirstMessage = (text: string) => text.replace(/^.* \d+ alerts: .*\n/, '').split(/\nAlso while|\n(?=🔥)/)[0]
+
+test.each(STORIES)('%s', async (title, story) => {
+  const night = await playStory(story)
+  expect(await describeNewFinding(story, night, playStory)).toBe('')
+  const rings = night.posts.filter(isRing).map(({ text }) => toFirstMessage(text))
+  expect(rings.filter((text) => countWords(text) > (LONG_RINGS[title] ?? MAX_RING_WORDS))).toEqual([])
 })
 
 for (const { title, story, matches } of KNOWN_FAILURES) {
