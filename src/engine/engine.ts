@@ -246,7 +246,7 @@ export class Engine {
         return
       case 'answer': {
         const { ok, code, sentence, operation, hasWarning } = effect
-        void this.#respondToOrder({ ok, code, sentence, operation, hasWarning })
+        void this.#respondToOrder({ ok, code, sentence, operation, ...(hasWarning && { hasWarning }) })
       }
     }
   }
