@@ -10,6 +10,7 @@ import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
 import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import { describeBlockedHost } from '../../guards/remedies.ts'
+import { findTargetOperation } from '../../power/arbiter.ts'
 import { findCondition } from '../../power/presence/presence.ts'
 import { Draft } from '../../state/draft.ts'
 import { withoutFirstStep, withShortGuestNames } from '../../state/released-text.ts'
@@ -60,8 +61,13 @@ function summarizeUnreachableHost(
   }
   const condition = findCondition(site.state, host)
   if (condition === undefined) return undefined
-  if (alertname === 'ProxmoxRecoveryHeld') return `${host} is ${condition}, and its recovery is blocked`
+  if (alertname === 'ProxmoxRecoveryHeld')
+    return `${host} is ${condition}, and its recovery is ${isBeingRecovered(site, host) ? 'no longer ' : ''}blocked`
   return alertname === 'ProxmoxHostDown' && condition !== 'down' ? `${host} is not responding` : undefined
+}
+
+function isBeingRecovered({ state }: ProblemContext, host: string): boolean {
+  return findTargetOperation(state, host)?.purpose === 'recovery'
 }
 
 export function toProblemAlert(incident: Incident, site: ProblemContext | undefined): ProblemAlert {
@@ -117,7 +123,7 @@ export function withoutAdvice(description: string, name = ''): string {
 
 /**
  * The guards that block a recovery can change while its alert fires, and the action changes with them. A host that is
- * back needs none.
+ * back, or is being power-cycled, needs none.
  */
 function describeCurrentHold(
   { source, status, labels }: Incident,
@@ -127,7 +133,7 @@ function describeCurrentHold(
   if (site === undefined || source !== 'own' || alertname !== 'ProxmoxRecoveryHeld' || status !== 'firing')
     return undefined
   const liveHost = site.state.liveHosts[host]
-  if (liveHost?.verdict === 'up') return ''
+  if (liveHost?.verdict === 'up' || isBeingRecovered(site, host)) return ''
   const codes = liveHost?.refusals.map(({ code }) => code) ?? []
   return codes.length === 0 ? undefined : describeBlockedHost(site.state, host, codes)
 }

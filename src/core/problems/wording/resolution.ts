@@ -66,15 +66,17 @@ export function buildResolutionSummary(
     (alert) =>
       alert.isPending && cause.hosts === undefined && alert.startsMs <= goneMs && findCause(site, alert, [cause]),
   )
+  const guests = countGuests(record, goneMs, fates)
+  const overMs = findOverMs(site, record, listEndedOutages(site, cause).at(-1), guests.backMs)
+  // Only guests that took much longer than their hosts give the outage a second length.
+  const backMs = overMs - goneMs < MINUTE_MS ? Math.max(goneMs, overMs) : goneMs
   const ending = describeEnding(
     site,
     cause,
-    goneMs,
+    { goneMs, backMs },
     members.filter((member) => !isRepairNotice(member)),
   )
   const repairs = describeGuestRepairs(site, cause, members, fates)
-  const guests = countGuests(record, goneMs, fates)
-  const overMs = findOverMs(site, record, listEndedOutages(site, cause).at(-1), guests.backMs)
   const endsMs = members.map(({ alert, role }) => (role === 'why' ? 0 : (alert.endsMs ?? 0)))
   const isAllRunning = isOutage(cause) && ending.isClean && missing.length === 0 && !isUnread
   const isAnyGuestLost = isUnread || missing.some(({ hasRecord, condition }) => hasRecord || condition === 'awaited')
@@ -93,7 +95,7 @@ export function buildResolutionSummary(
     lines: [
       ...ending.lines.filter((line) => line !== ALL_CLEAR || !isAnyGuestLost),
       ...repairs.lines,
-      ...(isAllRunning ? describeRunningGuests(fates, goneMs - cause.sinceMs, overMs - cause.sinceMs) : []),
+      ...(isAllRunning ? describeRunningGuests(fates, overMs > backMs ? overMs - cause.sinceMs : undefined) : []),
     ],
     namedGuests: [...(ending.namedGuests ?? []), ...repairs.guests],
     guestTitles: cause.kind === 'group' ? listGuestTitles(alerts) : undefined,
@@ -134,11 +136,11 @@ function hasOwnAlert({ guest }: GuestFate): boolean {
 function describeEnding(
   site: ProblemContext,
   cause: Cause,
-  goneMs: number,
+  { goneMs, backMs }: { readonly goneMs: number; readonly backMs: number },
   members: readonly ProblemMember[],
 ): Pick<ResolutionSummary, 'title' | 'lines' | 'isClean' | 'namedGuests'> {
   const { host, cluster = '' } = cause
-  const duration = formatRoundedDuration(goneMs - cause.sinceMs)
+  const duration = formatRoundedDuration(backMs - cause.sinceMs)
   const isBack = (name: string) => (site.state.liveHosts[name]?.failures ?? 0) === 0
   if (
     isOutage(cause) &&
@@ -256,11 +258,11 @@ function describeGuestRepairs(
   }
 }
 
-/** The title gives the time of the hosts. If the guests took much longer, this gives the length of the whole outage. */
-function describeRunningGuests(fates: readonly GuestFate[], hostsMs: number, wholeMs: number): readonly string[] {
+/** `wholeMs` is the length of the whole outage, if the title gives only the time of the hosts. */
+function describeRunningGuests(fates: readonly GuestFate[], wholeMs: number | undefined): readonly string[] {
   const { length } = fates.filter(({ guest }) => guest.running)
   if (length === 0) return []
-  const running = wholeMs - hostsMs < MINUTE_MS ? 'running' : `running again after ${formatRoundedDuration(wholeMs)}`
+  const running = wholeMs === undefined ? 'running' : `running again after ${formatRoundedDuration(wholeMs)}`
   // A guest that was shut down with its node is not missed, but rules out the word "all".
   if (length < fates.length) return [`${length} of ${fates.length} guests ${length === 1 ? 'is' : 'are'} ${running}.`]
   return [`${['Its guest is', 'Both guests are'][length - 1] ?? `All ${length} guests are`} ${running}.`]
