@@ -54,11 +54,17 @@ export function listProblems(
     const allMembers = [...members, ...listParts(cause).flatMap(({ id }) => noticesByCause.get(id) ?? [])]
     return {
       ...toProblem(situation),
-      sinceMs: Math.min(getBeginMs(cause), site.sinceMsByCause?.[cause.id] ?? cause.sinceMs),
+      sinceMs: findSinceMs(site, { cause, members }),
       hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0,
     }
   })
   return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
+}
+
+/** Returns the beginning that the messages about a problem give. */
+function findSinceMs({ sinceMsByCause, sinceMsByIncident }: ProblemContext, { cause, members }: Group): number {
+  const storedMs = [sinceMsByCause?.[cause.id], ...members.map(({ alert }) => sinceMsByIncident?.[alert.id ?? -1])]
+  return Math.min(getBeginMs(cause), ...storedMs.filter((ms) => ms !== undefined))
 }
 
 /** Returns the notices that each cause has had since it began, by its ID. */

@@ -158,6 +158,8 @@ export type ProblemMemory = {
   readonly previousGuestsByCause?: Readonly<Record<string, readonly string[]>>
   /** When each open problem began, keyed by problem ID. The state shows only the latest of several failures in a row. */
   readonly sinceMsByCause?: Readonly<Record<string, number | undefined>>
+  /** The same, keyed by the IDs of their incidents. A guest's alert can outlast the cause with which its outage began. */
+  readonly sinceMsByIncident?: Readonly<Record<number, number | undefined>>
   /** The stored downtime of each open problem, keyed by problem ID. */
   readonly downtimesByCause?: Readonly<Record<string, Downtime | undefined>>
 }

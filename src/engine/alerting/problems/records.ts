@@ -147,6 +147,9 @@ export function recallOpenProblems(records: readonly ProblemRecord[]): ProblemMe
       open.filter(({ guests }) => guests.length > 0).map(({ cause, guests }) => [cause.id, guests]),
     ),
     sinceMsByCause: Object.fromEntries(open.map(({ cause }) => [cause.id, cause.sinceMs])),
+    sinceMsByIncident: Object.fromEntries(
+      open.flatMap(({ cause, members }) => members.flatMap(({ id, left }) => (left ? [] : [[id, cause.sinceMs]]))),
+    ),
     downtimesByCause: Object.fromEntries(
       open.flatMap(({ cause, downtime }) => listParts(cause).map(({ id }) => [id, downtime])),
     ),

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { GuestProbes } from '../../../../src/engine/guests/probes.ts'
+import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { loadPastProblems } from '../../../../src/http/page/past-problems.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
@@ -56,6 +57,9 @@ test('the ring, the closing message and the history tell one story about a stuck
   expect(countWords(ring)).toBeLessThanOrEqual(MAX_RING_WORDS)
   expect(ring.match(/console|rebooted unexpectedly|Action required/g)).toHaveLength(3)
   expect(posts(/./).join()).not.toMatch(/brought back[^.]*wiki/)
+  const { problems: shown } = await createOverviewBuilder(site.watchdog.daemon)()
+  const { startsMs } = audience.on('slack').findLast(({ text }) => text === ring).message.alerts[0]
+  expect(Math.abs(shown[0].since - startsMs)).toBeLessThan(2_000)
 
   guest.system.frozen = undefined
   await wait(2)
