@@ -210,3 +210,10 @@ test.each([
   const alert = firing('PveServiceDown', { node: 'pve2', service }, { startsMs: ago(minutes * MINUTE).wallMs })
   expect(list(withDown(['pve2']), firing('ProxmoxHostDown', { host: 'pve2' }), alert)).toHaveLength(count)
 })
+
+test('a notice can be the reason for which a problem rings', () => {
+  const site = { state: powerCyclingState(), now: NOON, clusters: [] }
+  const notice = firing('OutletMappingSuspect', { host: 'pve2' }, { status: 'notice' })
+  const rings = (...notices: Incident[]) => listProblems(site, [], [], notices)[0]?.hasRingReason
+  expect([rings(), rings(notice)]).toEqual([false, true])
+})

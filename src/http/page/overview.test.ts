@@ -7,6 +7,7 @@ import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../../test/faces/situation.ts'
 import { night } from '../../../test/sim/power/story.ts'
+import { buildClusterViews, guest } from '../../../test/support/core/cluster/lab.ts'
 import { silenceRequest } from '../../api/alerts.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
@@ -273,4 +274,13 @@ test('overlapping requests share one overview', async () => {
   const build = createOverviewBuilder(Object.assign(new FakeDaemon(), { watched: [new FakeCluster(healthyViews())] }))
   const [first, second] = await Promise.all([build(), build()])
   expect(second.hosts).toBe(first.hosts)
+})
+
+test('the headline calls an unreadable guest unknown, and is not green', async () => {
+  const guests = [guest(100, 'pve1'), guest(101, 'pve2', { status: 'unknown' })]
+  const { headline } = await look({ watched: [new FakeCluster(buildClusterViews({ guests, now: NOON }))] })
+  expect(headline).toMatchObject({
+    tone: 'unknown',
+    sentence: '5 hosts and 1 guest are up. The state of 1 guest is unknown.',
+  })
 })

@@ -84,6 +84,16 @@ test.each([
   expect(view().availability.downMs / MINUTE_MS).toBeLessThan(maxMinutes)
 })
 
+test('a planned reboot of the only node is no outage of an application', async () => {
+  const { site, wait, states } = await watch({ spec: INSIDE })
+  const tick = () => site.atThisMoment(() => site.time.after(5_000, tick))
+  tick()
+  site.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 8 * MINUTE_MS })
+  site.act({ kind: 'reboot', host: 'pve1' })
+  await wait(16)
+  expect(states()).toBe('up unwatched')
+})
+
 test('a blackout is no outage of an application whose guest was stopped on purpose', async () => {
   const { site, wait, act, states } = await watch({ spec: INSIDE })
   const tick = () => site.atThisMoment(() => site.time.after(5_000, tick))
