@@ -31,8 +31,9 @@ export function predictRepair(
   cause: LossCause,
 ): RepairOutlook {
   const { cluster, at: now } = model
-  const repair = state.guestRepairs[`${cluster}/${guest.id}`]
-  const purpose = findRepairPurpose(state.policy, { cause }, repair)
+  const key = `${cluster}/${guest.id}`
+  const repair = state.guestRepairs[key]
+  const purpose = findRepairPurpose(state, key, cause)
   if (purpose === undefined) {
     // An owner who is asked to start the guest has to know of a rival.
     const hold = guest.running === false ? findUnreadiness(guest, model, readiness) : undefined

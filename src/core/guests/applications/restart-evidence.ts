@@ -11,7 +11,12 @@ import {
   listServicesAt,
 } from '../../dependencies/queries.ts'
 import { formatGuestName } from '../../format.ts'
-import type { GuestApplications, RestartAnnouncement, RestartEvidence } from '../../state/features/applications.ts'
+import type {
+  ApplicationRestart,
+  GuestApplications,
+  RestartAnnouncement,
+  RestartEvidence,
+} from '../../state/features/applications.ts'
 import type { State } from '../../state/types.ts'
 import { DAY_MS, elapsedMs, MINUTE_MS } from '../../time.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from '../recover.ts'
@@ -54,7 +59,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
     isDown: findDown(watched, id) !== undefined && !isOnlyLooping(watched, id),
     isLooping: isOnlyLooping(watched, id),
     isOverdue: isOverdue(watched, id),
-    isCause: record.down.some((down) => down.id === id && down.outageMs === record.restart?.outageMs),
+    isCause: record.down.some((down) => down.id === id && isRestartFor(record.restart, down.outageMs)),
     isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
     isEssential,
     isInGuest: host === undefined || observations.health[id]?.reply.address === observations.address,
@@ -77,6 +82,11 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
       (context.facts.readiness && checkCrashLoop(guest, context.facts.readiness)),
     now,
   }
+}
+
+/** An order is meant to cure all that was down, and an announcement only the latest outage. */
+function isRestartFor(restart: ApplicationRestart | undefined, outageMs: number): boolean {
+  return restart?.isOrdered ? outageMs <= restart.outageMs : outageMs === restart?.outageMs
 }
 
 /** Returns a reason why the watchdog never restarts a guest by itself, unless its owner changes something. */

@@ -16,6 +16,7 @@ import { DAY_S, MINUTE_S } from '../../time.ts'
 import { findGuestStorageProblem, isExcludedFromRecovery } from '../recover.ts'
 import { checkCrashLoop } from './crash-loops.ts'
 import { checkMounts, findUnreadiness, listRivals } from './readiness.ts'
+import { completesOrder } from './repair-holds.ts'
 
 // This file reduces the state of a cluster to the few facts that the repair of a guest rests on.
 
@@ -66,7 +67,7 @@ export function observeGuest(
     unreadiness: loss && findUnreadiness(guest, evidence.model, evidence),
     mountWarning: loss && checkMounts(guest, evidence.model, evidence)?.sentence,
     rivals: loss && listRivals(guest, evidence.model.guests, evidence.runs).map(({ other }) => other.id),
-    objection: loss && findObjection(guest, evidence, reading),
+    objection: loss && findObjection(guest, loss, evidence, reading),
   }
 }
 
@@ -154,11 +155,13 @@ function findDoubt(
 
 function findObjection(
   guest: GuestModel,
+  { cause }: GuestLoss,
   evidence: RepairEvidence,
   reading: Partial<PreStartReading> | undefined,
 ): Hold | undefined {
   const { lock, node } = guest
-  if (isExcludedFromRecovery(guest))
+  const isOrdered = completesOrder(evidence.state, `${evidence.model.cluster}/${guest.id}`, cause)
+  if (isExcludedFromRecovery(guest) && !isOrdered)
     return { code: 'tag', sentence: 'It has the tag no-recover or maintenance.', lasting: true }
   const isStaleBackupLock = lock === 'backup' && guest.running === false && !isManagedByHa(guest)
   if (lock !== undefined && !isStaleBackupLock)

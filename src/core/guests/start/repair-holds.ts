@@ -7,11 +7,12 @@ import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type {
   GuestLoss,
   GuestRepair,
+  LossCause,
   LostGuests,
   ObservedGuest,
   RepairPurpose,
 } from '../../state/features/guest-repairs.ts'
-import type { Policy } from '../../state/policy.ts'
+import type { State } from '../../state/types.ts'
 import { DAY_MS, elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 
 // This file has the reasons not to bring a lost guest back.
@@ -24,15 +25,18 @@ const MAX_DAILY_REPAIRS = 3
 const REPEAT_PAUSE_MS = 5 * MINUTE_MS
 
 /** Returns the setting or the order that permits a repair, as the purpose of its actions. */
-export function findRepairPurpose(
-  { guests }: Policy,
-  { cause }: Pick<GuestLoss, 'cause'>,
-  repair?: GuestRepair,
-): RepairPurpose | undefined {
-  if (repair?.orderedAt !== undefined) return 'guest-order'
+export function findRepairPurpose(state: State, key: string, cause: LossCause): RepairPurpose | undefined {
+  const { guests } = state.policy
+  if (state.guestRepairs[key]?.orderedAt !== undefined || completesOrder(state, key, cause)) return 'guest-order'
   if (cause === 'boot-start' && guests?.startMissed) return 'missed-start'
   // The consent to restart a guest includes starting it again.
   return guests?.restart || cause === 'restart' ? 'guest-repair' : undefined
+}
+
+/** Reports whether a guest is off because of a reboot that an operator has ordered, and that is still outstanding. */
+export function completesOrder({ guestApplications }: State, key: string, cause: LossCause): boolean {
+  const { restart, rebootRequestedS } = guestApplications[key] ?? {}
+  return cause === 'restart' && restart?.isOrdered === true && rebootRequestedS !== undefined
 }
 
 export type RepairCase = {
@@ -45,7 +49,7 @@ export type RepairCase = {
 /** Returns the first reason not to repair a guest. Dry-run is the reason only if there is no other. */
 export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostGuests): Hold | undefined {
   const { observed, purpose, repair } = repairCase
-  const isOrder = purpose === 'guest-order'
+  const isOrder = repair.orderedAt !== undefined
   if (!isOrder && wasReplaced(repair)) return repair.hold
   const { node, host, guestHost, patching, obstacle, unreadiness, lock } = observed
   const [hold] = listActiveHolds(
@@ -57,7 +61,7 @@ export function findRepairHold(draft: Draft, repairCase: RepairCase, lost: LostG
   if (hold !== undefined && hold.code !== 'dry-run') return hold
   if (obstacle !== undefined) return obstacle
   if (unreadiness !== undefined && !isOrder) return unreadiness
-  if (purpose === 'guest-repair') return findRestartHold(draft, repairCase, lost) ?? hold
+  if (!isOrder && purpose !== 'missed-start') return findRestartHold(draft, repairCase, lost) ?? hold
   return lock === undefined ? hold : { code: 'locked', sentence: `It is locked (${lock}).` }
 }
 

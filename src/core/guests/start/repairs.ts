@@ -127,7 +127,7 @@ function repairGuests(draft: Draft, lost: LostGuests): readonly string[] {
       requests.push(request)
       continue
     }
-    const purpose = loss && findRepairPurpose(draft.state.policy, loss, repair)
+    const purpose = loss && findRepairPurpose(draft.state, repairKey(repair), loss.cause)
     if (loss === undefined || purpose === undefined) continue
     const repairCase = { observed, loss, repair, purpose }
     const hold = findRepairHold(draft, repairCase, lost)
@@ -171,7 +171,7 @@ function trackLoss(draft: Draft, cluster: string, observed: ObservedGuest): Gues
   const { cause, atS } = loss
   if (repair?.loss !== undefined && isSameLoss(repair, loss))
     return repair.loss.cause === cause ? repair : save(draft, { ...repair, loss: { ...repair.loss, cause } })
-  const purpose = findRepairPurpose(draft.state.policy, loss, repair)
+  const purpose = findRepairPurpose(draft.state, repairKey(blank), cause)
   if (purpose === undefined) return repair
   // Each boot of its node gives the loss of a guest a new date, even if the guest has not run in between.
   const isRepeated = purpose === 'guest-repair' && cause === 'node-failure' && repair !== undefined

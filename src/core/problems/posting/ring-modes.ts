@@ -62,12 +62,13 @@ export function getRingMode({ ringsWhenNeeded }: AlertPolicy): RingMode {
 function decideBySeverity(context: NotificationContext): PostDecision {
   const { cause, members, down, channelRecord, nowMs } = context
   const isPosted = (key: string) => channelRecord?.news.includes(key) === true
-  const text = { ...buildProblemText(context), isReminder: isReminderDue(context) }
+  const worsened = listWorsenedAlerts(context)
+  const text = { ...withWorsenings(buildProblemText(context), worsened), isReminder: isReminderDue(context) }
   const relapses = listRelapseKeys(context)
   const news = [...listSignificantChangeKeys(context), ...relapses, ...listCrashKeys(context)]
   const isAnyGuestUnnamed = members.some((member) => isLeftBehind(member, cause) && !isPosted(toAlertKey(member)))
   const isLate = down.some((record) => isOverdue(record, nowMs))
-  const isPost = shouldPostNewMessage(context, text, news) || (isAnyGuestUnnamed && isLate)
+  const isPost = shouldPostNewMessage(context, text, news) || worsened.length > 0 || (isAnyGuestUnnamed && isLate)
   // A failure that has rung and ended does not ring again for a warning about what it has left.
   const remaining = members.filter(isOngoing).map(({ alert }) => alert.severity)
   const hasRung = isCriticalOrWorse(channelRecord?.severity ?? 'info') && relapses.every(isPosted)

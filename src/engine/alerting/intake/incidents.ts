@@ -16,6 +16,7 @@ import {
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { CHECK_ALERTS } from '../../../core/checks/catalog.ts'
 import { isAboutSleep } from '../../../core/problems/down/guest-alerts.ts'
+import { isApplicationAlert } from '../../../core/problems/grouping/correlation-rules.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'
@@ -129,7 +130,9 @@ function mayThinOut({ setup: { policy } }: AlertTransaction, { source }: Inciden
 /** Notifies people that a firing alert has become worse. If it is muted, they are notified when that ends. */
 export function reportWorsening(tx: AlertTransaction, update: AlertUpdate, atMs: number): void {
   const incident = tx.rows.findFiringIncident(update.fingerprint)
-  if (incident === undefined || !getRingMode(tx.setup.policy).weighsStakes) return
+  if (incident === undefined) return
+  // Whoever has ordered a restart waits to be told if it fails, in either ring mode.
+  if (!getRingMode(tx.setup.policy).weighsStakes && !isApplicationAlert(incident.labels.alertname)) return
   addTimelineEntries(tx, incident.id, [{ kind: 'escalated', sentence: 'It has become worse.' }], atMs)
   if (incident.muted === undefined) queueWorsening(tx, incident, atMs)
 }

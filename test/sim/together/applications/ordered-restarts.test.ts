@@ -8,6 +8,7 @@ import { replayDecision } from '../../../../src/core/support/replay.ts'
 import { createSocketApp } from '../../../../src/http/apps.ts'
 import { createMetrics } from '../../../../src/http/metrics/metrics.ts'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { loadPastProblems } from '../../../../src/http/page/past-problems.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import { RecordingFolder } from '../../../../src/store/recordings.ts'
@@ -41,6 +42,7 @@ async function openOutage(applications = WATCHED, options = {}, death = {}) {
   }
   return {
     ...night,
+    ask,
     order: () => ask(post),
     orderTwice: () => ask(() => Promise.all([post(), post()])),
     preview: async () => (await ask(() => buildPreview(daemon(), { order: 'restart-guest', ...target }))).value,
@@ -58,13 +60,15 @@ test('an order needs no consent, reboots once even if it is sent twice, and is n
   expect([levels(), requests()]).toEqual([['CRITICAL', 'RESOLVED'], ['reboot']])
 })
 
-test('an order replaces an announced restart', async () => {
-  const { wait, order, preview, levels, requests } = await openOutage({ guests: [{ ...CHECKED, restart: true }] })
+test('an order replaces an announced restart, and does not count as a repair by the watchdog', async () => {
+  const night = await openOutage({ guests: [{ ...CHECKED, restart: true }] })
+  const { wait, ask, order, preview, levels, requests } = night
   expect((await preview()).will[0]).toContain('instead of at the announced time')
   await order()
   expect(requests()).toEqual(['reboot'])
   await wait(8)
   expect([levels(), requests()]).toEqual([['WARNING', 'RESOLVED'], ['reboot']])
+  expect((await ask(loadPastProblems)).repaired).toContain('no repairs')
 })
 
 test('an ordered restart that does not help rings again, and can be ordered again', async () => {
@@ -77,12 +81,36 @@ test('an ordered restart that does not help rings again, and can be ordered agai
   expect([(await order()).code, requests()]).toEqual(['restarting', ['reboot', 'reboot']])
 })
 
-test('a guest that powers off late after an order is started again', async () => {
-  const options = { guest: { shutdownMs: 12 * MINUTE }, sections: { guests: { restart: false } } }
-  const { wait, order, requests } = await openOutage(WATCHED, options)
+test('with `ring: critical`, an ordered restart that does not help gets a post too', async () => {
+  const { wait, order, posts } = await openOutage(WATCHED, { alerts: { ring: 'critical' } }, { survivesRestart: true })
+  await order()
+  await wait(14)
+  expect(posts().slice(1)).toEqual([expect.stringMatching(/CRITICAL.*restart of the guest has not helped/s)])
+})
+
+test('an ordered restart has not helped if it cures only the application that died last', async () => {
+  const checks = [{ port: 8096 }, { port: 81 }, { port: 82 }]
+  const { wait, act, order, posts } = await openOutage(
+    { guests: [{ vmid: 103, checks }] },
+    { guest: { applications: checks } },
+    { port: 8096, survivesRestart: true },
+  )
+  await wait(15)
+  act('application-die', { port: 81 })
+  await wait(8)
+  await order()
+  await wait(12)
+  expect(posts().at(-1)).toMatch(/CRITICAL.*8096.*restart of the guest has not helped/s)
+})
+
+test('a guest that powers off late after an order is started again, even in dry-run mode and with no-recover', async () => {
+  const guest = { shutdownMs: 12 * MINUTE, tags: ['no-recover'] }
+  const sections = { mode: 'dry-run', guests: { restart: false } }
+  const { wait, order, requests, guestPosts } = await openOutage(WATCHED, { guest, sections })
   await order()
   await wait(16)
   expect(requests()).toEqual(['reboot', 'start'])
+  expect(guestPosts().join()).not.toContain('will not start it')
 })
 
 test('the dialog warns of each harm, and neither those nor dry-run mode refuse the order', async () => {

@@ -107,7 +107,12 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
     ['no bulk shutdown stopped it', "lastTask?.kind === 'node-stop'", 'false', wanted('a bulk shutdown')],
     ['its storage is active', 'if (storage !== undefined)', 'if (false)', missed('is not started')],
     ['its storage has room', ' ?? describeFullStorage(guest, model)', '', restarts('storage is full')],
-    ['no tag excludes it', 'if (isExcludedFromRecovery(guest))', 'if (false)', restarts('the reason says')],
+    [
+      'no tag excludes it',
+      'if (isExcludedFromRecovery(guest) && !isOrdered)',
+      'if (false)',
+      restarts('the reason says'),
+    ],
     ['it is not locked', 'lock !== undefined && !isStaleBackupLock', 'false', restarts('the reason says')],
     ['the task log was read', 'reading.tasks === undefined', 'false', restarts('the reason says')],
   ],
