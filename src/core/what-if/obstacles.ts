@@ -4,6 +4,7 @@ import { ROUTED } from '../dependencies/subnets.ts'
 import { formatShortList } from '../format.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
+import { getTimerCommand } from '../risks/installation.ts'
 import type { Provider, ServiceKind } from '../state/features/dependencies.ts'
 import { isSingleNode } from '../state/single-node.ts'
 import type { State } from '../state/types.ts'
@@ -68,7 +69,10 @@ function offerHa(state: State, { host }: SimulatedFailure, guest: string): strin
 }
 
 function explainWatchdogStop(state: State, failure: SimulatedFailure): Explanation | undefined {
-  const remedy = `Run the watchdog or a second instance (\`pair\`) on a separate machine${offerHa(state, failure, 'that guest')}.`
+  const { name, cluster } = failure.host
+  const remedy = isSingleNode(state, cluster)
+    ? `Set up a hardware timer with \`proxmox-watchdog ${getTimerCommand(state, name)}\`. If the board has none, run the watchdog on a separate machine.`
+    : 'Run the watchdog or a second instance (`pair`) on a separate machine, or let HA manage that guest.'
   return explainLoss(state, failure, 'this watchdog needs', findLostProvider(failure, 'watchdog'), remedy)
 }
 

@@ -53,6 +53,13 @@ test('the audit only notes that the watchdog runs on its single node, and names 
   await expectNoClusterFor(1)
 })
 
+test('a single node that runs the watchdog is advised to use a hardware timer', async () => {
+  const { get, wait } = await openNode({ watchdog: 'guest' })
+  await wait(6)
+  const status = renderStatus(await get('status'), { paint: (_, text) => text, columns: 0 }, true)
+  expect(status.split('\n').find((line) => line.includes('runs-here'))).toContain('Set up a hardware timer')
+})
+
 test('a dead single node is no cluster, even to a watchdog that has not read it since its own start', async () => {
   const { site, expectNoClusterFor } = await openNode({ outlets: 'none' })
   site.act({ kind: 'hang', ...PVE1 })
