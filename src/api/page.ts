@@ -209,6 +209,8 @@ export type ProblemRow = Pick<
   readonly alertRemedies?: readonly AlertRemedy[]
   /** It is set for every problem of dead applications, and empty if none of their guests can be restarted now. */
   readonly restarts?: readonly RestartAction[]
+  /** Set if its applications are in several guests, so that even a single restart has to name its guest. */
+  readonly hasSeveralGuests?: boolean
   /** Set if each of its alerts has a remedy, which then takes the place of "Acknowledge". */
   readonly hasRemedyForAll?: boolean
   readonly downAfterOffers?: readonly DownAfterOffer[]

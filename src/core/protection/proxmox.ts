@@ -104,7 +104,7 @@ export function assessApplications(inputs: ProtectionInputs): Coverage {
   const summary = `${formatCount(watched, 'application is', 'applications are')} watched.`
   const guests = clusters.flatMap((context) => listRestartableGuests(inputs, context))
   if (guests.length === 0)
-    return { state: 'watched', sentence: `${summary} You can allow restarts on a guest’s screen.`, command }
+    return { state: 'watched', sentence: `${summary} You can allow restarts on the Applications tab.`, command }
   const restarts = summarizeCoverage(guests, 'guest', 'rebooted for dead applications')
   return { ...restarts, sentence: `${summary} ${restarts.sentence}`, command: restarts.command ?? command }
 }

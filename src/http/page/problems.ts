@@ -88,11 +88,13 @@ const MAX_ALERT_REMEDIES = 5
 function collectApplicationActions(
   problem: Problem,
   allAlerts: readonly AlertRow[],
-): Pick<ProblemRow, 'restarts' | 'alertRemedies' | 'hasRemedyForAll' | 'downAfterOffers'> {
+): Pick<ProblemRow, 'restarts' | 'hasSeveralGuests' | 'alertRemedies' | 'hasRemedyForAll' | 'downAfterOffers'> {
   const alerts = allAlerts.filter(({ id, name }) => isApplicationAlert(name) && problem.alerts.includes(id))
   if (alerts.length === 0) return {}
+  const guests = new Set(alerts.flatMap(({ matchers }) => matchers.filter((each) => each.startsWith('guest='))))
   return {
     restarts: listDistinct(alerts.flatMap(({ restart }) => restart ?? [])),
+    hasSeveralGuests: guests.size > 1,
     alertRemedies: listDistinct(alerts.flatMap(({ remedy }) => remedy ?? [])),
     hasRemedyForAll: alerts.every(({ remedy }) => remedy !== undefined),
     downAfterOffers: listDistinct(alerts.flatMap(({ downAfterOffers }) => downAfterOffers ?? [])),

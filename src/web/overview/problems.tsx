@@ -187,7 +187,7 @@ function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
     <>
       <div class="row actions">
         {restarts?.map((action) => (
-          <ActionButton key={action.guest} isNamed={restarts.length > 1} action={action} />
+          <ActionButton key={action.guest} isNamed={problem.hasSeveralGuests} action={action} />
         ))}
         {remedy && <ActionButton action={remedy} />}
         {problem.guestActions?.map((action) => (

@@ -69,7 +69,7 @@ function explainNoRestart(reported: ReportedGuest): string {
   if (!mayRestart) return ''
   if (restartHold !== undefined) return ` The guest is not being restarted. ${restartHold.sentence}`
   return lacksEssentialMark(reported)
-    ? ' Another application still answers, so the guest is restarted automatically only if you mark the dead one as essential.'
+    ? ' Another application still answers. For an automatic restart, mark the dead one as essential.'
     : ''
 }
 

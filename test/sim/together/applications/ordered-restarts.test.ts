@@ -15,6 +15,7 @@ import { RecordingFolder } from '../../../../src/store/recordings.ts'
 import { Writer } from '../../../../src/store/writer.ts'
 import { MINUTE } from '../../setup.ts'
 import { AS_CONTAINER } from '../guest-night.ts'
+import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
 import { CHECKED, open } from './night.ts'
 
 const WATCHED = { guests: [CHECKED] }
@@ -101,6 +102,27 @@ test('an ordered restart has not helped if it cures only the application that di
   await order()
   await wait(12)
   expect(posts().at(-1)).toMatch(/CRITICAL.*8096.*restart of the guest has not helped/s)
+})
+
+test('a card about two guests names the one that is left to restart, and their ring is short', async () => {
+  const name = 'Home Assistant'
+  const applications = [{ port: 8096 }, { port: 81 }]
+  const guests = [
+    { vmid: 103, restart: true, checks: [{ port: 8096, name }, { port: 81 }] },
+    { vmid: 101, checks: [{ port: 80, name }] },
+  ]
+  const { site, wait, act, posts, daemon } = await open({ guests }, { guest: { applications } })
+  act('application-die', { port: 8096 })
+  site.act({ kind: 'application-die', guest: 'qemu/101' })
+  await wait(9)
+  expect(posts()[0]).toMatch(/postgres.*as essential/s)
+  expect(countWords(posts()[0])).toBeLessThanOrEqual(MAX_RING_WORDS)
+  void site.ask('a restart', (each) =>
+    each.applicationChoices().restart({ cluster: 'main', guest: 'qemu/103', by: 'anna' }),
+  )
+  await wait(0.5)
+  const { problems } = await createOverviewBuilder(daemon())()
+  expect(problems).toMatchObject([{ restarts: [{ name: 'postgres (101)' }], hasSeveralGuests: true }])
 })
 
 test('a guest that powers off late after an order is started again, even in dry-run mode and with no-recover', async () => {
