@@ -29,7 +29,7 @@ async function openProxy() {
     { vmid: 103, checks: [{ url: `https://${PHOTOS}/` }] },
     { vmid: 101, checks: [{ url: `https://${WIKI}/` }] },
   ]
-  const night = await open({ guests }, { audience })
+  const night = await open({ guests }, { audience, alerts: { remindEvery: '10m' } })
   function serve(hosts: string[], lifetimeS: number, leftS: number) {
     const notAfterS = Math.round(night.daemon().now().wallMs / 1000) + leftS
     for (const host of hosts) served.set(host, { notBeforeS: notAfterS - lifetimeS, notAfterS })
