@@ -1,9 +1,8 @@
 import { runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount } from '../format.ts'
-import { findTimerProof } from '../queries/hardware-timer.ts'
+import { findTimerProof, getTimerCommand } from '../queries/hardware-timer.ts'
 import { findUpsHostPolicy, isConfirmedOnMains, isHostOnBattery } from '../queries/supply.ts'
 import type { RiskCode } from '../risk-catalog/catalog.ts'
-import { getTimerCommand } from '../risks/installation.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { addRepair, type Coverage, findHoldGap, type ProtectionInputs, summarizeCoverage } from './coverage.ts'
 

@@ -34,3 +34,12 @@ export function wasTimerTestRunning(state: State, host: string, wallMs: number):
     return startedAt.wallMs <= wallMs && wallMs <= ((update.proof.outcome ?? ended)?.at.wallMs ?? wallMs)
   })
 }
+
+/** Returns the next step towards a proved hardware timer. */
+export function getTimerCommand({ policy, hosts }: State, host: string): string {
+  // `setup` offers the timer only to a lone node. It stands for these two features.
+  const features = policy.hosts.length === 1 ? 'timer' : 'updates,node-package'
+  if (policy.updates === undefined) return `setup ssh --ssh-for ${features}`
+  const step = ['pending', 'active'].includes(hosts[host]?.timer?.state ?? '') ? 'test' : 'hardware'
+  return `node-watchdog ${step} ${host}`
+}

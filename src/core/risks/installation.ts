@@ -2,7 +2,7 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { describeUnmatchedRunsIn, getDependencies, isWatchdogGuest, runsWatchdog } from '../dependencies/queries.ts'
 import { formatGuestName, formatShortList } from '../format.ts'
 import { isExcludedFromRecovery } from '../guests/recover.ts'
-import { findTimerProof } from '../queries/hardware-timer.ts'
+import { findTimerProof, getTimerCommand } from '../queries/hardware-timer.ts'
 import { arePrimaryOutletsProven, hasPassedLoadTest } from '../queries/proofs.ts'
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import { getClusterFeeds } from '../state/initial.ts'
@@ -36,15 +36,6 @@ export function listResetRisks(state: State): Risk[] {
   if (bareNodes[0] === undefined) return []
   const sentence = `Nothing restarts ${formatShortList(bareNodes)} after a hang, without an outlet or a proved hardware timer.`
   return [createRisk('no-reset', sentence, { subjects: bareNodes, command: getTimerCommand(state, bareNodes[0]) })]
-}
-
-/** Returns the next step towards a proved hardware timer. */
-export function getTimerCommand({ policy, hosts }: State, host: string): string {
-  // `setup` offers the timer only to a lone node. It stands for these two features.
-  const features = policy.hosts.length === 1 ? 'timer' : 'updates,node-package'
-  if (policy.updates === undefined) return `setup ssh --ssh-for ${features}`
-  const step = ['pending', 'active'].includes(hosts[host]?.timer?.state ?? '') ? 'test' : 'hardware'
-  return `node-watchdog ${step} ${host}`
 }
 
 export function listUnprovenOutletRisks(state: State): Risk[] {
