@@ -195,7 +195,7 @@ describe('a closed port 8006', () => {
     const night = await open({ outlets: 'none' })
     for (const host of ['pve1', 'pve2']) night.site.act({ kind: 'wedge', host })
     await night.wait(5)
-    expect(night.text()).toContain('their services stopped at the same time')
+    expect(night.text()).toContain('check those services and what they share')
     expect(night.text()).not.toMatch(/onWedged|power supply|responded .* ago/)
   })
 })
