@@ -62,10 +62,7 @@ export function buildResolutionSummary(
   const missing = fates.filter(({ isMissing }) => isMissing)
   const isUnread = areGuestsUnread(site, record)
   const alerts = members.map(({ alert }) => alert)
-  const pending = listCurrentAlerts(site, []).filter(
-    (alert) =>
-      alert.isPending && cause.hosts === undefined && alert.startsMs <= goneMs && findCause(site, alert, [cause]),
-  )
+  const outsiders = listOpenOutsiders(site, cause, goneMs)
   const guests = countGuests(record, goneMs, fates)
   const overMs = findOverMs(site, record, listEndedOutages(site, cause).at(-1), guests.backMs)
   // Only guests that took much longer than their hosts give the outage a second length.
@@ -80,14 +77,14 @@ export function buildResolutionSummary(
   const endsMs = members.map(({ alert, role }) => (role === 'why' ? 0 : (alert.endsMs ?? 0)))
   const isAllRunning = isOutage(cause) && ending.isClean && missing.length === 0 && !isUnread
   const isAnyGuestLost = isUnread || missing.some(({ hasRecord, condition }) => hasRecord || condition === 'awaited')
-  const isAnythingOpen = pending.length > 0 || members.some((member) => isOngoing(member) && !isAboutDelivery(member))
+  const isAnythingOpen = outsiders.length > 0 || members.some((member) => isOngoing(member) && !isAboutDelivery(member))
   const hasFiringAlert = ({ guest }: GuestFate) =>
     alerts.some(({ status, labels }) => status === 'firing' && labels.guest === guest.id)
   const guestSentences = describeGuestFates(missing.filter((fate) => !hasFiringAlert(fate))).map(
     ({ sentence }) => sentence,
   )
   const otherSentences = [
-    ...pending.map(({ summary }) => summary),
+    ...outsiders.map(({ summary }) => summary),
     ...(isUnread ? ['The state of its guests is unknown'] : []),
   ]
   const summary = {
@@ -127,6 +124,19 @@ export function buildResolutionSummary(
     isClean: false,
     isQuiet: !isUnread && missing.every((fate) => hasOwnAlert(fate) || isLeftDown(fate.guest, fate.context)),
   }
+}
+
+/** Lists the alerts outside a problem that rule out its all-clear: a consequence that has yet to fire, or a hang of its guest. */
+function listOpenOutsiders(site: ProblemContext, cause: Cause, goneMs: number): readonly ProblemAlert[] {
+  if (cause.hosts !== undefined) return []
+  const isPendingConsequence = (alert: ProblemAlert) =>
+    alert.isPending && alert.startsMs <= goneMs && findCause(site, alert, [cause]) !== undefined
+  const isHang = ({ name, labels }: ProblemAlert) =>
+    name === 'ProxmoxGuestHung' &&
+    cause.kind === 'alert' &&
+    labels.cluster === cause.cluster &&
+    labels.guest === cause.guest
+  return listCurrentAlerts(site, []).filter((alert) => isPendingConsequence(alert) || isHang(alert))
 }
 
 function hasOwnAlert({ guest }: GuestFate): boolean {

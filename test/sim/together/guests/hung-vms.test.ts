@@ -77,3 +77,13 @@ test('an agent that stays down after its VM has continued is reported', async ()
   await wait(25)
   expect(titles().at(-1)).toContain('The guest agent of vm900 (900) has stopped responding')
 })
+
+test('a VM that hangs after it was killed and started again gets no all-clear for the kill', async () => {
+  const { site, wait, vms, titles, posts, hang } = await openSiteWithVms(1)
+  site.act({ kind: 'guest-oom', guest: vms[0].id })
+  await wait(2)
+  hang(vms[0])
+  await wait(10)
+  expect(titles()).toEqual([expect.stringMatching(/CRITICAL.*hung/), expect.stringContaining('WARNING')])
+  expect(posts()[1].text).toContain('Still open:')
+})
