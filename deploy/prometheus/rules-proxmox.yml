@@ -25,7 +25,7 @@ groups:
           severity: critical
         annotations:
           summary: HA has given up on {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
-          description: HA has given up on a service, which will remain unmanaged until an operator intervenes. Fix the cause, then press Start in the watchdog’s web UI, or set the guest’s HA state to disabled and back to started. To leave it off, keep it disabled.
+          description: HA has given up on a service, which will remain unmanaged until an operator intervenes. Fix the cause, then press Start in the watchdog’s web UI, or set its HA state to disabled, then started.
           runbook_url: docs/runbook.md#pvehaerror
       - alert: PveHaFence
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaFence"})
