@@ -1,27 +1,16 @@
-import type { GuestAction, GuestDetails, GuestList, GuestRow, TimelineRow } from '../../api/page.ts'
+import type { GuestAction, GuestDetails, GuestList, TimelineRow } from '../../api/page.ts'
 import { formatUsage, getUsedMemoryBytes } from '../../api/text/format.ts'
-import { buildBackupReport } from '../../core/checks/backups/report.ts'
-import { listFileSystems } from '../../core/checks/guests/container-disks.ts'
-import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import type { GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { predictComeback } from '../../core/guests/comeback.ts'
-import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
-import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
-import {
-  checkCurrentClusters,
-  currentClusters,
-  findClusterByName,
-  getCheckContext,
-  getGuestRuns,
-} from '../views/cluster-models.ts'
+import { checkCurrentClusters, currentClusters, findClusterByName, getCheckContext } from '../views/cluster-models.ts'
+import { buildGuestRows } from '../views/guest-rows.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import { createApplicationRowBuilder } from './application-rows.ts'
-import { createGuestStateReader } from './guest-state.ts'
 import type { PreviewDetails } from './preview-order.ts'
-import { roundedRatio } from './rows.ts'
 
 /** How many recent events are searched for those of a guest. The store has no index by guest. */
 export const MAX_SEARCHED_EVENTS = 2_000
@@ -33,56 +22,6 @@ export async function buildGuestList(daemon: Daemon): Promise<GuestList> {
     guests: models.flatMap((model) => buildGuestRows(daemon, model, model.guests)),
     outdated: models.filter(({ trusted }) => !trusted).map(({ cluster }) => cluster),
   }
-}
-
-const BACKUP_PROBLEMS = ['failed', 'overdue', 'skipped'] as const
-
-/** Returns when each guest was last backed up successfully, and what has gone wrong since, by its ID. */
-const summarizeBackups = memoizeByIdentity(
-  (model: ClusterModel): ReadonlyMap<string, Pick<GuestRow, 'lastBackup' | 'backupProblem'>> =>
-    new Map(
-      buildBackupReport(getCheckContext(model)).guests.map(({ guest, backups, state }) => {
-        const endS = backups.find(({ ok }) => ok)?.endS
-        const lastBackup = mapDefined(endS, (atS) => Date.parse(toIsoTimestamp(atS * 1000)))
-        return [guest.id, { lastBackup, backupProblem: BACKUP_PROBLEMS.find((problem) => problem === state) }]
-      }),
-    ),
-)
-
-export function buildGuestRows(daemon: Daemon, model: ClusterModel, guests: readonly GuestModel[]): GuestRow[] {
-  const { cluster } = model
-  const readState = createGuestStateReader(daemon, model)
-  const backups = summarizeBackups(model)
-  const context = getCheckContext(model)
-  return guests.map((guest) => {
-    const { id, vmid, name, node, row } = guest
-    const [fullest] = listFileSystems(context, guest) ?? []
-    return {
-      id: `${cluster}/${id}`,
-      cluster,
-      vmid,
-      name: name || id,
-      node,
-      tags: guest.tags,
-      ...readState(guest),
-      cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
-      memoryRatio: guest.running ? roundedRatio(getUsedMemoryBytes(row), row.memoryMaxBytes) : undefined,
-      diskRatio: fullest && Math.floor(fullest.usedRatio * 100) / 100,
-      ha: guest.ha?.state,
-      ...backups.get(id),
-      action: getGuestAction(guest, model),
-    }
-  })
-}
-
-/** Returns the action that the page offers for a guest, if any. */
-export function getGuestAction(guest: GuestModel, model: ClusterModel): GuestAction | undefined {
-  return mapDefined(findApplicableGuestOrder(guest, getGuestRuns(model)), (order) => ({
-    order: `${order}-guest`,
-    cluster: model.cluster,
-    guest: guest.id,
-    name: formatGuestName(guest),
-  }))
 }
 
 /** Returns the guests that an ID can mean. Its cluster and type are optional: `100`, `main/100` or `main/qemu/100`. */

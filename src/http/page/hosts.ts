@@ -19,8 +19,8 @@ import { elapsedMs, HOUR_MS, type Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { ArchivedSample } from '../../ports/host-archive.ts'
 import { computeAvailability } from '../views/availability.ts'
+import { roundedRatio, toStableTimestamp } from '../views/row-values.ts'
 import { mapDefined } from '../views/timestamps.ts'
-import { roundedRatio, toStableTimestamp } from './rows.ts'
 
 export { computeAvailability }
 

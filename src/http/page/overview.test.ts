@@ -14,8 +14,8 @@ import { matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { decide } from '../../core/decide.ts'
 import type { LiveHostState } from '../../core/state/types.ts'
 import { addMs } from '../../core/time.ts'
+import { MAX_PAGE_ALERTS } from '../views/headline.ts'
 import { createOverviewBuilder } from './overview.ts'
-import { MAX_PAGE_ALERTS } from './rows.ts'
 
 const look = (over: Partial<FakeDaemon> = {}) => createOverviewBuilder(Object.assign(new FakeDaemon(), over))()
 const firing = (...incidents: Incident[]) => ({

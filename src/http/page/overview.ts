@@ -14,27 +14,19 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { toAlertingSummary } from '../views/alerts.ts'
 import { checkCurrentClusters, type WatchedClusterModel } from '../views/cluster-models.ts'
 import { toEventsView } from '../views/events.ts'
+import { buildGuestSections } from '../views/guest-tiles.ts'
+import { assessSite, MAX_PAGE_ALERTS } from '../views/headline.ts'
 import { listOutletViews } from '../views/power.ts'
+import { findProblemRequest, getReleaseAction } from '../views/problem-rows.ts'
+import { compareByTone, toStableTimestamp } from '../views/row-values.ts'
 import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { findApplicationRemedy, findRestartOffer } from './applications.ts'
 import { listDownAfterOffers } from './down-after.ts'
-import { buildGuestSections } from './guest-tiles.ts'
-import { assessSite } from './headline.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
-import { findProblemRequest, getReleaseAction } from './problems.ts'
 import { buildRiskRows, describeAutomaticRecovery } from './risks.ts'
-import {
-  buildAlertRows,
-  buildClusterRow,
-  buildDeviceRows,
-  compareByTone,
-  fitToSingleNode,
-  listDeliveryWarnings,
-  MAX_PAGE_ALERTS,
-  toStableTimestamp,
-} from './rows.ts'
+import { buildAlertRows, buildClusterRow, buildDeviceRows, fitToSingleNode, listDeliveryWarnings } from './rows.ts'
 import { buildPatchingSection, buildPendingUpdates, buildUpdatesSection } from './updates.ts'
 
 /**

@@ -7,9 +7,9 @@ import type { Instant } from '../../core/time.ts'
 import { withOrderedStages } from '../../core/ups/order.ts'
 import { findRemaining } from '../../core/ups/remaining.ts'
 import { upcomingStages } from '../../core/ups/timing/due.ts'
+import { toStableTimestamp } from '../views/row-values.ts'
 import { mapDefined } from '../views/timestamps.ts'
 import { buildUpsStatus } from '../views/ups.ts'
-import { toStableTimestamp } from './rows.ts'
 
 const TONE_BY_POWER_SOURCE = { mains: 'ok', battery: 'critical', unknown: 'warning' } as const
 

@@ -12,10 +12,10 @@ import type { ProblemAlert } from '../../core/problems/types.ts'
 import { describeSettling } from '../../core/problems/wording/problem.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { currentClusters } from '../views/cluster-models.ts'
+import { buildProblemLink } from '../views/problem-rows.ts'
 import { toIsoTimestamp } from '../views/timestamps.ts'
 import { foldRefusals } from './fold-refusals.ts'
 import { buildGuestList, listGuestEvents, MAX_SEARCHED_EVENTS, toTimelineRow } from './guests.ts'
-import { buildProblemLink } from './problems.ts'
 
 const MAX_TIMELINE_ROWS = 200
 /** The starts of many guests must not push the failure itself out of the timeline. */

@@ -4,11 +4,9 @@ import {
   type AlertRow,
   buildSilenceMatchers,
   type ClusterRow,
-  compareTones,
   type DeviceRow,
   type HostRow,
   type OutletRow,
-  type ServerTimeMs,
   type StatusMessage,
   type Tone,
 } from '../../api/page.ts'
@@ -28,7 +26,6 @@ import {
 import { formatUsage } from '../../api/text/format.ts'
 import { describeDeviceState, formatOutletNotes } from '../../api/text/power.ts'
 import { listDeliveryProblems } from '../../api/text/status.ts'
-import type { FutureTime, PastTime } from '../../api/values.ts'
 import { compareSeverity } from '../../core/alert-catalog/severity.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { getAlertSummary } from '../../core/alerts/incidents/incident.ts'
@@ -37,30 +34,8 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { capitalize } from '../../core/format.ts'
 import { findSingleNodeCluster, wordForSingleNode } from '../../core/state/single-node.ts'
 import type { State } from '../../core/state/types.ts'
-import type { Instant } from '../../core/time.ts'
 import { findFailingSubjects, toClusterView } from '../views/cluster.ts'
-
-const CLOCK_CORRECTION_STEP_MS = 2_000
-
-/**
- * Converts a time from the watchdog's API to a timestamp for the page. If the wall clock has changed since the time was
- * recorded, the timestamp is shifted to match. The shift is rounded to a multiple of `CLOCK_CORRECTION_STEP_MS`, so
- * that the result is stable between refreshes.
- */
-export function toStableTimestamp(time: PastTime | FutureTime, now: Instant): ServerTimeMs {
-  const measuredMs = now.wallMs + ('inMs' in time ? time.inMs : -time.agoMs)
-  const recordedMs = Date.parse(time.at)
-  return recordedMs + Math.round((measuredMs - recordedMs) / CLOCK_CORRECTION_STEP_MS) * CLOCK_CORRECTION_STEP_MS
-}
-
-export function compareByTone(a: { readonly tone: Tone }, b: { readonly tone: Tone }): number {
-  return compareTones(a.tone, b.tone)
-}
-
-/** Returns `part / total` rounded to two decimal places. Rounding keeps tiny changes from triggering a page update. */
-export function roundedRatio(part: number, total: number): number | undefined {
-  return total > 0 ? Math.round((100 * part) / total) / 100 : undefined
-}
+import { compareByTone } from '../views/row-values.ts'
 
 export function buildDeviceRows({ devices }: Status, outlets: readonly Outlet[]): DeviceRow[] {
   const outletsByDevice = Map.groupBy(outlets, ({ device }) => device)
@@ -179,9 +154,6 @@ function buildStorageRows(storages: readonly ClusterStorage[]): ClusterRow['stor
   const unhealthyRank = ({ tone }: StatusMessage) => Number(tone === 'critical' || tone === 'warning')
   return rows.sort((a, b) => unhealthyRank(b) - unhealthyRank(a) || (b.usedRatio ?? -1) - (a.usedRatio ?? -1))
 }
-
-/** The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count. */
-export const MAX_PAGE_ALERTS = 200
 
 /** Returns the alert rows. Alerts that are neither acknowledged nor muted come first, ordered by severity. */
 export function buildAlertRows(

@@ -20,10 +20,10 @@ import { formatNameList } from '../../core/problems/format.ts'
 import { activeUpdateRun, findDrain } from '../../core/queries/active-update.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
+import { toStableTimestamp } from '../views/row-values.ts'
 import { toPastTime } from '../views/timestamps.ts'
 import { buildUpdatesView } from '../views/updates.ts'
 import type { PreviewDetails } from './preview-order.ts'
-import { toStableTimestamp } from './rows.ts'
 
 export function buildUpdatesSection(daemon: Daemon, now: Instant): OverviewSections['updates'] {
   const { schedule, run: last } = buildUpdatesView(daemon, now)

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
 import { renderStatus } from '../../../../src/cli/render/status.ts'
 import { createSocketApp } from '../../../../src/http/apps.ts'
-import { buildGuestList, buildGuestRows } from '../../../../src/http/page/guests.ts'
+import { buildGuestList } from '../../../../src/http/page/guests.ts'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { loadPastProblems } from '../../../../src/http/page/past-problems.ts'
 import { currentClusters } from '../../../../src/http/views/cluster-models.ts'
+import { buildGuestRows } from '../../../../src/http/views/guest-rows.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import type { SiteSpec } from '../sites/traits.ts'
 

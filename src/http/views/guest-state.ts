@@ -5,8 +5,8 @@ import { findCondition } from '../../core/power/presence/presence.ts'
 import { toGuestRecordKey } from '../../core/problems/down/guests.ts'
 import { nodeToHostName } from '../../core/state/node-hosts.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { findFailingSubjects } from '../views/cluster.ts'
-import { getCheckContext, getGuestRuns } from '../views/cluster-models.ts'
+import { findFailingSubjects } from './cluster.ts'
+import { getCheckContext, getGuestRuns } from './cluster-models.ts'
 
 type DisplayState = Pick<GuestRow, 'state' | 'tone'>
 

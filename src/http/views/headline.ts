@@ -5,10 +5,12 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { formatCount, formatList } from '../../core/format.ts'
 import { mapInSteps } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import type { WatchedClusterModel } from '../views/cluster-models.ts'
+import type { WatchedClusterModel } from './cluster-models.ts'
 import { type AssessedGuest, assessGuests } from './guest-tiles.ts'
-import { buildProblemRows } from './problems.ts'
-import { MAX_PAGE_ALERTS } from './rows.ts'
+import { buildProblemRows } from './problem-rows.ts'
+
+/** The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count. */
+export const MAX_PAGE_ALERTS = 200
 
 type Headline = OverviewSections['headline']
 

@@ -4,7 +4,7 @@ import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { healthySiteState } from '../../../test/faces/situation.ts'
 import { buildClusterViews, guest } from '../../../test/support/core/cluster/lab.ts'
-import { createOverviewBuilder } from './overview.ts'
+import { createOverviewBuilder } from '../page/overview.ts'
 
 function look(guests: ReturnType<typeof guest>[], now = NOON) {
   const watched = [new FakeCluster(buildClusterViews({ guests, now }))]

@@ -11,8 +11,8 @@ import { stripFinalPeriod } from '../../core/format.ts'
 import { stripTitlePrefix } from '../../core/problems/format.ts'
 import { isApplicationAlert } from '../../core/problems/grouping/correlation-rules.ts'
 import type { Instant } from '../../core/time.ts'
-import { getGuestAction } from './guests.ts'
-import { compareByTone, toStableTimestamp } from './rows.ts'
+import { getGuestAction } from './guest-rows.ts'
+import { compareByTone, toStableTimestamp } from './row-values.ts'
 
 /**
  * Converts the problems in `status` into rows for the page, and adds a suggested remedy where one exists. It does not

@@ -13,8 +13,8 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
 import type { ApplicationStatus } from '../../core/state/features/applications.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { getCheckContext } from '../views/cluster-models.ts'
-import { buildGuestRows } from './guests.ts'
+import { getCheckContext } from './cluster-models.ts'
+import { buildGuestRows } from './guest-rows.ts'
 
 /** A larger group of guests is only counted. Of those in trouble, this many still get a tile. */
 export const MAX_GUEST_TILES = 60
