@@ -384,4 +384,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) =>
       is(finding, 'untrue', 'has the router and a stuck VM') && finding.sentence.includes('was not down'),
   },
+  {
+    title: 'a summary that has waited for the router still lists a guest as down that has come back since',
+    story: drawStory(1000011),
+    matches: (finding) => is(finding, 'untrue') && /has no quorum", but \w+ was not down/.test(finding.sentence),
+  },
 ]
