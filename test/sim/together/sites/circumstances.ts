@@ -117,7 +117,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       guestAbsence?.isStopUnseen === true &&
       chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
     'hung while pveproxy was down': subjectGuest?.running === true && guestAbsence?.isBehindClosedPort === true,
-    'stuck in its boot': subjectGuest !== undefined && chronicle.isStuck(subjectGuest),
     'has the router and a stuck VM':
       routerNode?.name === subject &&
       cluster.guests.some((guest) => guest.node === subject && chronicle.isStuck(guest)),

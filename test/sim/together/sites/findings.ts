@@ -87,7 +87,6 @@ export type Circumstance =
   | 'stopped while upsd was still silent'
   | 'powered off just before its node failed'
   | 'hung while pveproxy was down'
-  | 'stuck in its boot'
   | 'has the router and a stuck VM'
   | 'its copy runs'
   | 'pveproxy down since the shutdown'

@@ -1079,4 +1079,8 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     broke: 'not reported',
     ...drawStory(1000114),
   },
+  'a VM that was started, but is stuck in its boot, is not called brought back': {
+    broke: 'untrue',
+    ...drawStory(1000148),
+  },
 }

@@ -358,11 +358,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not reported', 'hung while pveproxy was down', 'single node'),
   },
   {
-    title: 'a VM that was started, but is stuck in its boot, is called brought back',
-    story: drawStory(1000148),
-    matches: (finding) => is(finding, 'untrue', 'stuck in its boot') && finding.sentence.includes('brought back'),
-  },
-  {
     title: 'after a ring for its node, only an edit names a guest that HA has given up on',
     story: drawStory(1000026),
     matches: (finding) => is(finding, 'not reported', 'given up by HA, with its NAS shut down'),
