@@ -53,8 +53,7 @@ export async function previewRestart(daemon: Daemon, request: GuestOrderRequest)
   const key = `${request.cluster}/${request.guest}`
   const { hold, warnings } = (await daemon.applicationChoices?.()?.previewRestart(request)) ?? {}
   const guest = findGuests(daemon, key)[0]?.guest
-  if (guest === undefined || warnings === undefined)
-    return { will: [], refused: { code: 'not-found', sentence: `There is no guest ${request.guest}.` } }
+  if (guest === undefined || warnings === undefined) return refuseUnknownGuest(request)
   const isAnnounced = daemon.state().guestApplications[key]?.restart?.stage === 'announced'
   const name = formatGuestName(guest)
   return {
@@ -79,9 +78,9 @@ export function previewRestartCancellation(state: State, incident: Incident): Pr
 }
 
 export function previewApplicationChoice(daemon: Daemon, request: ApplicationChoiceRequest): PreviewDetails {
-  const { guest, choice } = request
+  const { choice } = request
   const view = findView(daemon, request)
-  if (view === undefined) return { will: [], refused: { code: 'not-found', sentence: `There is no guest ${guest}.` } }
+  if (view === undefined) return refuseUnknownGuest(request)
   if (choice.do === 'allow-restart') {
     if (choice.isAllowed) return previewRestartConsent(daemon.state(), view.title, [view])
     return { will: [`${view.title} will no longer be restarted when its applications are down.`] }
@@ -169,4 +168,8 @@ function previewRestartConsent(state: State, subject: string, views: readonly Gu
 function findView(daemon: Daemon, { cluster, guest }: GuestOrderRequest): GuestApplicationsView | undefined {
   const [found] = findGuests(daemon, `${cluster}/${guest}`)
   return found && buildApplicationsView(found.model, found.guest)
+}
+
+function refuseUnknownGuest({ guest }: GuestOrderRequest): PreviewDetails {
+  return { will: [], refused: { code: 'not-found', sentence: `There is no guest ${guest}.` } }
 }

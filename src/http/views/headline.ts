@@ -66,7 +66,7 @@ function buildHeadline(site: Site, problems: readonly ProblemRow[]): Headline {
   return { tone: 'warning', sentence: `${alerts} firing but not listed.`, note }
 }
 
-/** What cannot be read is `unknown`, and counts as neither up nor down. */
+/** A host, guest or application that cannot be read is `unknown`, and counts as neither up nor down. */
 type Standing = 'up' | 'down' | 'unknown'
 type Tally = { readonly noun: string } & Readonly<Record<Standing, number>>
 

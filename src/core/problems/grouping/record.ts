@@ -90,7 +90,7 @@ export type ChannelRecord = {
   readonly rings?: readonly RingReason[]
   /** The keys of the alerts and guests that its posts have named. */
   readonly named?: readonly string[]
-  /** What its rings were about, if that was not the cause itself. */
+  /** The topics of its rings. A ring about the cause itself has none. */
   readonly ringTopics?: readonly RingTopic[]
   /** The severity of the last post. `postedMs` is the time at which it was sent. */
   readonly severity: AlertSeverity

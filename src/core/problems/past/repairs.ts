@@ -91,6 +91,10 @@ export function getAlertSubject({ labels: { cluster, guest, host, node } }: Prob
   return guest === undefined ? (host ?? node ?? '') : `${cluster}/${guest}`
 }
 
+function wasOrdered({ event, earlier: [previous] }: Attempt, withinMs: number): boolean {
+  return previous?.code === 'guest-order' && event.at.wallMs - previous.at.wallMs < withinMs
+}
+
 function isFollowedByEvent({ event, later }: Attempt, codes: readonly EventCode[], withinMs: number): boolean {
   return later.some(({ code, at }) => codes.includes(code) && at.wallMs - event.at.wallMs < withinMs)
 }
@@ -123,13 +127,12 @@ function hasCycleHelped(attempt: Attempt): boolean {
 
 /** The start that completes a restart is judged with that restart. */
 function hasStartHelped(attempt: Attempt): boolean {
-  const { event, earlier, site } = attempt
+  const { event, site } = attempt
   const repair = site.state.guestRepairs[event.facts?.guest ?? '']
   if (site.now.wallMs - event.at.wallMs < VERDICT_MS && repair !== undefined && isSignAwaited(site.state, repair))
     return false
-  const isOrdered = earlier[0]?.code === 'guest-order' && event.at.wallMs - earlier[0].at.wallMs < VERDICT_MS
   return (
-    !isOrdered &&
+    !wasOrdered(attempt, VERDICT_MS) &&
     event.facts?.loss !== 'restart' &&
     !isFollowedByEvent(attempt, ['guest-started'], RELAPSE_MS) &&
     !isFollowedByAlert(attempt, ['PveGuestLeftDown', 'PveGuestFrozen', 'PveHaError'], RELAPSE_MS) &&
@@ -153,10 +156,8 @@ function hasResetHelped(attempt: Attempt): boolean {
 function hasRestartHelped(attempt: Attempt): boolean {
   const { wallMs } = attempt.event.at
   const { endsMs } = findFiringAlert(attempt, 'PveApplicationRestart', wallMs) ?? {}
-  const [previous] = attempt.earlier
-  const isOrdered = previous?.code === 'guest-order' && wallMs - previous.at.wallMs < MINUTE_MS
   return (
-    !isOrdered &&
+    !wasOrdered(attempt, MINUTE_MS) &&
     endsMs !== undefined &&
     !isFollowedByEvent(attempt, ['guest-restart-failed', 'applications-changed'], endsMs - wallMs + MINUTE_MS)
   )

@@ -21,7 +21,7 @@ export type ProblemText = {
   readonly planned: boolean
   readonly isReminder: boolean
   readonly isSilent?: boolean
-  /** What the owner is needed for, if the problem's closing message would not show that. */
+  /** The reason for which the owner is needed. It is set only if the closing message would not show it. */
   readonly topic?: RingTopic
   /** The ID of the incident whose restart the message announces. Such a message ignores quiet hours. */
   readonly announcedIncidentId?: number

@@ -131,7 +131,7 @@ function mayThinOut({ setup: { policy } }: AlertTransaction, { source }: Inciden
 export function reportWorsening(tx: AlertTransaction, update: AlertUpdate, atMs: number): void {
   const incident = tx.rows.findFiringIncident(update.fingerprint)
   if (incident === undefined) return
-  // Whoever has ordered a restart waits to be told if it fails, in either ring mode.
+  // The failure of an ordered restart is posted in either ring mode, because an operator is waiting for the result.
   if (!getRingMode(tx.setup.policy).weighsStakes && !isApplicationAlert(incident.labels.alertname)) return
   addTimelineEntries(tx, incident.id, [{ kind: 'escalated', sentence: 'It has become worse.' }], atMs)
   if (incident.muted === undefined) queueWorsening(tx, incident, atMs)

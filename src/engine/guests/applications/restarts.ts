@@ -33,7 +33,7 @@ import type { ApplicationTracker } from './tracker.ts'
 
 type DecisionWithRecord = RestartDecision & { readonly reset: RecordedReset }
 
-/** What has been read again for an order. `hold` says why the reading is incomplete. */
+/** The final check of an order reads these again. `hold` says why the reading is incomplete. */
 type OrderCheck = { readonly privileges?: Permissions; readonly guest?: GuestModel; readonly hold?: Hold }
 
 const NOT_RECORDED = 'The guest was not restarted, because that could not be recorded on disk.'
