@@ -34,9 +34,8 @@ export const benchAlertAcks: BenchModule = async () => {
       const from = postCount
       postCount += POSTS_PER_ROUND
       const daemonStats = await postAll(ours, (index) => alertmanagerPayload(from + index), POSTS_PER_ROUND, CLIENTS)
-      // Wait until the daemon has processed the acknowledged alerts, so that the next round starts with an empty inbox.
-      while ((await daemon.get<{ inbox: number }>('/api/v1/alerting')).inbox > 0)
-        await new Promise((resolve) => setTimeout(resolve, 50))
+      // A busy daemon would slow down the baseline.
+      await daemon.waitUntilIdle()
       return { watchdog: daemonStats, baseline: await postAll(peer, alertmanagerPayload, POSTS_PER_ROUND, CLIENTS) }
     }
     await runRound()

@@ -6,9 +6,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { getBuiltProgramPath } from './built-program.ts'
+import { readCpuSeconds } from './cpu.ts'
 
 export const TOKEN = 'token-of-the-bench'
 export const PORT = 18_994
+/** A daemon is idle if it uses no more CPU time than this in a second. */
+const IDLE_CPU_SECONDS = 0.05
 
 /** Runs the built daemon with its alert webhook endpoints enabled and one outgoing webhook channel. */
 export class AlertDaemon {
@@ -56,6 +59,16 @@ export class AlertDaemon {
 
   async get<T>(path: string): Promise<T> {
     return (await (await fetch(`http://127.0.0.1:${PORT}${path}`)).json()) as T
+  }
+
+  /** Waits until the daemon has processed its inbox, and has stopped working on the messages. */
+  async waitUntilIdle(): Promise<void> {
+    while ((await this.get<{ inbox: number }>('/api/v1/alerting')).inbox > 0) await sleep(50)
+    let before: number
+    do {
+      before = readCpuSeconds(this.#child.pid).self
+      await sleep(1_000)
+    } while (readCpuSeconds(this.#child.pid).self - before > IDLE_CPU_SECONDS)
   }
 
   /** Returns a memory figure from proc_pid_status(5) in megabytes. */

@@ -8,7 +8,7 @@ import { createUnresponsiveHostLookup } from '../guards/storm.ts'
 import { getRecoveryOffTimeMs } from '../operations/first-cut.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
 import { createIntentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
-import { findCondition, getPresence, isAlive, isLeftOff } from '../power/presence/presence.ts'
+import { findCondition, getPresence, isLeftOff } from '../power/presence/presence.ts'
 import { createRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -32,13 +32,10 @@ const MAX_BACKOFF_ROUNDS = 16
  * it.
  */
 export function recoverHosts(draft: Draft): void {
-  const { state } = draft
-  const hosts = state.policy.hosts.filter(({ name }) => !hasNothingToRecover(state, name))
-  const unresponsive = createUnresponsiveHostLookup(state)
-  trackStorms(draft, hosts.length, unresponsive)
-  if (hosts.length === 0) return
+  const unresponsive = createUnresponsiveHostLookup(draft.state)
+  trackStorms(draft, unresponsive)
   const isOffOnPurpose = createIntentionallyOffPredicate(draft.state)
-  for (const host of hosts) {
+  for (const host of draft.state.policy.hosts) {
     const liveState = draft.state.liveHosts[host.name]
     if (liveState === undefined) continue
     advanceMappingVerification(draft, host, liveState)
@@ -47,17 +44,6 @@ export function recoverHosts(draft: Draft): void {
       handleDeadHost(draft, host, liveState, unresponsive)
     else if (liveState.verdict === 'up') handleRespondingHost(draft, host, liveState)
   }
-}
-
-/**
- * Reports whether a host is healthy, and has nothing left that `advanceMappingVerification` or `handleRespondingHost`
- * would have to finish. `recoverHosts` skips such hosts.
- */
-function hasNothingToRecover(state: State, host: string): boolean {
-  const liveState = state.liveHosts[host]
-  if (liveState === undefined || !isAlive(liveState) || wasRecoveryBlocked(liveState)) return false
-  const { verifying, mappingDoubt, bootGraceUntil, outage, lockout } = state.hosts[host] ?? {}
-  return (verifying ?? mappingDoubt ?? bootGraceUntil ?? outage ?? lockout) === undefined
 }
 
 function wasRecoveryBlocked({ refusals, refusedSince, abandoned }: LiveHostState): boolean {

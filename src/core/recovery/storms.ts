@@ -7,13 +7,9 @@ import { elapsedMs, type Instant } from '../time.ts'
 
 /**
  * Tracks mass outages (storms) and emits an event when one starts or ends. In a mass outage, too many hosts of a
- * cluster are unresponsive at once. `suspectHostCount` is an upper bound on the number of unresponsive hosts.
+ * cluster are unresponsive at once.
  */
-export function trackStorms(
-  draft: Draft,
-  suspectHostCount = draft.state.policy.hosts.length,
-  unresponsive = createUnresponsiveHostLookup(draft.state),
-): void {
+export function trackStorms(draft: Draft, unresponsive = createUnresponsiveHostLookup(draft.state)): void {
   const round = getRoundState(draft.state)
   // Do not detect mass outages during the start-up grace period, because some hosts may not have been probed yet.
   if (elapsedMs(round.graceFrom, draft.now) < draft.state.policy.startupGraceMs) return
@@ -22,8 +18,7 @@ export function trackStorms(
   for (const cluster of getPolicyIndex(draft.state.policy).clusters.keys()) {
     const limit = stormLimit(draft.state, cluster)
     const since = round.storms[cluster]
-    // Fast path: the number of unhealthy hosts is usually within the limit.
-    const names = suspectHostCount > limit ? unresponsive(cluster)[since === undefined ? 'probed' : 'names'] : []
+    const names = unresponsive(cluster)[since === undefined ? 'probed' : 'names']
     if (names.length > limit) {
       // Hosts that all answer ping while they boot are coming back. The guard still counts them until they are up.
       if (since === undefined && names.every((name) => draft.state.liveHosts[name]?.bootingSince !== undefined))

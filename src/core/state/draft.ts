@@ -27,12 +27,6 @@ const MAX_SLEEP_MS = HOUR_MS
  * later steps of the decision see it.
  */
 export class Draft {
-  /**
-   * This instance is never used. If no draft exists during a garbage collection, V8 frees their hidden class, and with it
-   * the optimized code of every function that takes one.
-   */
-  static readonly keepAlive: unknown = new Draft({} as State, { wallMs: 0, bootId: '', monoMs: 0 })
-
   readonly now: Instant
   readonly changes: Change[] = []
   readonly events: Event[] = []

@@ -48,29 +48,15 @@ const QUICK_RESTART_MS = 10_000
  * and whether they have been started. `before` is the state before the current input.
  */
 export function recordPresence(draft: Draft, before: State, input: Input): void {
-  const unsteadyHosts = draft.state.policy.hosts.filter((host) => !isRunningSteadily(draft.state, before, host))
-  detectRestartsByHand(draft, before, unsteadyHosts)
-  recordAbsences(draft, before, unsteadyHosts)
+  detectRestartsByHand(draft, before)
+  recordAbsences(draft, before)
   for (const host of draft.state.policy.hosts) {
-    if (unsteadyHosts.length > 0) {
-      recordSilenceOfLastNode(draft, host)
-      recordSilenceOfLoneNode(draft, host)
-    }
+    recordSilenceOfLastNode(draft, host)
+    recordSilenceOfLoneNode(draft, host)
     const draw = input.kind === 'round' ? readDraw(draft.state, host) : undefined
     followBoot(draft, host, before, draw)
     if (draw !== undefined) learnPowerDraw(draft, host, draw)
   }
-}
-
-/** Reports whether a host keeps replying, and has no absence that would have to be recorded or cleared. */
-function isRunningSteadily(state: State, before: State, { name, cluster }: HostPolicy): boolean {
-  const live = state.liveHosts[name]
-  if (!isAlive(live) || live?.lastLifeAt === undefined || before.liveHosts[name]?.failures !== 0) return false
-  const view = getClusterFeeds(state).peers[cluster]
-  if (getRoundState(state).stopping || view?.cleanStops[name] || view?.announcedStops?.[name]) return false
-  const { stop, announcedStop, standbySince, startingSince, isSilenceWatched, unwatchedSince } = state.hosts[name] ?? {}
-  if (state.hosts[name]?.rebootingSince !== undefined) return false
-  return (stop ?? announcedStop ?? standbySince ?? startingSince ?? isSilenceWatched ?? unwatchedSince) === undefined
 }
 
 /**
@@ -92,8 +78,8 @@ export function findBootStart({ state, now }: Draft, host: HostPolicy, before: L
   return mayBeBooting ? now : undefined
 }
 
-function recordAbsences(draft: Draft, before: State, unsteadyHosts: readonly HostPolicy[]): void {
-  for (const host of unsteadyHosts) {
+function recordAbsences(draft: Draft, before: State): void {
+  for (const host of draft.state.policy.hosts) {
     const { name } = host
     const liveHost = draft.state.liveHosts[name]
     recordAnnouncement(draft, host)
@@ -277,14 +263,14 @@ function hasKeptPower(earlier: TimedOutletReading | undefined, later: TimedOutle
  * An owner who was asked to restart a dead host by hand usually restarts every dead node at once. Without a meter, the
  * only sign of that is the return of a node that the watchdog has not switched.
  */
-function detectRestartsByHand(draft: Draft, before: State, unsteadyHosts: readonly HostPolicy[]): void {
+function detectRestartsByHand(draft: Draft, before: State): void {
   const { policy, liveHosts, hosts } = draft.state
   const hasReturned = ({ name }: HostPolicy) => {
     const { failures = 0, lastLifeAt } = before.liveHosts[name] ?? {}
     if (failures < policy.failureThreshold || liveHosts[name]?.lastLifeAt === lastLifeAt) return false
     return hosts[name]?.bootGraceUntil === undefined
   }
-  const returned = new Map(unsteadyHosts.filter(hasReturned).map(({ cluster, name }) => [cluster, name]))
+  const returned = new Map(policy.hosts.filter(hasReturned).map(({ cluster, name }) => [cluster, name]))
   if (returned.size === 0) return
   for (const host of policy.hosts) {
     const other = returned.get(host.cluster)
