@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { COMMON_APPLICATIONS, explainForbiddenPort } from '../src/core/guests/applications/ports.ts'
 
 test('the manual lists exactly the ports that a scan tries', () => {
-  const manual = readFileSync(new URL('../docs/applications.md', import.meta.url), 'utf8')
+  const manual = readFileSync(new URL('../docs/guest-details.md', import.meta.url), 'utf8')
   const listed = [...manual.matchAll(/^- (HTTPS?): ([\d,\s]+)/gm)].flatMap(([, protocol, ports]) =>
     ports.split(',').map((port) => `${protocol.toLowerCase()} ${port.trim()}`),
   )
