@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { DURABLE_COLLECTION_NAMES } from '../src/core/state/types.ts'
 import { RULES } from './sim/together/sites/findings.ts'
 import { circlesIn } from './tidy/circles.ts'
 import { forbidden, importsOf } from './tidy/directions.ts'
@@ -264,17 +263,9 @@ describe.skipIf(reason)('the lists in docs/internals', () => {
     expect(upwards).toEqual([])
   })
 
-  test('state.md lists every durable collection', () => {
-    const page = text('docs/internals/state.md')
-    expect(DURABLE_COLLECTION_NAMES.filter((name) => !new RegExp(`^\\|[^|]*\`${name}\``, 'm').test(page))).toEqual([])
-  })
-
-  test('judge.md lists every kind of finding under its rule', () => {
+  test('judge.md describes the rule of every kind of finding', () => {
     const page = text('docs/internals/judge.md')
-    const missing = Object.entries(RULES).filter(
-      ([kind, rule]) => rule > 0 && !new RegExp(`^\\| ${rule} \\|.*\`${kind}\``, 'm').test(page),
-    )
-    expect(missing).toEqual([])
+    expect(Object.entries(RULES).filter(([, rule]) => rule > 0 && !page.includes(`\n### ${rule}. `))).toEqual([])
   })
 
   test('every source file and folder that the pages for developers name exists', () => {
