@@ -619,7 +619,7 @@ const RESET: Rule<RecordedReset> = {
   ...codes('heldBy'),
   target: { ...keep('patching'), ...keys('node', 'host', 'guestHost') },
   evidence: {
-    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts', 'isOrdered'),
+    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts', 'isOrdered', 'isInterrupted'),
     applications: keep(
       'isDown',
       'isOverdue',

@@ -98,6 +98,13 @@ function findSiteExcuse(guest: GuestModel, { state, model, facts, toHoldTarget }
   )
 }
 
+/** Reports whether a guest’s node is down, or a power failure has not handed the guest back yet. */
+export function isWithoutNodeOrPower(guest: GuestModel, { state, model, toHoldTarget }: Surroundings): boolean {
+  const target = { cluster: model.cluster, ...toHoldTarget(guest) }
+  if (state.liveHosts[target.host ?? '']?.verdict === 'down') return true
+  return listActiveHolds(state, 'guest-recovery', target, model.at).some(({ code }) => code === 'power-failure')
+}
+
 function isCutOff(state: State, address: string | undefined): boolean {
   if (getRoundState(state).referencesAnswer === false) return true
   const map = getDependencies(state)

@@ -2,6 +2,7 @@ import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import { getGrantedPrivileges } from '../../cluster/granted-privileges.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
 import type { Hold } from '../../codes.ts'
 import {
   describeService,
@@ -21,7 +22,7 @@ import type { State } from '../../state/types.ts'
 import { DAY_MS, elapsedMs, MINUTE_MS } from '../../time.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from '../recover.ts'
 import { checkCrashLoop } from '../start/crash-loops.ts'
-import { findExcuse, type Surroundings } from './excuses.ts'
+import { findExcuse, isWithoutNodeOrPower, type Surroundings } from './excuses.ts'
 import {
   findDown,
   findLatestFailureMs,
@@ -70,6 +71,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
     mayRestart: mayRestart(watched),
     applications,
     restart: record.restart && { stage: record.restart.stage, at: record.restart.at },
+    isInterrupted: isRestartInterrupted(watched, context),
     announcement: context.announcement,
     recentRestarts: listRecentRestarts(watched).length,
     blocker:
@@ -82,6 +84,13 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
       (context.facts.readiness && checkCrashLoop(guest, context.facts.readiness)),
     now,
   }
+}
+
+function isRestartInterrupted({ guest, record, now }: WatchedGuest, surroundings: Surroundings): boolean {
+  if (record.restart?.stage !== 'sent') return false
+  const { nowS, bootedS = 0 } = getNodeTimes(surroundings.model, guest.node)
+  const hasNodeBooted = (nowS - bootedS) * 1000 < Math.abs(elapsedMs(record.restart.at, now))
+  return hasNodeBooted || isWithoutNodeOrPower(guest, surroundings)
 }
 
 /** An order is meant to cure all that was down, and an announcement only the latest outage. */

@@ -10,13 +10,15 @@ export const NOTICE_MS = 5 * MINUTE_MS
 /** The time that a guest has to shut down, boot and answer before its owner is called. */
 export const RESTART_LIMIT_MS = 10 * MINUTE_MS
 export const MAX_DAILY_RESTARTS = 3
+/** Each extension of that time is a write. */
+const EXTEND_EVERY_MS = 2 * MINUTE_MS
 const DELIVERY_LIMIT_MS = 5 * MINUTE_MS
 /** An announced restart waits this long for a hold to end, and is then withdrawn. */
 const HOLD_LIMIT_MS = 2 * MINUTE_MS
 
 export type RestartDecision =
-  /** `end` forgets the restart, so that another can be announced. */
-  | { readonly action: 'nothing' | 'announce' | 'cancel' | 'restart' | 'end' }
+  /** `extend` begins the wait for a restart's result anew. `end` forgets the restart, so that another can be announced. */
+  | { readonly action: 'nothing' | 'announce' | 'cancel' | 'restart' | 'extend' | 'end' }
   | { readonly action: 'hold' | 'withdraw'; readonly hold: Hold }
   | { readonly action: 'fail'; readonly sentence: string }
 
@@ -39,7 +41,9 @@ export function decideRestart(evidence: RestartEvidence, globalHold: Hold | unde
     case 'sent': {
       if (isOver) return { action: 'end' }
       const isReturning = causes.length > 0 && causes.every(({ isAnswering }) => isAnswering)
-      if (isReturning || Math.abs(elapsedMs(restart.at, now)) < RESTART_LIMIT_MS) return { action: 'nothing' }
+      const waitedMs = Math.abs(elapsedMs(restart.at, now))
+      if (evidence.isInterrupted && waitedMs >= EXTEND_EVERY_MS) return { action: 'extend' }
+      if (isReturning || waitedMs < RESTART_LIMIT_MS) return { action: 'nothing' }
       return {
         action: 'fail',
         sentence: `A restart of the guest has not helped within ${formatDurationText(RESTART_LIMIT_MS)}.`,

@@ -266,6 +266,8 @@ export type RestartEvidence = {
     readonly wasUnavailable: boolean
   }[]
   readonly restart?: Pick<ApplicationRestart, 'stage' | 'at'>
+  /** Set if the power or the guest’s node has failed since the restart was sent, so that its result cannot be judged. */
+  readonly isInterrupted?: boolean
   readonly announcement?: RestartAnnouncement
   readonly recentRestarts: number
   /** A reason not to restart that lies in the guest or its cluster. */

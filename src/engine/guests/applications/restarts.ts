@@ -106,6 +106,8 @@ export class ApplicationRestarts {
           code: 'guest-not-restarted',
           sentence: `The restart of ${formatGuestWithNode(guest)} was cancelled, because its alert was acknowledged or silenced.`,
         })
+      case 'extend':
+        return this.#tracker.update(guest, { restart: this.#toStage(guest, 'sent') })
       case 'fail':
         return this.#fail(guest, decision.sentence)
       case 'withdraw':

@@ -221,6 +221,34 @@ test('a reboot that waits is stopped in a power failure, so that its lock does n
 })
 
 test.each([
+  ['the plan stops the node', { upses: 'one', timing: 'clock' }],
+  ['the watchdog loses power too', { watchdog: 'guest' }],
+])('a power failure just after a restart does not ring as if that had not helped, if %s', async (_, spec) => {
+  const { wait, act, posts, requests } = await open(RESTART, { spec: { nodes: '1', ...spec }, guest: { onboot: true } })
+  act('application-die')
+  await wait(14, () => requests().includes('reboot'))
+  act('mains-off')
+  await wait(15)
+  act('mains-on')
+  await wait(2)
+  await wait(18)
+  expect(posts().join()).not.toContain('not helped')
+  expect(posts().join()).toContain('answers again')
+})
+
+test('a restart that has not helped still rings once a power failure has interrupted it and is over', async () => {
+  const { wait, act, posts, requests } = await open(RESTART, { spec: { nodes: '1', upses: 'one' } })
+  act('application-die', { survivesRestart: true })
+  await wait(14, () => requests().includes('reboot'))
+  await wait(7)
+  act('mains-off')
+  await wait(2)
+  act('mains-on')
+  await wait(20, () => posts().join().includes('not helped'))
+  expect(posts().at(-1)).toMatch(/CRITICAL.*has not helped/s)
+})
+
+test.each([
   ['act', 'guest-restarting', 0],
   ['dry-run', 'guest-not-restarted', 1],
 ])('the decision in %s mode replays from a support file without names', async (mode, code, sparedCount) => {
