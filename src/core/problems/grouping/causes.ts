@@ -355,7 +355,10 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
   if (alert.name === 'PveGuestDown') return describeStoppedGuest(site, alert)
   if (isApplicationAlert(alert.name))
     return { ...alertToCause(alert), ...findApplicationOutage(site, labels), kind: 'group' }
-  if (together !== undefined) return { ...alertToCause(alert), id: `alert/${alert.name}/${cluster}`, kind: 'group' }
+  if (together !== undefined) {
+    const { outageMs } = site.state.alerts[`${alert.name}/${cluster}/${labels.guest}`]?.raised?.facts ?? {}
+    return { ...alertToCause(alert), id: `alert/${alert.name}/${cluster}`, kind: 'group', outageMs }
+  }
   switch (kind) {
     case undefined:
       return alert.name !== undefined && canCauseOtherAlerts(labels) ? alertToCause(alert) : undefined

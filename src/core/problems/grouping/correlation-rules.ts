@@ -207,6 +207,7 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
       'storage',
       { alert: 'PveGuestOomKilled', same: 'guest' },
       { alert: 'PveHaError', same: 'guest' },
+      { alert: 'PveGuestStuck', same: 'guest' },
       { alert: 'PveGuestNotStarted', same: 'boot' },
     ],
     together: { title: (amount) => `${amount} guests are stopped`, over: 'No guest is stopped that should be running' },

@@ -104,7 +104,7 @@ export type UpdateCause = CauseBase & Pick<WorkCause, 'expects'> & { readonly ki
 /** A `group` consists of similar alerts without a common root cause. Each of them triggers a notification. */
 export type PlainCause = CauseBase & {
   readonly kind: 'storage' | 'unknown' | 'pause' | 'alert' | 'group'
-  /** When the applications of a group stopped answering. Their alerts begin minutes later. */
+  /** When the applications or the hung VMs of a group stopped answering. Their alerts begin minutes later. */
   readonly outageMs?: number
 }
 

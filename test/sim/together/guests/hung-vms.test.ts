@@ -87,3 +87,11 @@ test('a VM that hangs after it was killed and started again gets no all-clear fo
   expect(titles()).toEqual([expect.stringMatching(/CRITICAL.*hung/), expect.stringContaining('WARNING')])
   expect(posts()[1].text).toContain('Still open:')
 })
+
+test('the problem of a hung VM begins with the hang, and not with its alert', async () => {
+  const { site, wait, vms, posts, hang } = await openSiteWithVms(1)
+  const hungMs = site.epochMs + site.time.nowMs
+  hang(vms[0])
+  await wait(7, () => posts().length > 0)
+  expect(Math.abs(posts()[0].message.alerts[0].startsMs - hungMs)).toBeLessThan(MINUTE)
+})
