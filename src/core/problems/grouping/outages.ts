@@ -73,6 +73,8 @@ export function isSameProblem(known: Cause, cause: Cause): boolean {
 export function widenOutage(known: Cause, other: Cause): Cause {
   if (!isOutage(known) || !isOutage(other)) return known
   if (other.hosts?.some((host) => !known.hosts?.includes(host))) return combineOutage(known, [known, other])
+  if (other.origin === 'blackout' && known.origin !== 'blackout' && known.parts !== undefined)
+    return { ...known, origin: 'blackout', title: formatBlackoutTitle(known.hosts ?? []), detail: '' }
   return other.origin === 'blackout' || other.origin === 'network' ? { ...known, origin: other.origin } : known
 }
 

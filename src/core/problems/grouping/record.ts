@@ -61,6 +61,8 @@ export type ResolutionSummary = {
   readonly namedGuests?: readonly string[]
   /** The guests that the title calls down, and what is known about each. */
   readonly calledDown?: { readonly guests: readonly string[]; readonly sentences: readonly string[] }
+  /** The guests that were not back when it was written, in the form `main/qemu/100`. */
+  readonly missingGuests?: readonly string[]
   /** The guests of a group, such as `web1 (100)`. They may be deleted later. */
   readonly guestTitles?: readonly string[]
   /** How many guests of the failed hosts had started again, how many had not, and when the last one had. */

@@ -78,7 +78,10 @@ export function listMilestoneKeys(context: MessageContext, isNeeded: boolean): r
 export function listTaskKeys(situation: Situation, calls: readonly RingReason[]): readonly string[] {
   const { down, members } = situation
   const covered = new Set(listCoveredKeys(situation, calls))
-  const tasks = members.filter(({ alert }) => TASK_ALERTS.includes(alert.name) && !alert.isHeldUp)
+  // A guest that only waits for its storage is no news, unless HA has given up on it.
+  const tasks = members.filter(
+    ({ alert: { name, isHeldUp } }) => TASK_ALERTS.includes(name) && (!isHeldUp || name === 'PveHaError'),
+  )
   // The ring for a host has already asked for what its first alert asks, even if that alert fires later.
   const isChange = ({ kind, host }: DownRecord) =>
     kind !== 'host' || tasks.filter(({ alert }) => alert.labels.host === host).length > 1

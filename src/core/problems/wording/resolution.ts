@@ -97,6 +97,7 @@ export function buildResolutionSummary(
     namedGuests: [...(ending.namedGuests ?? []), ...repairs.guests],
     guestTitles: cause.kind === 'group' ? listGuestTitles(alerts) : undefined,
     stillOpen: [...guestSentences, ...otherSentences],
+    missingGuests: missing.map(({ key }) => key),
     guests,
     writtenMs: site.now.wallMs,
     isFalseAlarm: cause.planned && cause.isPremature,
@@ -124,6 +125,21 @@ export function buildResolutionSummary(
     isClean: false,
     isQuiet: !isUnread && missing.every((fate) => hasOwnAlert(fate) || isLeftDown(fate.guest, fate.context)),
   }
+}
+
+/** A summary that could not be sent at once no longer names the guests that have come back since it was written. */
+export function withoutReturnedGuests(site: ProblemContext, record: ProblemRecord): ProblemRecord {
+  const { cause, ending } = record
+  const { missingGuests = [] } = ending ?? {}
+  if (ending === undefined || missingGuests.length === 0) return record
+  const fates = listGuestFates({ ...site, previousGuestsByCause: { [cause.id]: missingGuests } }, cause)
+  const named = fates.filter(({ key }) => missingGuests.includes(key))
+  if (!named.some(({ condition }) => condition === 'back')) return record
+  const stillOpen = describeGuestFates(named.filter(({ isMissing }) => isMissing)).map(({ sentence }) => sentence)
+  const { title, plainTitle } = ending
+  // Only a summary that has a plain title would have been an all-clear without these guests.
+  const isQuiet = ending.isQuiet || (plainTitle !== undefined && stillOpen.length === 0)
+  return { ...record, ending: { ...ending, title: plainTitle ?? title, calledDown: undefined, stillOpen, isQuiet } }
 }
 
 /** Lists the alerts outside a problem that rule out its all-clear: a consequence that has yet to fire, or a hang of its guest. */

@@ -12,6 +12,7 @@ import { getStatus } from '../../../core/problems/loudness/status.ts'
 import { isPostDeferred, nextProblemMessage, recordSentMessage } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/posting/types.ts'
+import { withoutReturnedGuests } from '../../../core/problems/wording/resolution.ts'
 import { findClockStep } from '../../../core/queries/clock-step.ts'
 import type { AlertingSetup } from '../deps.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
@@ -137,7 +138,7 @@ export function buildNextProblemMessage(
   const site = setup.site?.()
   return nextProblemMessage({
     ...loadSituation(tx, record, members),
-    record,
+    record: site === undefined ? record : withoutReturnedGuests(site, record),
     channel,
     calls: listCalledReasons(record, hasChannel),
     events: events.map((event) => ({

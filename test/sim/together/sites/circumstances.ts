@@ -117,13 +117,7 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       guestAbsence?.isStopUnseen === true &&
       chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
     'hung while pveproxy was down': subjectGuest?.running === true && guestAbsence?.isBehindClosedPort === true,
-    'has the router and a stuck VM':
-      routerNode?.name === subject &&
-      cluster.guests.some((guest) => guest.node === subject && chronicle.isStuck(guest)),
     'its copy runs': subjectGuest !== undefined && chronicle.findRunningCopy(subjectGuest) !== undefined,
-    'given up by HA, with its NAS shut down':
-      cluster.ha.services.some(({ guest, state }) => guest === subjectGuest?.id && state === 'error') &&
-      chronicle.absenceAt(serviceAddress(spec, 'nas'))?.by === 'owner',
     'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
     'several subnets': spec.subnets !== undefined,

@@ -1083,4 +1083,16 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     broke: 'untrue',
     ...drawStory(1000148),
   },
+  'after a ring for its node, a post names a guest that HA has given up on while its NAS is off': {
+    broke: 'not reported',
+    ...drawStory(1000026),
+  },
+  'a late message about a blackout does not call the router’s node down while it waits for a stuck VM': {
+    broke: 'untrue',
+    ...drawStory(1000129),
+  },
+  'a summary that has waited for the router does not list a guest as down that has come back since': {
+    broke: 'untrue',
+    ...drawStory(1000011),
+  },
 }

@@ -358,11 +358,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'not reported', 'hung while pveproxy was down', 'single node'),
   },
   {
-    title: 'after a ring for its node, only an edit names a guest that HA has given up on',
-    story: drawStory(1000026),
-    matches: (finding) => is(finding, 'not reported', 'given up by HA, with its NAS shut down'),
-  },
-  {
     title: 'the site is shut down after mains has returned if the owner has shut upsd down on battery',
     story: drawStory(1000039),
     matches: (finding) =>
@@ -372,16 +367,5 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     title: 'a restored copy is not named if it is lost too, and its original is started in its place',
     story: drawStory(1000108),
     matches: (finding) => is(finding, 'not reported', 'its copy runs') && finding.subject === 'standin',
-  },
-  {
-    title: 'a late message still calls the router’s node down while it waits for a stuck VM',
-    story: drawStory(1000129),
-    matches: (finding) =>
-      is(finding, 'untrue', 'has the router and a stuck VM') && finding.sentence.includes('was not down'),
-  },
-  {
-    title: 'a summary that has waited for the router still lists a guest as down that has come back since',
-    story: drawStory(1000011),
-    matches: (finding) => is(finding, 'untrue') && /has no quorum", but \w+ was not down/.test(finding.sentence),
   },
 ]
