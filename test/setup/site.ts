@@ -40,7 +40,7 @@ export class SetupSite {
     const network = options.network ?? (await reserveSubnet())
     const proxmox = {
       hasPerNodeCertificates: true,
-      delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0 },
+      delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, proxyTimeoutMs: 0 },
       ...options.proxmox,
     }
     const site = new SetupSite(await startLab({ spec: homeLabWithUps(), network, ...options, proxmox }), network)

@@ -173,7 +173,6 @@ export class UpsService {
       (node) => findHostName(watch.cluster, node),
       permissions,
       this.#deps.getReadiness(watch.cluster),
-      activePowerOutage(this.#deps.state()),
     )
     const nodes = await Promise.all(
       site.nodes.map(async (node) => {

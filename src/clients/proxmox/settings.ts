@@ -23,8 +23,8 @@ export type ProxmoxAuth =
   | { readonly kind: 'ticket'; readonly username: string; readonly password: Revealable }
 
 /**
- * The settings of one Proxmox cluster. Only nodes with a configured endpoint are polled. The client's `endpoints()`
- * method still lists all cluster members.
+ * The settings of one Proxmox cluster. A node without an endpoint is read only in part, through another node. The
+ * client's `endpoints()` method lists all cluster members.
  */
 export type ProxmoxSettings = {
   /** The cluster's name in the configuration. Hosts refer to the cluster by this name. */

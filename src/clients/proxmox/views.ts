@@ -12,6 +12,8 @@ export type EndpointRoles = {
    * fails.
    */
   readonly activePollersByNode: ReadonlyMap<string, EndpointPoller>
+  /** The address of each cluster member that has no endpoint, by its name. */
+  readonly membersWithoutEndpoint: ReadonlyMap<string, string | undefined>
 }
 
 export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
@@ -36,7 +38,19 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
     const activePoller = activePollersByNode.get(node)
     if (activePoller === undefined || (poller.up && !activePoller.up)) activePollersByNode.set(node, poller)
   }
-  return { foreignEndpoints, activePollersByNode }
+  const membersWithoutEndpoint = findMembersWithoutEndpoint(pollers, activePollersByNode.values())
+  return { foreignEndpoints, activePollersByNode, membersWithoutEndpoint }
+}
+
+/** Finds none while any endpoint's node name is still unknown, because that endpoint could belong to any member. */
+function findMembersWithoutEndpoint(pollers: readonly EndpointPoller[], activePollers: Iterable<EndpointPoller>) {
+  const members = new Map<string, string | undefined>()
+  const polledNodes = new Set(pollers.map(({ node }) => node))
+  if (polledNodes.has(undefined)) return members
+  for (const { readings } of activePollers) {
+    for (const { name, ip } of readings.status?.value.members ?? []) if (!polledNodes.has(name)) members.set(name, ip)
+  }
+  return members
 }
 
 /** A node's quorum status is considered stale once it is older than this many poll intervals. */
@@ -130,31 +144,19 @@ export function listEndpointStates(pollers: readonly EndpointPoller[], roles: En
       ...(error === undefined ? {} : { lastError: { code: error.code, sentence: error.sentence } }),
     }
   })
-  return [...states, ...listMembersWithoutEndpoint(pollers, roles)]
+  return [...states, ...listMembersWithoutEndpoint(roles)]
 }
 
-/**
- * Lists the cluster members that have no endpoint. Returns an empty list if any endpoint's node name is still unknown,
- * because that endpoint could belong to any member.
- */
-function listMembersWithoutEndpoint(pollers: readonly EndpointPoller[], roles: EndpointRoles): EndpointState[] {
-  if (pollers.some(({ node }) => node === undefined)) return []
-  const members = new Map<string, string | undefined>()
-  for (const poller of roles.activePollersByNode.values()) {
-    for (const { name, ip } of poller.readings.status?.value.members ?? []) members.set(name, ip)
-  }
-  const polledNodes = new Set(pollers.map(({ node }) => node))
-  return [...members]
-    .filter(([node]) => !polledNodes.has(node))
-    .map(([node, ip]) => ({
-      endpoint: '',
-      node,
-      ok: false,
-      lastError: {
-        code: 'not-found',
-        sentence:
-          `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster but has no endpoint in the ` +
-          'configuration, so it is not polled directly.',
-      },
-    }))
+function listMembersWithoutEndpoint({ membersWithoutEndpoint }: EndpointRoles): EndpointState[] {
+  return [...membersWithoutEndpoint].map(([node, ip]) => ({
+    endpoint: '',
+    node,
+    ok: false,
+    lastError: {
+      code: 'not-found',
+      sentence:
+        `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster but has no endpoint in the ` +
+        'configuration, so it is not polled directly.',
+    },
+  }))
 }

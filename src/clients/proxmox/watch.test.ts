@@ -9,6 +9,7 @@ import {
 import { recordedData, recordedText } from '../../../test/support/clients/proxmox/recorded.ts'
 import { ManualClock } from '../../../test/support/engine/manual-clock.ts'
 import { InMemorySecret } from '../../config/secret.ts'
+import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { WritableCluster } from '../../ports/write-access.ts'
 import { watchCluster } from './watch.ts'
 
@@ -405,4 +406,56 @@ test('the command that grants privileges keeps read access, and does not pass Sy
     `pveum acl modify / ${grantees} --roles PVEAuditor`,
     `pveum acl modify / ${grantees} --roles ProxmoxWatchdogSysConsole --propagate 0`,
   ])
+})
+
+describe('a node without an endpoint', () => {
+  const isForPve3 = ({ path }) => path.startsWith('/nodes/pve3/')
+  /** pve1 has the only endpoint, and `forward` replaces what pve3 responds through it. */
+  const withRelay = (forward: ResponseScript, listOffline = () => ['pve2']) =>
+    site([
+      pveNodeScript('pve1', (request) => {
+        if (request.path === '/cluster/status') return { data: buildClusterStatus('pve1', {}, listOffline()) }
+        return isForPve3(request) ? forward(request) : undefined
+      }),
+    ])
+
+  test('its storages are read through a peer while it is online, and it does not count as responding', async () => {
+    const offline = ['pve2']
+    const each = await withRelay(pveNodeScript('pve3'), () => offline)
+    await until(each, () => each.watch.views().relayed?.pve3?.storage !== undefined)
+    const { nodes, storages } = buildClusterModel(each.watch.views(), each.clock.now())
+    expect(storages.find(({ node }) => node === 'pve3')?.isFromNode).toBe(true)
+    expect(nodes[2]).toMatchObject({ hasResponded: false, viewQuality: 'silent', own: undefined, errors: {} })
+    expect(each.servers[0].getRequestsForPath('/nodes/pve2/storage')).toEqual([])
+    offline.push('pve3')
+    await until(each, () => each.watch.views().relayed?.pve3?.storage === undefined, 250)
+  })
+
+  test('its failures are not those of the peer', async () => {
+    const each = await withRelay(() => ({ status: 595, reason: 'Connection refused' }))
+    await until(each, () =>
+      each.watch.stats().some(({ section, errors }) => section === 'relayed' && errors['peer-unreachable']),
+    )
+    expect(each.watch.endpoints()[0]).toMatchObject({ node: 'pve1', ok: true })
+    expect(Object.values(each.watch.views().views.pve1.errors).map(({ code }) => code)).not.toContain(
+      'peer-unreachable',
+    )
+  })
+
+  test('requests that hang on it do not hold up the polls of the peer', async () => {
+    const each = await withRelay(() => HANGS)
+    const countHanging = () => each.servers[0].getRequestsForPath('/nodes/pve3/storage').length
+    await until(each, () => countHanging() === 1)
+    for (let count = 0; count < 10; count += 1) void each.watch.storages('pve3')
+    await until(each, () => countHanging() >= 4)
+    // The clock stands still, so a refresh that had to wait for a timeout would never end.
+    await each.watch.refresh(['status', 'resources', 'storage', 'guests'])
+    expect(each.watch.endpoints()[0].ok).toBe(true)
+  })
+
+  test('nothing is read through a peer while every node has an endpoint, even one that does not respond', async () => {
+    const each = await site([pveNodeScript('pve1'), pveNodeScript('pve2'), () => HANGS], NODES)
+    await settled(each, ['pve1', 'pve2'])
+    expect(each.watch.views().relayed).toEqual({})
+  })
 })

@@ -34,6 +34,7 @@ import {
 import { createRestorePointApi } from './client/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
+import { RelayedNodes } from './polling/relayed-nodes.ts'
 import { StaleNodes } from './polling/stale-nodes.ts'
 import { TaskLogCache } from './polling/tasks-section.ts'
 import type { ProxmoxAuth, ProxmoxSettings } from './settings.ts'
@@ -82,6 +83,7 @@ class PollingClusterWatch implements WritableCluster {
   readonly #listeners = new Set<() => void>()
   readonly #client: ClusterClient
   readonly #staleNodes: StaleNodes
+  readonly #relayedNodes: RelayedNodes
   readonly #closing = new AbortController()
   #views: ClusterViews | undefined
   #roles: EndpointRoles | undefined
@@ -95,8 +97,10 @@ class PollingClusterWatch implements WritableCluster {
     const clusterSemaphore = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
     const logs = new TaskLogCache()
     const guests = new Map<string, GuestResource>()
+    this.#relayedNodes = new RelayedNodes({ clock, random, pollMs: this.pollMs, onChange: () => this.#notifyChanged() })
+    const findRelaySemaphore = (node: string) => this.#relayedNodes.findSemaphore(node)
     this.#pollers = settings.endpoints.map((endpoint) => {
-      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, tls })
+      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, findRelaySemaphore, tls })
       const endpointPoller: EndpointPoller = new EndpointPoller(api, {
         clock,
         random,
@@ -106,7 +110,7 @@ class PollingClusterWatch implements WritableCluster {
         getPollScope: (poller) => this.#getPollingScope(poller),
         findSharedResources: (poller) => findSharedResources(this.#currentRoles(), poller, clock.now(), this.pollMs),
         onChange: () => {
-          this.#followStaleNodes(endpointPoller)
+          this.#followOtherNodes(endpointPoller)
           this.#notifyChanged()
         },
         onStatus: () => {
@@ -146,7 +150,10 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   views(): ClusterViews {
-    this.#views ??= this.#staleNodes.correct(collectClusterViews(this.cluster, this.#pollers, this.#currentRoles()))
+    this.#views ??= {
+      ...this.#staleNodes.correct(collectClusterViews(this.cluster, this.#pollers, this.#currentRoles())),
+      relayed: this.#relayedNodes.readings,
+    }
     return this.#views
   }
 
@@ -235,11 +242,13 @@ class PollingClusterWatch implements WritableCluster {
     return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
   }
 
-  #followStaleNodes(poller: EndpointPoller): void {
+  #followOtherNodes(poller: EndpointPoller): void {
     const { status, resources } = poller.readings
     if (!status?.value.quorate || resources === undefined || this.#currentRoles().foreignEndpoints.has(poller)) return
     const { members } = status.value
     this.#staleNodes.follow(resources, (node) => members.some(({ name, online }) => name === node && online))
+    if (poller.errors.status === undefined)
+      this.#relayedNodes.follow(poller, [...this.#currentRoles().membersWithoutEndpoint.keys()])
   }
 
   #notifyChanged(): void {

@@ -2,7 +2,7 @@ import { getBackupJobState, isBackupExpected } from './backup-results.ts'
 import type { Identities } from './identities.ts'
 import type { GuestModel } from './model-types.ts'
 import { findGuestTask, isRunning } from './tasks.ts'
-import { getNodeReading, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
+import { listNodeReadings, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
 import type { BackupSettings, GuestConfig, GuestResource, HaStatus, Resources, Task } from './types.ts'
 
 export type GuestModelInputs = {
@@ -108,10 +108,7 @@ function newestGuestConfigs(
   context: TrustedViewContext,
 ): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
   const newest = new Map<string, { readonly config: GuestConfig; readonly ageMs: number }>()
-  for (const view of Object.values(context.views.views)) {
-    const reading = getNodeReading(context, view, 'guests')
-    if (reading === undefined) continue
-    const { ageMs, value } = reading
+  for (const { ageMs, value } of listNodeReadings(context, 'guests')) {
     for (const id in value) {
       const config = value[id]
       const existing = newest.get(id)

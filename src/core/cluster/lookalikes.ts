@@ -67,25 +67,6 @@ export function recordLookalikes(runs: GuestRuns, { guests, at }: ClusterModel):
   return Object.keys(changed).length === 0 ? runs : { ...runs, ...changed }
 }
 
-/**
- * Adds the lookalikes among `guests`, which are known to have run together, that could not be recorded at the time because
- * one of the two is on a node without an endpoint.
- */
-export function withUnpolledLookalikes(runs: GuestRuns, guests: readonly GuestModel[]): GuestRuns {
-  const isUnpolled = ({ id }: GuestModel) => runs[id]?.onboot === undefined
-  if (!guests.some(isUnpolled)) return runs
-  const completed = { ...runs }
-  for (const guest of guests) {
-    const run = runs[guest.id]
-    if (run === undefined) continue
-    const ids = listLookalikes(guest, guests, run.commonClaims)
-      .filter(({ other }) => isUnpolled(guest) || isUnpolled(other))
-      .map(({ other }) => other.id)
-    completed[guest.id] = { ...run, lookalikes: ids.concat(run.lookalikes ?? []) }
-  }
-  return completed
-}
-
 /** The guests of a node that hangs can still be listed as running when a copy starts on another node. */
 function areStatusesConcurrent(a: GuestModel, b: GuestModel): boolean {
   return a.node === b.node || Math.min(a.row.uptimeS, b.row.uptimeS) > STATUS_EXPIRY_S

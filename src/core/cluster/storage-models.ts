@@ -1,5 +1,5 @@
 import type { StorageModel } from './model-types.ts'
-import { getNodeReading, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
+import { listNodeReadings, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
 import type { Resources, StorageRow, StorageStatus } from './types.ts'
 
 export type StorageModelInputs = {
@@ -17,13 +17,11 @@ export function buildStorageModels(sources: StorageModelInputs): readonly Storag
   for (const row of sources.resources?.value.storages ?? []) {
     modelsByKey.set(`${row.node}/${row.storage}`, storageModelFromResourceRow(row, sources))
   }
-  for (const view of Object.values(sources.viewContext.views.views)) {
-    const reading = getNodeReading(sources.viewContext, view, 'storage')
-    if (reading?.fresh !== true || !sources.isOnline(view.node)) continue
-    for (const status of reading.value) {
-      const key = `${view.node}/${status.storage}`
-      if (status.enabled)
-        modelsByKey.set(key, storageModelFromNodeStatus(view.node, status, reading.ageMs, modelsByKey.get(key)))
+  for (const { node, fresh, ageMs, value } of listNodeReadings(sources.viewContext, 'storage')) {
+    if (!fresh || !sources.isOnline(node)) continue
+    for (const status of value) {
+      const key = `${node}/${status.storage}`
+      if (status.enabled) modelsByKey.set(key, storageModelFromNodeStatus(node, status, ageMs, modelsByKey.get(key)))
       else modelsByKey.delete(key)
     }
   }

@@ -1,7 +1,7 @@
 import { elapsedMs, type Instant } from '../time.ts'
 import type { ViewComparison } from './agreement.ts'
 import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
-import type { ClusterViews, NodeView, Section, TimedReading } from './types.ts'
+import type { ClusterViews, NodeView, RelayedReadings, Section, TimedReading } from './types.ts'
 
 /** A polled value, together with its age and the node that reported it. */
 export type TrustedReading<T> = {
@@ -46,7 +46,7 @@ export function newestTrustedReading<F extends ViewField>(
 /** Returns the latest value that one particular node reported for a field. */
 export function getNodeReading<F extends ViewField>(
   context: TrustedViewContext,
-  view: NodeView,
+  view: Pick<NodeView, 'node' | ViewField>,
   field: F,
 ): TrustedReading<ViewFieldValue<F>> | undefined {
   const timedReading = view[field] as TimedReading<ViewFieldValue<F>> | undefined
@@ -55,4 +55,14 @@ export function getNodeReading<F extends ViewField>(
   const fresh = isFresh(field === 'own' ? 'node' : field, timedReading, now, pollMs)
   const { at, value, since } = timedReading
   return { node: view.node, at, value, since, ageMs: elapsedMs(at, now), fresh }
+}
+
+/** Returns the latest value of a field from each node that has reported one, directly or through another node. */
+export function listNodeReadings<F extends keyof RelayedReadings>(
+  context: TrustedViewContext,
+  field: F,
+): readonly TrustedReading<ViewFieldValue<F>>[] {
+  const { views, relayed = {} } = context.views
+  const relayedViews = Object.entries(relayed).map(([node, readings]) => ({ node, ...readings }))
+  return [...Object.values(views), ...relayedViews].flatMap((view) => getNodeReading(context, view, field) ?? [])
 }

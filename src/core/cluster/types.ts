@@ -82,6 +82,12 @@ export type NodeView = { readonly [S in Exclude<Section, 'node'>]?: TimedReading
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
 }
 
+/**
+ * The data of a node without an endpoint, which another node has forwarded. It is kept apart from the views, because it
+ * does not show that the watchdog can reach the node.
+ */
+export type RelayedReadings = Pick<NodeView, 'storage' | 'guests'>
+
 /** The views of all nodes of one Proxmox cluster. They are kept separate so that they can be compared. */
 export type ClusterViews = {
   /** The name of the cluster in the watchdog's configuration. */
@@ -89,6 +95,7 @@ export type ClusterViews = {
   /** The name of the cluster in Proxmox, once a node has reported it. */
   readonly ownName?: string
   readonly views: Readonly<Record<string, NodeView>>
+  readonly relayed?: Readonly<Record<string, RelayedReadings>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
   readonly unreached: Readonly<Record<string, ReadError>>
 }

@@ -3,7 +3,6 @@ import { findMissingPrivileges, type Permissions } from '../audit/access/privile
 import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts'
 import { findPowerTask, findShutdownTask, overlapsBackup } from '../cluster/guest-tasks.ts'
 import { detectHaTransition, MOVING_SERVICE_STATES } from '../cluster/ha-transition.ts'
-import { withUnpolledLookalikes } from '../cluster/lookalikes.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes, isStatusFromLastBoot, STATUS_LAG_S } from '../cluster/node-times.ts'
 import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
@@ -12,7 +11,6 @@ import type { CephStatus } from '../cluster/types.ts'
 import { withConfigs } from '../guests/start/lost-guests.ts'
 import { listRivals, listUnreadiness, measureFreeBytes } from '../guests/start/readiness.ts'
 import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
-import type { PowerOutage } from '../state/features/ups.ts'
 import type {
   PowerPlanCluster,
   PowerPlanGuest,
@@ -20,7 +18,6 @@ import type {
   PowerPlanNode,
 } from '../state/features/ups-observation.ts'
 import { addMs, type Instant } from '../time.ts'
-import { guestKey } from './guests/progress.ts'
 
 /**
  * Extracts the data for the power failure plan from a cluster model. `findHostName` maps a node to its configured host
@@ -31,13 +28,11 @@ export function toPowerPlanCluster(
   findHostName: (node: string) => string | undefined,
   permissions?: Permissions,
   readiness?: ReadinessFacts,
-  outage?: PowerOutage,
 ): PowerPlanCluster {
   const { cluster, at, trusted, margin, ceph } = model
   const hasCeph = ceph !== undefined && ceph.value.health !== 'unknown'
   const lacks = permissions === undefined ? undefined : listMissingPlanPrivileges(permissions, hasCeph, model)
   const complete = withConfigs(model, readiness?.configs)
-  const facts = readiness && outage ? withEarlierLookalikes(readiness, complete, outage) : readiness
   return {
     cluster,
     at,
@@ -54,7 +49,7 @@ export function toPowerPlanCluster(
     }),
     guests: complete.guests
       .filter(({ template }) => !template)
-      .map((guest) => toPowerPlanGuest(guest, complete, facts)),
+      .map((guest) => toPowerPlanGuest(guest, complete, readiness)),
     ha: toPowerPlanHaState(model, lacks),
     lacks,
     ...(margin === undefined
@@ -98,15 +93,6 @@ function listMissingPlanPrivileges(
       ? []
       : [{ for: affectedFeature, sentence: `the API token lacks ${privilege} on ${path}` }]
   })
-}
-
-/** Two guests that both ran before the power failure are no rivals. */
-function withEarlierLookalikes(facts: ReadinessFacts, model: ClusterModel, outage: PowerOutage): ReadinessFacts {
-  const { runs } = facts
-  const ranBefore = ({ id }: GuestModel) =>
-    guestKey({ cluster: model.cluster, guest: id }) in outage.guests ||
-    (runs[id]?.upMs ?? Infinity) < outage.startedAt.wallMs
-  return { ...facts, runs: withUnpolledLookalikes(runs, model.guests.filter(ranBefore)) }
 }
 
 function toPowerPlanGuest(

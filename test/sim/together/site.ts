@@ -90,7 +90,7 @@ export class Site {
     const wallClock = new NodeWallClock(this.epochMs, 0, 1)
     this.api = new PveApi(
       { ...lab, wallClock },
-      { delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, lockMs: 0 } },
+      { delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, proxyTimeoutMs: 0, lockMs: 0 } },
     )
   }
 

@@ -52,7 +52,6 @@ export type ExchangeFailure = Failure<{
  * never reuses a connection that the server is closing.
  */
 const IDLE_TIMEOUT_MS = 4_500
-const MAX_SOCKETS = 8
 const READ_LIMIT_FACTOR = 16
 const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
 
@@ -144,7 +143,6 @@ function toRawResponse({ incoming, ...body }: ExchangeResponse): RawResponse {
 function createAgent(): Agent {
   return new Agent({
     keepAlive: true,
-    maxSockets: MAX_SOCKETS,
     maxFreeSockets: 2,
     maxCachedSessions: 0,
     timeout: IDLE_TIMEOUT_MS,

@@ -51,6 +51,11 @@ export type EndpointDeps = {
   readonly timeoutMs: number
   /** The concurrency limit that all endpoints of a cluster share. */
   readonly clusterSemaphore: Semaphore
+  /**
+   * Returns the concurrency limit of a node that has no endpoint. A call for that node counts only against this limit, so
+   * that it cannot hold up the calls of the node that forwards it.
+   */
+  readonly findRelaySemaphore?: (node: string) => Semaphore | undefined
 }
 
 const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
@@ -123,26 +128,28 @@ export class Endpoint {
     options: CallOptions,
     onOverflow: 'fail' | 'keep-end',
   ): Promise<CallOutcome<TextResponse>> {
-    const { clock, timeoutMs, clusterSemaphore } = this.#deps
+    const { clock, timeoutMs } = this.#deps
     const deadline = new Deadline(clock, timeoutMs * (options.timeoutFactor ?? 1), [
       this.#closeController.signal,
       options.signal,
     ])
+    const acquired: Semaphore[] = []
     try {
-      if (!(await this.#callSemaphore.acquire(deadline.signal))) return this.#ended(request, deadline, false)
-      try {
-        if (!(await clusterSemaphore.acquire(deadline.signal))) return this.#ended(request, deadline, false)
-        try {
-          return await this.#sendAuthenticated(request, options, onOverflow, deadline)
-        } finally {
-          clusterSemaphore.release()
-        }
-      } finally {
-        this.#callSemaphore.release()
+      for (const semaphore of this.#listSemaphores(request)) {
+        if (!(await semaphore.acquire(deadline.signal))) return this.#ended(request, deadline, false)
+        acquired.push(semaphore)
       }
+      return await this.#sendAuthenticated(request, options, onOverflow, deadline)
     } finally {
+      for (const semaphore of acquired.reverse()) semaphore.release()
       deadline.end()
     }
+  }
+
+  #listSemaphores({ path, params }: ApiRequest): readonly Semaphore[] {
+    const { clusterSemaphore, findRelaySemaphore } = this.#deps
+    const relaySemaphore = path.startsWith('/nodes/{node}') ? findRelaySemaphore?.(String(params?.node)) : undefined
+    return relaySemaphore === undefined ? [this.#callSemaphore, clusterSemaphore] : [relaySemaphore]
   }
 
   async #sendAuthenticated(

@@ -29,7 +29,7 @@ export function createSectionReaders(
     haSection,
     new TasksSection(logs),
     new NodeSection(),
-    createSingleCallReader('storage', '/nodes/{node}/storage', readStorage),
+    storageSection,
     createSingleCallReader('qdevice', '/cluster/config/qdevice', readQDevice),
     createSingleCallReader('votes', '/cluster/config/nodes', readVotes),
     createSingleCallReader('replication', '/nodes/{node}/replication', readReplication),
@@ -54,6 +54,8 @@ function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, Gue
   for (const guest of resources.guests) guestCache.set(guest.id, guest)
   return resources
 }
+
+export const storageSection = createSingleCallReader('storage', '/nodes/{node}/storage', readStorage)
 
 const HA_STATUS_PATH = '/cluster/ha/status/current'
 

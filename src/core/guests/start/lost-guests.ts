@@ -31,7 +31,7 @@ export function isClusterKnown({ trusted, viewComparison, sections }: ClusterMod
   )
 }
 
-/** Overrides the polled configuration of a guest. There is none if the guest's node has no endpoint. */
+/** Overrides the polled configuration of a guest, which may be old or missing. */
 export function withConfig(guest: GuestModel, config: GuestConfig | undefined): GuestModel {
   if (config === undefined) return guest
   const { onboot, order, upS, storages: needs, macs, uuid, devices, hostPaths, fixedAddresses, hasPciDevice } = config

@@ -51,6 +51,12 @@ test.each([
   expect(findUnreadiness(model.guests[0], model, { runs: {}, nodeRuns: BOOTED })?.code).toBe(code)
 })
 
+test('a guest waits while the configuration of a running guest is unknown', () => {
+  const guests = [guest(100, 'pve1', { status: 'stopped' }), guest(101, 'pve2')]
+  const model = buildClusterModel(buildClusterViews({ guests, configs: { 'qemu/100': buildGuestConfig({}) } }), NOW)
+  expect(findUnreadiness(model.guests[0], model, { runs: {}, nodeRuns: BOOTED })?.code).toBe('unread')
+})
+
 test('a guest that startall has just started is not started again while it is still listed as stopped', () => {
   expect(findReason('ended', { 'qemu/100': { task: { kind: 'start', endS: NOW_S } } })).toBe('starting')
 })

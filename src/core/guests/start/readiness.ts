@@ -141,11 +141,9 @@ function mayBeRunning(guest: GuestModel, model: ClusterModel, runs: GuestRuns): 
 
 /** Returns those of `others` that must not run beside the guest, each with the kind of thing that both claim. */
 export function listRivals(guest: GuestModel, others: readonly GuestModel[], runs: GuestRuns) {
-  return listLookalikes(guest, others, runs[guest.id]?.commonClaims).filter(({ other }) => {
-    if (runs[guest.id]?.lookalikes?.includes(other.id)) return false
-    // The configurations on a node without an endpoint are not polled, so no lookalikes are recorded there.
-    return runs[guest.id]?.onboot !== undefined || !wasCompanion(other, runs[guest.id])
-  })
+  return listLookalikes(guest, others, runs[guest.id]?.commonClaims).filter(
+    ({ other }) => !runs[guest.id]?.lookalikes?.includes(other.id),
+  )
 }
 
 function checkRivals(guest: GuestModel, model: ClusterModel, runs: GuestRuns): Unreadiness | undefined {

@@ -60,8 +60,8 @@ export function toSuccessReply(data: unknown, isJournal: boolean): Reply {
  */
 export function toErrorReply({ status, message, errors }: PveHttpError): Reply {
   const type = 'application/json;charset=UTF-8'
-  // As in Proxmox, a 595 response (node unreachable) has no body. A 401 response (login failed) has no `message` field.
-  if (status === 595) return { status, reasonPhrase: message, body: '', type }
+  // As in Proxmox, a failure to proxy (595 or 596) has no body. A 401 response (login failed) has no `message` field.
+  if (status >= 595) return { status, reasonPhrase: message, body: '', type }
   const body = status === 401 ? { data: null } : { data: null, message: `${message}\n`, ...(errors ? { errors } : {}) }
   return { status, reasonPhrase: message, body: JSON.stringify(body), type }
 }

@@ -60,12 +60,15 @@ export type PveDelays = {
   readonly loginFailureDelayMs: number
   /** The delay before HTTP 595 is returned when a request is proxied to an unreachable node. */
   readonly unreachableNodeDelayMs: number
+  /** The delay before HTTP 596 is returned when a request is proxied to a node that accepts it and does not respond. */
+  readonly proxyTimeoutMs: number
   /** The delay before a write fails on a node without quorum. It simulates waiting for the cluster file system lock. */
   readonly lockMs: number
 }
 export const DEFAULT_PVE_DELAYS: PveDelays = {
   loginFailureDelayMs: 3_000,
   unreachableNodeDelayMs: 3_000,
+  proxyTimeoutMs: 30_000,
   lockMs: 10_000,
 }
 

@@ -5,7 +5,7 @@ import { type ClusterSpec, homeLabWithCluster } from '../../world/index.ts'
 import { LAB_API_USER, type Lab, type LabOptions, type PveOptions, startLab } from '../index.ts'
 
 const NETWORK = await reserveSubnet()
-const NO_DELAYS = { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, lockMs: 0 }
+const NO_DELAYS = { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, proxyTimeoutMs: 0, lockMs: 0 }
 const TIME_SCALE = 200
 
 const cleanup: (() => unknown)[] = []
@@ -143,6 +143,16 @@ describe('requests', () => {
     await lab.applyAction({ kind: 'hang', host: 'pve3' })
     const gone = await requestNodeApi(lab, 'pve1', '/nodes/pve3/status')
     expect([gone.status, gone.reasonPhrase, gone.body]).toEqual([595, 'No route to host', ''])
+  })
+
+  test('a request for a node that accepts it and does not respond fails with 596', async () => {
+    const lab = await start()
+    lab.proxmox().setFaults('pve2', { responseMode: 'silent' })
+    await lab.applyAction({ kind: 'wedge', host: 'pve3' })
+    for (const node of ['pve2', 'pve3']) {
+      const reply = await requestNodeApi(lab, 'pve1', `/nodes/${node}/status`)
+      expect([reply.status, reply.reasonPhrase, reply.body]).toEqual([596, 'Connection timed out', ''])
+    }
   })
 
   test('older Proxmox versions have fewer fields and routes', async () => {

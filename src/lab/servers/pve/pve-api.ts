@@ -160,7 +160,7 @@ export class PveApi {
       const version = faults.version ?? found.cluster.version
       const parameters = { ...requestParameters, ...decodePathParameters(route.pathParameters) }
       checkPermission(getRequiredPermission(route, version), parameters, caller)
-      const node = this.#resolveTargetNode(found.node, route, parameters)
+      const node = this.#resolveTargetNode(found.node, path, route, parameters)
       if (route.method.protected) requirePvedaemon(route.method.proxyto === 'node' ? node : found.node)
       checkParameters(route.path, route.method, parameters, version)
       const { world, wallClock } = this.#environment
@@ -222,7 +222,7 @@ export class PveApi {
   /**
    * Returns the node that handles a request. Most routes under `/nodes/{node}` are proxied over the cluster network.
    */
-  #resolveTargetNode(receivingNode: ClusterNode, route: Route, parameters: ApiParameters): ClusterNode {
+  #resolveTargetNode(receivingNode: ClusterNode, path: string, route: Route, parameters: ApiParameters): ClusterNode {
     const name = parameters.node
     if (!route.path.startsWith('/nodes/{node}') || name === undefined || name === receivingNode.name)
       return receivingNode
@@ -237,6 +237,9 @@ export class PveApi {
     // Routes that are not proxied work even if the target node is unreachable. The RRD routes are an example, because
     // every node stores the RRD data of the whole cluster.
     if (route.method.proxyto !== 'node') return found.node
+    // pveproxy waits without blocking its other requests (`proxy_request` in PVE/APIServer/AnyEvent.pm).
+    if (this.#isAcceptingSilently(found.node, path))
+      throw new PveHttpError(596, 'Connection timed out', { afterMs: this.#delays.proxyTimeoutMs })
     if (
       !canReceiveMessages(found.cluster, receivingNode, found.node) ||
       !canReceiveMessages(found.cluster, found.node, receivingNode)
@@ -246,6 +249,11 @@ export class PveApi {
     if (found.node.host.isWebServiceBroken) throw new PveHttpError(595, 'Connection refused')
     requireClusterFileSystem(found.node)
     return found.node
+  }
+
+  #isAcceptingSilently({ name, host }: ClusterNode, path: string): boolean {
+    const { responseMode, only } = this.#faults.get(name) ?? NO_PVE_FAULTS
+    return !host.isNetworkDown && (host.state === 'wedged' || (responseMode === 'silent' && path.startsWith(only)))
   }
 
   async #wait(ms: number): Promise<void> {

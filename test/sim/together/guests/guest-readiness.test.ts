@@ -177,8 +177,27 @@ describe('bind mounts', () => {
     },
   )
 
+  test('on a node without an endpoint, a container waits for a share that has failed during startall', async () => {
+    const night = await openWithShare('/mnt/pve/media', {}, { nodes: '3' }, { prepareMore: removeLastEndpoint })
+    night.guest('postgres').startup = 'order=1,up=240'
+    night.crash('pve3')
+    await night.comesBack('postgres')
+    await night.wait(2.5)
+    night.site.cluster.storages.find(({ name }) => name === 'media').unmountedAtMsByNode = {
+      pve3: night.site.time.nowMs,
+    }
+    expect(await night.comesBack('minecraft', 3)).toBe(false)
+  })
+
+  test('on a node without an endpoint, a container is started as soon as its share is mounted after a boot', async () => {
+    const night = await openWithShare('/mnt/pve/media', {}, { nodes: '3' }, { prepareMore: removeLastEndpoint })
+    night.crash('pve3')
+    expect(await night.comesBack('minecraft', 4)).toBe(true)
+  })
+
   test('a container waits for a share that the cluster still lists as active after a boot', async () => {
     const night = await openWithShare('/mnt/pve/media', {}, { nodes: '3' }, { prepareMore: removeLastEndpoint })
+    night.site.api.setFaults('pve3', { responseMode: 'silent', only: '/nodes/pve3/storage' })
     night.crash('pve3')
     await night.comesBack('postgres')
     night.site.cluster.storages.find(({ name }) => name === 'media').unmountedAtMsByNode = {
@@ -465,6 +484,17 @@ describe('rivals', () => {
     night.crash('pve3')
     await night.wait(5)
     expect(['postgres', 'wiki', 'minecraft'].filter(night.runs)).toEqual(['postgres', 'wiki'])
+  })
+
+  test('on a node without an endpoint, a guest is started beside a lookalike that ran on another node', async () => {
+    const prepare = (site, guest) => {
+      share({ seed: 'copy' }, 'wiki', { node: 'pve1' })(site, guest)
+      removeLastEndpoint(site)
+    }
+    const night = await open({}, { prepare })
+    await night.wait(6)
+    night.crash('pve3')
+    expect(await night.comesBack('minecraft')).toBe(true)
   })
 
   test('after another crash, the copy that has replaced a guest is started, and the old guest stays off', async () => {

@@ -45,7 +45,7 @@ const ROWS_BY_SOURCE: Readonly<Record<string, readonly Row[]>> = {
     ['others still grow', 'sum + getGrowthBytes(other, runs)', 'sum', ready('has yet to take')],
     ['passthrough takes all memory', 'return hasPciDevice ?', 'return false ?', ready('needs its whole size')],
     ['no rival runs', 'rival !== undefined', 'false', ready('is not started beside one')],
-    ['the rivals have been read', 'running && onboot === undefined', 'false', ready('a guest with a rival stays off')],
+    ['the rivals have been read', 'running && onboot === undefined', 'false', readiness('guest is unknown')],
     ['lookalikes are no rivals', 'runs[guest.id]?.lookalikes?.includes(other.id)', 'false', ready('is no rival')],
   ],
   'cluster/startall.ts': [
