@@ -7,6 +7,7 @@ import { fail, get, type Reading, type ReadSteps, tryGet } from '../frame/readin
 import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { DATASTORE_AUDIT_PRIVILEGE, datastores, hasPrivilege, listDatastores } from './datastores.ts'
+import { snapshots } from './snapshots.ts'
 
 const JOB_NAMES = { verify: 'Verify job', sync: 'Sync job', prune: 'Prune job', gc: 'Garbage collection of' } as const
 type JobKind = keyof typeof JOB_NAMES
@@ -32,6 +33,8 @@ export type ServerJob = {
   readonly dueAtS?: number
   /** Changes whenever a run starts or ends. */
   readonly runKey: string
+  /** When `runKey` was first read. It is undefined if the key has not changed since the watchdog started. */
+  readonly runChangedAtS?: number
   /** When the job was read from the server. */
   readonly readAtS: number
   /** True if the due time is unchanged since the previous poll, and that poll was recent. */
@@ -98,6 +101,7 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readA
   return {
     ...{ kind, id, store: asText(job.store), ...reported, dueAtS, last },
     warnings: count === 0 ? undefined : { count, sinceS: previousJob?.warnings?.sinceS ?? last?.endS ?? readAtS },
+    runChangedAtS: previousJob && (previousJob.runKey === runKey ? previousJob.runChangedAtS : readAtS),
     isRunning: status === undefined && (job['last-run-upid'] ?? job.upid) != null,
     isDueTimeStable:
       previousJob !== undefined && previousJob.dueAtS === dueAtS && readAtS - previousJob.readAtS <= MAX_POLL_GAP_S,
@@ -178,6 +182,17 @@ function unpluggedReason({ store }: ServerJob, sinceS: number, context: BackupSe
   return isUnplugged === true || unpluggedAtS > sinceS ? `Datastore ${store} was unplugged.` : undefined
 }
 
+/** A failed verify job waits for the next poll of the snapshots, so that it shares a message with the damaged ones. */
+function unreadSnapshotsReason(
+  { kind, runChangedAtS = 0 }: ServerJob,
+  context: BackupServerContext,
+): string | undefined {
+  const reading = context.read(snapshots)
+  if (kind !== 'verify' || reading.state !== 'known') return undefined
+  const isUnread = reading.value.guests.length > 0 && reading.value.atS < Math.floor(runChangedAtS)
+  return isUnread ? 'The snapshots have not been read since this run.' : undefined
+}
+
 function describeFailure(job: ServerJob, { source }: BackupServerContext): string {
   const { status, endS } = job.last ?? {}
   const timeSuffix = endS === undefined ? '' : ` at ${formatTimestamp(endS)}`
@@ -228,7 +243,7 @@ export const serverJobs: BackupServerCheck = {
           .map((job) => ({
             subject: jobSubject(job),
             sentence: describeFailure(job, context),
-            suppressedBy: unpluggedReason(job, job.last?.endS ?? 0, context),
+            suppressedBy: unpluggedReason(job, job.last?.endS ?? 0, context) ?? unreadSnapshotsReason(job, context),
           })),
       isKnown: createResolutionPredicate(({ last, warnings }) => last !== undefined && warnings === undefined),
       describeResolution: jobResolutionMessage('has succeeded'),

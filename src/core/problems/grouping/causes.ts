@@ -294,6 +294,7 @@ function listCauseLabels({ labels, allLabels }: Cause): readonly Labels[] {
 
 function sharesSubject(site: ProblemContext, same: SharedSubject, alert: Labels, cause: Labels): boolean {
   const { cluster = '', node = '', guest = '', pool = '' } = cause
+  if (same === 'verification') return alert.server === cause.server && alert.kind === 'verify'
   if (alert.cluster !== cause.cluster) return false
   const isOnNode = listAlertNodes(site, alert).includes(node)
   const storages = listAlertStorages(site, alert)

@@ -37,6 +37,7 @@ export type CauseSelector =
  * - `ceph` and `local-pool`: the alert's guest has a disk on Ceph, or on that kind of pool of the cause's node.
  * - `disk`: the cause's disk is, or may be, the faulty member of the alert's pool.
  * - `service`: the cause's guest provides the rule's `service`.
+ * - `verification`: the alert is about a verify job on the cause's Backup Server.
  */
 export type SharedSubject =
   | 'cluster'
@@ -50,6 +51,7 @@ export type SharedSubject =
   | 'ceph'
   | 'local-pool'
   | 'service'
+  | 'verification'
 
 export type CorrelationRule = {
   readonly role: Exclude<AlertRole, 'cause'>
@@ -334,6 +336,7 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
       over: 'Backups are no longer reported as damaged',
     },
   },
+  PbsJobFailed: { role: 'effect', by: [{ alert: 'PbsVerificationFailed', same: 'verification' }] },
   PveUpdatesPending: standingNotice('have updates to install', 'No more updates are pending'),
   PveRebootRequired: standingNotice('need a reboot to load their new kernels', 'No node needs a reboot any more'),
   PveGuestNotBackedUp: {
