@@ -43,6 +43,7 @@ const hostRowSchema = z.looseObject({
   lockout: timestampedMessageSchema.optional(),
   cycleTimes: z.array(timestampSchema).readonly(),
   successfulCycleTimes: z.array(timestampSchema).readonly().optional(),
+  lastCut: z.looseObject({ at: timestampSchema, operation: z.string() }).optional(),
   stop: stopSchema.optional(),
   announcedStop: stopSchema.optional(),
   rebootingSince: timestampSchema.optional(),

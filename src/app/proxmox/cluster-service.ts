@@ -18,7 +18,7 @@ import { getPresence, type Presence } from '../../core/power/presence/presence.t
 import { findClockStep } from '../../core/queries/clock-step.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isHaLockLossExpected, isMerelyLeased } from '../../core/queries/plan-impact.ts'
-import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
+import { extractSharedCut, type RebootWindow } from '../../core/reboots/event-evidence.ts'
 import { showsCrash } from '../../core/reboots/live.ts'
 import { classifyAbsence } from '../../core/reboots/severity.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
@@ -327,6 +327,7 @@ export class ClusterService {
       getExternalEvidence: (host, window, peerBootsMs) => {
         const state = this.#deps.state()
         return {
+          ...extractSharedCut(state.hosts[host], window),
           blackout: describeBlackout(state, host, { ...window, peerBootsMs }, clock.now()),
           timer: wasTimerTestRunning(state, host, window.untilMs) ? 'test' : state.hosts[host]?.timer && 'in-use',
         }

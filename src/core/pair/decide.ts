@@ -3,9 +3,11 @@ import { openAlert } from '../alerts/own/lifecycle.ts'
 import { type DecisionStep, decide } from '../decide.ts'
 import { discardEvidenceAfterStall } from '../evidence/observe.ts'
 import { countWitnesses } from '../guards/instances.ts'
+import { AUTOMATIC_POWER_OFF_EVENTS } from '../reboots/event-evidence.ts'
 import { Draft } from '../state/draft.ts'
 import { getRoundState } from '../state/initial.ts'
-import type { Decision, Input, MultiInstanceInput, State } from '../state/types.ts'
+import { getPolicyIndex } from '../state/policy-index.ts'
+import type { Decision, Event, Input, MultiInstanceInput, State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 import { decideAsNonLeader } from './non-leader.ts'
 import { extendOffCommandDeadlines, recordTakeover } from './takeover.ts'
@@ -24,6 +26,7 @@ export function decideWithMultipleInstances(state: State, input: Input, now: Ins
   const draftAfter = new Draft(decision.state, now)
   if (takeover !== undefined) extendOffCommandDeadlines(draftAfter)
   if (input.kind === 'pair' || input.kind === 'round') trackMissingWitnesses(draftAfter)
+  recordCuts(draftAfter, decision.events)
   const events = decision.events.filter(({ code }) => code !== 'watchdog-started')
   return mergeDecisions(mergeDecisions(draftBefore.toDecision(), { ...decision, events }), draftAfter.toDecision())
 }
@@ -80,6 +83,15 @@ function clearRefusals(draft: Draft): void {
 function clearEvidence(draft: Draft): void {
   for (const host of Object.keys(draft.state.liveHosts)) draft.put('liveHosts', host, undefined)
   draft.updateProbeRound({ graceFrom: draft.now, referencesAnswer: undefined })
+}
+
+/** The other instances see the host boot, and would report an unexpected reboot once they lead. */
+function recordCuts(draft: Draft, events: readonly Event[]): void {
+  for (const { code, at, host = '', operation, facts } of events) {
+    if (!AUTOMATIC_POWER_OFF_EVENTS.includes(code) || operation === undefined) continue
+    if (getPolicyIndex(draft.state.policy).host(host) === undefined) continue
+    draft.updateHostRecord(host, { lastCut: { at, operation, plannedAs: facts?.plannedAs } })
+  }
 }
 
 function trackMissingWitnesses(draft: Draft): void {

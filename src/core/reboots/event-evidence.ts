@@ -1,5 +1,5 @@
 import type { EventCode } from '../codes.ts'
-import type { Event } from '../state/types.ts'
+import type { Event, HostRecord } from '../state/types.ts'
 import type { ExternalEvidence } from './types.ts'
 
 /** The period in which the reboot happened, on the watchdog's clock. */
@@ -17,7 +17,7 @@ export type RebootWindow = {
 const MARGIN_BEFORE_REBOOT_MS = 90_000
 const MARGIN_AFTER_REBOOT_MS = 60_000
 
-const AUTOMATIC_POWER_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
+export const AUTOMATIC_POWER_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
 const MANUAL_POWER_OFF_EVENTS: readonly EventCode[] = ['switched-off', 'person-switched-off']
 
 /** Returns the time range of the event history that is relevant to a reboot. */
@@ -53,4 +53,15 @@ export function extractEventEvidence(
     ownShutdown: shutdownEvent?.sentence,
     outletOff: manualOffEvent?.sentence,
   }
+}
+
+/** Returns the power cycle that explains a reboot on any instance of a pair, whichever of them has cut the power. */
+export function extractSharedCut(
+  record: HostRecord | undefined,
+  window: RebootWindow,
+): Pick<ExternalEvidence, 'ownCycle'> {
+  const { fromMs, untilMs } = getRebootHistoryWindow(window)
+  const cut = record?.lastCut
+  if (cut === undefined || cut.at.wallMs < fromMs || cut.at.wallMs > untilMs) return {}
+  return { ownCycle: { operation: cut.operation, reason: 'The leader cut its power.', plannedAs: cut.plannedAs } }
 }

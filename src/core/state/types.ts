@@ -47,6 +47,8 @@ export type HostRecord = {
   readonly cycleTimes: readonly Instant[]
   /** Those of the `cycleTimes` after which the host came back. Only messages use them. */
   readonly successfulCycleTimes?: readonly Instant[]
+  /** The latest cut of the host's outlets. Only a pair stores it, because its instances do not share their events. */
+  readonly lastCut?: { readonly at: Instant; readonly operation: string; readonly plannedAs?: PlannedCycle }
   /** The clean shutdown or reboot that took the host down. It is kept until the host is seen running. */
   readonly stop?: HostStop
   /** The owner's shutdown or reboot, while the node is still stopping its guests. Only a later process acts on it. */

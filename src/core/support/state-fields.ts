@@ -263,6 +263,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       ...codes('id'),
       ...keys('cycledBy'),
     },
+    lastCut: { ...keep('at', 'plannedAs'), ...codes('operation') },
     lockout: NOTE,
     mappingSuspect: NOTE,
     stop: HOST_STOP,

@@ -33,7 +33,7 @@ export type RebootWatchDeps = {
     host: string,
     window: RebootWindow,
     peerBootsMs: readonly number[],
-  ) => Pick<ExternalEvidence, 'blackout' | 'upsLost' | 'controller' | 'timer'>
+  ) => Pick<ExternalEvidence, 'ownCycle' | 'blackout' | 'upsLost' | 'controller' | 'timer'>
   /**
    * Called with the lines that a node has logged since the last read. Some lines may be repeated after the watchdog
    * restarts.

@@ -149,8 +149,8 @@ function collectExternalEvidence(
     .kernelLines(host, window.fromMs - NETCONSOLE_LOOKBACK_MS)
     ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_LOOKAHEAD_MS)
   return {
-    ...extractEventEvidence(host, window, listEvents(getRebootHistoryWindow(window))),
     ...getExternalEvidence?.(host, window, detectedBoot.peerBootsMs),
+    ...extractEventEvidence(host, window, listEvents(getRebootHistoryWindow(window))),
     ...peerEvidence,
     ...(netconsoleLines === undefined ? {} : { netconsole: netconsoleLines.map(({ text }) => text) }),
   }
