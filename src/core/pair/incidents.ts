@@ -4,6 +4,7 @@ import { buildFiringUpdate, buildResolvedUpdate } from '../alerts/own/build-upda
 import { findAlertCondition } from '../alerts/own/catalog.ts'
 import { AlertContext, getRaisedAlertDescription } from '../alerts/own/condition.ts'
 import { Draft } from '../state/draft.ts'
+import { getMeta, getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { LOCAL_ALERTS } from './rows.ts'
@@ -53,6 +54,14 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
         `${describeInherited(state, record, now)} This alert was already firing when this instance became the leader.`.trim(),
       ),
     )
+}
+
+/** Reports whether this instance is a follower, and a new leader has raised the incident's alert again. */
+export function wasInheritedByLeader(state: State, incident: Incident): boolean {
+  if (getRoundState(state).pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)) return false
+  const { labels, startsMs, endsMs = Number.POSITIVE_INFINITY } = incident
+  if (findAlertCondition(labels.alertname ?? '')?.alert.isReportedOnce) return false
+  return getMeta(state).takeovers?.some(({ wallMs }) => startsMs < wallMs && wallMs <= endsMs) === true
 }
 
 /** Returns updates that resolve local incidents if their alerts are no longer firing on the leader. */

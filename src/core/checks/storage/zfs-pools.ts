@@ -50,7 +50,7 @@ const ZFS_ERROR_THRESHOLD: Threshold = {
 }
 
 /** The states of a healthy pool member. `AVAIL` and `INUSE` apply to spares. */
-const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
+export const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
 const WORKING_POOL_STATES = ['ONLINE', 'DEGRADED']
 
 /** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither command accesses the disks. */

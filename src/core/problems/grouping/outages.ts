@@ -99,7 +99,10 @@ export function combineOutage(known: OutageCause, current: readonly OutageCause[
     ...{ ...lead, ...history, hosts, clusters, title, kind: 'storm', host: undefined },
     id: known.parts === undefined ? `outage/${known.id}` : known.id,
     cluster: clusters.length === 1 ? clusters[0] : undefined,
-    parts: current.flatMap(({ parts, id, hosts }) => parts ?? { id, hosts }),
+    parts: current.flatMap(
+      ({ parts, id, hosts, isHandled, hasEnded, action }) =>
+        parts ?? { id, hosts, isPassing: (isHandled || hasEnded) && action === undefined },
+    ),
     ...(title !== lead.title && lasting.length > 0 && describeSeveral(lasting)),
     isPremature: current.every(({ isPremature }) => isPremature),
     isHandled: lasting.every(({ isHandled }) => isHandled),

@@ -11,6 +11,8 @@ export type Situation = {
   readonly members: readonly ProblemMember[]
   /** The things that the problem has taken down, and that are not back. */
   readonly down: readonly DownRecord[]
+  /** The fingerprints of the silenced alerts, in an outage of several hosts. */
+  readonly silenced?: readonly string[]
   readonly nowMs: number
 }
 

@@ -72,7 +72,8 @@ export type OutageCause = CauseBase & {
   readonly wouldCycleMs?: number
 }
 
-type CausePart = Pick<CauseBase, 'id' | 'hosts'>
+/** `isPassing` is set if the part does not need the owner. */
+type CausePart = Pick<CauseBase, 'id' | 'hosts'> & { readonly isPassing?: boolean }
 
 /** The owner is working on a host or an outlet. */
 export type WorkCause = CauseBase & {

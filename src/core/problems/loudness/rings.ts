@@ -2,7 +2,7 @@ import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { DownRecord } from '../down/types.ts'
 import { isApplicationAlert } from '../grouping/correlation-rules.ts'
 import { getFailureMs } from '../grouping/downtime.ts'
-import { findFirstOfKind, isUrgentRole } from '../grouping/members.ts'
+import { findFirstOfKind, isRestatement, isUrgentRole } from '../grouping/members.ts'
 import { SAME_OUTAGE_MS } from '../grouping/outages.ts'
 import type { RingReason } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
@@ -19,12 +19,43 @@ export function listRingReasons(situation: Situation, listener?: Listener): read
   if (!situation.members.some(isWorthRinging)) return []
   const rung = listener?.rings ?? []
   const reasons: RingReason[] = []
-  for (const need of listNeeds(situation)) {
+  for (const need of listUnsilencedNeeds(situation)) {
     for (const reason of toRingReasons(need, situation, listener?.channel)) {
       if (!isCovered(reason, rung) && !isCovered(reason, reasons)) reasons.push(reason)
     }
   }
   return reasons
+}
+
+/** Leaves out what only a silenced host needs, because the alerts of the other hosts would otherwise ring for it. */
+function listUnsilencedNeeds(situation: Situation): readonly Need[] {
+  const hosts = listSilencedHosts(situation)
+  if (hosts.length === 0) return listNeeds(situation)
+  const isRestPassing = listParts(situation.cause).every(
+    (part) => part.isPassing || (part.hosts?.length === 1 && hosts.includes(part.hosts[0])),
+  )
+  return listNeeds(situation).filter((need) => {
+    switch (need.kind) {
+      case 'overdue':
+      case 'beyond-repair':
+        return !hosts.includes(need.record.host) || (need.record.kind !== 'host' && need.record.alerts.length > 0)
+      case 'cause':
+        return !isRestPassing
+      case 'alert':
+        return !isRestPassing || need.member.role === 'person' || !isRestatement(need.member, situation.members)
+      default:
+        return true
+    }
+  })
+}
+
+/** A host counts as silenced if a silence mutes an alert that reports it as down, and no such alert is left. */
+function listSilencedHosts({ down, members, silenced = [] }: Situation): readonly (string | undefined)[] {
+  const isHeard = (fingerprint: string) => members.some(({ alert }) => alert.fingerprint === fingerprint)
+  return down
+    .filter(({ kind, alerts }) => kind === 'host' && alerts.some((fingerprint) => silenced.includes(fingerprint)))
+    .filter(({ alerts }) => !alerts.some(isHeard))
+    .map(({ host }) => host)
 }
 
 function toRingReasons(need: Need, situation: Situation, channel: string | undefined): readonly RingReason[] {

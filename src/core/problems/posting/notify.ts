@@ -27,6 +27,7 @@ import type { NotificationContext, ProblemMessage, ProblemSendOptions } from './
 // This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
 
 const SUPERSEDED_MESSAGE = 'There is a newer message about this problem.'
+const HANDED_OVER_TITLE = 'Another watchdog instance has taken this problem over'
 const MAX_RING_TOPICS = 3
 const PENDING_POST_WINDOW_MS = 30_000
 /** Newcomers are collected for this long, so that one post names them all within five minutes. */
@@ -64,6 +65,7 @@ export function isPostDeferred(
 
 function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
   const { record, events, channelRecord, messageEditSupport } = context
+  if (context.isHandedOver && events.every(({ kind }) => kind === 'resolved')) return undefined
   const { text, news, isPost, rings } = context.ringMode.decide(context)
   const ref = channelRecord?.refs.at(-1)
   // If this message shows an acknowledgement, record it as sent. Otherwise the next update would treat the
@@ -127,8 +129,10 @@ function buildFinalMessage(context: NotificationContext, ending: ResolutionSumma
     isRing ||
     !(isClean || isQuiet) ||
     (channelRecord !== undefined && news.some((key) => !channelRecord.news.includes(key)))
-  const shouldNotify =
-    channelRecord?.ended !== true && members.length > 0 && (channelRecord !== undefined || events.length > 0)
+  // A former leader has not followed the problem, so it only points its own messages to those of the leader.
+  const isHandedOver = context.isHandedOver === true && !isRing
+  const isSuperseded = isHandedOver || channelRecord?.ended === true
+  const shouldNotify = !isSuperseded && members.length > 0 && (channelRecord !== undefined || events.length > 0)
   const isPost = shouldNotify && (messageEditSupport !== true || ref === undefined || hasNewInformation)
   if (!isPost && ref === undefined) return undefined
   // A channel that can edit or withdraw its messages does not keep the text of a ring.
@@ -138,7 +142,8 @@ function buildFinalMessage(context: NotificationContext, ending: ResolutionSumma
   const text: ProblemText = {
     ...closing,
     isSilent: context.ringMode.mayBeSilent && !isRing && (isClean || isQuiet === true),
-    lines: channelRecord?.ended === true ? [SUPERSEDED_MESSAGE] : closing.lines,
+    title: isHandedOver ? HANDED_OVER_TITLE : closing.title,
+    lines: isSuperseded ? [SUPERSEDED_MESSAGE] : closing.lines,
   }
   const how = isPost ? 'post' : 'edit'
   const replacedRef = isPost && messageEditSupport === true ? undefined : ref

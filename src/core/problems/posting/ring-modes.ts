@@ -97,9 +97,11 @@ function decideByNeed(context: NotificationContext): PostDecision {
   ]
   // An alert that has outlasted another problem begins this one with a reminder.
   const isLoudReminder = isReminder && postedMs > 0 && !cause.mayBeIntended && isAvailabilityAtStake(context)
-  const isRing = rings.length > 0 || (hasReason && isLoudReminder) || worsened.some(({ stake }) => stake !== undefined)
+  const isUrgent =
+    rings.length > 0 || (hasReason && isLoudReminder) || worsened.some(({ stake }) => stake !== undefined)
+  const isRing = isUrgent && (!context.hasRungForDisk || isAvailabilityAtStake(context))
   const isPost =
-    isRing ||
+    isUrgent ||
     worsened.length > 0 ||
     isAbsenceDue(context) ||
     shouldPostNewMessage(context, { isReminder, severity: isNeeded ? quietText.severity : 'info' }, changes)

@@ -27,6 +27,10 @@ export type NotificationContext = MessageContext & {
   readonly messageEditSupport: boolean | 'end'
   /** True if a program, such as a siren, follows unless the reader of this channel acknowledges. */
   readonly precedesProgram?: boolean
+  /** True if the channel has just rung for the same failing disk, in another problem. */
+  readonly hasRungForDisk?: boolean
+  /** True if the leader of a pair has inherited the problem from this instance, and posts about it. */
+  readonly isHandedOver?: boolean
   readonly remindEveryMs: number
   readonly ringMode: RingMode
 }

@@ -1,13 +1,15 @@
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { hasTag } from '../../../core/alerts/delivery/events.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
+import { wasInheritedByLeader } from '../../../core/pair/incidents.ts'
 import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
 import { findLingeringAlerts, indexFlappingAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { mayBeLastMessage } from '../../../core/problems/grouping/last-message.ts'
 import { getChannelRecord, listCalledReasons, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { type Situation, toSituation } from '../../../core/problems/grouping/situation.ts'
-import type { ProblemMember } from '../../../core/problems/grouping/types.ts'
+import { asOutage, type ProblemContext, type ProblemMember } from '../../../core/problems/grouping/types.ts'
+import { hasJustRung, isSameDiskFailure, listDiskAlerts } from '../../../core/problems/loudness/disk-rings.ts'
 import { getStatus } from '../../../core/problems/loudness/status.ts'
 import { isPostDeferred, nextProblemMessage, recordSentMessage } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
@@ -17,7 +19,7 @@ import { findClockStep } from '../../../core/queries/clock-step.ts'
 import type { AlertingSetup } from '../deps.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { listDown, markWoken } from './down-list.ts'
-import { getProblemRecord, saveChannelRecord } from './records.ts'
+import { getProblemRecord, listProblemRecords, saveChannelRecord } from './records.ts'
 
 // This file builds the notification messages for problems and records which ones were sent to each channel. A problem
 // is a group of alerts with a common cause.
@@ -65,7 +67,11 @@ export function loadSituation(
   record: ProblemRecord,
   members = loadProblemMembers(tx, record),
 ): Situation {
-  return toSituation(record, members, listDown(tx), tx.nowMs)
+  const isMerged = asOutage(record.cause)?.parts !== undefined
+  const silenced = (isMerged ? tx.rows.incidents(record.members.map(({ id }) => id)) : [])
+    .filter(({ status, muted }) => status === 'firing' && muted?.by === 'silence')
+    .map(({ fingerprint }) => fingerprint)
+  return { ...toSituation(record, members, listDown(tx), tx.nowMs), silenced }
 }
 
 /** A message that reaches a person through the internet must not say that the internet connection is down. */
@@ -149,12 +155,32 @@ export function buildNextProblemMessage(
     })),
     channelRecord: getChannelRecord(record, channel),
     precedesProgram: precedesProgram(setup, channel),
+    hasRungForDisk: site && hasRungForDisk(tx, site, record, members, channel),
+    isHandedOver: site && members.some(({ incident }) => wasInheritedByLeader(site.state, incident)),
     messageEditSupport: setup.getEditSupport(channel),
     inhibitedCount: inhibited - listedInhibitedCount,
     remindEveryMs: setup.policy.remindEveryMs,
     ringMode: getRingMode(setup.policy),
     formatTime: site?.formatTime ?? formatUtcTime,
     clockStep: site && findClockStep(site.state, site.now),
+  })
+}
+
+function hasRungForDisk(
+  tx: AlertTransaction,
+  site: ProblemContext,
+  { key }: ProblemRecord,
+  members: readonly ProblemMember[],
+  channel: string,
+): boolean {
+  const alerts = listDiskAlerts(members)
+  if (alerts.length === 0) return false
+  return listProblemRecords(tx).some((other) => {
+    const sent = getChannelRecord(other, channel)
+    if (other.key === key || sent === undefined || !hasJustRung(sent, tx.nowMs)) return false
+    return listDiskAlerts(loadProblemMembers(tx, other))
+      .filter(({ startsMs, muted }) => startsMs <= sent.postedMs && muted === undefined)
+      .some((rung) => alerts.some((alert) => isSameDiskFailure(site, alert, rung)))
   })
 }
 

@@ -83,7 +83,7 @@ const mirrorDisks = ({ health }: Node) => health.disks.filter(({ type }) => type
 
 function zfsState(node: Node): string {
   const failedCount = mirrorDisks(node).filter(({ condition }) => ['failed', 'vanished'].includes(condition)).length
-  if (failedCount === 2 || node.health.stoppedPools.has(ZFS_POOL)) return 'SUSPENDED'
+  if (failedCount === mirrorDisks(node).length || node.health.stoppedPools.has(ZFS_POOL)) return 'SUSPENDED'
   return failedCount === 0 ? 'ONLINE' : 'DEGRADED'
 }
 
