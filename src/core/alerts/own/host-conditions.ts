@@ -233,8 +233,11 @@ export const RECOVERY_ALERTS = {
         const names = unresponsiveHostNames(state, cluster)
         const isStarting = (name: string) =>
           state.hosts[name]?.waking?.occasion === 'blackout' || state.liveHosts[name]?.bootingSince !== undefined
-        const startingCount = names.filter(isStarting).length
-        return startingCount > 0 && names.length - startingCount <= stormLimit(state, cluster) ? 'over' : 'holds'
+        // A host that has announced its shutdown falls silent before its cluster shows that it has left.
+        const isLeaving = (name: string) =>
+          state.hosts[name]?.announcedStop !== undefined && state.liveHosts[name]?.verdict === 'up'
+        const excusedCount = names.filter((name) => isStarting(name) || isLeaving(name)).length
+        return excusedCount > 0 && names.length - excusedCount <= stormLimit(state, cluster) ? 'over' : 'holds'
       }
       if (!getPolicyIndex(state.policy).clusters.has(cluster)) return 'ended'
       // Mass host failures are not detected during the startup grace period, so the alert must not resolve then.
