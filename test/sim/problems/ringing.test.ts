@@ -301,6 +301,26 @@ test('a node that runs the hub of its own outlet rings if it hangs on battery', 
   expect(rings()).toEqual([expect.stringContaining('Restart pve1 by hand')])
 })
 
+test.each<SiteSpec>([{}, { ring: 'critical' }])(
+  'if such a node hangs just after the plan has rung, a post asks for its restart (%o)',
+  async (spec) => {
+    const { site, wait, posts } = await open({ upses: 'one', timing: 'clock', hub: 'guest', ...spec })
+    site.act({ kind: 'mains-off' })
+    await wait(6.4)
+    site.act(HANG)
+    await wait(4)
+    expect(posts().filter(({ text }) => text.includes('Restart pve1 by hand'))).toHaveLength(1)
+  },
+)
+
+test('with `ring: critical`, nodes that announce their shutdown together are not called unresponsive', async () => {
+  const { site, wait, rings } = await open({ guestStop: 'quick', ring: 'critical' })
+  await wait(0.2)
+  for (const host of ['pve1', 'pve2', 'pve3']) site.act({ kind: 'shutdown', host })
+  await wait(4)
+  expect(rings()).toEqual([])
+})
+
 test('a power failure in which nothing was stopped is two posts, even if the mains flicker', async () => {
   const { site, wait, titles } = await open({ ...LONE, upses: 'one' })
   for (const kind of ['mains-off', 'mains-on', 'mains-off', 'mains-on']) {

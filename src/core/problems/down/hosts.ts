@@ -94,7 +94,7 @@ function mayComeBack(site: Site, host: HostPolicy, { liveHost }: HostFailure): b
 }
 
 /** Reports whether a host fell silent on battery without a shutdown, and took down the hub that could switch it. */
-function hasHungWithOwnHub({ state }: Site, { name, levels }: HostPolicy): boolean {
+export function hasHungWithOwnHub({ state }: Site, { name, levels }: HostPolicy): boolean {
   const outage = activePowerOutage(state)
   const shutdown = outage?.hosts[name]?.shutdownAt ?? outage?.urgent ?? state.hosts[name]?.stop
   if (outage?.phase !== 'on-battery' || shutdown !== undefined || state.liveHosts[name]?.verdict !== 'down')

@@ -13,6 +13,7 @@ import { findRemaining, listStagedHosts } from '../../ups/remaining.ts'
 import { findComingSilence } from '../../ups/silence.ts'
 import { upcomingStages } from '../../ups/timing/due.ts'
 import { findStableWaitMs } from '../../ups/timing/stable-mains.ts'
+import { hasHungWithOwnHub } from '../down/hosts.ts'
 import { describeHeldShutdown, formatUtcTime } from '../dry-run.ts'
 import { formatNameList, formatNamesWithState, formatRoundedDuration } from '../format.ts'
 import type { Consequence } from '../types.ts'
@@ -66,6 +67,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       ...(outage.urgent === undefined ? [] : ['urgent']),
       ...(silence === undefined ? [] : [`last-message-${spell}`]),
       ...(outage.relapses > 0 ? [`relapse-${outage.relapses}`] : []),
+      ...state.policy.hosts.filter((host) => hasHungWithOwnHub(site, host)).map(({ name }) => `hung-${name}`),
     ],
   }
   if (batteries.length === 0 && outage.mainsBackAt !== undefined) {

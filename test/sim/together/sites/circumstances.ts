@@ -91,8 +91,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       return absence.atMs - leftAtMs > LONG_BEFORE_MS
     }),
     'quorum lost since it failed': absence?.by === 'fault' && chronicle.withoutQuorumAtMs > absence.atMs,
-    'hung on battery with the hub':
-      absence?.by === 'fault' && absence.isOnBattery && spec.hub === 'guest' && (spec.on?.hub ?? 'pve1') === subject,
     'went down unwatched': absence?.isUnwatched === true,
     'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),
     'other nodes are off': others.length > 0 && others.every(({ host }) => ['standby', 'off'].includes(host.state)),

@@ -76,7 +76,6 @@ export type Circumstance =
   | 'reset by HA while wedged'
   | 'other node failed long before it'
   | 'quorum lost since it failed'
-  | 'hung on battery with the hub'
   | 'went down unwatched'
   | 'only its peers saw it leave'
   | 'other nodes are off'

@@ -93,6 +93,14 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     site: { upses: 'one', timing: 'clock', router: 'guest', outlets: 'unmetered', on: { router: 'pve2' } },
     episodes: [[0, 'blackout', '', 20]],
   },
+  'a post names the hub’s node if it hangs on battery just after the plan has rung': {
+    broke: 'not reported',
+    site: { upses: 'one', timing: 'clock', hub: 'guest', on: { hub: 'pve2' } },
+    episodes: [
+      [0, 'blackout', '', 17],
+      [6.4, 'hang', 'pve2'],
+    ],
+  },
   'a hub that an update shuts down is not called critical': {
     broke: 'called critical',
     site: { hub: 'guest', on: { hub: 'pve3' } },

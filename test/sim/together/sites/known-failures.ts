@@ -195,17 +195,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'cut too early', 'quorum lost since it failed') && finding.sentence.includes('Ceph'),
   },
   {
-    title: 'the hub’s node hangs on battery, and only a progress message says so until the plan has failed to start it',
-    story: {
-      site: { upses: 'one', timing: 'clock', hub: 'guest', on: { hub: 'pve2' } },
-      episodes: [
-        [0, 'blackout', '', 17],
-        [6.4, 'hang', 'pve2'],
-      ],
-    },
-    matches: (finding) => is(finding, 'not reported', 'hung on battery with the hub'),
-  },
-  {
     title: 'a wedged node that HA has reset is cut in a slow boot that no meter has seen before',
     story: { site: { ha: 'yes', bootSeconds: '120' }, episodes: [[0.2, 'wedge', 'pve3']] },
     matches: (finding) => is(finding, 'cut while booting', 'reset by HA while wedged', 'nothing shows its restart'),
