@@ -10,8 +10,10 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import { listOperations } from '../state/rows.ts'
 import type { Input, LiveDeviceState, OutletRecord, PinnedDeviceIdentity, State } from '../state/types.ts'
 import { addMs, elapsedMs } from '../time.ts'
+import { findHubUnderHa } from './moving-hub.ts'
 import { matchHostsByAlias, reportOutletConflicts } from './outlet-conflicts.ts'
 import { describeTurnOffCause, getTripCause, observeFaults } from './outlet-faults.ts'
+import { countMeterChanges } from './prompt-meter.ts'
 import { endRequest } from './requests.ts'
 
 /** How long an outlet must exceed its power limit before a `high-power` event is emitted. */
@@ -121,6 +123,8 @@ export function observeDevice(
     faults: identityOk === false ? before.faults : observeFaults(draft, before, mergedReadings),
     highPower: trackHighPowerDraw(draft, device, before, readings),
     identityOk,
+    hubHost: undefined,
+    meterChanges: countMeterChanges(before, readings),
   } satisfies Record<keyof LiveDeviceState, unknown>)
   if (identityOk === false) return
   for (const [outlet, reading] of Object.entries(readings)) recordExternalSwitch(draft, { device, outlet }, reading)
@@ -174,6 +178,7 @@ export function observeDeviceFailure(draft: Draft, device: string, code: string,
     ...before,
     reachable: false,
     since: before.reachable === false ? before.since : draft.now,
+    hubHost: before.reachable === false ? before.hubHost : findHubUnderHa(draft.state, device)?.host,
     failures,
     lastError: { code, sentence },
     failureReported: before.failureReported || shouldReport,

@@ -1,5 +1,6 @@
 import { INITIAL_ATTEMPT, mayRetry } from '../actions/attempt.ts'
 import { getPresence, hasRepliedSince } from '../power/presence/presence.ts'
+import { wouldShowStartPromptly } from '../power/prompt-meter.ts'
 import type { Draft } from '../state/draft.ts'
 import type { HostProgress } from '../state/features/ups.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -101,13 +102,20 @@ function getFirmwareLimitMs(draft: Draft, start: PlannedStart): number {
 }
 
 function getWakeLimitMs(draft: Draft, start: PlannedStart): number {
-  const { progress } = start
+  const { host, progress } = start
   if (listLaterMethods(progress).length > 0 && progress.attempt.attempts === 0 && !isWorthWaking(draft, start)) return 0
-  return getWakeWaitMs(draft, start)
+  // A slow meter may have measured just after the shutdown, so a cut needs better evidence that it is prompt.
+  return getWakeWaitMs(draft, start, wasMeterSlow(draft, start) || !wouldShowStartPromptly(draft.state, host))
+}
+
+/** The plan has waited for the meter after the shutdown, which shows that it can lag at least that long. */
+function wasMeterSlow({ state, now }: Draft, { host, progress }: PlannedStart): boolean {
+  const lastLifeAt = state.liveHosts[host.name]?.lastLifeAt
+  return lastLifeAt !== undefined && elapsedMs(lastLifeAt, progress.offAt ?? now) > START_WAIT_MS
 }
 
 /** Returns how long it takes to know that Wake-on-LAN has failed. */
-function getWakeWaitMs({ state, now }: Draft, { host, progress, measuredBootMs }: PlannedStart): number {
+function getWakeWaitMs({ state, now }: Draft, { host, measuredBootMs }: PlannedStart, mayBeSlow: boolean): number {
   const { shows, watts = 0 } = getPresence(state, host, now).power
   const isUnproved = !canWakeDirectly(state, host) && !mayBeWokenByPeer(state, host)
   const bootMs =
@@ -115,10 +123,7 @@ function getWakeWaitMs({ state, now }: Draft, { host, progress, measuredBootMs }
       ? getSilenceWaitMs(state, measuredBootMs)
       : getBootTimeoutMs(state, measuredBootMs)
   if (shows !== 'off') return bootMs
-  // The plan has waited for the meter after the shutdown, which shows how far it can lag.
-  const lastLifeAt = state.liveHosts[host.name]?.lastLifeAt
-  const wasMeterSlow = lastLifeAt !== undefined && elapsedMs(lastLifeAt, progress.offAt ?? now) > START_WAIT_MS
-  const waitMs = getStandbyWaitMs(watts, wasMeterSlow)
+  const waitMs = getStandbyWaitMs(watts, mayBeSlow)
   return waitMs === START_WAIT_MS ? waitMs + RETRY_INTERVAL_MS : Math.min(bootMs, waitMs + state.policy.deviceCheckMs)
 }
 
@@ -133,7 +138,8 @@ function isWorthWaking(draft: Draft, start: PlannedStart): boolean {
   if (findCycleHold(draft, progress) !== undefined || msUntilHubIsUsable(draft, host) === undefined) return true
   const isInStandby = hasKeptPower || getPresence(state, host, now).power.shows === 'off'
   if (!isInStandby || progress.cycles || !mayNeedStandbyPower(state, host)) return false
-  return doesFirmwareStayOff(state, host, 'shutdown') || getWakeWaitMs(draft, start) <= MAX_UNPROVED_WAIT_MS
+  const expectedWaitMs = getWakeWaitMs(draft, start, wasMeterSlow(draft, start))
+  return doesFirmwareStayOff(state, host, 'shutdown') || expectedWaitMs <= MAX_UNPROVED_WAIT_MS
 }
 
 /** Once the owner has been asked to start a host, they may be at its console. */

@@ -317,6 +317,10 @@ export type LiveDeviceState = {
   readonly failureReported: boolean
   readonly identityOk?: boolean
   readonly failures: number
+  /** The host that ran the device's hub when the device stopped responding, if HA manages that hub. */
+  readonly hubHost?: string
+  /** The number of polls in a row in which each outlet's draw has changed. */
+  readonly meterChanges?: Readonly<Record<string, number>>
 }
 
 export type ProbeRoundState = {

@@ -546,6 +546,8 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   liveDevices: {
     ...keep('reachable', 'since', 'failureReported', 'identityOk', 'failures'),
     ...keys('device'),
+    hubHost: 'host',
+    meterChanges: ['keep'],
     lastError: CODED,
     readings: [OUTLET_READING],
     highPower: [keep('since', 'reported')],

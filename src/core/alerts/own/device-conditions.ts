@@ -2,6 +2,7 @@ import type { ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import { MINUTE } from '../../checks/frame/check.ts'
 import { describeProvider, getDependencies, isAt, listServices } from '../../dependencies/queries.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
+import { isHubMoving } from '../../power/moving-hub.ts'
 import { getConflictRemedy, listOutletConflicts, type OutletConflict } from '../../power/outlet-conflicts.ts'
 import { describeTurnOffCause } from '../../power/outlet-faults.ts'
 import { describeExternalOff, findOutletPolicy, hostsOnOutlet, isBmc } from '../../power/outlets.ts'
@@ -170,6 +171,7 @@ export const DEVICE_ALERTS = {
     evaluate: createDeviceEvaluator((liveState, context) => {
       if (liveState.reachable !== false) return liveState.reachable === true ? 'over' : 'unsure'
       if (isHubStoppedByUpdate(context, liveState.device)) return 'unsure'
+      if (isHubMoving(context.state, liveState, context.now)) return 'unsure'
       // A device that rejects the credentials or the protocol is still reachable, and separate alerts report those
       // errors.
       if (liveState.lastError?.code === CREDENTIALS_REFUSED || liveState.lastError?.code === PROTOCOL_UNSUPPORTED)

@@ -14,6 +14,7 @@ import { addMs, elapsedMs, HOUR_MS, type Instant, isReached } from '../../time.t
 import { findTargetOperation } from '../arbiter.ts'
 import { findSupplySign } from '../blackout.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
+import { isHubMoving } from '../moving-hub.ts'
 import { followBoot } from './boots.ts'
 import { learnPowerDraw } from './learn-draw.ts'
 import { isClearlyAbove, readDraw, readMeter } from './meter.ts'
@@ -243,6 +244,8 @@ function detectBlackoutEnd(draft: Draft, host: HostPolicy, before: State): void 
       const { lastLifeAt, silentAfter } = liveHosts[name] ?? {}
       // A host that this process has never seen may have lost its power before the watchdog started.
       if (lastLifeAt === undefined) return name === host.name
+      // The device of a hub falls silent with the hub's node, whatever has happened to that node.
+      if (name === failed.hubHost && isHubMoving(before, failed, draft.now)) return false
       const gapMs = silentAfter === undefined ? -1 : elapsedMs(silentAfter, failed.since)
       return gapMs >= 0 && gapMs <= policy.intervalMs + policy.deviceCheckMs + DEVICE_TIMEOUT_MS
     }

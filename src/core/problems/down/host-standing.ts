@@ -3,13 +3,14 @@ import type { GuardCode } from '../../codes.ts'
 import { initialLiveHostState } from '../../evidence/observe.ts'
 import { isLastingGuard, isPassingGuard } from '../../guards/remedies.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
+import { isHubMoving } from '../../power/moving-hub.ts'
 import { isKeptOffOnRequest } from '../../power/outlets.ts'
 import { getPresence } from '../../power/presence/presence.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { PowerOperation, PowerRequest } from '../../state/features/power.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import { getPolicyIndex } from '../../state/policy-index.ts'
+import { getPolicyIndex, listHostOutlets } from '../../state/policy-index.ts'
 import type { LiveHostState, State } from '../../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../../time.ts'
 import type { Site } from '../types.ts'
@@ -141,9 +142,10 @@ export function assessRecovery(site: Site, host: HostPolicy, liveHost: LiveHostS
   const lasting =
     state.hosts[host.name]?.lockout === undefined ? codes.filter(isLastingGuard) : ['cycle-limit' as const]
   if (lasting.length > 0) return { kind: 'blocked', codes, lasting }
+  const awaitsHub = listHostOutlets(host).some(({ device }) => isHubMoving(state, state.liveDevices[device], now))
   const mayPass =
     codes.includes('host-alive') ||
-    codes.every(isPassingGuard) ||
+    codes.every((code) => isPassingGuard(code) || (code === 'power-device-unreachable' && awaitsHub)) ||
     elapsedMs(liveHost.refusedSince ?? now, now) < GUARD_SETTLE_MS
   return { kind: mayPass ? 'waiting' : 'held', codes }
 }

@@ -70,7 +70,7 @@ describe('the return from a power failure', () => {
       site.act({ kind: 'mains-on' })
       // Neither their firmware nor a packet starts the other nodes.
       for (const host of site.world.hosts) host.isWakeOnLanArmed = false
-      await wait(20)
+      await wait(25)
       expect(['pve1', 'pve2', 'pve3'].map(stateOf)).toEqual(['up', 'standby', 'standby'])
       expect(lastPost()).toMatch(new RegExp(`Mains power is back.*${warning}.*pve2 and pve3.*power button`, 's'))
       expect(findLine('power-return-stuck')).toContain('webshop (100) is not running')

@@ -126,6 +126,11 @@ test('known failure: such a node comes back although it has "Last State" and for
 
 test('a learned address that does not wake its node delays the outlet only in the first power failure', async () => {
   const night = await openSite(LONE_NODE)
+  // The draw of a real host varies, which proves that its meter is prompt.
+  for (const watts of [1, 2, 0]) {
+    night.site.act({ kind: 'set-load', host: 'pve1', watts })
+    await night.wait(1)
+  }
   const disarm = () => {
     for (const host of night.site.world.hosts) host.isWakeOnLanArmed = false
   }
@@ -182,12 +187,12 @@ test('the other nodes stay off until the node that serves their storage replies'
   expect(['pve1', 'pve2', 'pve3'].map(stateOf)).toEqual(['booting', 'standby', 'standby'])
 })
 
-test('known failure: a woken node is left to boot although its slow meter happened to look prompt', async () => {
+test('a woken node is left to boot although its slow meter happened to look prompt', async () => {
   const night = await openSite({ ...LONE_NODE, meter: 'slow', bootSeconds: '240' })
   await night.wait(0.9)
   night.site.act({ kind: 'mains-off' })
   await night.wait(21.3)
   night.site.act({ kind: 'mains-on' })
-  await night.wait(9)
-  expect(night.site.world.cuts, FIXED).toMatchObject([{ previousHostState: 'booting' }])
+  await night.wait(11)
+  expect([night.stateOf('pve1'), night.cuts()]).toEqual(['up', []])
 })

@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest'
+import { Audience } from '../../problems/audience.ts'
+import { openSite } from '../open-faults/known-failure.ts'
+import type { SiteSpec } from '../sites/traits.ts'
+
+const HUB_UNDER_HA: SiteSpec = { ha: 'yes', storage: 'nas', providers: 'under HA', hub: 'guest' }
+
+async function open(spec: SiteSpec = {}) {
+  const audience = new Audience()
+  const night = await openSite({ ...HUB_UNDER_HA, ...spec }, undefined, audience)
+  const posts = () => audience.on('slack').map(({ text }) => text)
+  return { ...night, posts, rings: () => posts().filter((text) => text.startsWith('🔥')) }
+}
+
+test('a hung node is power-cycled without a ring as soon as HA has moved the hub of its outlet', async () => {
+  const { site, wait, cuts, stateOf, rings } = await open()
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(8)
+  expect([stateOf('pve1'), cuts(), rings()]).toEqual(['up', ['pve1'], []])
+})
+
+test('with `ring: critical`, the plugs of a hub are not reported while HA moves it', async () => {
+  const { site, wait, posts } = await open({ ring: 'critical' })
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(6)
+  expect(posts()).toEqual([expect.stringContaining('pve1 is offline')])
+})
+
+test('the plugs ring if the hub that HA has moved does not respond', async () => {
+  const { site, wait, rings } = await open()
+  site.act({ kind: 'hang', host: 'pve1' })
+  site.act({ kind: 'strip-offline', strip: 'strip' })
+  await wait(12)
+  expect(rings()).toEqual([expect.stringContaining('Check the power device')])
+})
+
+test('a plug rings without further delay if the other plugs of the moved hub are back', async () => {
+  const { site, wait, rings } = await open({ upses: 'two' })
+  site.act({ kind: 'hang', host: 'pve1' })
+  site.act({ kind: 'strip-offline', strip: site.world.hosts[0].supplies[0].strip.name })
+  await wait(7)
+  expect(rings()).toEqual([expect.stringContaining('Check the power device')])
+})
+
+test('the plugs of a hub under HA are reported as usual while its node runs', async () => {
+  const { site, wait, rings } = await open({ ring: 'critical' })
+  site.act({ kind: 'strip-offline', strip: 'strip' })
+  await wait(4)
+  expect(rings().join()).toContain('plug1 is not responding')
+})
+
+test('a node that boots slowly after a blackout is not cut when HA has moved its hub', async () => {
+  const { site, wait, cuts, stateOf } = await open({ bootSeconds: '590', on: { hub: 'pve3' } })
+  site.act({ kind: 'mains-off' })
+  await wait(1.5)
+  site.act({ kind: 'mains-on' })
+  await wait(11)
+  expect([stateOf('pve3'), cuts()]).toEqual(['up', []])
+})
