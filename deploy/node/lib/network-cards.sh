@@ -19,6 +19,10 @@ COROSYNC_CONF=/etc/corosync/corosync.conf
 # restored.
 PORT_IN_RESET=$RUN/port-in-reset
 
+cards_are_idle() {
+  [ ! -e "$PORT_IN_RESET" ] && [ -z "$(hung_ports)" ]
+}
+
 watch_cards() {
   exec 9>"$RUN/cards.lock"
   flock -n 9 || return 0

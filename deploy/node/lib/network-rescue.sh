@@ -6,6 +6,11 @@ IFUPDOWN_LOCK=/run/network/.lock
 # Each reload affects every interface, including corosync's, and after three failures another is unlikely to help.
 MAX_RELOADS=3
 
+# The settings have not been read yet, so no bridge is ignored. After a loss, a full run has records to remove.
+rescue_is_idle() {
+  [ ! -e "$RUN/lost-since" ] && [ ! -e "$RUN/rescue-failures" ] && [ -z "$(RESCUE_IGNORE='' lost_addresses)" ]
+}
+
 rescue() {
   [ "$NETWORK_RESCUE" != no ] || return 0
   exec 9>"$RUN/rescue.lock"

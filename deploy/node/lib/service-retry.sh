@@ -11,11 +11,19 @@ service_property() {
 }
 
 # A person's stop also leaves a unit failed if it times out or ends with an error, but systemd then tries no restart.
+# NRestarts also counts earlier restarts that worked, so the last one must be within systemd's limit of ten seconds.
 systemd_gave_up_on() {
   [ "$(service_property "$1" ActiveState)" = failed ] &&
     [ "$(service_property "$1" UnitFileState)" = enabled ] &&
     [ "$(service_property "$1" Result)" != timeout ] &&
-    [ "$(service_property "$1" NRestarts)" -gt 0 ]
+    [ "$(service_property "$1" NRestarts)" -gt 0 ] &&
+    [ "$(last_run_seconds "$1")" -le 10 ]
+}
+
+last_run_seconds() {
+  began=$(service_property "$1" InactiveExitTimestampMonotonic)
+  ended=$(service_property "$1" InactiveEnterTimestampMonotonic)
+  echo "$(((ended - began) / 1000000))"
 }
 
 # dpkg and apt use POSIX locks, which flock cannot test. Unlike lslocks, this touches no file on a hung share.
@@ -72,6 +80,18 @@ retry_service() {
     log warning "service retry: failed to start $1 ($attempt); see journalctl -u $1"
     return 1
   fi
+}
+
+# `is-active` succeeds if any of its units is active, so the states are compared. After a dry run, a full run has a
+# record to remove.
+services_are_idle() {
+  set --
+  for service in $RETRIED_SERVICES; do
+    [ ! -e "$RUN/would-retry-$service" ] || return 1
+    set -- "$@" "$service.service"
+  done
+  states=$(systemctl is-active "$@") || return 1
+  for state in $states; do [ "$state" = active ] || return 1; done
 }
 
 retry_services() {

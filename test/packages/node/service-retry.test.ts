@@ -75,6 +75,31 @@ describe.skipIf(noHost !== undefined)('the retry of failed services', () => {
     expect(await states(SERVICES)).toBe('active inactive failed')
   })
 
+  test('a service whose stop has failed stays down, even if systemd had restarted it earlier', async () => {
+    await node.must('systemctl kill --kill-who=main -s KILL pveproxy')
+    await outlastStartLimit()
+    await node.must('touch /run/broken-stop; systemctl stop pveproxy; rm /run/broken-stop')
+    await outlastStartLimit()
+    await retry()
+    expect(await node.must('systemctl show --value -p NRestarts pveproxy')).toBe('1')
+    expect(await states('pveproxy')).toBe('failed')
+  })
+
+  test('idle runs do not check the settings, but other runs and `status` report a mistake in them', async () => {
+    node.configure({ SERVICE_RETRY: 'maybe' })
+    const mistake = 'SERVICE_RETRY must be yes, no or dry-run'
+    expect(await node.must(`${NAME} cards && ${NAME} rescue && ${NAME} services`)).toBe('')
+    expect(await node.status()).toContain(mistake)
+    await node.host.root(`systemctl start ${NAME}-refresh`)
+    expect(await node.journal()).toContain(mistake)
+    expect(await states(`${NAME}-refresh`)).toBe('failed')
+    for (const command of [
+      `systemctl stop pveproxy; ${NAME} services`,
+      `echo lo >/run/${NAME}/port-in-reset; ${NAME} cards; rm /run/${NAME}/port-in-reset`,
+    ])
+      expect((await node.host.root(command)).output).toContain(mistake)
+  })
+
   test('a retry needs consent, and waits for dpkg, for maintenance and for what a person has stopped', async () => {
     await crash('pveproxy')
     for (const SERVICE_RETRY of ['no', 'dry-run', 'dry-run']) {
