@@ -15,6 +15,7 @@ import { followIdentity } from '../../core/guests/applications/choices.ts'
 import { inferSignWait } from '../../core/guests/life-signs.ts'
 import { describeBlackout } from '../../core/power/blackout.ts'
 import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
+import { isShutdownUrgent } from '../../core/power/urgent-shutdown.ts'
 import { findClockStep } from '../../core/queries/clock-step.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isHaLockLossExpected, isMerelyLeased } from '../../core/queries/plan-impact.ts'
@@ -261,6 +262,7 @@ export class ClusterService {
           ),
           removedDisks: this.#configuration.proxmox.find((entry) => entry.cluster === cluster)?.removedDisks,
           journalErrors: this.#reboots?.journalErrors(cluster),
+          isJournalBehind: (node) => this.#reboots?.isJournalBehind({ cluster, node }) === true,
           explainWatchdogOutage: (node, wallMs) =>
             this.#findWatchdogOutage(this.findHostName(cluster, node) ?? node, wallMs),
         }),
@@ -323,6 +325,7 @@ export class ClusterService {
         this.#guests.getMonitor(key.cluster)?.processJournalLines(key.node, lines)
       },
       onInitialLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines, true),
+      isShutdownUrgent: (host) => isShutdownUrgent(this.#deps.state(), host, clock.now()),
       listEvents: (window) => this.#eventsInWindow(window),
       getExternalEvidence: (host, window, peerBootsMs) => {
         const state = this.#deps.state()

@@ -89,6 +89,8 @@ export type ExternalFacts = {
   readonly optionalFeatures?: readonly Feature[]
   /** The serial numbers of the disks that the owner has removed on purpose. */
   readonly removedDisks?: readonly string[]
+  /** Reports whether the latest poll of a node's journal was skipped, so that its last lines may be missing. */
+  readonly isJournalBehind?: (node: string) => boolean
   /** The error for each node whose journal cannot be followed. */
   readonly journalErrors?: Readonly<Record<string, { readonly code: ApiFailure; readonly sentence: string }>>
 }

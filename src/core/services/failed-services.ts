@@ -35,6 +35,8 @@ export function listFailedServices(context: ClusterContext): readonly FailedServ
     const { name, services, errors, inMaintenance } = node
     if (!services?.fresh || errors.services !== undefined) return []
     if (inMaintenance || explainStoppedServices(node, context) !== undefined) return []
+    // The lines that have not been read yet may show that a person has stopped the daemon.
+    if (context.evidence.isJournalBehind?.(name)) return []
     const stops = context.journal(serviceStopsReading, name)
     return listStartableDaemons(services.value, isInCluster)
       .filter((service) => stops?.[service] === undefined && !wasStoppedInProxmox(model, name, service))

@@ -41,6 +41,8 @@ export type RebootWatchDeps = {
   readonly onNewLines?: (node: NodeKey, lines: readonly string[]) => void
   /** Called when a node's journal is read for the first time, with the lines from the last hour. */
   readonly onInitialLines?: (node: NodeKey, lines: readonly string[]) => void
+  /** Reports whether it may matter that a host's shutdown is noticed within seconds. By default, it does. */
+  readonly isShutdownUrgent?: (host: string) => boolean
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
   /** The poll interval for each journal. */
   readonly journalPollIntervalMs?: number

@@ -2,16 +2,19 @@ import type { ApiFailure } from '../../core/cluster/types.ts'
 import { splitBoots } from '../../core/reboots/boots.ts'
 import { msBetweenLines, parseJournalLine, stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { CodedFailure } from '../../core/result.ts'
-import { HOUR_MS, type Instant } from '../../core/time.ts'
+import { elapsedMs, HOUR_MS, type Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 import type { JournalTailStore, NodeKey } from '../../ports/journal-tails.ts'
+import { JOURNAL_POLL_INTERVAL_MS } from './deps.ts'
 
 export type JournalFollowerDeps = {
   readonly clock: Clock
   readonly watch: ClusterWatch
   readonly journalTails: JournalTailStore
   readonly getPollIntervalMs: () => number
+  /** Reports whether the usual interval is enough for now. The polls in between are then skipped. */
+  readonly maySkipPolls: () => boolean
   /** The journal position that was reached before the watchdog restarted. */
   readonly cursor?: string
   /** Reports whether the node is responding. Polling an unresponsive node would only tie up a connection. */
@@ -60,6 +63,7 @@ export class JournalFollower {
   readonly #closing = new AbortController()
   #cursor: string | undefined
   #readAt: Instant | undefined
+  #isBehind = false
   #failures = 0
   #error: CodedFailure<ApiFailure> | undefined
   #running: Promise<void> = Promise.resolve()
@@ -75,6 +79,11 @@ export class JournalFollower {
     return this.#error
   }
 
+  /** True from a skipped poll until the next poll has ended. */
+  get isBehind(): boolean {
+    return this.#isBehind
+  }
+
   start(): void {
     this.#running = this.#run()
   }
@@ -87,9 +96,18 @@ export class JournalFollower {
   async #run(): Promise<void> {
     const { clock, getPollIntervalMs, isResponding } = this.#deps
     while (!this.#closing.signal.aborted) {
-      const pauseMs = isResponding() ? await this.#poll() : getPollIntervalMs()
+      const isSkipped = this.#shouldSkipPoll()
+      const pauseMs = isResponding() && !isSkipped ? await this.#poll() : getPollIntervalMs()
+      this.#isBehind = isSkipped
       await clock.sleep(pauseMs, this.#closing.signal)
     }
+  }
+
+  #shouldSkipPoll(): boolean {
+    const { clock, maySkipPolls } = this.#deps
+    return (
+      this.#readAt !== undefined && elapsedMs(this.#readAt, clock.now()) < JOURNAL_POLL_INTERVAL_MS && maySkipPolls()
+    )
   }
 
   /** Polls the journal once and returns the delay until the next poll. */

@@ -1,4 +1,6 @@
+import { isFailedDaemon } from '../../core/cluster/daemons.ts'
 import { parseNodeReports } from '../../core/cluster/node-reports.ts'
+import { isRunning } from '../../core/cluster/tasks.ts'
 import type { ClusterViews, LrmStatus, NodeView } from '../../core/cluster/types.ts'
 import { hasRebootedSince } from '../../core/reboots/boot-change.ts'
 import { scanLiveJournal } from '../../core/reboots/live.ts'
@@ -79,6 +81,7 @@ export class NodeRebootTracker {
       watch: cluster.watch,
       journalTails,
       getPollIntervalMs: () => Math.min(journalPollIntervalMs, this.#isAlone ? LONE_NODE_POLL_INTERVAL_MS : Infinity),
+      maySkipPolls: () => this.#maySkipPolls(),
       cursor,
       isResponding: () => this.isResponding,
       onCursorAdvanced: (newCursor, bootId) => this.#saveCursor(newCursor, bootId),
@@ -103,6 +106,10 @@ export class NodeRebootTracker {
 
   get journalError() {
     return this.#follower.error
+  }
+
+  get isJournalBehind(): boolean {
+    return this.#follower.isBehind
   }
 
   get host(): string | undefined {
@@ -206,6 +213,19 @@ export class NodeRebootTracker {
         this.#requestedAnalysis = undefined
       })
     return this.#requestedAnalysis
+  }
+
+  /**
+   * Reports whether a single node can do without the frequent polls. It cannot while it may be shutting down, or while
+   * a daemon has failed, because only the journal shows that a person has stopped that daemon.
+   */
+  #maySkipPolls(): boolean {
+    const { status, tasks, services } = this.#views[this.key.node] ?? {}
+    if (status?.value.members.length !== 1) return false
+    if (tasks?.value.some((task) => task.type === 'stopall' && isRunning(task))) return false
+    if (services?.value.some(isFailedDaemon)) return false
+    const { host } = this
+    return host !== undefined && this.#deps.isShutdownUrgent?.(host) === false
   }
 
   /** Old lines count too, because a node may have been shut down while the watchdog was not running. */

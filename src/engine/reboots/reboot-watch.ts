@@ -78,6 +78,10 @@ export class RebootWatch {
     )
   }
 
+  isJournalBehind({ cluster, node }: NodeKey): boolean {
+    return this.#trackers.get(JSON.stringify([cluster, node]))?.isJournalBehind === true
+  }
+
   async #waitWithTimeout(analysis: Promise<void>): Promise<void> {
     const timeoutAbort = new AbortController()
     const signal = AbortSignal.any([timeoutAbort.signal, this.#closing.signal])
