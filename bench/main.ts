@@ -14,6 +14,7 @@ import { benchDaemonMemory } from './daemon-memory.ts'
 import { benchTimeToFirstByte } from './first-byte.ts'
 import { createSubprocessBenchmark } from './growth/subprocess.ts'
 import { benchIdle, benchIdleDay, benchRequestStalls } from './idle.ts'
+import { benchNodePackage, benchNodeRequests } from './node-cost.ts'
 import { benchOverduePowerOn } from './overdue-on.ts'
 import { benchOpenPages } from './page-load.ts'
 import { benchFailoverPair } from './pair.ts'
@@ -41,6 +42,8 @@ const BENCHMARKS: Record<string, BenchModule> = {
   'proxmox-memory': benchProxmoxMemory,
   idle: benchIdle,
   'idle-day': benchIdleDay,
+  'node-package': benchNodePackage,
+  'node-requests': benchNodeRequests,
   applications: benchApplications,
   requests: benchRequestStalls,
   'cluster-faces': benchClusterScrapes,
