@@ -446,6 +446,7 @@ const metaRowSchema = z.looseObject({
   recordsProvenOutlets: z.boolean().optional(),
   inheritedPowerOns: z.record(z.string(), z.looseObject({ operation: z.string(), until: timestampSchema })).optional(),
   takeovers: z.array(timestampSchema).readonly().optional(),
+  successor: z.string().optional(),
 })
 
 export const ROW_SCHEMAS = {

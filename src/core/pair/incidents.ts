@@ -56,12 +56,17 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
     )
 }
 
-/** Reports whether this instance is a follower, and a new leader has raised the incident's alert again. */
+/** Reports whether this instance is a follower, and another running instance has raised the incident's alert again. */
 export function wasInheritedByLeader(state: State, incident: Incident): boolean {
-  if (getRoundState(state).pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)) return false
+  const { pair } = getRoundState(state)
+  if (pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)) return false
+  const { takeovers = [], successor = '' } = getMeta(state)
+  const takeoverMs = takeovers.at(-1)?.wallMs
+  // A leader that restarts is a follower at first, and must not take its own takeover for that of another.
+  if (takeoverMs === undefined || !Object.hasOwn(pair.vantages, successor)) return false
   const { labels, startsMs, endsMs = Number.POSITIVE_INFINITY } = incident
   if (findAlertCondition(labels.alertname ?? '')?.alert.isReportedOnce) return false
-  return getMeta(state).takeovers?.some(({ wallMs }) => startsMs < wallMs && wallMs <= endsMs) === true
+  return startsMs < takeoverMs && takeoverMs <= endsMs
 }
 
 /** Returns updates that resolve local incidents if their alerts are no longer firing on the leader. */

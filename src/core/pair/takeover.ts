@@ -40,6 +40,7 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
   draft.updateMeta({
     inheritedPowerOns: pendingRestores,
     takeovers: from === undefined ? [] : [...takeovers, draft.now].slice(-FLAPPING_TAKEOVER_COUNT),
+    successor: from === name ? undefined : name,
   })
   const runningOperations = Object.values(draft.state.operations).filter(({ phase }) => phase !== 'checking')
   for (const { outlets } of runningOperations) for (const outlet of outlets) discardReading(draft, outlet)

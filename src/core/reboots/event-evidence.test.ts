@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { night } from '../../../test/sim/power/story.ts'
 import type { Event } from '../state/types.ts'
 import { classifyReboot } from './classify.ts'
-import { extractEventEvidence } from './event-evidence.ts'
+import { extractEventEvidence, extractSharedCut } from './event-evidence.ts'
 import { getRebootSeverity, isExpectedReboot } from './severity.ts'
 import { REBOOT_CAUSES, type RebootCause } from './types.ts'
 
@@ -27,6 +27,14 @@ describe('evidence from the event history', () => {
     expect(extractEventEvidence('pve1', window, [event('cycle-begun', -10 * MINUTE, { host: 'pve1' })])).toEqual({})
     expect(extractEventEvidence('pve1', window, [event('cycle-begun', 20 * MINUTE, { host: 'pve1' })])).toEqual({})
     expect(extractEventEvidence('pve1', window, [event('cycle-would-begin', MINUTE, { host: 'pve1' })])).toEqual({})
+  })
+
+  it('the cut that a pair has shared explains only the reboot in its time window', () => {
+    const explains = (minutes: number) => {
+      const lastCut = { at: event('cycle-begun', minutes * MINUTE).at, operation: 'plan-7' }
+      return extractSharedCut({ host: 'pve1', cycleTimes: [], lastCut }, window).ownCycle !== undefined
+    }
+    expect([-10, 4, 20].map(explains)).toEqual([false, true, false])
   })
 
   it('a manually switched outlet is found in the event history', () => {

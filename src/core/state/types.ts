@@ -212,6 +212,8 @@ export type Meta = {
    */
   readonly inheritedPowerOns?: Readonly<Record<string, InheritedPowerOn>>
   readonly takeovers?: readonly Instant[]
+  /** The instance that made the latest takeover, unless it had been the leader before. */
+  readonly successor?: string
 }
 
 const emptyCollection = <Row>(): Record<string, Row> => ({})

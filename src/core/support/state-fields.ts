@@ -518,6 +518,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   meta: {
     ...keep('key', 'epoch', 'nextId', 'rebootedAt', 'lastCycleEndedAt', 'recordsProvenOutlets', 'reportDueMs'),
     ...keep('takeovers'),
+    ...keys('successor'),
     ...text('forcedDryRun'),
     lastBootId: 'id',
     clusterSizes: ['keep'],

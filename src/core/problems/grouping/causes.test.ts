@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { NOON } from '../../../../test/faces/clock.ts'
+import { MINUTE, NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../../test/faces/situation.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { ProblemAlert } from '../types.ts'
-import { listCauses } from './causes.ts'
+import { alertToCause, findCause, listCauses } from './causes.ts'
 
 test('a storage for which several guests wait names each of their nodes once', () => {
   const guests = ['pve1', 'pve1', 'pve2'].map((node, vmid) => ({ id: `qemu/${vmid}`, node, needs: ['nas'] }))
@@ -25,3 +25,19 @@ test('a storage for which several guests wait names each of their nodes once', (
   const [cause] = listCauses({ state: healthySiteState(), now: NOON, clusters: [model] }, alerts)
   expect(cause?.detail).toContain('is inactive on pve1 and pve2.')
 })
+
+test.each([
+  ['verify', 'vault', 5, true],
+  ['verify', 'vault', 24 * 60, false],
+  ['verify', 'other', 5, false],
+  ['sync', 'vault', 5, false],
+])(
+  'a %s job on %s that fails %i minutes after a damaged backup shares its problem: %s',
+  (kind, server, minutes, is) => {
+    const toAlert = (name: string, labels: object, startsMs: number) =>
+      ({ name, labels: { alertname: name, ...labels }, startsMs }) as unknown as ProblemAlert
+    const damage = alertToCause(toAlert('PbsVerificationFailed', { server: 'vault' }, NOON.wallMs))
+    const job = toAlert('PbsJobFailed', { kind, server }, NOON.wallMs + minutes * MINUTE)
+    expect(findCause({ state: healthySiteState(), now: NOON, clusters: [] }, job, [damage]) === damage).toBe(is)
+  },
+)

@@ -282,6 +282,8 @@ function buildCauseMatcher(
       return ({ kind }) => kind === selector
     default:
       return (cause) =>
+        // A later run of a verify job may have found new damage, which changes nothing about the alert of the backup.
+        (selector.same !== 'verification' || startsMs - cause.sinceMs < SAME_EVENT_MS) &&
         listCauseLabels(cause).some(
           (other) => matchesAlertSelector(selector, other) && sharesSubject(site, selector.same, labels, other),
         )

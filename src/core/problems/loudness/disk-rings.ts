@@ -1,4 +1,5 @@
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
+import type { Labels } from '../../alert-catalog/types.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { isOngoing } from '../grouping/members.ts'
@@ -24,9 +25,17 @@ export function hasJustRung({ severity, postedMs }: ChannelRecord, nowMs: number
   return isCriticalOrWorse(severity) && Math.abs(nowMs - postedMs) < SAME_FAILURE_MS
 }
 
-/** Reports whether one of two alerts is about a pool, and the other about a disk that has dropped out of that pool. */
-export function isSameDiskFailure(site: ProblemContext, a: ProblemAlert, b: ProblemAlert): boolean {
-  const [pool, { cluster, node, disk }] = a.labels.pool === undefined ? [b.labels, a.labels] : [a.labels, b.labels]
-  if (disk === undefined || pool.cluster !== cluster || pool.node !== node) return false
-  return listFaultyPoolMembers(site, pool).some((member) => member.hasFailed && member.disk === disk)
+/** Reports whether the alerts that have just `rung` in other problems are about the same failure as `alert`. */
+export function isSameDiskFailure(site: ProblemContext, alert: ProblemAlert, rung: readonly ProblemAlert[]): boolean {
+  const { cluster, node, disk } = alert.labels
+  const onNode = rung.map(({ labels }) => labels).filter((other) => other.cluster === cluster && other.node === node)
+  const listLostDisks = (pool: Labels) =>
+    listFaultyPoolMembers(site, pool)
+      .filter(({ hasFailed }) => hasFailed)
+      .map((member) => member.disk)
+  if (disk !== undefined) return onNode.some((other) => listLostDisks(other).includes(disk))
+  const lost = listLostDisks(alert.labels)
+  const told = lost.filter((name) => name !== undefined && onNode.some((other) => other.disk === name))
+  // The pool's own problem has rung only for its first disk.
+  return told.length > 0 && lost.length - told.length <= 1
 }

@@ -14,7 +14,7 @@ import type { ProblemRecord } from '../grouping/record.ts'
 import { isAwaitingGuests } from '../grouping/settling.ts'
 import type { Cause, ProblemContext } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
-import { buildResolutionSummary } from './resolution.ts'
+import { buildResolutionSummary, withoutReturnedGuests } from './resolution.ts'
 
 const CAUSE: Cause = {
   ...{ id: 'host/pve1', kind: 'host', severity: 'critical', planned: false, title: 'pve1 is down' },
@@ -89,4 +89,20 @@ test.each([
   const summary = buildResolutionSummary({ ...site, state }, { ...goneFor(0), cause }, [])
   expect(summary.isClean).toBe(isClean)
   expect(summary.lines.some((line) => line.includes('g100 (100)'))).toBe(!isClean)
+})
+
+test('a late summary leaves out the guest that is back, and still names the one that is not', () => {
+  const guests = ['home/qemu/100', 'home/qemu/101']
+  const withFirst = (status: string) => ({
+    ...siteWith({ guests: [guest(100, 'pve1', { status }), guest(101, 'pve1', { status: 'stopped' })] }),
+    previousGuestsByCause: { [CAUSE.id]: guests },
+  })
+  const record = { ...goneFor(5), guests }
+  const ending = buildResolutionSummary(withFirst('stopped'), record, [])
+  expect(withoutReturnedGuests(withFirst('running'), { ...record, ending }).ending).toMatchObject({
+    title: 'pve1 is back after 25 min',
+    stillOpen: ['g101 (101) is down'],
+    isClean: false,
+    isQuiet: false,
+  })
 })

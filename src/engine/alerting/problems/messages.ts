@@ -175,13 +175,14 @@ function hasRungForDisk(
 ): boolean {
   const alerts = listDiskAlerts(members)
   if (alerts.length === 0) return false
-  return listProblemRecords(tx).some((other) => {
+  const rung = listProblemRecords(tx).flatMap((other) => {
     const sent = getChannelRecord(other, channel)
-    if (other.key === key || sent === undefined || !hasJustRung(sent, tx.nowMs)) return false
-    return listDiskAlerts(loadProblemMembers(tx, other))
-      .filter(({ startsMs, muted }) => startsMs <= sent.postedMs && muted === undefined)
-      .some((rung) => alerts.some((alert) => isSameDiskFailure(site, alert, rung)))
+    if (other.key === key || sent === undefined || !hasJustRung(sent, tx.nowMs)) return []
+    return listDiskAlerts(loadProblemMembers(tx, other)).filter(
+      ({ startsMs, muted }) => startsMs <= sent.postedMs && muted === undefined,
+    )
   })
+  return alerts.some((alert) => isSameDiskFailure(site, alert, rung))
 }
 
 export function mustPostWait(

@@ -13,10 +13,10 @@ async function open(spec, prepare = undefined) {
 }
 
 /** Returns a node whose mirror has rung for its disk sdb. */
-async function openDegradedMirror(hasThirdDisk) {
+async function openDegradedMirror(furtherDisks) {
   const night = await open({ nodes: '1' }, ({ cluster: { nodes } }) => {
     const { disks } = nodes[0].health
-    if (hasThirdDisk) disks.push({ ...disks.at(-1), name: 'sdc' })
+    for (const name of furtherDisks) disks.push({ ...disks.at(-1), name })
   })
   const failDisk = (disk) => night.site.act({ kind: 'disk-fail', host: 'pve1', disk })
   failDisk('sdb')
@@ -25,7 +25,7 @@ async function openDegradedMirror(hasThirdDisk) {
 }
 
 test('a second failing disk rings once, and its pool gets a warning', async () => {
-  const { failDisk, wait, rings, posts } = await openDegradedMirror(true)
+  const { failDisk, wait, rings, posts } = await openDegradedMirror(['sdc'])
   failDisk('sda')
   await wait(7)
   expect(rings().slice(1)).toEqual([expect.stringContaining('Disk sda on pve1 is failing')])
@@ -33,13 +33,22 @@ test('a second failing disk rings once, and its pool gets a warning', async () =
 })
 
 test('a pool that loses a second disk rings, and the later report of smartd gets a warning', async () => {
-  const { site, failDisk, wait, rings, posts } = await openDegradedMirror(true)
+  const { site, failDisk, wait, rings, posts } = await openDegradedMirror(['sdc'])
   site.cluster.nodes[0].health.disks.find(({ name }) => name === 'sda').condition = 'failed'
   await wait(6)
   failDisk('sda')
   await wait(2)
   expect(rings().slice(1)).toEqual([expect.stringContaining('Worse than before: ZFS pool tank')])
   expect(posts(/WARNING Disk sda on pve1 is failing/)).toHaveLength(1)
+})
+
+test('a pool that loses a third disk rings although the second has just rung', async () => {
+  const { site, failDisk, wait, rings } = await openDegradedMirror(['sdc', 'sdd'])
+  failDisk('sda')
+  await wait(7)
+  site.cluster.nodes[0].health.disks.find(({ name }) => name === 'sdc').condition = 'failed'
+  await wait(6)
+  expect(rings().slice(1)).toEqual([expect.stringContaining('Disk sda'), expect.stringContaining('Worse than before')])
 })
 
 test('a second failing disk rings just after its pool has, if the pool has not lost it', async () => {
@@ -55,7 +64,7 @@ test('a second failing disk rings just after its pool has, if the pool has not l
 })
 
 test('a pool that stops rings although its last disk has just rung', async () => {
-  const { failDisk, wait, rings } = await openDegradedMirror(false)
+  const { failDisk, wait, rings } = await openDegradedMirror([])
   failDisk('sda')
   await wait(7)
   expect(rings().slice(1)).toEqual([expect.stringContaining('Disk sda'), expect.stringContaining('is SUSPENDED')])
@@ -72,20 +81,29 @@ async function openBackupServer(storage) {
     connectBackupServers(site, { vault: { storage, faults } })
   })
   faults.add('verify-fail')
-  await night.wait(18)
-  return night
+  return { ...night, faults }
 }
 
 test('a failed verify job shares the post about the backup that it found damaged', async () => {
-  const { posts } = await openBackupServer('pbs')
+  const { wait, posts } = await openBackupServer('pbs')
+  await wait(18)
   expect(posts(/damaged|Verify job/).map(({ text }) => text)).toEqual([
     expect.stringMatching(/WARNING A backup of guest \d+ on vault is damaged.*Verify job v-daily on vault failed/s),
   ])
 })
 
 test('a failed verify job is posted by itself if no backup of a guest is damaged', async () => {
-  const { posts } = await openBackupServer('elsewhere')
+  const { wait, posts } = await openBackupServer('elsewhere')
+  await wait(18)
   expect(posts(/damaged|Verify job/).map(({ text }) => text)).toEqual([expect.stringContaining('WARNING Verify job')])
+})
+
+test('a failed verify job is posted although its server goes off before the snapshots are read', async () => {
+  const { faults, wait, posts } = await openBackupServer('pbs')
+  await wait(4)
+  faults.add('off')
+  await wait(14)
+  expect(posts(/damaged|Verify job/).map(({ text }) => text)).toEqual([expect.stringContaining('Verify job')])
 })
 
 /** Hangs two nodes at once, of which pve4 is silenced and never boots again. */
@@ -115,8 +133,10 @@ test('a host that stays down rings although it failed with a silenced one', asyn
 })
 
 /** Returns a pair whose leader has a machine of its own. The follower runs on pve3. */
-async function openPair() {
-  const night = await open({ watchdog: 'pair', on: { watchdog: 'pve3' } }, ({ watchdog }) => watchdog.kill(MINUTE))
+async function openPair(spec = {}) {
+  const night = await open({ watchdog: 'pair', on: { watchdog: 'pve3' }, ...spec }, ({ watchdog }) =>
+    watchdog.kill(MINUTE),
+  )
   return { ...night, leader: night.site.watchdogs[1] }
 }
 
@@ -151,4 +171,16 @@ test.each([
   expect([posts(/pve2 is back/).length, posts(/unexpected/), rings()]).toEqual([1, [], []])
   expect(audience.screen('discord')[0].text).toContain('Another watchdog instance has taken this problem over')
   expect(audience.screen('discord').filter(({ message }) => message.status === 'firing')).toEqual([])
+})
+
+test('a new leader that restarts still posts the summary that has waited for the end of quiet hours', async () => {
+  const { site, leader, wait, cuts, stateOf, posts } = await openPair({ quietMinutes: 14 })
+  site.act({ kind: 'hang', host: 'pve2' })
+  await wait(9, () => cuts().length > 0 && stateOf('pve2') === 'booting')
+  leader.kill(60 * MINUTE)
+  await wait(4.5)
+  expect(posts(/pve2 is back/)).toEqual([])
+  site.watchdog.kill(5_000)
+  await wait(6)
+  expect(posts(/pve2 is back/)).toHaveLength(1)
 })
