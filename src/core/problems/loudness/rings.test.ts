@@ -117,3 +117,11 @@ test.each([
 ])('whether availability is at stake is judged correctly for a failing disk and %s', (_, cause, more, down, is) => {
   expect(isAvailabilityAtStake({ cause, members: [FAILING_DISK, ...more], down })).toBe(is)
 })
+
+test('of two overdue hosts in one outage, only the one without a silence rings', () => {
+  const cause = { ...OUTAGE, parts: OUTAGE.hosts.map((host) => ({ id: host, hosts: [host], isPassing: true })) }
+  const down = [downHost('pve1', 0, { alerts: ['f1'] }), downHost('pve2', 10 * MINUTE_MS, { alerts: ['f9'] })]
+  expect(listRingReasons({ ...at(30, cause, [DOWN], down), silenced: ['f9'] })).toEqual([
+    { kind: 'failure', failureMs: 0 },
+  ])
+})

@@ -236,6 +236,20 @@ test.each([
   expect(posts().join()).toContain('answers again')
 })
 
+test('a restart gets its ten minutes again after a blackout that took the watchdog down too', async () => {
+  const spec = { nodes: '1', watchdog: 'guest' }
+  const { wait, act, posts, requests, daemon, guest } = await open(RESTART, { spec, guest: { onboot: true } })
+  act('application-die', { survivesRestart: true })
+  await wait(14, () => requests().includes('reboot'))
+  act('mains-off')
+  await wait(15)
+  act('mains-on')
+  await wait(2)
+  await wait(3)
+  expect(daemon().state().guestApplications[`main/${guest.id}`].restart.stage).toBe('sent')
+  expect(await wait(15, () => posts().join().includes('not helped'))).toBe(true)
+})
+
 test('a restart that has not helped still rings once a power failure has interrupted it and is over', async () => {
   const { wait, act, posts, requests } = await open(RESTART, { spec: { nodes: '1', upses: 'one' } })
   act('application-die', { survivesRestart: true })
