@@ -11,19 +11,14 @@ service_property() {
 }
 
 # A person's stop also leaves a unit failed if it times out or ends with an error, but systemd then tries no restart.
-# NRestarts also counts earlier restarts that worked, so the last one must be within systemd's limit of ten seconds.
+# NRestarts also counts earlier restarts that worked, so the unit must not have been active since the last one.
 systemd_gave_up_on() {
   [ "$(service_property "$1" ActiveState)" = failed ] &&
     [ "$(service_property "$1" UnitFileState)" = enabled ] &&
     [ "$(service_property "$1" Result)" != timeout ] &&
     [ "$(service_property "$1" NRestarts)" -gt 0 ] &&
-    [ "$(last_run_seconds "$1")" -le 10 ]
-}
-
-last_run_seconds() {
-  began=$(service_property "$1" InactiveExitTimestampMonotonic)
-  ended=$(service_property "$1" InactiveEnterTimestampMonotonic)
-  echo "$(((ended - began) / 1000000))"
+    [ "$(service_property "$1" ActiveEnterTimestampMonotonic)" -lt \
+      "$(service_property "$1" InactiveExitTimestampMonotonic)" ]
 }
 
 # dpkg and apt use POSIX locks, which flock cannot test. Unlike lslocks, this touches no file on a hung share.

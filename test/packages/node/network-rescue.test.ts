@@ -70,6 +70,11 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
       ${NAME} rescue`)
   })
 
+  test.for(['lost-since', 'rescue-failures'])('a run that finds every address forgets %s', async (record) => {
+    await rescue(`echo 1 >${RUN}/${record}`)
+    expect(await node.must(`find ${RUN} -name ${record}`)).toBe('')
+  })
+
   test('a bridge that has never had a lease is not rescued', async () => {
     const dualStack = `${INTERFACES}iface vmbr2 inet6 dhcp\n`
     node.write('/etc/network/interfaces', dualStack)

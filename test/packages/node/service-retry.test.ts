@@ -85,6 +85,22 @@ describe.skipIf(noHost !== undefined)('the retry of failed services', () => {
     expect(await states('pveproxy')).toBe('failed')
   })
 
+  test('a service is started even if its owner has made systemd wait long between restarts', async ({
+    onTestFinished,
+  }) => {
+    const unit = '/usr/lib/systemd/system/pveproxy.service'
+    const patience = '[Unit]\nStartLimitIntervalSec=20\nStartLimitBurst=1\n[Service]\nRestartSec=11\n'
+    node.write(unit, buildUnit('pvedaemon.service') + patience)
+    onTestFinished(async () => {
+      node.write(unit, buildUnit('pvedaemon.service'))
+      await node.must('systemctl daemon-reload')
+    })
+    await node.must('systemctl daemon-reload; systemctl reset-failed pveproxy; systemctl restart pveproxy')
+    await crash('pveproxy')
+    await retry()
+    expect(await states('pveproxy')).toBe('active')
+  })
+
   test('idle runs do not check the settings, but other runs and `status` report a mistake in them', async () => {
     node.configure({ SERVICE_RETRY: 'maybe' })
     const mistake = 'SERVICE_RETRY must be yes, no or dry-run'
@@ -125,6 +141,12 @@ describe.skipIf(noHost !== undefined)('the retry of failed services', () => {
     expect(await states('pveproxy')).toBe('failed')
     await retry()
     expect(await states('pveproxy')).toBe('active')
+  })
+
+  test('a run that finds every service running forgets what a dry run has logged', async () => {
+    await node.must(`touch /run/${NAME}/would-retry-pveproxy`)
+    await retry()
+    expect(await node.must(`find /run/${NAME} -name 'would-retry-*'`)).toBe('')
   })
 
   test('a service that keeps failing gets three attempts a day, with pauses between them', async () => {
