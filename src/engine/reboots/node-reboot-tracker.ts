@@ -217,11 +217,12 @@ export class NodeRebootTracker {
 
   /**
    * Reports whether a single node can do without the frequent polls. It cannot while it may be shutting down, or while
-   * a daemon has failed, because only the journal shows that a person has stopped that daemon.
+   * a daemon has failed, because only the journal shows that a person has stopped that daemon. Nor can it while HA is
+   * active, because the journal may warn of a reset only ten seconds ahead.
    */
   #maySkipPolls(): boolean {
     const { status, tasks, services } = this.#views[this.key.node] ?? {}
-    if (status?.value.members.length !== 1) return false
+    if (status?.value.members.length !== 1 || this.#lastObservation?.haActive) return false
     if (tasks?.value.some((task) => task.type === 'stopall' && isRunning(task))) return false
     if (services?.value.some(isFailedDaemon)) return false
     const { host } = this

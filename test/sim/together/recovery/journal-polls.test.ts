@@ -24,8 +24,16 @@ test('the journal of a single node that carries the watchdog is read every 15 se
 
 test.each<[string, ...Parameters<typeof countReadsInMinute>]>([
   ['the watchdog runs elsewhere', { nodes: '1' }, undefined, undefined],
+  ['it is not known where the watchdog runs', { nodes: '1', watchdog: 'pod' }, undefined, undefined],
+  ['HA can reset it', { ...INSIDE, ha: 'yes' }, undefined, undefined],
   ['the owner accepts a cut of the watchdog', INSIDE, acceptSelfCut, undefined],
   ['it is on battery', INSIDE, undefined, (site) => site.act({ kind: 'mains-off' })],
+  [
+    'a daemon has failed',
+    INSIDE,
+    undefined,
+    (site) => site.act({ kind: 'service-break', host: 'pve1', service: 'pvestatd' }),
+  ],
   [
     'it stops its guests',
     INSIDE,
@@ -34,6 +42,26 @@ test.each<[string, ...Parameters<typeof countReadsInMinute>]>([
   ],
 ])('the journal of a single node is read every 3 seconds if %s', async (_, ...story) => {
   expect(await countReadsInMinute(...story)).toBe(20)
+})
+
+test('the journal of the last running node of a cluster is read every 3 seconds', async () => {
+  const { site, wait } = await openSite({ ...INSIDE, nodes: '2' })
+  site.act({ kind: 'shutdown', host: 'pve2' })
+  await wait(3)
+  const counts = countRequests(site)
+  await wait(1)
+  expect(counts.journal).toBe(20)
+})
+
+test('the journal of a single node is read every 3 seconds until its power failure is over', async () => {
+  const { site, wait } = await openSite({ ...INSIDE, timing: 'clock' })
+  site.act({ kind: 'mains-off' })
+  await wait(7)
+  site.act({ kind: 'mains-on' })
+  await wait(0.5)
+  const counts = countRequests(site)
+  await wait(1)
+  expect(counts.journal).toBe(20)
 })
 
 test.each([0, 5, 10])(
