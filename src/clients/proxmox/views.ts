@@ -12,8 +12,6 @@ export type EndpointRoles = {
    * fails.
    */
   readonly activePollersByNode: ReadonlyMap<string, EndpointPoller>
-  /** The address of each cluster member that has no endpoint, by its name. */
-  readonly membersWithoutEndpoint: ReadonlyMap<string, string | undefined>
 }
 
 export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
@@ -38,19 +36,20 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
     const activePoller = activePollersByNode.get(node)
     if (activePoller === undefined || (poller.up && !activePoller.up)) activePollersByNode.set(node, poller)
   }
-  const membersWithoutEndpoint = findMembersWithoutEndpoint(pollers, activePollersByNode.values())
-  return { foreignEndpoints, activePollersByNode, membersWithoutEndpoint }
+  return { foreignEndpoints, activePollersByNode }
 }
 
-/** Finds none while any endpoint's node name is still unknown, because that endpoint could belong to any member. */
-function findMembersWithoutEndpoint(pollers: readonly EndpointPoller[], activePollers: Iterable<EndpointPoller>) {
-  const members = new Map<string, string | undefined>()
-  const polledNodes = new Set(pollers.map(({ node }) => node))
-  if (polledNodes.has(undefined)) return members
-  for (const { readings } of activePollers) {
-    for (const { name, ip } of readings.status?.value.members ?? []) if (!polledNodes.has(name)) members.set(name, ip)
-  }
-  return members
+/**
+ * Lists the cluster members that have no endpoint, or whose endpoint has never responded. The list is empty until the
+ * first request to every endpoint has ended.
+ */
+export function listUnreachedMembers(
+  pollers: readonly EndpointPoller[],
+  { activePollersByNode }: EndpointRoles,
+): readonly string[] {
+  if (pollers.some(({ readings, errors }) => (readings.status ?? errors.status) === undefined)) return []
+  const members = [...activePollersByNode.values()].flatMap(({ readings }) => readings.status?.value.members ?? [])
+  return [...new Set(members.map(({ name }) => name))].filter((name) => !activePollersByNode.has(name))
 }
 
 /** A node's quorum status is considered stale once it is older than this many poll intervals. */
@@ -144,19 +143,31 @@ export function listEndpointStates(pollers: readonly EndpointPoller[], roles: En
       ...(error === undefined ? {} : { lastError: { code: error.code, sentence: error.sentence } }),
     }
   })
-  return [...states, ...listMembersWithoutEndpoint(roles)]
+  return [...states, ...listMembersWithoutEndpoint(pollers, roles)]
 }
 
-function listMembersWithoutEndpoint({ membersWithoutEndpoint }: EndpointRoles): EndpointState[] {
-  return [...membersWithoutEndpoint].map(([node, ip]) => ({
-    endpoint: '',
-    node,
-    ok: false,
-    lastError: {
-      code: 'not-found',
-      sentence:
-        `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster but has no endpoint in the ` +
-        'configuration, so it is not polled directly.',
-    },
-  }))
+/**
+ * Lists the cluster members that have no endpoint. Returns an empty list if any endpoint's node name is still unknown,
+ * because that endpoint could belong to any member.
+ */
+function listMembersWithoutEndpoint(pollers: readonly EndpointPoller[], roles: EndpointRoles): EndpointState[] {
+  if (pollers.some(({ node }) => node === undefined)) return []
+  const members = new Map<string, string | undefined>()
+  for (const poller of roles.activePollersByNode.values()) {
+    for (const { name, ip } of poller.readings.status?.value.members ?? []) members.set(name, ip)
+  }
+  const polledNodes = new Set(pollers.map(({ node }) => node))
+  return [...members]
+    .filter(([node]) => !polledNodes.has(node))
+    .map(([node, ip]) => ({
+      endpoint: '',
+      node,
+      ok: false,
+      lastError: {
+        code: 'not-found',
+        sentence:
+          `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster but has no endpoint in the ` +
+          'configuration, so it is not polled directly.',
+      },
+    }))
 }

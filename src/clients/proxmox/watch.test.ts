@@ -453,7 +453,20 @@ describe('a node without an endpoint', () => {
     expect(each.watch.endpoints()[0].ok).toBe(true)
   })
 
-  test('nothing is read through a peer while every node has an endpoint, even one that does not respond', async () => {
+  test.each([[NODES], [[]]])('a node whose endpoint has never responded is read likewise: %j', async (nodes) => {
+    const forward: ResponseScript = (request) => (isForPve3(request) ? pveNodeScript('pve3')(request) : undefined)
+    const refuse = () => ({ status: 595, reason: 'Connection refused' })
+    const each = await site([pveNodeScript('pve1', forward), pveNodeScript('pve2', forward), refuse], nodes)
+    await until(each, () => each.watch.endpoints()[2].lastError !== undefined)
+    await each.watch.refresh(['status', 'resources'])
+    expect(Object.keys(each.watch.views().relayed ?? {})).toEqual(['pve3'])
+    each.servers[2].script = pveNodeScript('pve3')
+    await each.watch.refresh(['status'])
+    await each.watch.refresh(['resources'])
+    expect(each.watch.views().relayed).toEqual({})
+  })
+
+  test('nothing is read through a peer while the first request to an endpoint is under way', async () => {
     const each = await site([pveNodeScript('pve1'), pveNodeScript('pve2'), () => HANGS], NODES)
     await settled(each, ['pve1', 'pve2'])
     expect(each.watch.views().relayed).toEqual({})

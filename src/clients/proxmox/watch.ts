@@ -45,6 +45,7 @@ import {
   type EndpointRoles,
   findSharedResources,
   listEndpointStates,
+  listUnreachedMembers,
 } from './views.ts'
 
 export type ClusterWatchDeps = {
@@ -248,7 +249,7 @@ class PollingClusterWatch implements WritableCluster {
     const { members } = status.value
     this.#staleNodes.follow(resources, (node) => members.some(({ name, online }) => name === node && online))
     if (poller.errors.status === undefined)
-      this.#relayedNodes.follow(poller, [...this.#currentRoles().membersWithoutEndpoint.keys()])
+      this.#relayedNodes.follow(poller, listUnreachedMembers(this.#pollers, this.#currentRoles()))
   }
 
   #notifyChanged(): void {

@@ -140,6 +140,7 @@ function toRawResponse({ incoming, ...body }: ExchangeResponse): RawResponse {
   return { ...body, status: statusCode, reason: statusMessage, contentType, date: headers.date }
 }
 
+/** The agent does not limit its sockets, because a forwarded call that hangs must not hold up the others. */
 function createAgent(): Agent {
   return new Agent({
     keepAlive: true,

@@ -27,7 +27,7 @@ type RelayedNodesDeps = {
 }
 
 /**
- * Reads the storages and the guests' configurations of the nodes that have no endpoint, through nodes that have one. No
+ * Reads the storages and the guests' configurations of nodes without a working endpoint through the other nodes. No
  * poll waits for these requests. Their failures are not recorded, because either node may have caused them.
  */
 export class RelayedNodes {
