@@ -431,6 +431,15 @@ describe('a node without an endpoint', () => {
     await until(each, () => each.watch.views().relayed?.pve3?.storage === undefined, 250)
   })
 
+  test('its storages are not read again before their interval has passed', async () => {
+    const each = await withRelay(pveNodeScript('pve3'))
+    await until(each, () => each.watch.views().relayed?.pve3?.storage !== undefined)
+    await each.watch.refresh(['status'])
+    await pass(each, 1_000)
+    await each.watch.refresh(['status'])
+    expect(each.servers[0].getRequestsForPath('/nodes/pve3/storage')).toHaveLength(1)
+  })
+
   test('its failures are not those of the peer', async () => {
     const each = await withRelay(() => ({ status: 595, reason: 'Connection refused' }))
     await until(each, () =>

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { isHubMoving } from '../../../../src/core/power/moving-hub.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import type { SiteSpec } from '../sites/traits.ts'
@@ -47,6 +48,16 @@ test('the plugs of a hub under HA are reported as usual while its node runs', as
   site.act({ kind: 'strip-offline', strip: 'strip' })
   await wait(4)
   expect(rings().join()).toContain('plug1 is not responding')
+})
+
+test('a hub counts as moving only if another node has run since its plugs fell silent', async () => {
+  const { site, wait } = await open()
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(1.5)
+  const [state, now] = [site.watchdog.daemon.state(), site.watchdog.daemon.now()]
+  const restarted = Object.entries(state.liveHosts).map(([name, host]) => [name, { ...host, healthySince: now }])
+  const afterBlackout = { ...state, liveHosts: Object.fromEntries(restarted) }
+  expect([state, afterBlackout].map((each) => isHubMoving(each, each.liveDevices.plug1, now))).toEqual([true, false])
 })
 
 test('a node that boots slowly after a blackout is not cut when HA has moved its hub', async () => {

@@ -224,6 +224,14 @@ test.each([0, 2.5])(
   },
 )
 
+test('nodes that have announced their shutdown are not reported as a mass failure', async () => {
+  const { site, wait, posts } = await watch({ ring: 'critical' })
+  await wait(ANNOUNCED)
+  for (const host of ['pve1', 'pve2', 'pve3']) site.act({ kind: 'shutdown', host })
+  await wait(4)
+  expect(posts()).toEqual([expect.stringContaining('will be left off')])
+})
+
 test('two nodes that boot together are not reported as a mass failure', async () => {
   const { site, wait, posts } = await watch({ nodes: '2', qdevice: 'outside', outlets: 'unmetered' })
   await wait(ANNOUNCED)
