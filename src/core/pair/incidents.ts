@@ -4,7 +4,6 @@ import { buildFiringUpdate, buildResolvedUpdate } from '../alerts/own/build-upda
 import { findAlertCondition } from '../alerts/own/catalog.ts'
 import { AlertContext, getRaisedAlertDescription } from '../alerts/own/condition.ts'
 import { Draft } from '../state/draft.ts'
-import { getMeta, getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { LOCAL_ALERTS } from './rows.ts'
@@ -54,19 +53,6 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
         `${describeInherited(state, record, now)} This alert was already firing when this instance became the leader.`.trim(),
       ),
     )
-}
-
-/** Reports whether this instance is a follower, and another running instance has raised the incident's alert again. */
-export function wasInheritedByLeader(state: State, incident: Incident): boolean {
-  const { pair } = getRoundState(state)
-  if (pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)) return false
-  const { takeovers = [], successor = '' } = getMeta(state)
-  const takeoverMs = takeovers.at(-1)?.wallMs
-  // A leader that restarts is a follower at first, and must not take its own takeover for that of another.
-  if (takeoverMs === undefined || !Object.hasOwn(pair.vantages, successor)) return false
-  const { labels, startsMs, endsMs = Number.POSITIVE_INFINITY } = incident
-  if (findAlertCondition(labels.alertname ?? '')?.alert.isReportedOnce) return false
-  return startsMs < takeoverMs && takeoverMs <= endsMs
 }
 
 /** Returns updates that resolve local incidents if their alerts are no longer firing on the leader. */

@@ -1,7 +1,6 @@
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { hasTag } from '../../../core/alerts/delivery/events.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
-import { wasInheritedByLeader } from '../../../core/pair/incidents.ts'
 import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
 import { findLingeringAlerts, indexFlappingAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
@@ -11,6 +10,7 @@ import { type Situation, toSituation } from '../../../core/problems/grouping/sit
 import { asOutage, type ProblemContext, type ProblemMember } from '../../../core/problems/grouping/types.ts'
 import { hasJustRung, isSameDiskFailure, listDiskAlerts } from '../../../core/problems/loudness/disk-rings.ts'
 import { getStatus } from '../../../core/problems/loudness/status.ts'
+import { wasInheritedByLeader } from '../../../core/problems/posting/handover.ts'
 import { isPostDeferred, nextProblemMessage, recordSentMessage } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/posting/types.ts'
@@ -141,6 +141,7 @@ export function buildNextProblemMessage(
   const listedInhibitedCount = allMembers.filter(
     ({ alert }) => alert.status === 'firing' && alert.muted?.by === 'inhibition',
   ).length
+  const isLeftToLeader = (incident: Incident) => setup.shouldRemind?.(incident) === false
   const site = setup.site?.()
   return nextProblemMessage({
     ...loadSituation(tx, record, members),
@@ -156,7 +157,8 @@ export function buildNextProblemMessage(
     channelRecord: getChannelRecord(record, channel),
     precedesProgram: precedesProgram(setup, channel),
     hasRungForDisk: site && hasRungForDisk(tx, site, record, members, channel),
-    isHandedOver: site && members.some(({ incident }) => wasInheritedByLeader(site.state, incident)),
+    isHandedOver:
+      site && members.some(({ incident }) => isLeftToLeader(incident) && wasInheritedByLeader(site.state, incident)),
     messageEditSupport: setup.getEditSupport(channel),
     inhibitedCount: inhibited - listedInhibitedCount,
     remindEveryMs: setup.policy.remindEveryMs,
