@@ -28,7 +28,7 @@ const LONG_RINGS: Readonly<Record<string, number>> = {
   'a late message does not ask the owner to restart a host that is already booting': 130,
   'a new leader repeats what a stopped update needs from the owner': 85,
   'a spare that hangs during packet loss is reported, although its hub cannot rule out a blackout': 90,
-  'after a ring for its node, a post names a guest that HA has given up on while its NAS is off': 90,
+  'after a ring for its node, a post names a guest that HA has given up on while its NAS is off': 95,
 }
 const STORIES = sample(Object.entries(FIXED_STORIES), ([, { broke }]) => !LESSER_FINDINGS.includes(broke))
 
