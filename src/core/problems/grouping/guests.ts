@@ -15,6 +15,7 @@ import { memoizeByIdentity } from '../../state/memoize.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import { assessReturn, type GuestCondition, toGuestRecordKey } from '../down/guests.ts'
 import { findCheckContext, hostToNodeName } from '../down/site.ts'
+import type { DownList } from '../down/types.ts'
 import { formatNameList } from '../format.ts'
 import type { Consequence } from '../types.ts'
 import type { Cause, CauseEffect, OutageCause, ProblemContext } from './types.ts'
@@ -38,12 +39,13 @@ export type GuestFate = {
   readonly context: ClusterContext
 }
 
+const getDownKeys = memoizeByIdentity(({ records }: DownList) => new Set(records.map(({ key }) => key)))
+
 export function listGuestFates(site: ProblemContext, outage: Outage): readonly GuestFate[] {
   const { id, hosts = [], sinceMs, firstMs = sinceMs } = outage
   // Nothing is known to have happened to the guests of a host whose state is unknown.
   if (id === 'unknown') return []
   const known = new Set(site.previousGuestsByCause?.[id])
-  const downKeys = new Set(site.down?.records.map(({ key }) => key))
   const policies = getPolicyIndex(site.state.policy)
   return site.clusters.flatMap(({ cluster }) => {
     const members = hosts.filter((host) => (outage.cluster ?? policies.host(host)?.cluster) === cluster)
@@ -65,7 +67,7 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
         isManagedByHa(guest) || (run?.stop?.cause === 'person' && (!outage.planned || id === 'power'))
       const isUnwanted = guest.template || (isDeliberate && shouldRun(guest) === false)
       if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
-      const hasRecord = downKeys.has(toGuestRecordKey(cluster, guest.id))
+      const hasRecord = site.down !== undefined && getDownKeys(site.down).has(toGuestRecordKey(cluster, guest.id))
       const { condition, isMissing } = assessReturn(site, guest, context, hasRecord)
       const outlook = condition === 'down' ? predictReturn(guest, context, outage, hasAnnouncedStop) : undefined
       const recalled = recallGuest(guest, run)
