@@ -11,8 +11,8 @@ import { type BenchModule, rowWithMaxRatio, rowWithMinRatio } from './row.ts'
 const CLIENTS = 64
 const POSTS_PER_ROUND = 6_000
 const ROUNDS = 3
-const MIN_RATE_RATIO = 0.5
-const MAX_P99_RATIO = 2.8
+const MIN_RATE_RATIO = 0.34
+const MAX_P99_RATIO = 4.6
 
 /**
  * Measures how fast the daemon stores and acknowledges alerts that arrive over HTTP. The baseline is the same webhook

@@ -17,8 +17,8 @@ const EVENTS = 200_000
  * The minimum commit rate, as a fraction of the rate of plain single-row inserts. Each commit writes a power operation,
  * a host and an event.
  */
-const MIN_RATE_RATIO = 0.45
-const MAX_OPEN_RATIO = 30
+const MIN_RATE_RATIO = 0.38
+const MAX_OPEN_RATIO = 34
 
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })
 

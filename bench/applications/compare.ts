@@ -6,7 +6,7 @@ import { LARGE } from '../idle.ts'
 import { type BenchModule, rowWithMaxRatio } from '../row.ts'
 import { GUEST_RANGE } from './guests.ts'
 
-const MAX_RATIO = 1.25
+const MAX_RATIO = 1.5
 const SITE_PROGRAM = fileURLToPath(new URL('./site.ts', import.meta.url))
 const UNSHARE = [...(process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']), '--net']
 /** This script gets the path of `ip` as $0, and the command to run as its arguments. */

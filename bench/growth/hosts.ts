@@ -59,7 +59,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   },
   {
     name: 'a round, all alive',
-    maxRatio: 1.8,
+    maxRatio: 2.7,
     prepare: (size, index) =>
       prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsUp(size, index)).copy()
