@@ -10,7 +10,7 @@ export const NOTICE_MS = 5 * MINUTE_MS
 /** The time that a guest has to shut down, boot and answer before its owner is called. */
 export const RESTART_LIMIT_MS = 10 * MINUTE_MS
 export const MAX_DAILY_RESTARTS = 3
-/** Each extension of that time is a write. */
+/** An interrupted restart gets its time anew only at this interval, because each extension is a write. */
 const EXTEND_EVERY_MS = 2 * MINUTE_MS
 const DELIVERY_LIMIT_MS = 5 * MINUTE_MS
 /** An announced restart waits this long for a hold to end, and is then withdrawn. */

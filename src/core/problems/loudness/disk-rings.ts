@@ -35,7 +35,7 @@ export function isSameDiskFailure(site: ProblemContext, alert: ProblemAlert, run
       .map((member) => member.disk)
   if (disk !== undefined) return onNode.some((other) => listLostDisks(other).includes(disk))
   const lost = listLostDisks(alert.labels)
-  const told = lost.filter((name) => name !== undefined && onNode.some((other) => other.disk === name))
+  const alreadyRung = lost.filter((name) => name !== undefined && onNode.some((other) => other.disk === name))
   // The pool's own problem has rung only for its first disk.
-  return told.length > 0 && lost.length - told.length <= 1
+  return alreadyRung.length > 0 && lost.length - alreadyRung.length <= 1
 }
