@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { isHubMoving } from '../../../../src/core/power/moving-hub.ts'
 import { Audience } from '../../problems/audience.ts'
-import { openSite } from '../open-faults/known-failure.ts'
+import { FIXED, openSite } from '../open-faults/known-failure.ts'
 import type { SiteSpec } from '../sites/traits.ts'
 
 const HUB_UNDER_HA: SiteSpec = { ha: 'yes', storage: 'nas', providers: 'under HA', hub: 'guest' }
@@ -67,4 +67,24 @@ test('a node that boots slowly after a blackout is not cut when HA has moved its
   site.act({ kind: 'mains-on' })
   await wait(11)
   expect([stateOf('pve3'), cuts()]).toEqual(['up', []])
+})
+
+/** Returns the cuts of a night in which the owner turns a hung node off and on, and that node boots slowly. */
+async function listCutsAfterRestartByHand(hubNode: string) {
+  const { site, wait, cuts } = await open({ bootSeconds: '360', on: { hub: hubNode } })
+  site.act({ kind: 'hang', host: 'pve3' })
+  await wait(0.5)
+  site.act({ kind: 'hold-power-button', host: 'pve3' })
+  await wait(0.5)
+  site.act({ kind: 'press-power-button', host: 'pve3' })
+  await wait(4)
+  return cuts()
+}
+
+test('a node that its owner restarts is left to boot if the hub of its meter runs elsewhere', async () => {
+  expect(await listCutsAfterRestartByHand('pve2')).toEqual([])
+})
+
+test('known failure: a node that its owner restarts is left to boot while HA moves the hub of its meter', async () => {
+  expect(await listCutsAfterRestartByHand('pve3'), FIXED).toEqual(['pve3'])
 })
