@@ -175,6 +175,8 @@ test('on a phone, the card of a dead application restarts its guest after a warn
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationDown')}`, { ...SCREENS.phone, as: 'admin' })
   await shows(card(page, 'Problem'), /as essential.*Restart guest Acknowledge .*More actions$/)
   expect(await accessibilityProblems(page)).toEqual([])
+  // The preview and the order each run the final check, which has a time limit.
+  site().slowDownWatchdog()
   await button(card(page, 'Problem'), 'Restart guest').click()
   await shows(dialog(page), /will be rebooted cleanly.*what still answers/)
   expect(await confirm(page, 'Restart guest')).toContain('is being restarted')

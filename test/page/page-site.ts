@@ -12,7 +12,7 @@ import { type LabPaths, labPaths } from '../../src/app/lab/lab-directory.ts'
 import { createLog } from '../../src/app/log.ts'
 import type { Occasion } from '../../src/app/setup/proposals.ts'
 import { type StartedDaemon, startDaemon } from '../../src/app/start.ts'
-import { PacedClock } from '../../src/app/system-clock.ts'
+import { PacedClock, SystemClock } from '../../src/app/system-clock.ts'
 import type { EventCode } from '../../src/core/codes.ts'
 import type { Event } from '../../src/core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, startLab } from '../../src/lab/servers/index.ts'
@@ -128,6 +128,20 @@ export class PageSite {
   async stop(): Promise<void> {
     await this.#started?.stop(AbortSignal.abort())
     this.#started = undefined
+  }
+
+  /**
+   * Runs the watchdog's clock at its real speed from now on, while the lab keeps its pace. A time limit of 30 seconds
+   * otherwise passes in one or two, which a busy machine can exceed.
+   */
+  slowDownWatchdog(): void {
+    const real = new SystemClock()
+    const [origin, realOrigin] = [this.#clock.now(), real.now()]
+    this.#clock.sleep = (ms, signal) => real.sleep(ms, signal)
+    this.#clock.now = () => {
+      const passedMs = real.now().monoMs - realOrigin.monoMs
+      return { ...origin, wallMs: origin.wallMs + passedMs, monoMs: origin.monoMs + passedMs }
+    }
   }
 
   /** Writes a secret to a file, and returns the reference to use in the configuration. */
