@@ -4,6 +4,7 @@ import { NOW, NOW_S } from '../../../../test/support/core/cluster/lab.ts'
 import { addMs } from '../../time.ts'
 import { type Datastore, datastores, serverDatastores } from './datastores.ts'
 import { JOB_READINGS, type ServerJob, serverJobs } from './server-jobs.ts'
+import { snapshots } from './snapshots.ts'
 
 const DAY_S = 86_400
 const TANK: Datastore = { name: 'tank', usedRatio: 0.4, isUnplugged: false }
@@ -50,6 +51,28 @@ test.each([
   ['prune', 'disk quota exceeded', true],
 ] as const)('a %s job that ended with "%s" counts as failed: %s', (kind, status, isFailed) => {
   expect(judgeJob(kind, [[0, { ...DONE, 'last-run-state': status }]]).failing).toHaveLength(Number(isFailed))
+})
+
+test.each([
+  ['waits for the next poll of the snapshots', 9, false, false],
+  ['is reported once the snapshots have been read', 2, true, true],
+  ['is reported if the server was turned off before that poll', 13, false, true],
+])('a failed verify job %s', (_, minutesAgo, areSnapshotsRead, isReported) => {
+  const ageS = minutesAgo * 60
+  const now = addMs(NOW, -ageS * 1000)
+  const read = (job: object, previous?: unknown) =>
+    runReadingWithResponses(JOB_READINGS.verify, { '/admin/verify': [job] }, { previous, now }).value
+  const failed = { ...DONE, 'last-run-endtime': NOW_S - ageS, 'last-run-state': 'verification failed' }
+  const jobs = read(failed, read(DONE))
+  const { failing } = evaluateCheck(serverJobs, {
+    mayBeOff: true,
+    readings: [
+      [datastores, '', [TANK], ageS],
+      [JOB_READINGS.verify, '', jobs, ageS],
+      [snapshots, '', { atS: areSnapshotsRead ? NOW_S : NOW_S - ageS - 30, guests: [{}], gaps: [] }],
+    ],
+  })
+  expect(failing).toEqual(isReported ? ['PbsJobFailed vault/verify/a'] : [])
 })
 
 test('a push job that skipped a group has failed, also while it runs again', () => {

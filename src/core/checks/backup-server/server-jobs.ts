@@ -47,6 +47,11 @@ const POLL_INTERVAL_MS = 5 * MINUTE
  * may need time to catch up on its jobs.
  */
 const MAX_POLL_GAP_S = (3 * POLL_INTERVAL_MS) / 1000
+/**
+ * A failed verify job waits this long for the snapshots. That covers one of their polls, and ends while the job's reading
+ * is still current, so the failure is also reported if the server is turned off after the job.
+ */
+const MAX_SNAPSHOT_WAIT_S = (12 * MINUTE) / 1000
 
 const WARNINGS_STATUS = /^WARNINGS: (\d+)$/
 /** A restore, sync or verification locks the snapshot that it reads, so a prune job may have to leave a few for later. */
@@ -189,6 +194,7 @@ function unreadSnapshotsReason(
 ): string | undefined {
   const reading = context.read(snapshots)
   if (kind !== 'verify' || reading.state !== 'known') return undefined
+  if (context.now.wallMs / 1000 - runChangedAtS > MAX_SNAPSHOT_WAIT_S) return undefined
   const isUnread = reading.value.guests.length > 0 && reading.value.atS < Math.floor(runChangedAtS)
   return isUnread ? 'The snapshots have not been read since this run.' : undefined
 }
