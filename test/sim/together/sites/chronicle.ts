@@ -78,6 +78,8 @@ export class Chronicle {
   readonly resetWhileWedged = new Set<string>()
   /** The nodes whose outlet had just been turned off when another node hung. */
   readonly cutBeforeOtherHang = new Set<string>()
+  /** The guests that had stopped without a task, and that the owner has started again. */
+  readonly startedAfterCrash = new Set<string>()
   /** The repairs that the owner had to make during the night. */
   readonly repairs: string[] = []
   /** How many passing faults of the network, the devices and the watchdog's machine are under way. */
