@@ -20,6 +20,9 @@ const CHIPSETS = ['iTCO_wdt', 'i6300esb'] as const
 const PANIC = 'echo c >/proc/sysrq-trigger'
 /** The kernel spins forever with interrupts off, so only hardware can reset it. */
 const FREEZE = `echo 0 >/proc/sys/kernel/panic; ${PANIC}`
+/** Stops watchdog-mux once it has opened the device. If it were stopped earlier, no timer would run. */
+const STALL =
+  'until [ -S /run/watchdog-mux.sock ]; do sleep 1; done; sleep 5; systemctl kill -s STOP watchdog-mux; sleep 999'
 const REBOOT = 'systemctl reboot'
 const WATCHDOG = 'cat /sys/class/watchdog/watchdog0/identity /sys/class/watchdog/watchdog0/state'
 const SOFTDOG = 'Software Watchdog\nactive'
@@ -110,7 +113,7 @@ describe.skipIf(reason)('hardware timers in QEMU', { timeout: 3_600_000 }, () =>
 
     // From now on, every boot with this driver stalls before HA starts.
     await node.run(`rm /etc/modprobe.d/test.conf; ${NAME} timer-enable
-      echo 'ExecStartPre=sh -c "[ ! -d /sys/module/${driver} ] || { sleep 5; systemctl kill -s STOP watchdog-mux; sleep 999; }"' >>/usr/lib/systemd/system/pve-ha-lrm.service`)
+      echo 'ExecStartPre=sh -c "[ ! -d /sys/module/${driver} ] || { ${STALL}; }"' >>/usr/lib/systemd/system/pve-ha-lrm.service`)
     expect(await node.restartWith(REBOOT)).toMatchObject({ boots: 4 })
     expect(await node.run(`${NAME} timer`)).toContain('state braked\nproblem turned off after 3 unclean boots')
     expect(await node.run(`${WATCHDOG} /proc/sys/kernel/panic`)).toBe(`${SOFTDOG}\n0`)
