@@ -3,12 +3,13 @@ import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { findGuestsDownMs, reportsStoppedGuest } from '../down/guest-alerts.ts'
+import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { assignAlertToCause, type CauseAssignment, findCause } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import { followDowntime } from './downtime.ts'
-import { describeMissingGuests, listGuestFates } from './guests.ts'
+import { describeMissingGuests, type GuestFate, listGuestFates } from './guests.ts'
 import { isOngoing } from './members.ts'
 import { combineOutage, isSameProblem } from './outages.ts'
 import type { ProblemRecord } from './record.ts'
@@ -116,12 +117,13 @@ export function followProblem(
   const next = first === undefined ? clearCause(site, record, members) : renewCause(site, record, members, first, parts)
   const downMs = next.cause.downMs ?? findGuestsDownMs(members.filter(isOngoing).map(({ alert }) => alert))
   const { down } = toSituation(next, members, site.down?.records ?? [], site.now.wallMs)
-  const guests = [...listGuestFates(site, next.cause).map(({ key }) => key), ...listPlanGuests(site, next.cause)]
+  const fates = listGuestFates(site, next.cause)
+  const guests = [...fates.map(({ key }) => key), ...listPlanGuests(site, next.cause)]
   return {
     ...next,
     guests: [...new Set([...record.guests, ...guests])],
     downtime: followDowntime(site, countQuickFailure(site, record, members), downMs),
-    downEndsMs: followDownEnds(site, record, down),
+    downEndsMs: followDownEnds(site, record, down, fates),
   }
 }
 
@@ -132,8 +134,18 @@ function listPlanGuests({ state }: ProblemContext, { kind }: Cause): readonly st
 }
 
 /** A record is followed to its end, even if its alert has joined another problem. */
-function followDownEnds(site: ProblemContext, { downEndsMs }: ProblemRecord, down: readonly DownRecord[]) {
+function followDownEnds(
+  site: ProblemContext,
+  { downEndsMs }: ProblemRecord,
+  down: readonly DownRecord[],
+  fates: readonly GuestFate[],
+) {
   const lasting = new Set(site.down?.records.map(({ key }) => key))
+  // If the owner reboots a guest's node, that ends the guest's record, but the guest is back only after the boot.
+  for (const { guest, context, isMissing } of fates) {
+    const isStoppedWithNode = context.evidence.guestRuns?.[guest.id]?.stop?.cause === 'node-stop'
+    if (isMissing && isStoppedWithNode) lasting.add(toGuestRecordKey(context.model.cluster, guest.id))
+  }
   const next = { ...downEndsMs }
   for (const [key, endMs] of Object.entries(next)) if (endMs === null && !lasting.has(key)) next[key] = site.now.wallMs
   for (const { key } of down) next[key] = null

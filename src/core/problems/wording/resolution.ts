@@ -263,7 +263,8 @@ function describeGuestRepairs(
     repairs.some(([key]) => key === `${cause.cluster}/${cause.guest}`)
   )
     return { lines: ['The watchdog has started it.'], guests: [] }
-  const missingKeys = new Set(fates.flatMap(({ key, isMissing }) => (isMissing ? key : [])))
+  // A guest that has since been shut down with its node is not missed, but is not back either.
+  const missingKeys = new Set(fates.flatMap(({ key, condition }) => (condition === 'back' ? [] : key)))
   const ownKeys = new Set(fates.map(({ key }) => key))
   // A notice also covers the guests of other hosts that were lost at the same time.
   const hasNotice = members.some(isRepairNotice)

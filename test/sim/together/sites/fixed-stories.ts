@@ -1103,4 +1103,13 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     broke: 'untrue',
     ...drawStory(1000011),
   },
+  'the outage of a stuck VM ends after the reboot that cures it, and not when that reboot begins': {
+    broke: 'untrue',
+    site: { nodes: '1', guestStop: 'slow', application: { guest: 'postgres', restart: false } },
+    episodes: [
+      [0, 'guest sticks', 'postgres'],
+      [1.4, 'panic', 'pve1'],
+      [9.9, 'reboot', 'pve1'],
+    ],
+  },
 }
