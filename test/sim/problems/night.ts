@@ -69,6 +69,9 @@ function names({ text, message }: Arrival, { summary, description, labels }: Mes
   if (alertname === 'PveNodeRebooted' && new RegExp(`${node}\\b.*rebooted`, 's').test(text)) return true
   const isSameKind = message.alerts.some((alert) => alert.labels.alertname === alertname)
   if (labels.guest !== undefined && isSameKind && /\(\d+\) and \d+ more/.test(text)) return true
+  // A ring that would be too long names the hosts that keep the site down, and leaves out the alert about the site.
+  if (alertname === 'PowerReturnStuck' && /CRITICAL \S+ has not come back after the power failure/.test(text))
+    return true
   if (alertname === 'PveQuorumLost' && text.includes('has lost quorum')) return true
   const past = formatPastSummary({
     ...{ name: labels.alertname, labels, summary, description, guestTitle: /\S+ \(\d+\)/.exec(summary)?.[0] },

@@ -71,6 +71,8 @@ const RESTATEMENTS: readonly unknown[] = [
 
 /** Reports whether an alert only says again that a node is away, or shows the extent of its cause. */
 export function isRestatement({ alert: { name, labels } }: ProblemMember, members: readonly ProblemMember[]): boolean {
+  // Each of these names a further host whose button has to be pressed.
+  if (name === 'PowerHostNotBack') return false
   if (RESTATEMENTS.includes(name) || findCorrelationRule(name)?.isSymptom) return true
   return labels.service === 'pveproxy' && members.some(({ alert }) => alert.name === 'ProxmoxHostWedged')
 }
