@@ -233,7 +233,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a suspend counts as failures',
-    edits: edit('evidence/observe.ts', 'if (monoGap > limit || wallGap > limit) {', 'if (draft === undefined) {'),
+    edits: edit('evidence/observe.ts', 'if (isStale) {', 'if (draft === undefined) {'),
     first: 'a suspended process discards its',
   },
   // The following bugs really occurred, or nearly did.
