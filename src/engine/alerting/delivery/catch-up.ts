@@ -117,11 +117,13 @@ export function isAwaitingOutcome(
   if (!isOutage(cause) || ending !== undefined) return false
   const site = tx.setup.site?.()
   if (site === undefined) return false
+  const { state } = site
+  const { hosts = [] } = cause
+  // Until the first round begins, even a new message only has the state from before the stop, however long ago that was.
+  if (hosts.some((host) => state.liveHosts[host] === undefined)) return isAwaitingProbes(site)
   const isDelayed = listBacklog(tx, channel).length > 0
   const isQuietReboot = cause.bootedMs !== undefined && mayWait
   if (!isDelayed && !isQuietReboot) return false
-  const { state } = site
-  const { hosts = [] } = cause
   if (hosts.some((host) => Object.keys(state.liveHosts[host]?.latest ?? {}).length === 0)) return isAwaitingProbes(site)
   if (goneMs === undefined || measureSinceMs(site, goneMs) >= MAX_SUMMARY_WAIT_MS) return false
   if ((getChannelRecord(record, channel)?.postedMs ?? 0) > 0) return false

@@ -1112,4 +1112,8 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [9.9, 'reboot', 'pve1'],
     ],
   },
+  'the first message after a start does not call a host down before it has been probed': {
+    broke: 'untrue',
+    ...drawStory(40114),
+  },
 }
