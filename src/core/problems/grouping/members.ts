@@ -60,19 +60,25 @@ export function isAboutDelivery({ alert: { name } }: Pick<ProblemMember, 'alert'
   return name === 'WatchdogUplinkDown' || name === 'WatchdogChannelFailing'
 }
 
+/** A message may leave these out. Whether an alert can ring without its cause is up to `isSymptom` in its rule. */
 const RESTATEMENTS: readonly unknown[] = [
+  'ProxmoxHostDown',
+  'ProxmoxHostWedged',
+  'ProxmoxStorm',
+  'ProxmoxRecoveryHeld',
   'PveNodeOffline',
   'PveViewStale',
   'PveViewsDisagree',
   'PveMarginZero',
   'PveVotesMissing',
   'PveHaFence',
+  'UpsLowBattery',
+  'UpsForcedShutdown',
+  'PowerReturnStuck',
 ]
 
 /** Reports whether an alert only says again that a node is away, or shows the extent of its cause. */
 export function isRestatement({ alert: { name, labels } }: ProblemMember, members: readonly ProblemMember[]): boolean {
-  // Each of these names a further host whose button has to be pressed.
-  if (name === 'PowerHostNotBack') return false
-  if (RESTATEMENTS.includes(name) || findCorrelationRule(name)?.isSymptom) return true
+  if (RESTATEMENTS.includes(name)) return true
   return labels.service === 'pveproxy' && members.some(({ alert }) => alert.name === 'ProxmoxHostWedged')
 }

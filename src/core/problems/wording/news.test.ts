@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { listTaskKeys } from './news.ts'
+import { listNewcomers, listTaskKeys } from './news.ts'
 
 const CALLS = [{ kind: 'failure', failureMs: 0 }]
 
@@ -38,4 +38,12 @@ test.each([
   ['that has ended', 'PveGuestStuck', { status: 'resolved' }],
 ])('an alert %s is no news', (_, name, fields) => {
   expect(listKeys(name, fields)).toEqual([])
+})
+
+test('a further host that stays off after a power failure is named, but the state of the whole site is not', () => {
+  const members = ['PowerHostNotBack', 'PowerReturnStuck'].map((name) => ({
+    role: 'person',
+    alert: { name, fingerprint: name, severity: 'critical', status: 'firing', labels: {} },
+  }))
+  expect(listNewcomers({ members }, []).map(({ alert }) => alert.name)).toEqual(['PowerHostNotBack'])
 })

@@ -264,13 +264,13 @@ function describeGuestRepairs(
   )
     return { lines: ['The watchdog has started it.'], guests: [] }
   // A guest that has since been shut down with its node is not missed, but is not back either.
-  const missingKeys = new Set(fates.flatMap(({ key, condition }) => (condition === 'back' ? [] : key)))
+  const notBackKeys = new Set(fates.flatMap(({ key, condition }) => (condition === 'back' ? [] : key)))
   const ownKeys = new Set(fates.map(({ key }) => key))
   // A notice also covers the guests of other hosts that were lost at the same time.
   const hasNotice = members.some(isRepairNotice)
-  const started = new Map(repairs.filter(([key]) => (hasNotice || ownKeys.has(key)) && !missingKeys.has(key)))
+  const started = new Map(repairs.filter(([key]) => (hasNotice || ownKeys.has(key)) && !notBackKeys.has(key)))
   const moved = (isOutage(cause) ? fates : [])
-    .filter(({ key, guest, isMoved }) => isMoved && isManagedByHa(guest) && !missingKeys.has(key) && !started.has(key))
+    .filter(({ key, guest, isMoved }) => isMoved && isManagedByHa(guest) && !notBackKeys.has(key) && !started.has(key))
     .map(({ guest }) => formatGuestName(guest))
   const format = (names: readonly string[]) =>
     started.size + moved.length > MAX_NAMES ? formatCount(names.length, 'guest') : formatNameList(names)
