@@ -93,4 +93,15 @@ describe('self-monitoring of the alert path', () => {
     expect(bench.channel('chat').received).toEqual(['resolved WatchdogUplinkDown'])
     await bench.stop()
   })
+
+  test('the warning about a failing channel is tried on that channel, so that its chain goes on to the next', async () => {
+    const bench = await new AlertHarness({ policy: POLICY }).start()
+    bench.channel('chat').respond = () => fakeSendFailure('server-error')
+    await bench.submitAlerts(
+      alertUpdate('WatchdogChannelFailing', { severity: 'warning', labels: { channel: 'chat' } }),
+    )
+    await bench.advance(HOUR)
+    expect(bench.channel('mail').received).toEqual(['firing WatchdogChannelFailing'])
+    await bench.stop()
+  })
 })
