@@ -143,8 +143,8 @@ function followDownEnds(
   const lasting = new Set(site.down?.records.map(({ key }) => key))
   // If the owner reboots a guest's node, that ends the guest's record, but the guest is back only after the boot.
   for (const { guest, context, isMissing } of fates) {
-    const isStoppedWithNode = context.evidence.guestRuns?.[guest.id]?.stop?.cause === 'node-stop'
-    if (isMissing && isStoppedWithNode) lasting.add(toGuestRecordKey(context.model.cluster, guest.id))
+    const isWanted = context.evidence.guestRuns?.[guest.id]?.stop?.cause !== 'person'
+    if (isMissing && isWanted) lasting.add(toGuestRecordKey(context.model.cluster, guest.id))
   }
   const next = { ...downEndsMs }
   for (const [key, endMs] of Object.entries(next)) if (endMs === null && !lasting.has(key)) next[key] = site.now.wallMs

@@ -1112,6 +1112,15 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [9.9, 'reboot', 'pve1'],
     ],
   },
+  'the outage of a stuck VM also ends after the reboot if its node stops between two polls': {
+    broke: 'untrue',
+    site: { nodes: '1', guestStop: 'quickest', application: { guest: 'postgres', restart: false } },
+    episodes: [
+      [0, 'guest sticks', 'postgres'],
+      [1.4, 'panic', 'pve1'],
+      [9.9, 'reboot', 'pve1'],
+    ],
+  },
   'the first message after a start does not call a host down before it has been probed': {
     broke: 'untrue',
     ...drawStory(40114),
