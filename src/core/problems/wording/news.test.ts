@@ -47,3 +47,15 @@ test('a further host that stays off after a power failure is named, but the stat
   }))
   expect(listNewcomers({ members }, []).map(({ alert }) => alert.name)).toEqual(['PowerHostNotBack'])
 })
+
+test.each([
+  'ProxmoxHostDown',
+  'ProxmoxHostWedged',
+  'ProxmoxStorm',
+  'ProxmoxRecoveryHeld',
+  'UpsLowBattery',
+  'UpsForcedShutdown',
+])('%s only shows the extent of its problem, and gets no post as a newcomer', (name) => {
+  const alert = { name, fingerprint: name, severity: 'critical', status: 'firing', labels: {} }
+  expect(listNewcomers({ members: [{ role: 'worse', alert }] }, [])).toEqual([])
+})

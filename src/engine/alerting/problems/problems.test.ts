@@ -560,3 +560,18 @@ test('the API, a webhook and Alertmanager get the current description, whose cha
   await bench.advance(HOUR)
   expect(webhook.acceptedMessages.map(({ alerts }) => alerts[0].description)).toEqual(['First.', 'Second.'])
 })
+
+test.each([
+  ['waits for the first round after a start, but not for long', 0, 0],
+  ['does not wait for a host that is never probed', HOUR, 1],
+])('the first message about an outage %s', async (_, uptimeMs, earlyPosts) => {
+  state = healthySiteState()
+  const { pve2: _unprobed, ...liveHosts } = state.liveHosts
+  state = { ...state, liveHosts, liveRound: { now: { ...state.liveRound.now, startedAt: ahead(-uptimeMs) } } }
+  const bench = await start()
+  await bench.submitAlerts(DOWN)
+  await bench.advance(20_000)
+  expect(posts(bench, 'mail')).toHaveLength(earlyPosts)
+  await bench.advance(25_000)
+  expect(posts(bench, 'mail')).toHaveLength(1)
+})
