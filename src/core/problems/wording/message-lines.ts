@@ -24,6 +24,8 @@ import type { MessageContext } from './types.ts'
 
 // This file words the lines of a message about an open problem.
 
+const ACTION_PREFIX = 'Action required: '
+
 /** This leaves room for the emoji and the severity before the title. */
 const MAX_WORDS = 78
 
@@ -62,6 +64,13 @@ export function formatLines(outline: Outline): readonly string[] {
   return composeLines(outline, BRIEF)
 }
 
+/** Replaces the call for action in a message that is posted silently, ahead of its ring. */
+export function deferAction(lines: readonly string[]): readonly string[] {
+  return lines.map((line) =>
+    line.startsWith(ACTION_PREFIX) ? 'You are needed only if the next probes fail too.' : line,
+  )
+}
+
 function composeLines(outline: Outline, form: Form): readonly string[] {
   const { context, cause, problem, title, urgent } = outline
   const handling = problem.status === 'handled' ? describeHandling(context) : ''
@@ -83,10 +92,10 @@ function composeLines(outline: Outline, form: Form): readonly string[] {
   const actionDescription = descriptions.find((description) => action !== undefined && description.includes(action))
   const lines = [
     ...descriptions.map((description) =>
-      description === actionDescription ? `Action required: ${description}` : stripTitlePrefix(description, title),
+      description === actionDescription ? `${ACTION_PREFIX}${description}` : stripTitlePrefix(description, title),
     ),
     ...describeCause(outline, form),
-    action === undefined || actionDescription !== undefined ? '' : `Action required: ${action}`,
+    action === undefined || actionDescription !== undefined ? '' : `${ACTION_PREFIX}${action}`,
     handling,
     ...(form.omitsAsides && handling === '' ? [] : describeRepairs(context)),
     ...formatBullets(listBullets(outline, described, form)),

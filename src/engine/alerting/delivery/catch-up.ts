@@ -11,6 +11,7 @@ import { asOutage, getBeginMs, isOutage } from '../../../core/problems/grouping/
 import { listNeeds } from '../../../core/problems/loudness/status.ts'
 import type { ProblemMessage } from '../../../core/problems/posting/types.ts'
 import type { Site } from '../../../core/problems/types.ts'
+import { deferAction } from '../../../core/problems/wording/message-lines.ts'
 import { findClockStep, measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { getRoundState } from '../../../core/state/initial.ts'
 import { listAlertRecords } from '../../../core/state/rows.ts'
@@ -187,7 +188,7 @@ export function confirmNetworkRing(
   if (hasPosted) return sincePostMs < 2 * site.state.policy.intervalMs ? 'wait' : message
   return {
     ...message,
-    text: { ...text, severity: 'warning', isSilent: true },
+    text: { ...text, lines: deferAction(text.lines), severity: 'warning', isSilent: true },
     sendOptions: { ...sendOptions, severity: 'warning', rings: [], covers: [] },
   }
 }

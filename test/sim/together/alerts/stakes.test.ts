@@ -172,10 +172,11 @@ test('a router that restarts three times in a day gets a warning afterwards, and
 })
 
 test('a watchdog that has lost its references, but can still post, rings a minute after a silent post', async () => {
-  const { site, wait, titles } = await open()
+  const { site, wait, titles, posts } = await open()
   site.network.hiddenFromFirstWatchdog.add(site.surroundings.gateway)
   await wait(4)
   expect(titles()).toEqual(['WARNING', 'CRITICAL'].map((label) => `${label} The watchdog has lost its network`))
+  expect(posts().map(({ text }) => text.includes('Action required'))).toEqual([false, true])
 })
 
 test('the plugs of a hub whose guest was shut down are not said to have a new address', async () => {
