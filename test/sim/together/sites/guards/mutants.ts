@@ -128,6 +128,10 @@ const MASKS: Partial<Record<GuardCode, Mask>> = {
   'seen-elsewhere': maskOf('peers-see-it'),
   // The other instance's confirmation arrives through etcd.
   'not-leader': maskOf('alone'),
+  'store-unavailable': {
+    name: 'the engine, which sends no cut that it could not save',
+    edits: edit('../engine/engine.ts', 'if (!committed)\n      return notSent', 'if (false)\n      return notSent'),
+  },
 }
 
 const UNNOTICEABLE = {
