@@ -48,8 +48,10 @@ export function listUnreachedMembers(
   { activePollersByNode }: EndpointRoles,
 ): readonly string[] {
   if (pollers.some(({ readings, errors }) => (readings.status ?? errors.status) === undefined)) return []
-  const members = [...activePollersByNode.values()].flatMap(({ readings }) => readings.status?.value.members ?? [])
-  return [...new Set(members.map(({ name }) => name))].filter((name) => !activePollersByNode.has(name))
+  const unreached = new Set<string>()
+  for (const { readings } of activePollersByNode.values())
+    for (const { name } of readings.status?.value.members ?? []) if (!activePollersByNode.has(name)) unreached.add(name)
+  return [...unreached]
 }
 
 /** A node's quorum status is considered stale once it is older than this many poll intervals. */
