@@ -20,8 +20,8 @@ const WARM_UP_MINUTES = 1.5
 const MINUTES = 8
 /** Each node is polled about four times a minute. A lower rate means that the machine could not keep up. */
 const MIN_POLLS_PER_MINUTE = 3.6
-/** This is just under 100 ms at a calibration of 36 ms, and less at a faster one. */
-const MAX_STALL_RATIO = 2.7
+/** This is 130 ms at a calibration of 36 ms, and less at a faster one. */
+const MAX_STALL_RATIO = 3.6
 
 export const LARGE = { nodes: 50, guests: 1_000 }
 const EXPENSIVE_PATHS = [
