@@ -9,7 +9,8 @@ import { findFailingTest } from './failing-test.ts'
 import { SITE_MUTANTS, type SiteMutant, SURVIVORS } from './mutants.ts'
 import { START_CONDITIONS } from './start-conditions.ts'
 
-// `npm run test:guards` prints which random night or test notices each mutant. CONTRIBUTING.md describes the options.
+// `npm run test:guards` prints which random night or test notices each mutant.
+// docs/internals/testing.md describes the options.
 const { values: options, positionals: names } = parseArgs({
   options: { search: { type: 'string' }, trials: { type: 'string', default: '3' } },
   allowPositionals: true,
