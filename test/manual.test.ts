@@ -9,6 +9,7 @@ import { MINUTE_MS } from './sim/together/site.ts'
 import { BATTERY_MINUTES } from './sim/together/sites/build.ts'
 import { HOMELABS } from './sim/together/sites/homelabs.ts'
 import { nodesOf, traitsOf } from './sim/together/sites/traits.ts'
+import { listAnchors } from './tidy/anchors.ts'
 import { root, text } from './tidy/files.ts'
 
 const table = parseTable(text('test/sim/together/ordinary/table.md'))
@@ -180,7 +181,7 @@ test('the index leads with at most ten pages, among them "How do I"', () => {
 describe('links to sections', () => {
   test('every link to a section of the manual finds it', () => {
     const pages = globSync(['*.md', 'docs/**/*.md'], { cwd: root })
-    const anchors = new Map(pages.map((page) => [page, listAnchors(page)]))
+    const anchors = new Map(pages.map((page) => [page, listAnchors(text(page))]))
     const broken = pages.flatMap((page) =>
       [...text(page).matchAll(/\]\(([\w./-]+\.md)?#([^)]+)\)/g)]
         .filter(([, file, anchor = '']) => !anchors.get(file ? join(dirname(page), file) : page)?.includes(anchor))
@@ -197,18 +198,6 @@ describe('links to sections', () => {
     ['install.md', 'container'],
     ['install.md', 'docker-in-a-vm'],
   ])('%s keeps the section %s, to which released versions refer', (page, anchor) => {
-    expect(listAnchors(`docs/${page}`)).toContain(anchor)
+    expect(listAnchors(text(`docs/${page}`))).toContain(anchor)
   })
 })
-
-/** Returns the explicit anchors of a page, and those that GitHub makes from its headings. */
-function listAnchors(page: string): string[] {
-  return [...text(page).matchAll(/^#+ (.+)|<a id="(.+?)">/gm)].map(
-    ([, heading = '', id]) =>
-      id ??
-      heading
-        .toLowerCase()
-        .replaceAll(/[^\w -]/g, '')
-        .replaceAll(' ', '-'),
-  )
-}

@@ -1,11 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { buildProgram } from '../../src/cli/program.ts'
 import { NULL_CLI } from '../../src/cli/reference.ts'
 import { renderBashCompletion, renderFishCompletion, renderZshCompletion } from './completion.ts'
 import { ensureNode } from './ensure-node.ts'
 import { renderManPage } from './man-page.ts'
+import { rewriteLinks } from './manual-links.ts'
 import { stripElf } from './strip-elf.ts'
 
 /** A file or symbolic link in the package, with its path from the root. The mode defaults to 0644. */
@@ -26,6 +27,7 @@ export type PackageBuildInfo = {
 const INSTALL_DIR = 'usr/lib/proxmox-watchdog'
 const ANSIBLE_DIR = 'usr/share/proxmox-watchdog/ansible'
 const DOC_DIR = 'usr/share/doc/proxmox-watchdog'
+const TOP_LEVEL_PAGES = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md']
 
 /** Returns all files that the package installs. */
 export function listDebFiles(buildInfo: PackageBuildInfo): PackageFile[] {
@@ -33,12 +35,6 @@ export function listDebFiles(buildInfo: PackageBuildInfo): PackageFile[] {
   const read = (path: string) => readFileSync(join(root, path))
   const nodeDir = ensureNode(root, buildInfo.cpu)
   const program = buildProgram(NULL_CLI)
-  const readDirectory = (from: string, to: string, namePattern = /./) =>
-    readdirSync(from, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile() && namePattern.test(entry.name))
-      .map((entry) => relative(from, join(entry.parentPath, entry.name)))
-      .sort()
-      .map((path) => ({ path: `${to}/${path}`, content: readFileSync(join(from, path)) }))
   const notices = [
     readFileSync(join(buildInfo.buildDirectory, 'LICENSES.txt')),
     `Node.js\n\n${readFileSync(join(nodeDir, 'LICENSE'))}`,
@@ -48,16 +44,15 @@ export function listDebFiles(buildInfo: PackageBuildInfo): PackageFile[] {
     { path: `${INSTALL_DIR}/bin/node`, content: read('bin/node'), mode: 0o755 },
     { path: `${INSTALL_DIR}/bin/node-here`, content: stripElf(readFileSync(join(nodeDir, 'bin/node'))), mode: 0o755 },
     { path: `${INSTALL_DIR}/package.json`, content: '{ "name": "proxmox-watchdog", "type": "module" }\n' },
-    ...readDirectory(buildInfo.buildDirectory, `${INSTALL_DIR}/dist`, /^(?!LICENSES)/),
+    ...listDirectory(buildInfo.buildDirectory, /^(?!LICENSES)/).map((path) => ({
+      path: `${INSTALL_DIR}/dist/${path}`,
+      content: readFileSync(join(buildInfo.buildDirectory, path)),
+    })),
     { path: 'usr/bin/proxmox-watchdog', link: '../lib/proxmox-watchdog/bin/proxmox-watchdog' },
     {
       path: 'usr/lib/systemd/system/proxmox-watchdog.service',
       content: toPackagedSystemdUnit(read('deploy/systemd/proxmox-watchdog.service')),
     },
-    ...readDirectory(join(root, 'deploy/ansible'), ANSIBLE_DIR, /(?<!\.pyc)$/).map((file) => ({
-      ...file,
-      mode: file.content.toString().startsWith('#!') ? 0o755 : 0o644,
-    })),
     { path: 'usr/bin/patch-guests', link: '../share/proxmox-watchdog/ansible/patch-guests' },
     ...['proxmox-watchdog-patching.service', 'proxmox-watchdog-patching.timer'].map((name) => ({
       path: `usr/lib/systemd/system/${name}`,
@@ -95,12 +90,42 @@ ${'='.repeat(80)}
       ),
     },
     { path: `${DOC_DIR}/changelog.gz`, content: gzipWithMaxCompression(renderDebianChangelog(buildInfo)) },
-    { path: `${DOC_DIR}/NEWS.md.gz`, content: gzipWithMaxCompression(read('CHANGELOG.md')) },
-    { path: `${DOC_DIR}/README.md`, content: read('README.md') },
-    ...readDirectory(join(root, 'docs'), `${DOC_DIR}/docs`, /\.md$/),
-    ...readDirectory(join(root, 'examples'), `${DOC_DIR}/examples`),
-    ...readDirectory(join(root, 'deploy/prometheus'), `${DOC_DIR}/examples/prometheus`, /^[^.]+\.yml$/),
+    ...listManualAndPlaybooks(root),
   ].map((file) => ('link' in file ? file : { mode: 0o644, ...file }))
+}
+
+/** Returns the manual and the files that it links to. The links of its pages are adapted to the package. */
+function listManualAndPlaybooks(root: string): PackageFile[] {
+  const mapDirectory = (from: string, to: string, namePattern?: RegExp) =>
+    listDirectory(join(root, from), namePattern).map((path) => [`${from}/${path}`, `${to}/${path}`] as const)
+  const files = new Map<string, string>([
+    ...TOP_LEVEL_PAGES.map((name) => [name, `${DOC_DIR}/${name}`] as const),
+    ['CHANGELOG.md', `${DOC_DIR}/NEWS.md.gz`],
+    ...mapDirectory('docs', `${DOC_DIR}/docs`, /\.(?:md|png|yaml)$/),
+    ...mapDirectory('examples', `${DOC_DIR}/examples`),
+    ...mapDirectory('deploy/prometheus', `${DOC_DIR}/examples/prometheus`, /^[^.]+\.yml$/),
+    ...mapDirectory('deploy/ansible', ANSIBLE_DIR, /(?<!\.pyc)$/),
+  ])
+  const directories = [...files].map(([source, path]) => [dirname(source), dirname(path)] as const)
+  const linkTargets = new Map([...files, ...directories])
+  return [...files].map(([source, path]) => {
+    const original = readFileSync(join(root, source))
+    const content = source.endsWith('.md') ? rewriteLinks(original.toString(), source, linkTargets) : original
+    const isPlaybookScript = path.startsWith(ANSIBLE_DIR) && original.toString().startsWith('#!')
+    return {
+      path,
+      content: path.endsWith('.gz') ? gzipWithMaxCompression(content) : content,
+      mode: isPlaybookScript ? 0o755 : 0o644,
+    }
+  })
+}
+
+/** Returns the files below a directory whose names match, sorted and relative to that directory. */
+function listDirectory(directory: string, namePattern = /./): string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && namePattern.test(entry.name))
+    .map((entry) => relative(directory, join(entry.parentPath, entry.name)))
+    .sort()
 }
 
 const gzipWithMaxCompression = (text: string | Buffer) => gzipSync(text, { level: 9 })
