@@ -4,25 +4,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { renderGeneratedFiles } from '../src/app/configuration/render.ts'
-import { generatedDocuments } from '../src/cli/documents.ts'
-import { generateClusterRules } from './cluster-rules.ts'
-import { generateDeviceTable } from './device-table.ts'
-import { generateDashboardFiles } from './grafana/files.ts'
-import { generateHoldsDoc } from './holds-page.ts'
-import { generatePrometheusRule } from './prometheus-rule.ts'
+import { generateAllFiles } from './generated-files.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 
-for (const [path, content] of Object.entries({
-  ...renderGeneratedFiles(),
-  ...generatedDocuments(),
-  ...generateDashboardFiles(),
-  ...generateHoldsDoc(),
-  ...generateDeviceTable(),
-  ...generateClusterRules(),
-  ...generatePrometheusRule(),
-})) {
+for (const [path, content] of Object.entries(generateAllFiles())) {
   mkdirSync(dirname(`${root}${path}`), { recursive: true })
   writeFileSync(`${root}${path}`, content)
   console.log(`${path} written`)

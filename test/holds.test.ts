@@ -1,6 +1,4 @@
-import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { generateHoldsDoc } from '../scripts/holds-page.ts'
 import type { HoldTarget } from '../src/core/actions/hold-rules.ts'
 import { type ActionPurpose, HOLD_REASONS, HOLD_RULES_BY_PURPOSE, listActiveHolds } from '../src/core/actions/holds.ts'
 import { decide } from '../src/core/decide.ts'
@@ -212,10 +210,4 @@ test('an update stops for dry-run, and waits for a pause', () => {
     ['paused', undefined],
     ['dry-run', true],
   ])
-})
-
-test('the table in the documentation is up to date', () => {
-  for (const [path, text] of Object.entries(generateHoldsDoc())) {
-    expect(readFileSync(new URL(`../${path}`, import.meta.url), 'utf8'), 'Run npm run generate.').toBe(text)
-  }
 })

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { CLUSTER_RULES_PATH, generateClusterRules } from '../../scripts/cluster-rules.ts'
 import { CHECK_ALERTS } from '../../src/core/checks/catalog.ts'
 import { SILENCING_TAGS_PATTERN } from '../../src/core/cluster/guest-state.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
@@ -32,10 +31,6 @@ describe('alert rules about clusters', () => {
       }
       for (const name of expr.match(/\bpve_\w+/g) ?? []) expect(exported).toContain(`# TYPE ${name} `)
     }
-  })
-
-  it('the file of cluster rules is what `npm run generate` writes', () => {
-    expect(readFileSync(RULES, 'utf8')).toBe(generateClusterRules()[CLUSTER_RULES_PATH])
   })
 
   it('the cluster rules are silenced by the same tags as the watchdog’s own alerts', () => {

@@ -1,7 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { generateDashboardFiles } from '../../scripts/grafana/files.ts'
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
 const FOLDER = 'deploy/grafana/dashboards'
@@ -13,10 +12,6 @@ const KINDS = ['row', 'stat', 'timeseries', 'state-timeline', 'bargauge', 'table
 /** Grafana's built-in variables. */
 const BUILT_IN = /^(?:__\w+|\d)$/
 const COLUMNS = 24
-
-test('the dashboards are as `npm run generate` writes them', () => {
-  expect(Object.fromEntries(committed.map((path) => [path, read(path)]))).toEqual(generateDashboardFiles())
-})
 
 test('each dashboard has a unique and stable address', () => {
   expect(dashboards.map(([, { uid }]) => uid).sort()).toEqual([

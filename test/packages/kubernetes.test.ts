@@ -6,7 +6,6 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, test } from 'vitest'
 import { parse, parseAllDocuments, stringify } from 'yaml'
 import { isExecutable } from '../../scripts/peers/unpack.ts'
-import { generatePrometheusRule } from '../../scripts/prometheus-rule.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { peer } from '../peers/find-peer.ts'
 import { complaints } from './kubernetes-schemas.ts'
@@ -89,12 +88,6 @@ function environmentOf(objects, { envFrom = [] }) {
 
 const containerOf = (objects) => objects.find(({ spec }) => spec?.template).spec.template.spec.containers[0]
 const said = (loaded) => (loaded.ok ? [] : loaded.problems.map(({ path, message }) => `${path} ${message}`))
-
-test('the alert rules for the Prometheus operator are as `npm run generate` writes them', () => {
-  for (const [path, text] of Object.entries(generatePrometheusRule())) {
-    expect(readFileSync(join(root, path), 'utf8')).toBe(text)
-  }
-})
 
 test('the schemas reject a value and a field that the API server would reject', async () => {
   const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'a' } }

@@ -5,16 +5,9 @@ import { renderInitialConfiguration } from '../../config/initial.ts'
 import { formatProblems } from '../../config/problem.ts'
 import { findConfigurationRisks } from '../../config/risks/risks.ts'
 import { loadConfiguration } from './load.ts'
-import { renderGeneratedFiles } from './render.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const examples = readdirSync(join(root, 'examples'))
-
-describe('generated files', () => {
-  it.each(Object.entries(renderGeneratedFiles()))('%s is what `npm run generate` writes', (path, content) => {
-    expect(readFileSync(join(root, path), 'utf8')).toBe(content)
-  })
-})
 
 /** The warnings that are expected because they are inherent in what an example shows. */
 const MEANT: Readonly<Record<string, readonly string[]>> = {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { generateDeviceTable, loadRecordings, renderDeviceTable } from '../../../scripts/device-table.ts'
+import { loadRecordings, renderDeviceTable } from '../../../scripts/device-table.ts'
 import { REGISTRIES } from '../../../src/app/registry.ts'
 import type { DeviceRecording } from '../../../src/app/support/device/recording.ts'
 import { replay } from './replay.ts'
@@ -26,11 +26,6 @@ test('an IPMI recording of an earlier release still replays', async () => {
 test('every driver and the UPS client have a recording', () => {
   const drivers = new Set(recordings.map(({ recording }) => recording.driver))
   expect(drivers).toEqual(new Set([...Object.keys(REGISTRIES.drivers), 'ups']))
-})
-
-test('the table of devices is current; run `npm run generate` after adding a recording', () => {
-  for (const [path, text] of Object.entries(generateDeviceTable()))
-    expect(readFileSync(join(import.meta.dirname, '../../..', path), 'utf8')).toBe(text)
 })
 
 const example = recordings.find(({ file }) => file === 'emulated/tasmota.json')!.recording
