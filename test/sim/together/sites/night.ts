@@ -10,6 +10,7 @@ import type { Finding } from './findings.ts'
 import { isStartedBy } from './guest-rules.ts'
 import { followProviderBoots } from './homelabs.ts'
 import { WorldJudge } from './judge.ts'
+import { type Outage, OutageLog } from './outages.ts'
 import { findOutcome, type Outcome } from './outcome.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
@@ -32,8 +33,13 @@ export type Night = {
   readonly warnings: readonly string[]
   /** The nodes and guests that are down when the owner gets up. */
   readonly stillDown: readonly string[]
+  /** What has been down until the owner gets up. */
+  readonly outages: readonly Outage[]
+  readonly ownerUpAtMs: number
   /** The posts on the channel that cannot edit, until the owner gets up. */
   readonly posts: readonly Arrival[]
+  /** The posts and edits on all channels, those of the morning included. */
+  readonly arrivals: readonly Arrival[]
   /** The host of each cut by a watchdog. */
   readonly cuts: readonly string[]
   /** The hosts that a watchdog has tried to wake, and the guest of each start that it has requested. */
@@ -68,6 +74,7 @@ export async function playStory(
   const chronicle = new Chronicle(site)
   const judge = new WorldJudge(site, spec, chronicle, audience)
   const owner = new Owner(site, chronicle)
+  const outageLog = new OutageLog(site)
   try {
     for (const guest of site.cluster.guests) if (!guest.running) chronicle.noteStop(guest, true)
     site.observer = judge
@@ -78,7 +85,10 @@ export async function playStory(
     if (spec.runtime === 'missing') hideRuntime(site)
     if (spec.bootGate === 'installed') installBootGates(site, listStoragesOnMains(spec))
     mutate?.(site)
-    startTicking(site, spec, () => judge.inspect())
+    startTicking(site, spec, () => {
+      judge.inspect()
+      outageLog.inspect()
+    })
     if (spec.timer !== undefined) void owner.fitTimers(spec.timer === 'fragile')
     await site.pass(DUSK_MS)
     const warnings = [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
@@ -94,6 +104,8 @@ export async function playStory(
     )
     const outcome = findOutcome({ site, spec, chronicle }, judge.isStorageUp)
     const posts = audience.on('slack', 'post')
+    const outages = outageLog.list()
+    const ownerUpAtMs = site.time.nowMs
 
     // The owner gets up and starts what is down. Whatever waited for that must then be restored too.
     chronicle.episodeTimesMs.push(site.time.nowMs)
@@ -109,7 +121,10 @@ export async function playStory(
       diary: site.diary,
       warnings,
       stillDown,
+      outages,
+      ownerUpAtMs,
       posts,
+      arrivals: audience.arrivals,
       cuts: site.world.cuts.filter(({ by }) => by === 'command').map(({ host }) => host),
       starts: listStarts(site),
       outcome,

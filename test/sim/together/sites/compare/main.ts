@@ -6,18 +6,23 @@ import { missingRelease, unpackRelease } from '../../../../released/unpack.ts'
 import { Player, ROOT } from '../player.ts'
 import { parseSeeds } from '../seeds.ts'
 import { drawStory, FIRST_COMMON_SEED, type Story } from '../story.ts'
-import { type Difference, findDifference } from './differences.ts'
+import { type Difference, findDifference, findExactDifference } from './differences.ts'
 import { readStory } from './given-story.ts'
+import { varyAlertSettings } from './variants.ts'
 
-// `npm run compare` plays the same nights with this source and with that of a commit. CONTRIBUTING.md explains the list.
-const USAGE = 'Usage: npm run compare -- COMMIT [--seeds 7,100-120 | --story JSON | --story FILE] [--diaries]'
+// `npm run compare` plays the same nights with this source and with that of a commit. docs/internals/testing.md explains
+// the list.
+const USAGE = 'Usage: npm run compare -- COMMIT [--seeds 7,100-120 | --story JSON | --story FILE] [--exact] [--diaries]'
 const DEFAULT_SEEDS = `${FIRST_COMMON_SEED}-${FIRST_COMMON_SEED + 59}`
 const OPTIONS = {
   seeds: { type: 'string' },
   story: { type: 'string' },
+  exact: { type: 'boolean', default: false },
   diaries: { type: 'boolean', default: false },
   help: { type: 'boolean' },
 } as const
+
+type Flags = { readonly exact: boolean; readonly diaries: boolean }
 
 function selectStories({ seeds, story }: { seeds?: string; story?: string }): Map<string, Story> {
   if (seeds !== undefined && story !== undefined) throw new Error('Give either --seeds or --story.')
@@ -36,7 +41,7 @@ function unpackProgram(commit: string): string {
   return root
 }
 
-async function compare(commit: string, stories: ReadonlyMap<string, Story>, printsDiaries: boolean) {
+async function compare(commit: string, stories: ReadonlyMap<string, Story>, { exact, diaries }: Flags) {
   using oldPlayer = new Player([], unpackProgram(commit))
   using newPlayer = new Player()
   const differences: (Difference & { name: string })[] = []
@@ -46,10 +51,10 @@ async function compare(commit: string, stories: ReadonlyMap<string, Story>, prin
         throw new Error(`${name} could not be played with ${source}. The simulation's error is above.`)
       })
     const [before, now] = await Promise.all([play(oldPlayer, commit), play(newPlayer, 'this source')])
-    const difference = findDifference(before, now)
+    const difference = exact ? findExactDifference(before, now) : findDifference(before, now)
     console.error(`${name}: ${difference?.verdict ?? 'the same'}`)
     if (difference !== undefined) differences.push({ name, ...difference })
-    if (printsDiaries && (difference !== undefined || stories.size === 1)) {
+    if (diaries && (difference !== undefined || stories.size === 1)) {
       console.log([`\n=== ${name} with ${commit}`, ...before.diary].join('\n'))
       console.log([`\n=== ${name} with this source`, ...now.diary].join('\n'))
     }
@@ -62,13 +67,14 @@ async function main(): Promise<void> {
   if (options.help) return console.log(USAGE)
   const [commit] = positionals
   if (commit === undefined || positionals.length > 1) throw new Error('Name one commit.')
-  const stories = selectStories(options)
-  const differences = await compare(commit, stories, options.diaries)
+  const stories = options.exact ? varyAlertSettings(selectStories(options)) : selectStories(options)
+  const differences = await compare(commit, stories, options)
   for (const { name, verdict, lines } of differences) console.log([`\n${name} is ${verdict}:`, ...lines].join('\n  '))
   const count = (verdict: string) => differences.filter((each) => each.verdict === verdict).length
   const counts = ['worse', 'different', 'better'].map((verdict) => `${count(verdict)} ${verdict}`)
   console.log(`\nAgainst ${commit}: ${counts.join(', ')}, ${stories.size - differences.length} the same`)
-  process.exitCode = count('worse') > 0 ? 1 : 0
+  const failureCount = options.exact ? differences.length : count('worse')
+  process.exitCode = failureCount > 0 ? 1 : 0
 }
 
 // Without a handler, a signal would leave the temporary tree behind.
