@@ -59,7 +59,7 @@ describe('the watchdog of the service manager', () => {
       },
       env,
     )
-    await vi.waitFor(() => expect(asked).toBeGreaterThan(5))
+    await vi.waitFor(() => expect(asked).toBeGreaterThan(5), { timeout: 20_000 })
     stop()
     expect(heard()).toEqual([])
   })

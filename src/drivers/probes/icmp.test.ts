@@ -10,6 +10,8 @@ import type { Resolver } from './resolve.ts'
 
 let dir: string
 const never = new AbortController().signal
+/** The settings for a round with a short deadline. */
+const SHORT = { timeout: '500ms' }
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'icmp-'))
@@ -36,10 +38,10 @@ function onlyTools(): Record<string, string> {
 
 async function round(
   addresses: readonly string[],
-  { env = realPath(), deadlineMs = 10_000, signal = never, resolve, settings = {} }: RoundOptions = {},
+  { env = realPath(), deadlineMs = 60_000, signal = never, resolve, settings = {} }: RoundOptions = {},
 ): Promise<Map<string, ProbeResult>> {
   const probe = await icmp.create({ env, ...(resolve ? { resolve } : {}) })
-  const parsed = icmp.schema.parse({ timeout: '500ms', ...settings })
+  const parsed = icmp.schema.parse({ timeout: '10s', ...settings })
   const targets = addresses.map((address) => ({ id: `${address}/icmp`, address, settings: parsed }))
   const answers = await probe.round(targets, deadlineMs, signal)
   await probe.close()
@@ -94,7 +96,7 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
 
   test('the real fping probes two thousand addresses in one round', async () => {
     const addresses = Array.from({ length: 2000 }, (_, i) => `127.9.${i >> 8}.${i & 255}`)
-    const answers = await round(addresses, { deadlineMs: 30_000 })
+    const answers = await round(addresses, { deadlineMs: 120_000 })
     expect([...answers.values()].filter(({ outcome }) => outcome !== 'life')).toEqual([])
   })
 
@@ -115,9 +117,9 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
 
   test('two targets with the same address both get a result', async () => {
     const probe = await icmp.create({ env: realPath() })
-    const settings = icmp.schema.parse({ timeout: '500ms' })
+    const settings = icmp.schema.parse({ timeout: '10s' })
     const targets = ['a/icmp', 'b/icmp'].map((id) => ({ id, address: '127.0.0.1', settings }))
-    const answers = await probe.round(targets, 10_000, never)
+    const answers = await probe.round(targets, 60_000, never)
     expect(answers.map(({ id, outcome }) => `${id} ${outcome}`)).toEqual(['a/icmp life', 'b/icmp life'])
   })
 })
@@ -158,12 +160,18 @@ describe('an fping that fails', () => {
 
   test('the probe is broken if the second fping run hangs', async () => {
     fping({ inspect: 'sleep 600' })
-    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was killed/)
+    broken(
+      await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 4000, settings: SHORT }),
+      /fping hung and was killed/,
+    )
   })
 
   test('a hanging fping is killed before the deadline and leaves no process behind', async () => {
     program('fping', `echo $$ > ${dir}/pid; sleep 600`)
-    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was killed/)
+    broken(
+      await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 4000, settings: SHORT }),
+      /fping hung and was killed/,
+    )
     const pid = Number(execFileSync('cat', [join(dir, 'pid')], { encoding: 'utf8' }))
     expect(() => process.kill(pid, 0)).toThrow()
   })
@@ -235,7 +243,7 @@ describe('an fping that fails', () => {
     expect(answers.get('127.0.0.2')).toMatchObject({
       outcome: 'silence',
       proves: 'none',
-      detail: 'no reply within 500ms',
+      detail: 'no reply within 10s',
     })
   })
 
@@ -266,7 +274,7 @@ describe('an fping that fails', () => {
   test('targets that do not fit in the deadline are reported as broken, with advice', async () => {
     fping({ sweep: "sed 's/$/ : 1.5/' >&2" })
     const addresses = Array.from({ length: 9000 }, (_, i) => `127.9.${i >> 8}.${i & 255}`)
-    const answers = await round(addresses, { env: onlyTools(), deadlineMs: 2000 })
+    const answers = await round(addresses, { env: onlyTools(), deadlineMs: 6000, settings: SHORT })
     const says = [...answers.values()].map((answer) => answer.outcome)
     expect(says.indexOf('probe-broken')).toBeGreaterThan(1000)
     expect(answers.get(addresses.at(-1) as string)?.detail).toMatch(/increase the interval/)
@@ -274,7 +282,7 @@ describe('an fping that fails', () => {
 
   test('the probe is broken if the deadline is too short for a meaningful wait', async () => {
     program('fping', `touch ${dir}/ran; exit 1`)
-    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 600 }), /too short to wait/)
+    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 600, settings: SHORT }), /too short to wait/)
   })
 
   test('an aborted ICMP round is reported as broken', async () => {
@@ -350,8 +358,8 @@ esac`
   test('ping replaces an fping that receives no replies', async () => {
     fping({ inspect: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1" })
     const probe = await icmp.create({ env: onlyTools() })
-    const targets = [{ id: 'a', address: '127.0.0.2', settings: icmp.schema.parse({ timeout: '500ms' }) }]
-    const next = async () => (await probe.round(targets, 10_000, never))[0]
+    const targets = [{ id: 'a', address: '127.0.0.2', settings: icmp.schema.parse({ timeout: '10s' }) }]
+    const next = async () => (await probe.round(targets, 60_000, never))[0]
     expect(await next()).toMatchObject({ outcome: 'probe-broken', detail: expect.stringMatching(/loopback/) })
     program('ping', `echo '${ANSWERED}'`)
     expect(await next()).toMatchObject({ outcome: 'life', proves: 'kernel' })
@@ -363,7 +371,7 @@ esac`
   test('ping returns results for 64 hanging targets within the deadline', async () => {
     program('ping', 'sleep 600')
     const addresses = Array.from({ length: 64 }, (_, i) => `127.9.0.${i}`)
-    const answers = await round(addresses, { env: onlyTools(), deadlineMs: 6000 })
+    const answers = await round(addresses, { env: onlyTools(), deadlineMs: 6000, settings: SHORT })
     expect([...answers.values()].every(({ outcome }) => outcome === 'probe-broken')).toBe(true)
   })
 })

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type KeyPair, selfSigned } from '../../../test/sockets/certificate.ts'
 import { blackhole, closedPort, type Listener, listener, tlsListener } from '../../../test/sockets/listeners.ts'
+import { holdTimeouts } from '../../../test/support/held-timeouts.ts'
 import type { ProbeDriver, ProbeResult } from '../../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
 import { http } from './http.ts'
@@ -17,6 +18,8 @@ import { buildHttpRequest } from './socket/response-checks.ts'
 import { tcp } from './tcp.ts'
 
 const never = new AbortController().signal
+/** The timeout for a probe that must give up. No other probe reaches its timeout, however busy the machine is. */
+const SHORT = '400ms'
 const opened: Listener[] = []
 let dir: string
 let pair: KeyPair
@@ -47,14 +50,24 @@ async function ask<S>(kind: ProbeDriver<S, ProbeDeps>, settings: object, options
   const target = {
     id: 'pve1/x',
     address: options.address ?? '127.0.0.1',
-    settings: kind.schema.parse({ timeout: '400ms', ...settings }),
+    settings: kind.schema.parse({ timeout: '60s', ...settings }),
   }
-  const answers = await probe.round([target], options.deadlineMs ?? 10_000, options.signal ?? never)
+  const answers = await probe.round([target], options.deadlineMs ?? 120_000, options.signal ?? never)
   await probe.close()
   expect(answers).toHaveLength(1)
   expect(answers[0]?.id).toBe('pve1/x')
   expect(answers[0]?.durationMs).toBeGreaterThanOrEqual(0)
   return answers[0] as ProbeResult
+}
+
+/** Starts a listener that sends `text` and then hangs. The short timeout does not expire before it has sent that. */
+function hangingAfter(text: string): Promise<Listener> {
+  let hasSent = false
+  holdTimeouts(400, () => hasSent)
+  return listener((socket) => {
+    socket.write(text)
+    hasSent = true
+  })
 }
 
 const answering = (text: string) => (socket: Socket) => {
@@ -123,8 +136,8 @@ describe('http', () => {
   })
 
   test('a partial status line followed by a timeout only proves the kernel', async () => {
-    const port = await kept(listener((socket) => socket.write('HTTP/1.1 20')))
-    expect(await ask(http, { port })).toMatchObject(kernel(/only 'HTTP\/1.1 20' in 400ms/))
+    const port = await kept(hangingAfter('HTTP/1.1 20'))
+    expect(await ask(http, { port, timeout: SHORT })).toMatchObject(kernel(/only 'HTTP\/1.1 20' in 400ms/))
   })
 
   test('a partial status line followed by a close only proves the kernel', async () => {
@@ -144,7 +157,7 @@ describe('http', () => {
 
   test('an accepted HTTP connection without a response only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
-    expect(await ask(http, { port })).toMatchObject(kernel(/sent nothing in 400ms/))
+    expect(await ask(http, { port, timeout: SHORT })).toMatchObject(kernel(/sent nothing in 400ms/))
   })
 
   test('an HTTP connection that is accepted and closed only proves the kernel', async () => {
@@ -219,7 +232,7 @@ describe('https', () => {
 
   test('an unanswered TLS handshake only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
-    expect(await ask(https, { port })).toMatchObject(kernel(/sent nothing in 400ms/))
+    expect(await ask(https, { port, timeout: SHORT })).toMatchObject(kernel(/sent nothing in 400ms/))
   })
 
   test('a reset during the TLS handshake only proves the kernel', async () => {
@@ -229,7 +242,7 @@ describe('https', () => {
 
   test('a TLS connection without a response only proves the kernel', async () => {
     const port = await kept(tlsListener(() => {}, pair))
-    expect(await ask(https, { port })).toMatchObject(kernel(/sent nothing in 400ms/))
+    expect(await ask(https, { port, timeout: SHORT })).toMatchObject(kernel(/sent nothing in 400ms/))
   })
 })
 
@@ -255,12 +268,12 @@ describe('tcp', () => {
 
   test('a missing banner only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
-    expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(kernel(/sent nothing/))
+    expect(await ask(tcp, { port, banner: 'SSH-2.0-', timeout: SHORT })).toMatchObject(kernel(/sent nothing/))
   })
 
   test('a partial banner only proves the kernel', async () => {
-    const port = await kept(listener((socket) => socket.write('SSH')))
-    expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(kernel(/only 'SSH'/))
+    const port = await kept(hangingAfter('SSH'))
+    expect(await ask(tcp, { port, banner: 'SSH-2.0-', timeout: SHORT })).toMatchObject(kernel(/only 'SSH'/))
   })
 
   test('a banner pattern matches after other lines', async () => {
@@ -295,13 +308,13 @@ describe.each([
 
   test('a connection attempt without a reply counts as not responding', async () => {
     const port = await kept(blackhole())
-    expect(await ask(any, { port })).toMatchObject(silence(/^no reply within 400ms$/))
+    expect(await ask(any, { port, timeout: SHORT })).toMatchObject(silence(/^no reply within 400ms$/))
   })
 
   test('a missing reply counts as broken if the self-test also fails', async () => {
     const port = await kept(blackhole())
     const dead: Canary = { probe: async () => 'no answer in 5s', close: async () => {} }
-    const answer = await ask(any, { port }, { deps: { openCanary: () => dead } })
+    const answer = await ask(any, { port, timeout: SHORT }, { deps: { openCanary: () => dead } })
     expect(answer).toMatchObject(broken(/connection test failed, so the result is unknown: no answer in 5s/))
   })
 
@@ -348,9 +361,10 @@ describe('a round with many targets', () => {
     const targets = Array.from({ length: 400 }, (_, i) => ({
       id: `h${i}/tcp`,
       address: '127.0.0.1',
-      settings: tcp.schema.parse({ port: i % 4 === 3 ? living : dead, banner: 'SSH', timeout: '500ms' }),
+      settings: tcp.schema.parse({ port: i % 4 === 3 ? living : dead, banner: 'SSH', timeout: '1s' }),
     }))
-    const answers = await probe.round(targets, 2000, never)
+    // At its initial concurrency, the round would take more than nine seconds.
+    const answers = await probe.round(targets, 7000, never)
     await probe.close()
     expect(new Set(answers.map(({ id }) => id)).size).toBe(400)
     expect(answers).toHaveLength(400)

@@ -4,6 +4,7 @@ import { createServer as createTlsServer } from 'node:https'
 import { type AddressInfo, connect, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
+import { holdTimeouts } from '../../../test/support/held-timeouts.ts'
 import { httpCall, parseRetryAfterMs } from './call.ts'
 
 const open: (Server | TcpServer)[] = []
@@ -51,7 +52,11 @@ describe('httpCall', () => {
       code: 'unreachable',
       mayHaveArrived: true,
     })
-    const hanging = await serve(() => {})
+    let hasArrived = false
+    const hanging = await serve(() => {
+      hasArrived = true
+    })
+    holdTimeouts(50, () => hasArrived)
     expect(await httpCall({ url: `http://127.0.0.1:${hanging}/`, body: '{}', timeoutMs: 50 })).toMatchObject({
       code: 'timeout',
       mayHaveArrived: true,

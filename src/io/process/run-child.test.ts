@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { holdTimeouts } from '../../../test/support/held-timeouts.ts'
 import { runChild } from './run-child.ts'
 
 let dir: string
@@ -141,7 +142,8 @@ describe('a program that cannot be started', () => {
 
 describe('a program that hangs', () => {
   test('a hanging program is killed at its timeout, and its output is kept', async () => {
-    const outcome = await sh('echo early; sleep 600', { timeoutMs: 300 })
+    holdTimeouts(300, () => existsSync(join(dir, 'ready')))
+    const outcome = await sh(`echo early; : > ${dir}/ready; sleep 600`, { timeoutMs: 300 })
     expect(outcome).toMatchObject({
       termination: { kind: 'signalled', signal: 'SIGTERM' },
       stdout: 'early\n',
@@ -160,12 +162,15 @@ describe('a program that hangs', () => {
   })
 
   test('a program that ignores SIGTERM gets SIGKILL', async () => {
-    const outcome = await sh("trap '' TERM; while :; do sleep 0.05; done", { timeoutMs: 200, killGraceMs: 100 })
+    holdTimeouts(200, () => existsSync(join(dir, 'ready')))
+    const script = `trap '' TERM; : > ${dir}/ready; while :; do sleep 0.05; done`
+    const outcome = await sh(script, { timeoutMs: 200, killGraceMs: 100 })
     expect(outcome).toMatchObject({ termination: { kind: 'signalled', signal: 'SIGKILL' }, timedOut: true })
   })
 
   test('the children of a hanging program are killed too, even if they ignore SIGTERM', async () => {
-    const script = `(trap '' TERM; while :; do sleep 0.05; done) & echo $! > ${dir}/pid; wait`
+    holdTimeouts(300, () => existsSync(join(dir, 'ready')))
+    const script = `(trap '' TERM; while :; do sleep 0.05; done) & echo $! > ${dir}/pid; : > ${dir}/ready; wait`
     const outcome = await sh(script, { timeoutMs: 300 })
     expect(outcome.timedOut).toBe(true)
     await gone(await contentOf(join(dir, 'pid')))

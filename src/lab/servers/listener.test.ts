@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
-import { setTimeout } from 'node:timers/promises'
+import { setImmediate, setTimeout } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { reserveSubnet } from '../../../test/support/lab/network.ts'
 import { Listener } from './listener.ts'
@@ -38,7 +38,7 @@ async function start(): Promise<Listener> {
 }
 
 /** Connects and returns `hello`, `accepted` or `refused`, or `silent` if nothing happens within `waitMs`. */
-async function ask(port: number, waitMs = 300): Promise<string> {
+async function ask(port: number, waitMs = 60_000): Promise<string> {
   const socket = connect({ host: ADDRESS, port })
   sockets.push(socket)
   let heard = 'silent'
@@ -55,6 +55,8 @@ async function ask(port: number, waitMs = 300): Promise<string> {
     over.abort()
   })
   await setTimeout(waitMs, undefined, { signal: over.signal }).catch(() => {})
+  // After a stall, the timer fires before a waiting `connect` event is delivered.
+  await setImmediate()
   socket.destroy()
   return heard
 }
@@ -75,7 +77,8 @@ test('a listener can switch between its modes in any order', async () => {
     ['answering', 'hello'],
   ] as const) {
     await listener.set(mode)
-    expect(await ask(port), mode).toBe(heard)
+    const waitMs = mode === 'silent' || mode === 'accepting' ? 300 : undefined
+    expect(await ask(port, waitMs), mode).toBe(heard)
   }
   expect(listener.port).toBe(port)
 })
@@ -111,7 +114,7 @@ test('after overlapping mode changes, a listener ends up in the last requested m
   void listener.set('answering')
   void listener.set('closed')
   await listener.set('silent')
-  expect(await ask(listener.port)).toBe('silent')
+  expect(await ask(listener.port, 300)).toBe('silent')
   expect(children()).toHaveLength(1)
 })
 
@@ -133,7 +136,7 @@ test('a killed lab leaves no child process or open port behind', async () => {
   const child = execFile(process.execPath, ['--input-type=module', '-e', script])
   const [line] = await once(child.stdout!, 'data')
   const port = Number(line)
-  expect(await ask(port)).toBe('silent')
+  expect(await ask(port, 300)).toBe('silent')
   child.kill('SIGKILL')
   await once(child, 'exit')
   let heard = ''

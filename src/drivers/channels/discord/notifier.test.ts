@@ -7,6 +7,7 @@ import {
   numberedMessage,
 } from '../../../../test/support/drivers/channels/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
+import { holdTimeouts } from '../../../../test/support/held-timeouts.ts'
 import { Secret } from '../../../config/secret.ts'
 import type { DiscordOptions } from '../../../lab/servers/channels/discord.ts'
 import { schema } from './driver.ts'
@@ -131,6 +132,7 @@ describe('service failures', () => {
     ['garbage', { code: 'malformed-answer', retryAdvice: 'later', mayHaveArrived: true }],
   ] as const)('the Discord fault %s is classified', async (mode, refusal) => {
     const { server, send, manners } = await bench({}, { timeout: '500ms' })
+    holdTimeouts(500, () => mode === 'hang' && server.requests.length > 0)
     server.mode = mode
     expect(refusalIn(await send())).toMatchObject(refusal)
     expect(manners.messages.length).toBe(mode === 'lost' ? 1 : 0)

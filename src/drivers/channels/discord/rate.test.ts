@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { openWebhook, refusalIn, type WebhookBench } from '../../../../test/sockets/discord-webhook.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
+import { holdTimeouts } from '../../../../test/support/held-timeouts.ts'
 
 let bench: WebhookBench
 afterEach(() => bench.server.stop())
@@ -92,6 +93,7 @@ describe('the Discord rate limit', () => {
     async (mode) => {
       bench = await openWebhook({}, { timeout: '300ms' })
       const { manners, send, server } = bench
+      holdTimeouts(300, () => server.mode === 'hang' && server.requests.length > 2)
       const stop = server.watch(() => {
         if (server.requests.length === 2) server.mode = mode
       })

@@ -8,6 +8,7 @@ import { MailServer, type Manners } from '../../../../test/peers/smtp.ts'
 import { selfSigned } from '../../../../test/sockets/certificate.ts'
 import { closedPort, type Listener, listener } from '../../../../test/sockets/listeners.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
+import { holdTimeouts } from '../../../../test/support/held-timeouts.ts'
 import { InMemorySecret, Secret } from '../../../config/secret.ts'
 import type { Message, SendOutcome } from '../../../ports/notifier.ts'
 import type { EmailSettings } from './driver.ts'
@@ -372,12 +373,18 @@ describe('server failures', () => {
   )
 
   it.each([
-    ['at the greeting', { connect: () => 'hang' as const }, false],
-    ['at the login', { login: () => 'hang' as const }, false],
-    ['at the sender', { sender: () => 'hang' as const }, false],
-    ['once it has the mail, which may have arrived', { data: () => 'hang' as const }, true],
-  ])('a server that hangs %s causes a timeout', async (_, manners: Manners, mayHaveArrived) => {
-    const server = await mailServer('starttls', manners)
+    ['at the greeting', 'connect', false],
+    ['at the login', 'login', false],
+    ['at the sender', 'sender', false],
+    ['once it has the mail, which may have arrived', 'data', true],
+  ])('a server that hangs %s causes a timeout', async (_, step, mayHaveArrived) => {
+    let isHanging = false
+    const hang = () => {
+      isHanging = true
+      return 'hang'
+    }
+    const server = await mailServer('starttls', { [step]: hang })
+    holdTimeouts(500, () => isHanging)
     const outcome = failure(await send(server.port, 'starttls', { ...login, timeout: 500 }))
     expect(outcome).toMatchObject({ code: 'timeout', retryAdvice: 'later', mayHaveArrived })
     await expect.poll(() => server.open).toBe(0)

@@ -8,6 +8,7 @@ import {
 } from '../../../../test/support/drivers/channels/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
 import { TelegramEmulator, type TelegramOptions } from '../../../../test/support/emulators/channels/telegram.ts'
+import { holdTimeouts } from '../../../../test/support/held-timeouts.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import type { SendOutcome, SendRequest } from '../../../ports/notifier.ts'
@@ -146,6 +147,7 @@ describe('a message', () => {
 describe('service failures', () => {
   it.each(FAULTS)('the Telegram fault $mode is classified', async ({ mode, ...refusal }) => {
     const { server, send, manners } = await bench({}, { timeout: '500ms' })
+    holdTimeouts(500, () => mode === 'hang' && server.requests.length > 0)
     server.mode = mode
     expect(refusalIn(await send())).toMatchObject(refusal)
     expect(manners.messages.length).toBe(mode === 'lost' ? 1 : 0)

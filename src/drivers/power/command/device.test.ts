@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { holdTimeouts } from '../../../../test/support/held-timeouts.ts'
 import type { DeviceOutcome } from '../../../ports/power-device.ts'
 import { commandDriver, schema } from './driver.ts'
 
@@ -167,9 +168,11 @@ describe('a failing program', () => {
   })
 
   test('a hanging program is killed together with its children', async () => {
-    write(`[ $1 = off ] && { printf off > $dir/state; sleep 600; }; cat $dir/state`)
+    write(`[ $1 = off ] && { printf off > $dir/state; : > $dir/hanging; sleep 600; }; cat $dir/state`)
     const shed = await device({ timeout: '500ms' })
+    holdTimeouts(500, () => existsSync(join(dir, 'hanging')))
     expect(errorOf(await shed.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
+    rmSync(join(dir, 'hanging'))
     expect(await shed.read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 

@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { holdTimeouts } from '../../../../test/support/held-timeouts.ts'
 import { AddressBook, installAddressBook } from '../../../io/dns/address-book.ts'
 import { systemDns } from '../../../io/dns/system.ts'
 import type { DeviceOutcome } from '../../../ports/power-device.ts'
@@ -300,9 +301,11 @@ describe('an agent that fails', () => {
   })
 
   test('a hanging agent is killed, and its command may have taken effect', async () => {
-    fakeAgent(`case $action in off) printf off > $dir/state; sleep 600;; *) status;; esac`)
+    fakeAgent(`case $action in off) printf off > $dir/state; : > $dir/hanging; sleep 600;; *) status;; esac`)
     const bmc = await device({}, { timeout: '1s' })
+    holdTimeouts(1_000, () => existsSync(join(dir, 'hanging')))
     expect(errorOf(await bmc.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
+    rmSync(join(dir, 'hanging'))
     expect(await bmc.read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 

@@ -8,8 +8,20 @@ import {
   signal,
   useDeviceFixture,
 } from '../../../../test/support/drivers/power/kasa/device-fixture.ts'
+import { holdTimeouts } from '../../../../test/support/held-timeouts.ts'
 
 const bench = useDeviceFixture()
+
+/** Returns a client whose timeout expires once for each request that the device leaves unanswered. */
+function connectWithShortTimeout(settings = {}) {
+  let expiredCount = 0
+  holdTimeouts(500, () => {
+    if (expiredCount === bench.device.unansweredCount) return false
+    expiredCount += 1
+    return true
+  })
+  return connect(bench, { timeout: 500, ...settings })
+}
 
 describe('sessions', () => {
   test('a device that drops its session after every request still works', async () => {
@@ -102,7 +114,7 @@ describe('sessions', () => {
 describe('timeouts', () => {
   test('an unanswered OFF is tried three times, a second apart, and may have taken effect', async () => {
     bench.device.script('request', 'ok', 'no-reply', 'no-reply', 'no-reply')
-    const error = expectFailure(await connect(bench, { timeout: 500 }).turnOff('1', signal()))
+    const error = expectFailure(await connectWithShortTimeout().turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
     expect(error.sentence).toContain('within 1 s')
     expect(bench.sleepDurationsMs).toEqual([1000, 1000])
@@ -111,19 +123,19 @@ describe('timeouts', () => {
 
   test('a timeout while reading has switched nothing', async () => {
     bench.device.alwaysFail('request', 'no-reply')
-    const error = expectFailure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
+    const error = expectFailure(await connectWithShortTimeout().turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: false })
     expect(listRelayMessages(bench)).toEqual([])
   })
 
   test('an unanswered handshake is a timeout', async () => {
     bench.device.alwaysFail('handshake1', 'no-reply')
-    expect(expectFailure(await connect(bench, { timeout: 400 }).identify(signal()))).toMatchObject({ code: 'timeout' })
+    expect(expectFailure(await connectWithShortTimeout().identify(signal()))).toMatchObject({ code: 'timeout' })
   })
 
   test('an OFF succeeds after a single timeout', async () => {
     bench.device.script('request', 'ok', 'no-reply')
-    expect(await connect(bench, { timeout: 400 }).turnOff('1', signal())).toMatchObject({
+    expect(await connectWithShortTimeout().turnOff('1', signal())).toMatchObject({
       ok: true,
       value: { state: 'off' },
     })
@@ -212,7 +224,7 @@ describe('protocol detection', () => {
   test('the client tries legacy on the next attempt if the KLAP port does not respond', async () => {
     bench.device.alwaysFail('handshake1', 'no-reply')
     await bench.device.startLegacyServer()
-    expect(await connect(bench, { timeout: 400 }).identify(signal())).toMatchObject({
+    expect(await connectWithShortTimeout().identify(signal())).toMatchObject({
       value: { transport: 'legacy-xor' },
     })
   })
@@ -236,7 +248,7 @@ describe('protocol detection', () => {
   test('an unanswered legacy OFF may have taken effect', async () => {
     await bench.device.startLegacyServer()
     bench.device.script('legacy', 'ok', 'no-reply', 'no-reply', 'no-reply')
-    const error = expectFailure(await connect(bench, { transport: 'legacy', timeout: 400 }).turnOff('0', signal()))
+    const error = expectFailure(await connectWithShortTimeout({ transport: 'legacy' }).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
   })
 

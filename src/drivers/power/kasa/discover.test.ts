@@ -116,7 +116,7 @@ describe('broadcast discovery', () => {
       broadcastAddress: '127.0.0.1',
       port,
       discoveryV2Port,
-      waitMs: 400,
+      waitMs: 2_000,
     })
     expect(outcome).toEqual({
       ok: true,

@@ -13,12 +13,12 @@ import { xorCipher } from '../../../../test/support/emulators/kasa/test-client.t
 afterEach(cleanUp)
 
 describe('discovery over UDP', () => {
-  async function ask(address: string, port: number, message: Buffer): Promise<Buffer | 'silence'> {
+  async function ask(address: string, port: number, message: Buffer, waitMs: number): Promise<Buffer | 'silence'> {
     const socket = createSocket('udp4')
     try {
       const answered = once(socket, 'message').then(([reply]) => reply as Buffer)
       socket.send(message, port, address)
-      return await Promise.race([answered, setTimeout(250, 'silence' as const)])
+      return await Promise.race([answered, setTimeout(waitMs, 'silence' as const, { ref: false })])
     } finally {
       socket.close()
     }
@@ -29,19 +29,19 @@ describe('discovery over UDP', () => {
     const strip = lab.strip('strip')
     const legacyQuestion = xorCipher(Buffer.from(JSON.stringify(SYSINFO_REQUEST)), true)
     const klapQuestion = Buffer.from('020000010000000000000000463cb5d3', 'hex')
-    const legacy = () => ask(strip.address, strip.ports.legacy, legacyQuestion)
-    const klap = () => ask(strip.address, strip.ports.klapDiscovery, klapQuestion)
-    expect(await legacy()).toBe('silence')
+    const legacy = (waitMs = 60_000) => ask(strip.address, strip.ports.legacy, legacyQuestion, waitMs)
+    const klap = (waitMs = 60_000) => ask(strip.address, strip.ports.klapDiscovery, klapQuestion, waitMs)
+    expect(await legacy(250)).toBe('silence')
     const found = JSON.parse(((await klap()) as Buffer).subarray(16).toString())
     expect(found.result).toMatchObject({
       device_model: 'HS300(US)',
       mgt_encrypt_schm: { encrypt_type: 'KLAP', http_port: strip.ports.klap },
     })
     await strip.setTransport('legacy-xor')
-    expect(await klap()).toBe('silence')
+    expect(await klap(250)).toBe('silence')
     const info = JSON.parse(xorCipher((await legacy()) as Buffer, false).toString())
     expect(info.system.get_sysinfo).toMatchObject({ model: 'HS300(US)', deviceId: DEVICE_ID })
     await lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
-    expect(await legacy()).toBe('silence')
+    expect(await legacy(250)).toBe('silence')
   })
 })

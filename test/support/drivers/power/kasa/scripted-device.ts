@@ -56,6 +56,7 @@ export class ScriptedDevice {
   legacyPort = 0
   handshakeCount = 0
   legacyRequestCount = 0
+  unansweredCount = 0
   readonly #queuedFaults = new Map<Stage, (ScriptedFault | 'ok')[]>()
   readonly #permanentFaults = new Map<Stage, ScriptedFault>()
   readonly #sockets = new Set<Socket>()
@@ -130,7 +131,9 @@ export class ScriptedDevice {
   }
 
   #nextFault(stage: Stage): ScriptedFault | 'ok' {
-    return this.#queuedFaults.get(stage)?.shift() ?? this.#permanentFaults.get(stage) ?? 'ok'
+    const fault = this.#queuedFaults.get(stage)?.shift() ?? this.#permanentFaults.get(stage) ?? 'ok'
+    if (fault === 'no-reply') this.unansweredCount += 1
+    return fault
   }
 
   async #onHttp(request: IncomingMessage, response: ServerResponse): Promise<void> {
