@@ -23,7 +23,7 @@ import {
 let provider: OpenIdProvider
 afterAll(() => provider?.close())
 
-const { site, visit } = useSite({
+const { site, visit, showsLater } = useSite({
   pace: 10,
   configure: async ({ http }, site) => {
     const redirectUri = `${site.url}api/v1/session/openid/callback`
@@ -39,6 +39,7 @@ const cutsOf = (name: string) =>
   site()
     .lab.state()
     .cuts.filter(({ host }) => host === name).length
+const members = () => Object.values(getClusterFeeds(site().daemon.state()).peers)[0]?.members
 const reported = () =>
   site()
     .events.map(({ sentence }) => sentence)
@@ -113,7 +114,7 @@ test('an alert is acknowledged and silenced in the name of the logged-in user, a
 test('a problem is ignored for its guest, is listed with who did it, and returns when that is undone', async () => {
   const page = await visit('', { as: 'deputy' })
   await site().lab.applyAction({ kind: 'guest-stop', guest: 'app3' })
-  await shows(page.getByRole('main'), /app3 \(102\).* is down/)
+  await showsLater(page.getByRole('main'), /app3 \(102\).* is down.*Ignore for this guest/)
   await button(page, 'Ignore for this guest').click()
   await shows(dialog(page), 'Safety checks and updates still take it into account')
   expect(await confirm(page, 'Ignore for this guest')).toContain('guest qemu/102 is now ignored')
@@ -128,9 +129,9 @@ test('a problem is ignored for its guest, is listed with who did it, and returns
 
 test('a risk leaves the overview when it is accepted, and returns when that is undone', async () => {
   const page = await visit('', { as: 'deputy' })
-  const risk = card(page, 'Not protected yet').getByRole('listitem').first()
-  const sentence = (await risk.locator('p').textContent()) ?? ''
-  expect(await act(risk, 'Accept risk')).toContain('is now accepted')
+  const risks = card(page, 'Not protected yet')
+  const sentence = (await risks.getByRole('listitem').first().locator('p').textContent()) ?? ''
+  expect(await act(row(risks, sentence), 'Accept risk')).toContain('is now accepted')
   await page.getByText(sentence).waitFor({ state: 'detached' })
   await page.goto(`${site().url}#/alerts`)
   await act(row(card(page, 'Silences and ignored alerts'), 'Risk '), 'Stop ignoring')
@@ -179,9 +180,9 @@ test('the watchdog of a node is disarmed after its name is typed, and armed agai
   const watchdog = card(page, 'Node watchdog')
   expect(await act(watchdog, 'Disarm', 'pve2')).not.toContain('Not done')
   await link(page, 'Overview').click()
-  await shows(card(page, 'Cluster main'), /HA disarmed/)
+  await showsLater(card(page, 'Cluster main'), /HA disarmed/)
   await act(card(page, 'Recovery'), 'Arm')
-  await shows(card(page, 'Cluster main'), /HA armed/)
+  await showsLater(card(page, 'Cluster main'), /HA armed/)
 })
 
 test('an outlet whose host was moved by a reload while the dialog was open is not switched', async () => {
@@ -237,6 +238,8 @@ test('cutting power shows the guards and requires the host name, and the outlet 
   await dialog(page).locator('[aria-busy=false]').waitFor()
   expect(await button(dialog(page), 'Turn off').isDisabled()).toBe(true)
   await confirm(page, 'Turn off', 'pve4')
+  // The next test can wait for the return of pve4 only if the watchdog has seen it leave.
+  await site().runUntil(() => site().daemon.state().liveHosts.pve4?.verdict !== 'up' && !members()?.includes('pve4'))
   await button(page, /pve4 off/).tap()
   expect(
     site()
@@ -247,13 +250,13 @@ test('cutting power shows the guards and requires the host name, and the outlet 
     expect.objectContaining({ host: 'pve4', sentence: expect.stringContaining('admin') }),
   )
   await confirm(page, 'Turn on')
-  await button(page, /pve4 on/).waitFor()
+  await site().fastForward(() => button(page, /pve4 on/).waitFor())
 })
 
 test('two people who cycle one host at once cut its power once, and one of them is told why', async () => {
   // The previous test has left pve4 booting, and the guards may abort a cycle while a node rejoins.
   await site().seesAllUp()
-  await expect.poll(() => Object.values(getClusterFeeds(site().daemon.state()).peers)[0]?.members).toContain('pve4')
+  await site().fastForward(() => expect.poll(members).toContain('pve4'))
   const pages = [await visit('#/hosts/pve3', { as: 'admin' }), await visit('#/hosts/pve3', { as: 'deputy' })]
   // Hold both orders in flight, so that neither page can have seen the other's.
   const bothSent = Promise.withResolvers<void>()
@@ -273,7 +276,7 @@ test('two people who cycle one host at once cut its power once, and one of them 
     outcomes.join('\n'),
   ).toHaveLength(1)
   await site().reports('cycle-done', 'pve3')
-  await expect.poll(() => site().daemon.state().operations).toEqual({})
+  await site().fastForward(() => expect.poll(() => site().daemon.state().operations).toEqual({}))
   expect(cutsOf('pve3')).toBe(1)
 })
 

@@ -11,7 +11,7 @@ import { findGuests } from '../../src/http/page/guests.ts'
 import { getCheckContext } from '../../src/http/views/cluster-models.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { act, button, card, confirm, dialog, link, row, shows, useSite } from './visits.ts'
+import { act, button, card, confirm, dialog, link, row, shows, useSite, watchForNotice } from './visits.ts'
 
 const openPorts = new Set([80, 2283, 7000, 8096, 8123])
 
@@ -25,7 +25,7 @@ vi.spyOn(ApplicationProbes.prototype, 'probe').mockImplementation(async (targets
 })
 vi.spyOn(GuestProbes.prototype, 'probe').mockResolvedValue({ responded: [], unresponsive: [] })
 
-const { site, visit } = useSite({
+const { site, visit, showsLater } = useSite({
   pace: 20,
   configure: async (configuration, site) => {
     configuration.applications = { discover: true }
@@ -47,7 +47,7 @@ async function waitForAlert(name: string): Promise<number | undefined> {
     site()
       .daemon.alerting?.list({ status: 'firing', limit: 100 })
       .find(({ labels }) => labels.alertname === name)
-  await expect.poll(find).toBeDefined()
+  await site().fastForward(() => expect.poll(find).toBeDefined())
   return find()?.id
 }
 
@@ -56,8 +56,8 @@ test('a viewer sees the applications and the guests that are not watched, and ca
   await link(page, 'c3 (103)').waitFor()
   skipLearning(80, 2283, 8096)
   await link(page, 'Applications').click()
-  await shows(row(page, 'Immich'), /Immich c3 \(103\) up.*Warns/)
-  await shows(row(page, 'port 80'), 'only a redirect is watched')
+  await showsLater(row(page, 'Immich'), /Immich c3 \(103\) up.*Warns/)
+  await showsLater(row(page, 'port 80'), 'only a redirect is watched')
   await row(page, 'Immich')
     .getByRole('img', { name: /last 30 days/ })
     .waitFor()
@@ -95,6 +95,7 @@ test('of 1,000 guests, only the rows near the screen are rendered, and a search 
 test('on a phone, an operator confirms an application and adds another, but not the port of a printer', async () => {
   const page = await visit('#/guest/103', { ...SCREENS.phone, as: 'admin' })
   const applications = card(page, 'Applications')
+  await showsLater(applications, 'Home Assistant')
   await button(row(applications, 'Home Assistant'), 'Confirm').click()
   await shows(row(applications, 'Home Assistant'), 'Rings')
   await applications.getByText('Add a port or path').click()
@@ -107,7 +108,7 @@ test('on a phone, an operator confirms an application and adds another, but not 
   await applications.getByLabel('Name').fill('Wiki')
   expect(await accessibilityProblems(page)).toEqual([])
   await act(applications, 'Add')
-  await shows(applications, 'Wiki up')
+  await showsLater(applications, 'Wiki up')
   expect(await link(applications, 'Wiki').getAttribute('href')).toBe('http://192.0.2.103:7000/')
 })
 
@@ -117,19 +118,21 @@ test('the link in the message about a missing application leads to "Stop watchin
   await shows(card(page, 'Problem'), /may be off\. Restart guest Stop watching .*More actions$/)
   await page.getByText('More actions').click()
   await shows(card(page, 'Problem'), /It may be off for\s*an hour\s*a day Acknowledge Silence Ignore/)
+  const readNotice = await watchForNotice(page)
   await button(page, 'Stop watching').click()
-  await shows(card(page, 'Outcome'), 'stopped watching Immich')
+  expect(await readNotice()).toContain('stopped watching Immich')
   openPorts.add(2283)
   await link(page, 'Go to the guest').first().click()
   await button(page, 'Watch again').click()
-  await shows(row(card(page, 'Applications'), 'Immich'), /Immich up.*Rings/)
+  await showsLater(row(card(page, 'Applications'), 'Immich'), /Immich up.*Rings/)
 })
 
 test('on a phone, "Confirm all" and renaming need no dialog, but undoing and allowing downtime do', async () => {
   const page = await visit('', { ...SCREENS.phone, as: 'admin' })
   await link(page.getByRole('navigation'), 'Applications').click()
+  const readNotice = await watchForNotice(page)
   await button(page, 'Confirm all').click()
-  await shows(card(page, 'Outcome'), 'admin confirmed')
+  expect(await readNotice()).toContain('admin confirmed')
   const jellyfin = row(card(page, 'Applications'), 'Jellyfin or Emby')
   await shows(jellyfin, 'Rings')
   await button(jellyfin, /Details/).click()
@@ -175,8 +178,6 @@ test('on a phone, the card of a dead application restarts its guest after a warn
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationDown')}`, { ...SCREENS.phone, as: 'admin' })
   await shows(card(page, 'Problem'), /as essential.*Restart guest Acknowledge .*More actions$/)
   expect(await accessibilityProblems(page)).toEqual([])
-  // The preview and the order each run the final check, which has a time limit.
-  site().slowDownWatchdog()
   await button(card(page, 'Problem'), 'Restart guest').click()
   await shows(dialog(page), /will be rebooted cleanly.*what still answers/)
   expect(await confirm(page, 'Restart guest')).toContain('is being restarted')

@@ -9,7 +9,7 @@ import { button, card, dialog, headline, link, shows, useSite } from './visits.t
 
 const DOWNLOAD = 'Download a support file'
 
-const { site, visit } = useSite({
+const { site, visit, showsLater } = useSite({
   configure: async (configuration, site) => {
     configuration.mode = 'dry-run'
     await site.addUser('admin')
@@ -25,7 +25,7 @@ test('the question before a cut names the guests that would lose power', async (
 test('in dry-run mode, the overview says what the watchdog would have done', async () => {
   const page = await visit()
   await site().lab.applyAction({ kind: 'hang', host: 'pve3' })
-  await shows(card(page, 'What it would have done'), /has watched for .* pve3 would have been power-cycled at \d/)
+  await showsLater(card(page, 'What it would have done'), /has watched for .* pve3 would have been power-cycled at \d/)
 })
 
 test('a problem shows what its power cycle rested on, and an operator downloads a file that replays it', async () => {
@@ -64,7 +64,10 @@ test('a problem that has ended is a line on the overview and under Alerts, which
   const alerts = await visit('#/alerts', SCREENS.phone)
   await shows(card(alerts, 'Firing alerts'), 'The scrub failed')
   await site().fire({ title: 'The scrub failed', severity: 'warning', status: 'resolved' })
-  await shows(card(alerts, 'Past problems'), /In 30 days.*\w{3} \d\d:\d\d The scrub failed, over after.*Past alerts/)
+  await showsLater(
+    card(alerts, 'Past problems'),
+    /In 30 days.*\w{3} \d\d:\d\d The scrub failed, over after.*Past alerts/,
+  )
   expect(await accessibilityProblems(alerts)).toEqual([])
 
   const page = await visit()

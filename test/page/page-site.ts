@@ -12,18 +12,21 @@ import { type LabPaths, labPaths } from '../../src/app/lab/lab-directory.ts'
 import { createLog } from '../../src/app/log.ts'
 import type { Occasion } from '../../src/app/setup/proposals.ts'
 import { type StartedDaemon, startDaemon } from '../../src/app/start.ts'
-import { PacedClock, SystemClock } from '../../src/app/system-clock.ts'
+import { PacedClock } from '../../src/app/system-clock.ts'
 import type { EventCode } from '../../src/core/codes.ts'
 import type { Event } from '../../src/core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, startLab } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps, type WorldSpec } from '../../src/lab/world/index.ts'
 import { paceFor } from '../e2e/site/slowness.ts'
+import { SteadyClock } from '../e2e/site/steady-clock.ts'
 import { until } from '../e2e/site/until.ts'
 import { EPHEMERAL_PORTS, reserveSubnet } from '../support/lab/network.ts'
 
 export const PASSWORD = 'password-of-the-test'
 const HOOK_TOKEN = 'hook-token-of-the-test'
 const PORT = 8000
+/** The real timeouts of probes and devices are at least those of a lab with this pace, which are above a second. */
+const MAX_PACE_FOR_TIMEOUTS = 8
 
 type Section = Record<string, unknown>
 export type Configuration = Section & { http: Section; recovery: Section; hosts: Section[]; powerDevices: Section[] }
@@ -47,6 +50,7 @@ export class PageSite {
   /** Changes to the configuration take effect at the next start or reload. */
   readonly configuration: Configuration
   readonly #clock: PacedClock
+  readonly #baseClock: SteadyClock
   readonly #paths: LabPaths
   #started: StartedDaemon | undefined
 
@@ -54,6 +58,7 @@ export class PageSite {
     lab: Lab,
     channel: LabChannel,
     clock: PacedClock,
+    baseClock: SteadyClock,
     address: string,
     occasions: readonly Occasion[],
   ) {
@@ -63,12 +68,13 @@ export class PageSite {
     writeFileSync(paths.upsPasswordFile, LAB_UPSD_USER.password, { mode: 0o600 })
     channel.writeWebhookUrlFile(paths.webhook)
     this.#clock = clock
+    this.#baseClock = baseClock
     this.#paths = paths
     this.lab = lab
     this.channel = channel
     this.url = `http://${address}:${PORT}/`
     this.configuration = {
-      ...parse(renderLabConfiguration(lab, paths, PORT, clock.pace, occasions)),
+      ...parse(renderLabConfiguration(lab, paths, PORT, Math.min(clock.pace, MAX_PACE_FOR_TIMEOUTS), occasions)),
       http: { listen: address, port: PORT, url: this.url },
       hooks: { token: this.secret('hook-token', HOOK_TOKEN) },
     }
@@ -82,10 +88,14 @@ export class PageSite {
     configure,
   }: SiteOptions = {}): Promise<PageSite> {
     const network = await reserveSubnet()
-    const clock = new PacedClock(Math.ceil(await paceFor(pace)))
+    const baseClock = new SteadyClock()
+    // A site with a pace of 1 must keep the browser's time, so it skips no stalls.
+    const clock = pace === 1 ? new PacedClock(1) : new PacedClock(Math.ceil(await paceFor(pace)), baseClock)
+    const time = { timeScale: clock.pace, realNowMs: pace === 1 ? undefined : baseClock.nowMs }
     const proxmox = { getWallClockStartMs: () => clock.now().wallMs, wallClockScale: 1 }
-    const lab = await startLab({ spec, timeScale: clock.pace, network, ports: EPHEMERAL_PORTS, proxmox })
-    const site = new PageSite(lab, await LabChannel.open(`${network}.250`), clock, `${network}.2`, occasions)
+    const lab = await startLab({ spec, ...time, network, ports: EPHEMERAL_PORTS, proxmox })
+    const channel = await LabChannel.open(`${network}.250`)
+    const site = new PageSite(lab, channel, clock, baseClock, `${network}.2`, occasions)
     try {
       await configure?.(site.configuration, site)
       if (lab.applications().length > 0) site.#seedHistory()
@@ -131,17 +141,27 @@ export class PageSite {
   }
 
   /**
-   * Runs the watchdog's clock at its real speed from now on, while the lab keeps its pace. A time limit of 30 seconds
-   * otherwise passes in one or two, which a busy machine can exceed.
+   * Runs the lab and the watchdog in real time from now on, except during `fastForward`. A state that lasts a minute
+   * would otherwise pass in seconds, which a busy browser can miss. It also takes a fraction of the CPU time.
    */
-  slowDownWatchdog(): void {
-    const real = new SystemClock()
-    const [origin, realOrigin] = [this.#clock.now(), real.now()]
-    this.#clock.sleep = (ms, signal) => real.sleep(ms, signal)
-    this.#clock.now = () => {
-      const passedMs = real.now().monoMs - realOrigin.monoMs
-      return { ...origin, wallMs: origin.wallMs + passedMs, monoMs: origin.monoMs + passedMs }
+  slowDown(): void {
+    this.#baseClock.speed = 1 / this.#clock.pace
+  }
+
+  /** Runs the site at its full pace during `wait`. */
+  async fastForward<Value>(wait: () => Promise<Value>): Promise<Value> {
+    const { speed } = this.#baseClock
+    this.#baseClock.speed = 1
+    try {
+      return await wait()
+    } finally {
+      this.#baseClock.speed = speed
     }
+  }
+
+  /** Fast-forwards until the condition holds, and returns false if it never does. */
+  runUntil(isSo: () => boolean | Promise<boolean>): Promise<boolean> {
+    return this.fastForward(() => until(isSo))
   }
 
   /** Writes a secret to a file, and returns the reference to use in the configuration. */
@@ -175,12 +195,13 @@ export class PageSite {
         policy.devices.every(({ name }) => liveDevices[name]?.reachable === true)
       )
     }
-    if (!(await until(isSo))) throw new Error('not every host and device came up')
+    if (!(await this.runUntil(isSo))) throw new Error('not every host and device came up')
   }
 
   async reports(code: EventCode, host?: string): Promise<void> {
     const isSo = () => this.events.some((event) => event.code === code && (host === undefined || event.host === host))
-    if (!(await until(isSo))) throw new Error(`no ${code} among ${this.events.map((event) => event.code).join(', ')}`)
+    if (!(await this.runUntil(isSo)))
+      throw new Error(`no ${code} among ${this.events.map((event) => event.code).join(', ')}`)
   }
 
   [Symbol.asyncDispose](): Promise<void> {

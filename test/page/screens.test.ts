@@ -5,7 +5,7 @@ import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { button, card, dialog, link, shows, textOf, topBar, useSite } from './visits.ts'
 
-const { site, visit } = useSite({
+const { site, visit, showsLater } = useSite({
   pace: 10,
   configure: async (configuration, site) => {
     configuration.mode = 'dry-run'
@@ -19,7 +19,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   await site().fire({ title: 'Pool tank is degraded', severity: 'critical' })
   const page = await visit('', { ...SCREENS.narrow, as: 'admin' })
   const check = async (says: RegExp) => {
-    await shows(main(page), says)
+    await showsLater(main(page), says)
     expect.soft(await accessibilityProblems(page), page.url()).toEqual([])
   }
   await check(/Pool tank is degraded\. for \d.*Acknowledge Silence.*Not protected yet.*Accept risk/)
@@ -82,6 +82,8 @@ test('the overview shows what needs a person, what is in progress, the hosts, an
 
 test('the mode stays visible at the end of a long page', async () => {
   const page = await visit('', SCREENS.narrow)
+  // The page is short until the overview has arrived and is painted.
+  await card(page, 'Hosts').waitFor()
   await page.getByRole('contentinfo').scrollIntoViewIfNeeded()
   expect(await page.evaluate(() => scrollY)).toBeGreaterThan(SCREENS.narrow.viewport.height)
   expect((await topBar(page).getByText('Dry-run').boundingBox())?.y).toBeGreaterThanOrEqual(0)
@@ -96,7 +98,7 @@ test('the script for graphs is fetched when a host is opened, and draws all four
     await card(page, 'Graphs').getByRole('img', { name }).locator('canvas').waitFor()
   }
   await Promise.all([page.waitForRequest(/history\?range=week$/), page.getByRole('radio', { name: 'week' }).check()])
-  await shows(card(page, 'Graphs'), /CPU \S+ % at \d{4}-/)
+  await showsLater(card(page, 'Graphs'), /CPU \S+ % at \d{4}-/)
 })
 
 test('the table of guests is sorted by a column, in both directions', async () => {
@@ -156,7 +158,7 @@ test('the page follows the theme of the device, and nothing moves where motion i
   await button(page, 'Pause').click()
   expect(await ink()).toBeLessThan(128)
   await page.emulateMedia({ colorScheme: 'dark' })
-  expect(await ink()).toBeGreaterThan(128)
+  await expect.poll(ink).toBeGreaterThan(128)
   const durations = await page
     .locator('*')
     .evaluateAll((all) =>
@@ -187,7 +189,7 @@ test.each([
 
 test('on a phone, a guest’s screen says whether it would be brought back, and how to exempt it', async () => {
   const page = await visit('#/guest/103', { ...SCREENS.phone, as: 'admin' })
-  await shows(
+  await showsLater(
     card(page, 'Would it be brought back?'),
     /After a crash of pve\d.*After a kill.*no The watchdog would not.*tag it no-recover/i,
   )

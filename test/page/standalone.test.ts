@@ -4,7 +4,7 @@ import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { button, card, shows, textOf, useSite } from './visits.ts'
 
-const { visit } = useSite({
+const { visit, showsLater } = useSite({
   pace: 5,
   spec: singleNodeLab(),
   configure: async (configuration, site) => {
@@ -17,8 +17,8 @@ const { visit } = useSite({
 
 test('a standalone node without an outlet is shown what is protected, and nothing about clusters or guards', async () => {
   const page = await visit('', { as: 'admin', ...SCREENS.phone })
-  await shows(card(page, 'Recovery'), /Guests on \d+ guests are restarted.*Services off .*--start-failed-services/)
-  await shows(card(page, 'Storage of pve1'), /nas/)
+  await showsLater(card(page, 'Recovery'), /Guests on \d+ guests are restarted.*Services off .*--start-failed-services/)
+  await showsLater(card(page, 'Storage of pve1'), /nas/)
   expect(await card(page, 'Cluster main').count()).toBe(0)
   expect(await accessibilityProblems(page)).toEqual([])
 
@@ -33,7 +33,7 @@ test('a standalone node without an outlet is shown what is protected, and nothin
 
 test('the guests of a standalone node are listed with their disks, and without HA', async () => {
   const page = await visit('#/guests', SCREENS.desktop)
-  await shows(card(page, 'Guests'), /CPU Memory Disk Last backup.*immich \(105\) running pve1( \d+ %){3}/i)
+  await showsLater(card(page, 'Guests'), /CPU Memory Disk Last backup.*immich \(105\) running pve1( \d+ %){3}/i)
   await page.setViewportSize(SCREENS.phone.viewport)
   await shows(card(page, 'Guests'), /immich \(105\) disk \d+ %/)
 })

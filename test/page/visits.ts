@@ -16,6 +16,8 @@ type Visit = BrowserContextOptions & {
 /**
  * Sets up one site and one browser for a test file, and skips the tests if there is no browser. A test also fails if
  * one of its pages threw, violated the content security policy, or contacted another origin.
+ *
+ * The site runs in real time. A test lets more time pass with `showsLater`, or with the site's `runUntil` and `reports`.
  */
 export function useSite(options?: SiteOptions) {
   const missing = missingPeers('chromium')
@@ -27,6 +29,7 @@ export function useSite(options?: SiteOptions) {
     if (missing !== undefined) return
     browser = await launchBrowser()
     site = await PageSite.open(options)
+    site.slowDown()
   })
   beforeEach(({ skip }) => skip(missing !== undefined, missing))
   afterEach(async () => {
@@ -45,15 +48,21 @@ export function useSite(options?: SiteOptions) {
     const url = new URL(where, site.url)
     const tab = await openTab(browser, context)
     tabs.push({ ...tab, allowed: [url.origin, leavesFor] })
-    await tab.page.goto(as === undefined ? url.href : new URL('#/login', url).href)
     if (as !== undefined) {
-      await logIn(tab.page, as)
-      await button(tab.page, 'Log out').waitFor()
-      await tab.page.goto(new URL(url.hash || '#/', url).href)
+      const data = { name: as, password: PASSWORD }
+      await tab.page.request.post(new URL('api/v1/session/login', url).href, { data, failOnStatusCode: true })
     }
+    await tab.page.goto(url.href)
+    if (as !== undefined) await button(tab.page, 'Log out').waitFor()
     return tab.page
   }
-  return { site: () => site, visit }
+
+  /**
+   * Fast-forwards the site until the page shows the text. The site is minutes ahead of the page by then, so the state
+   * must be one that lasts. For any other, use `runUntil` or `reports`, and then `shows`.
+   */
+  const showsLater = (part: Locator, text: string | RegExp) => site.fastForward(() => shows(part, text))
+  return { site: () => site, visit, showsLater }
 }
 
 type Part = Page | Locator
@@ -83,21 +92,38 @@ export async function logIn(part: Part, name: string, password = PASSWORD): Prom
   await button(part, 'Log in').click()
 }
 
+/**
+ * Dismisses the notice about the last action, and returns a function that waits for the text of the next one. The page
+ * itself watches for it, because the notice of a success goes away after five seconds.
+ */
+export async function watchForNotice(page: Page): Promise<() => Promise<string>> {
+  const watch = await page.evaluateHandle(() => {
+    document.querySelector<HTMLElement>('[aria-label=Outcome] button')?.click()
+    const { promise, resolve } = Promise.withResolvers<string>()
+    const observer = new MutationObserver(() => {
+      const list = document.querySelector<HTMLElement>('[aria-label=Outcome] ul')
+      if (list === null || !list.checkVisibility()) return
+      observer.disconnect()
+      resolve(list.innerText.replace(/\s+/g, ' '))
+    })
+    observer.observe(document.body, { childList: true, subtree: true })
+    return { promise }
+  })
+  return () => watch.evaluate(({ promise }) => promise)
+}
+
 /** Confirms the open dialog, repeating that if a guard has changed in the meantime. Returns the text of the outcome. */
 export async function confirm(page: Page, verb: string, typed?: string): Promise<string> {
   const [agree, close] = [button(dialog(page), verb), button(dialog(page), 'Close')]
-  const notice = card(page, 'Outcome')
-  if (await notice.isVisible())
-    await button(notice, 'Dismiss')
-      .dispatchEvent('click', {}, { timeout: 1_000 })
-      .catch(() => {})
+  const readNotice = await watchForNotice(page)
   const askedAgain = dialog(page).locator('[aria-busy=false]').getByText('Something changed')
+  const withoutDialog = page.locator('body:not(:has(dialog))')
   do {
     if (typed !== undefined) await page.getByLabel(`Type ${typed} to confirm`).fill(typed)
     await agree.click()
-    await close.or(askedAgain).or(notice).waitFor()
+    await close.or(askedAgain).or(withoutDialog).waitFor()
   } while (await askedAgain.isVisible())
-  if (!(await close.isVisible())) return textOf(notice.getByRole('list'))
+  if (!(await close.isVisible())) return readNotice()
   const outcome = await textOf(dialog(page).getByRole('status'))
   await close.click()
   return outcome

@@ -4,8 +4,7 @@ import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { act, button, card, dialog, HEALTHY, headline, link, row, shows, topBar, useSite } from './visits.ts'
 
-const { site, visit } = useSite({
-  pace: 20,
+const { site, visit, showsLater } = useSite({
   configure: async ({ recovery }, site) => {
     Object.assign(recovery, { offHold: '2m', maxCyclesPerOutage: 1 })
     await site.lab.applyAction({ kind: 'set-boot-time', host: 'pve3', bootMs: 30_000 })
@@ -19,19 +18,19 @@ test('a healthy site shows its hosts, strip, cluster and UPS without a click or 
   const page = await visit()
   await shows(headline(page), HEALTHY)
   await shows(topBar(page), 'Armed')
-  await shows(row(card(page, 'Hosts'), 'pve2'), /up for \d+ d.*2 guests · 60\.0 W.*CPU \d+ %.*Memory \d+ %.*100 %/)
+  await showsLater(row(card(page, 'Hosts'), 'pve2'), /up for \d+ d.*2 guests · 60\.0 W.*CPU \d+ %.*Memory \d+ %.*100 %/)
   await row(card(page, 'Hosts'), 'pve2')
     .getByRole('img', { name: 'No unplanned downtime in the last 30 days' })
     .waitFor()
-  await shows(card(page, 'Power device strip'), /0 pve1 on · 60\.0 W.*3 unused on · 0\.0 W.*5 pve4/)
-  await shows(card(page, 'Cluster main'), /survives 2 more failures.*QDevice connected.*HA armed.*\d GiB/i)
+  await showsLater(card(page, 'Power device strip'), /0 pve1 on · 60\.0 W.*3 unused on · 0\.0 W.*5 pve4/)
+  await showsLater(card(page, 'Cluster main'), /survives 2 more failures.*QDevice connected.*HA armed.*\d GiB/i)
   await shows(card(page, 'UPS'), /on mains.*100 %.*Runtime.*pve1 shuts down/i)
 })
 
 test('a tile opens its guest, and a stopped guest is folded away', async () => {
   const page = await visit()
   const guests = card(page, 'Guests')
-  await shows(guests, /web1 running pve1 · backup \d.* ago.*1 stopped$/)
+  await showsLater(guests, /web1 running pve1 · backup \d.* ago.*1 stopped$/)
   await guests.getByText('1 stopped').click()
   await link(guests, 'old').click()
   await shows(headline(page), 'old (104)')
@@ -45,27 +44,28 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
   const calm = await colour()
 
   await site().lab.applyAction({ kind: 'hang', host: 'pve3' })
+  await site().reports('outlets-off', 'pve3')
   await shows(
     page.getByRole('main'),
     /^pve3 is down.*Power-cycling it \(1 of 1\), back in about \d.*c3 \(103\) is down.*Hosts 4 of 5 up pve3 down.*2 pve3 off/,
   )
-  expect(await colour()).not.toBe(calm)
+  await expect.poll(colour).not.toBe(calm)
   const problem = await visit((await link(card(page, 'Status'), 'Details').getAttribute('href'))!, SCREENS.narrow)
 
-  await shows(headline(page), HEALTHY)
+  await showsLater(headline(page), HEALTHY)
   await shows(pve3, /up for \d+ (?:s|min)/)
   await pve3.getByRole('img', { name: /^Down for \d/ }).waitFor()
   await shows(card(page, 'Power device strip'), '2 pve3 on')
-  await shows(card(page, 'Recovery'), /Last verified pve3 \d.*Never verified pve1, pve2 and pve4/)
+  await showsLater(card(page, 'Recovery'), /Last verified pve3 \d.*Never verified pve1, pve2 and pve4/)
   expect(
     site()
       .lab.state()
       .cuts.map(({ host }) => host),
   ).toEqual(['pve3'])
 
-  await shows(headline(problem), /^pve3 is back after/)
+  await showsLater(headline(problem), /^pve3 is back after/)
   await shows(card(problem, 'What happened'), /pve3 is down.*being power-cycled.*being turned on.*responding again/)
-  await shows(card(problem, 'Its guests now'), /c3 \(103\) disk \d+ % · pve3.* running/)
+  await showsLater(card(problem, 'Its guests now'), /c3 \(103\) disk \d+ % · pve3.* running/)
   expect(await accessibilityProblems(problem)).toEqual([])
 
   await link(pve3, 'pve3').tap()
@@ -76,9 +76,9 @@ test('a host that hangs again with no cycle left is shown as locked out, until a
   const page = await visit('', { as: 'admin' })
   const pve3 = row(card(page, 'Hosts'), /^pve3/)
   await site().lab.applyAction({ kind: 'hang', host: 'pve3' })
-  await shows(pve3, /down.*locked out/)
+  await showsLater(pve3, /down.*locked out/)
   await site().lab.applyAction({ kind: 'heal', host: 'pve3' })
-  await shows(pve3, /^pve3 up.*locked out/)
+  await showsLater(pve3, /^pve3 up.*locked out/)
   await link(pve3, 'pve3').click()
   await act(card(page, 'State'), 'Clear lockout')
   await page.goBack()
@@ -88,9 +88,9 @@ test('a host that hangs again with no cycle left is shown as locked out, until a
 test('a stopped guest that should be running is named once on the overview, and is started from there', async () => {
   const page = await visit('', { as: 'admin' })
   await site().lab.applyAction({ kind: 'guest-stop', guest: 'app3' })
-  await shows(headline(page), /^app3 \(102\).* is down/)
+  await showsLater(headline(page), /^app3 \(102\).* is down/)
   expect(await act(card(page, 'Status'), 'Start')).toContain('app3 (102) on pve2 has been started')
-  await shows(headline(page), HEALTHY)
+  await showsLater(headline(page), HEALTHY)
   await page.goto(`${site().url}#/guest/main%2Fqemu%2F102`)
   await shows(card(page, 'Events'), 'web:admin asked to start app3 (102)')
 })
@@ -102,13 +102,13 @@ test('a frozen guest cannot be resumed while its storage is full, and is resumed
   await site().lab.applyAction({ kind: 'guest-tags', guest: 'web1', tags: ['no-recover'] })
   await site().lab.applyAction({ kind: 'storage-full', storage: 'nas' })
   await site().lab.applyAction({ kind: 'guest-freeze', guest: 'web1', state: 'io-error' })
-  await shows(page.getByRole('main'), /web1 \(100\) frozen/)
+  await showsLater(page.getByRole('main'), /web1 \(100\) frozen/)
   await button(web1, 'Resume').click()
   await shows(dialog(page), /Storage nas on pve1 is \d+ % full/)
   await button(dialog(page), 'Cancel').click()
   await site().lab.applyAction({ kind: 'storage-freed', storage: 'nas' })
   expect(await act(web1, 'Resume')).toContain('has been resumed')
-  await shows(web1, 'running')
+  await showsLater(web1, 'running')
 })
 
 test('a power failure counts down to each stage, and notification failures are shown above it', async () => {
@@ -121,17 +121,23 @@ test('a power failure counts down to each stage, and notification failures are s
   await button(page, 'Pause').waitFor()
   site().channel.applyCommand('discord-down')
   await site().lab.applyAction({ kind: 'mains-off' })
+  await site().reports('power-outage-begun')
   await shows(banner, /\d+:\d\d .*stage is “secondaries”: pve2, pve3 and pve4 shut down.*Battery \d+ %/)
   const atFirst = await secondsLeft()
   await expect.poll(secondsLeft).toBeLessThan(atFirst)
   await shows(headline(page), 'Power failure')
-  expect(await button(banner, 'Postpone').isVisible()).toBe(true)
+  await button(banner, 'Postpone').waitFor()
 
+  await site().runUntil(async () => {
+    const { sections } = await (await fetch(`${site().url}api/v1/page/overview`)).json()
+    return sections.undelivered.length > 0
+  })
   await shows(undelivered, 'discord')
   expect((await undelivered.boundingBox())?.y).toBe(0)
   expect(await accessibilityProblems(page)).toEqual([])
 
   await link(banner, 'See the plan').tap()
+  await site().reports('power-stage-begun')
   await shows(card(page, 'What has happened so far'), /Stage secondaries:? (?!not started)/)
   await shows(banner, 'stage is “last”: pve1')
 })
