@@ -11,6 +11,7 @@ import { getGuestSystem } from '../../src/lab/world/cluster/guest-system.ts'
 import { homeLab } from '../../src/lab/world/index.ts'
 import { InProcess } from './site/in-process.ts'
 import { openSite } from './site/lab-site.ts'
+import { SteadyClock } from './site/steady-clock.ts'
 
 const PACE = 8
 
@@ -33,7 +34,8 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
     { vmid: 102, name: 'nas', node: 'pve1', agent: true },
   ]
   const clusters = [{ name: 'main', nodes: [{ host: 'pve1' }], guests }]
-  const site = await openSite(context, { spec: { ...homeLab(), clusters }, timeScale: 50 })
+  const steady = new SteadyClock()
+  const site = await openSite(context, { spec: { ...homeLab(), clusters }, timeScale: 50, realNowMs: steady.nowMs })
   const { lab, stateDirectory, directory } = site
   const cluster = lab.world.clusters[0]!
   cluster.nodes[0]!.logsQemuEvents = true
@@ -55,7 +57,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
       guests: { recover, recovery: { after: '2m', bootGrace: '1m' } },
     }))
   configure(false)
-  const running = await InProcess.start(site, new PacedClock(PACE))
+  const running = await InProcess.start(site, new PacedClock(PACE, steady))
   context.onTestFinished(() => running.stop())
   const run = (line: string) => command(stateDirectory, line)
   const shows = (exit: ExitStatus, pattern: RegExp) => ({ exit, text: expect.stringMatching(pattern) })
@@ -107,11 +109,9 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
     .toMatch(/(?=.*"ProxmoxGuestReset")(?=.*"guest": "qemu\/101").*db \(101\) on pve1 was reset by its watchdog/s)
   expect(await run('guests watchdog disable web')).toEqual(shows('ok', /removal.*qm reboot 100/s))
   await expect
-    .poll(async () => (await run('alerts list --all --json')).text, { interval: 250, timeout: 120_000 })
+    .poll(async () => (await run('alerts list --all --json')).text, { interval: 250 })
     .toContain('(Reason code: guest-patching)')
   expect(calls('/102/status/reset')).toBe(0)
   patching.report({ run: 'r1', guests: [], ended: true })
-  await expect
-    .poll(metrics.scrape, { interval: 250, timeout: 120_000 })
-    .toContain('guest="qemu/102",cause="recovery"} 1')
+  await expect.poll(metrics.scrape, { interval: 250 }).toContain('guest="qemu/102",cause="recovery"} 1')
 })

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { HOLD_MS, openSite } from './site/lab-site.ts'
+import { openSite, PATIENT_TIMING } from './site/lab-site.ts'
 import { metric, orderly, story, switchings } from './site/observations.ts'
 import { until } from './site/until.ts'
 
 test('the daemon detects a hung host, power-cycles it and sees it recover, over real sockets', async (context) => {
-  const site = await openSite(context)
+  const site = await openSite(context, { timing: PATIENT_TIMING })
   const daemon = await site.startWatching()
   for (const path of ['/healthz', '/readyz']) {
     expect(await until(async () => (await daemon.get(path)).status === 200)).toBe(true)
@@ -15,7 +15,7 @@ test('the daemon detects a hung host, power-cycles it and sees it recover, over 
   expect(holding.operations).toMatchObject([{ target: 'pve2', kind: 'cycle', legs: [{ outlet: '1', owesOn: true }] }])
   expect(site.outlet(1)).toMatchObject({
     on: false,
-    timer: { on: true, delaySeconds: Math.ceil(site.here(HOLD_MS) / 1_000) + 60 },
+    timer: { on: true, delaySeconds: Math.ceil(site.timing.holdMs / 1_000) + 60 },
   })
   expect(site.breadcrumbs()).toHaveLength(1)
   expect(await metric(daemon, 'proxmox_watchdog_host_up{host="pve2",cluster="main"}')).toBe(0)

@@ -9,6 +9,7 @@ import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.
 import { createTestRunner } from '../support/engine/runner.ts'
 import { MemoryServiceJournal } from '../support/engine/service-journal.ts'
 import { EPHEMERAL_PORTS, reserveSubnet } from '../support/lab/network.ts'
+import { SteadyClock } from './site/steady-clock.ts'
 
 const NETWORK = await reserveSubnet()
 const cleanup: (() => unknown)[] = []
@@ -20,7 +21,8 @@ afterEach(async () => {
 async function site(over: Partial<ClusterSpec> = {}) {
   const spec = homeLabWithCluster()
   const clusters = [{ ...spec.clusters![0]!, ...over }]
-  const lab = await startLab({ spec: { ...spec, clusters }, network: NETWORK, ports: EPHEMERAL_PORTS, timeScale: 20 })
+  const time = { timeScale: 20, realNowMs: new SteadyClock().nowMs }
+  const lab = await startLab({ spec: { ...spec, clusters }, network: NETWORK, ports: EPHEMERAL_PORTS, ...time })
   cleanup.push(() => lab.stop())
   const clock = new SystemClock()
   const nodes = lab.state().hosts.filter(({ name }) => name.startsWith('pve'))

@@ -4,8 +4,9 @@ import { PacedClock } from '../../src/app/system-clock.ts'
 import { LAB_CREDENTIALS } from '../../src/lab/servers/index.ts'
 import type { DaemonProcess } from './site/daemon-process.ts'
 import { InProcess } from './site/in-process.ts'
-import { type LabSite, openSite, smallLab } from './site/lab-site.ts'
+import { type LabSite, openSite, PATIENT_TIMING, smallLab } from './site/lab-site.ts'
 import { paceFor } from './site/slowness.ts'
+import { SteadyClock } from './site/steady-clock.ts'
 import { PATIENCE_MS, until } from './site/until.ts'
 
 const OTHER = 'F'.repeat(40)
@@ -39,7 +40,7 @@ async function refusedBecause(daemon: DaemonProcess, guard: string): Promise<voi
 
 describe.concurrent('a strip that cannot be used', () => {
   test('wrong strip credentials are reported immediately, and nothing is switched until they are corrected', async (context) => {
-    const site = await openSite(context)
+    const site = await openSite(context, { timing: PATIENT_TIMING })
     // This leaves time for the pauses between handshakes, because a strip that throttles them looks the same.
     site.configure((configuration) => ({
       ...configuration,
@@ -62,7 +63,7 @@ describe.concurrent('a strip that cannot be used', () => {
   })
 
   test('a different device at the strip’s address is reported, and nothing is switched until an operator accepts it', async (context) => {
-    const site = await openSite(context)
+    const site = await openSite(context, { timing: PATIENT_TIMING })
     const daemon = await site.startWatching()
     await site.lab.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
     const { sentence } = await daemon.reports('identity-mismatch')
@@ -78,7 +79,8 @@ describe.concurrent('a strip that cannot be used', () => {
   })
 
   test('outlets mistakenly numbered from 1 are reported at the first poll, and no healthy host is cut', async (context) => {
-    const site = await openSite(context, { spec: { ...smallLab(), strips: smallLab().strips.map(callOutletsByHosts) } })
+    const spec = { ...smallLab(), strips: smallLab().strips.map(callOutletsByHosts) }
+    const site = await openSite(context, { spec, timing: PATIENT_TIMING })
     site.configure((configuration) => ({
       ...configuration,
       hosts: configuration.hosts.map((host, index) => ({ ...host, power: [{ device: 'strip', outlet: index + 2 }] })),
@@ -95,7 +97,7 @@ describe.concurrent('a strip that cannot be used', () => {
   })
 
   test('a device that replaces the strip between OFF and ON is not switched, and the outlet is turned on once the strip is back', async (context) => {
-    const site = await openSite(context)
+    const site = await openSite(context, { timing: PATIENT_TIMING })
     const daemon = await site.startWatching()
     const { deviceId } = site.lab.state().strips[0]!
     await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
@@ -110,7 +112,7 @@ describe.concurrent('a strip that cannot be used', () => {
   })
 
   test('a strip that sends garbled responses is reported, and is not used until it responds properly', async (context) => {
-    const site = await openSite(context)
+    const site = await openSite(context, { timing: PATIENT_TIMING })
     const daemon = await site.startWatching()
     site.lab
       .strip('strip')
@@ -127,7 +129,7 @@ describe.concurrent('a strip that cannot be used', () => {
   })
 
   test('no success is reported if the strip acknowledges every OFF without executing it', async (context) => {
-    const site = await openSite(context)
+    const site = await openSite(context, { timing: PATIENT_TIMING })
     const daemon = await site.startWatching()
     site.lab.strip('strip').set({ ackWithoutApplying: true })
     await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
@@ -147,7 +149,7 @@ describe.concurrent('a strip that cannot be used', () => {
   })
 
   test('if the replies to OFF and ON are lost, the outlet is read to verify both', async (context) => {
-    const site = await openSite(context)
+    const site = await openSite(context, { timing: PATIENT_TIMING })
     const daemon = await site.startWatching()
     site.lab.strip('strip').scheduleFault({ kind: 'lose-answer', count: 9 })
     await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
@@ -163,7 +165,8 @@ const PACE = 40
 
 async function inPacedTime(context: Parameters<typeof openSite>[0], timers: boolean) {
   const pace = await paceFor(PACE)
-  const site = await openSite(context, { timeScale: pace })
+  const steady = new SteadyClock()
+  const site = await openSite(context, { timeScale: pace, realNowMs: steady.nowMs })
   site.configure((configuration) => ({
     ...configuration,
     rounds: { interval: '30s', failureThreshold: 2 },
@@ -171,7 +174,7 @@ async function inPacedTime(context: Parameters<typeof openSite>[0], timers: bool
     deviceCheck: '60s',
   }))
   await site.lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: timers })
-  const daemon = await InProcess.start(site, new PacedClock(pace))
+  const daemon = await InProcess.start(site, new PacedClock(pace, steady))
   context.onTestFinished(() => daemon.stop())
   await daemon.seesAllUp()
   await site.lab.applyAction({ kind: 'hang', host: 'pve2' })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { LAB_UPSD_USER } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
-import { openSite } from './site/lab-site.ts'
+import { openSite, PATIENT_TIMING } from './site/lab-site.ts'
 import { configurePower, NODES } from './site/power-site.ts'
 
 /** The number of lab seconds per real second. */
@@ -22,7 +22,7 @@ test('a watchdog that is killed at every step of a power failure still shuts eve
   // HA takes ten minutes to release its watchdogs. A normal battery would be low by then, and every node would shut
   // down.
   const upses = spec.upses?.map((ups) => ({ ...ups, capacityWattHours: 20 * ups.capacityWattHours }))
-  const site = await openSite(context, { spec: { ...spec, upses }, timeScale: PACE })
+  const site = await openSite(context, { spec: { ...spec, upses }, timeScale: PACE, timing: PATIENT_TIMING })
   const { upsd } = site.lab.state()
   if (upsd === undefined) throw new Error('the lab has no upsd')
   configurePower(site, { server: upsd.address, port: upsd.port, ...LAB_UPSD_USER }, '20m')

@@ -1,7 +1,7 @@
 import { describe, expect, type TestContext, test } from 'vitest'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import { SECONDARY, Upsd, upsdMissing } from '../peers/upsd.ts'
-import { openSite } from './site/lab-site.ts'
+import { openSite, PATIENT_TIMING } from './site/lab-site.ts'
 import { configurePower } from './site/power-site.ts'
 import { until } from './site/until.ts'
 
@@ -14,7 +14,7 @@ const PACE = 20
 async function begin(context: TestContext, lastAfter = '20m', ownHost?: string) {
   const upsd = await Upsd.start()
   context.onTestFinished(() => upsd.stop())
-  const site = await openSite(context, { spec: homeLabWithCluster(), timeScale: PACE })
+  const site = await openSite(context, { spec: homeLabWithCluster(), timeScale: PACE, timing: PATIENT_TIMING })
   configurePower(site, { server: '127.0.0.1', port: upsd.port, ...SECONDARY }, lastAfter, ownHost)
   return { upsd, site }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { expect, test } from 'vitest'
 import { LAB_UPSD_USER } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
-import { openSite } from './site/lab-site.ts'
+import { openSite, PATIENT_TIMING } from './site/lab-site.ts'
 import { configurePower } from './site/power-site.ts'
 
 /** Returns a wrapper command that makes the folder read-only, in a private mount namespace. */
@@ -18,7 +18,10 @@ const canMount = spawnSync(program, [...line, 'true']).status === 0
 
 test('a daemon that starts on a read-only disk shuts the nodes down on battery, and remembers a maintenance', async (context) => {
   context.skip(!canMount, 'a folder cannot be made read-only in a namespace here')
-  const site = await openSite(context, { spec: homeLabWithUps(), timeScale: 20 })
+  const spec = homeLabWithUps()
+  // A normal battery lasts about a real minute at this pace.
+  const upses = spec.upses?.map((ups) => ({ ...ups, capacityWattHours: 20 * ups.capacityWattHours }))
+  const site = await openSite(context, { spec: { ...spec, upses }, timeScale: 20, timing: PATIENT_TIMING })
   const { upsd } = site.lab.state()
   if (upsd === undefined) throw new Error('the lab has no upsd')
   configurePower(site, { server: upsd.address, port: upsd.port, ...LAB_UPSD_USER }, '20m')

@@ -12,6 +12,7 @@ import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import { MemoryJournalTailStore } from '../../src/store/tails/memory-tails.ts'
 import { EPHEMERAL_PORTS, reserveSubnet } from '../support/lab/network.ts'
 import { paceFor } from './site/slowness.ts'
+import { SteadyClock } from './site/steady-clock.ts'
 
 /** A journal counts as stale after one lab minute without a read. This pace leaves a busy machine 3 s for that. */
 const PACE = 20
@@ -24,14 +25,16 @@ afterEach(async () => {
 /** Starts the lab's Proxmox API over TLS, the real client, and the service that explains reboots. */
 async function start() {
   const pace = await paceFor(PACE)
+  const steady = new SteadyClock()
   const lab = await startLab({
     spec: homeLabWithCluster(),
     network: await reserveSubnet(),
     ports: EPHEMERAL_PORTS,
     timeScale: pace,
+    realNowMs: steady.nowMs,
   })
   cleanup.push(() => lab.stop())
-  const clock = new PacedClock(pace)
+  const clock = new PacedClock(pace, steady)
   const { hosts } = lab.state()
   const watch = watchCluster(
     {

@@ -12,7 +12,7 @@ import { homeLabWithUps } from '../../../src/lab/world/index.ts'
 import { Etcd } from '../../peers/etcd.ts'
 import { missingPeers } from '../../peers/find-peer.ts'
 import type { DaemonProcess } from '../site/daemon-process.ts'
-import { type Configuration, openSite } from '../site/lab-site.ts'
+import { type Configuration, openSite, PATIENT_TIMING } from '../site/lab-site.ts'
 import { configurePower } from '../site/power-site.ts'
 import { PairSite } from './pair-site.ts'
 
@@ -32,7 +32,7 @@ const ask = async (daemon: DaemonProcess, path: string, body?: object) =>
   JSON.parse((await daemon.ask(body === undefined ? 'GET' : 'POST', `/api/v1/${path}`, body)).text)
 
 async function open(context: TestContext, options?: Partial<LabOptions>, flags?: string[]) {
-  const site = await openSite(context, options)
+  const site = await openSite(context, { ...options, timing: PATIENT_TIMING })
   site.configure(calm)
   const etcd = await Etcd.open(flags)
   const pair = new PairSite(site, [etcd.url])

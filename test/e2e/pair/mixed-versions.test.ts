@@ -9,6 +9,7 @@ import { missingRelease, unpackRelease } from '../../released/unpack.ts'
 import { InProcess } from '../site/in-process.ts'
 import { type LabSite, openSite } from '../site/lab-site.ts'
 import { labCluster } from '../site/power-site.ts'
+import { SteadyClock } from '../site/steady-clock.ts'
 import { PairSite } from './pair-site.ts'
 
 const RELEASE = '3772619'
@@ -55,7 +56,8 @@ test.skipIf(reason)(
       { vmid: 102, name: 'nas', node: 'pve1', agent: true },
     ]
     const clusters = [{ name: 'main', nodes: [{ host: 'pve1' }], guests }]
-    const site = await openSite(context, { spec: { ...homeLab(), clusters }, timeScale: 50 })
+    const steady = new SteadyClock()
+    const site = await openSite(context, { spec: { ...homeLab(), clusters }, timeScale: 50, realNowMs: steady.nowMs })
     const { lab } = site
     const { ha } = lab.world.clusters[0]!
     const etcd = await Etcd.open()
@@ -63,7 +65,7 @@ test.skipIf(reason)(
     configure(site)
     const pair = new PairSite(site, [etcd.url])
     const Released = await importRelease(join(site.directory, RELEASE))
-    const clock = new PacedClock(PACE)
+    const clock = new PacedClock(PACE, steady)
     const running = new Set<InProcess>()
     context.onTestFinished(() => Promise.all([...running].map((each) => each.stop())))
 

@@ -26,11 +26,19 @@ export function smallLab(): WorldSpec {
 }
 
 /** The interval can be short because everything is on loopback. A probe has to finish within it. */
-const INTERVAL_MS = 500
-export const HOLD_MS = 1_500
-const PROBE_TIMEOUT_MS = 300
+const QUICK_TIMING = { intervalMs: 500, probeTimeoutMs: 300, holdMs: 1_500 }
+/**
+ * With this timing, a short stall of the lab makes no host look dead, and a test has time to act while an outlet is
+ * off. The hold adds little to a cycle, which waits for the slowest command anyway. The interval is much longer than the
+ * timeout, because a cut is cancelled if the last probe was sent more than two intervals ago.
+ */
+export const PATIENT_TIMING = { intervalMs: 2_500, probeTimeoutMs: 1_000, holdMs: 8_000 }
+export const HOLD_MS = QUICK_TIMING.holdMs
 /** After an OFF, an ON is trusted only once the slowest command has ended. With this timeout that takes about 10 s. */
 const STRIP_TIMEOUT_MS = 300
+
+type Timing = typeof QUICK_TIMING
+export type SiteOptions = Partial<LabOptions> & { readonly timing?: Timing }
 
 type Section = Record<string, unknown>
 export type Configuration = Record<string, unknown> & {
@@ -47,13 +55,20 @@ export class LabSite {
   readonly configurationFile: string
   readonly passwordFile: string
   readonly #slowness: number
+  /** The durations that suit this machine, or those that the test has asked for if they are longer. */
+  readonly timing: Timing
   /** The address on which the daemon serves HTTP. */
   readonly address: string
   readonly #daemons: DaemonProcess[] = []
 
-  private constructor(lab: Lab, network: string, directory: string, slow: number) {
+  private constructor(lab: Lab, network: string, directory: string, slow: number, timing: Timing) {
     this.lab = lab
     this.#slowness = slow
+    this.timing = {
+      intervalMs: Math.max(timing.intervalMs, this.here(QUICK_TIMING.intervalMs)),
+      probeTimeoutMs: Math.max(timing.probeTimeoutMs, this.here(QUICK_TIMING.probeTimeoutMs)),
+      holdMs: Math.max(timing.holdMs, this.here(QUICK_TIMING.holdMs)),
+    }
     this.directory = directory
     this.address = `${network}.2`
     this.stateDirectory = join(directory, 'state')
@@ -61,10 +76,10 @@ export class LabSite {
     this.passwordFile = join(directory, 'strip-password')
   }
 
-  static async open(options: Partial<LabOptions> = {}): Promise<LabSite> {
+  static async open({ timing = QUICK_TIMING, ...options }: SiteOptions = {}): Promise<LabSite> {
     const network = await reserveSubnet()
     const lab = await startLab({ spec: smallLab(), ports: EPHEMERAL_PORTS, network, ...options })
-    const site = new LabSite(lab, network, mkdtempSync(join(tmpdir(), 'watchdog-e2e-')), await slowness())
+    const site = new LabSite(lab, network, mkdtempSync(join(tmpdir(), 'watchdog-e2e-')), await slowness(), timing)
     mkdirSync(site.stateDirectory)
     writeFileSync(site.passwordFile, `${(options.credentials ?? LAB_CREDENTIALS).password}\n`, { mode: 0o600 })
     site.configure()
@@ -79,19 +94,20 @@ export class LabSite {
   /** Returns a configuration for watching this lab, with short durations. */
   configuration(): Configuration {
     const { hosts, strips, gateway } = this.lab.state()
+    const { intervalMs, probeTimeoutMs, holdMs } = this.timing
     const time = (ms: number) => `${this.here(ms)}ms`
     return {
       mode: 'act',
       stateDirectory: this.stateDirectory,
       http: { listen: this.address, port: 8000 },
-      rounds: { interval: time(INTERVAL_MS), failureThreshold: 2 },
-      recovery: { offHold: time(HOLD_MS), bootGrace: time(5_000), startupGrace: time(1_000), cycleSpacing: '0s' },
+      rounds: { interval: `${intervalMs}ms`, failureThreshold: 2 },
+      recovery: { offHold: `${holdMs}ms`, bootGrace: time(5_000), startupGrace: time(1_000), cycleSpacing: '0s' },
       deviceCheck: time(1_000),
       references: [
         {
           name: 'gateway',
           address: gateway.address,
-          probes: [{ tcp: { port: gateway.port, timeout: time(PROBE_TIMEOUT_MS) } }],
+          probes: [{ tcp: { port: gateway.port, timeout: `${probeTimeoutMs}ms` } }],
         },
       ],
       powerDevices: strips.map(({ name, address, ports }) => ({
@@ -109,8 +125,8 @@ export class LabSite {
         address,
         cluster,
         probes: [
-          { tcp: { port: bannerPort, banner: 'SSH-2.0-', timeout: time(PROBE_TIMEOUT_MS) } },
-          { https: { port: httpsPort, timeout: time(PROBE_TIMEOUT_MS) } },
+          { tcp: { port: bannerPort, banner: 'SSH-2.0-', timeout: `${probeTimeoutMs}ms` } },
+          { https: { port: httpsPort, timeout: `${probeTimeoutMs}ms` } },
         ],
         power: supplies.map((supply) => ({ device: supply.split('/')[0], outlet: Number(supply.split('/')[1]) })),
       })),
@@ -155,7 +171,7 @@ export class LabSite {
 }
 
 /** Opens a site that is closed when the test ends. */
-export async function openSite({ onTestFinished }: TestContext, options?: Partial<LabOptions>): Promise<LabSite> {
+export async function openSite({ onTestFinished }: TestContext, options?: SiteOptions): Promise<LabSite> {
   const site = await LabSite.open(options)
   onTestFinished(() => site.close())
   return site
