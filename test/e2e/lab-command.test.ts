@@ -47,6 +47,8 @@ test('in the lab, a node proves its hardware timer, and then recovers from a han
   await expect
     .poll(() => command('node-watchdog test pve2 --plan').catch(String), { interval: 1_000 })
     .toMatch(/^The timer test of pve2 will take .* within 30 s/)
+  // Until the backups have been read, the report also lists the guests whose backups are unknown.
+  await expect.poll(() => command('report'), { interval: 1_000 }).not.toMatch(/The backups of \S+ are unknown/)
   const report = (await command('report')).trim()
   expect(report.split(' ').length, report).toBeLessThanOrEqual(200)
   await command('node-watchdog hardware pve2 --enable', 64)
