@@ -32,12 +32,13 @@ function projectName(file: string): string {
  * 1. The CPU-bound files. A whole suite runs them in a second process with a low priority, where they can take many
  *    times as long.
  * 2. The time-critical files, two at a time, so that no browser or package build competes for the cores or the disk.
- * 3. The other files. They mostly wait, especially in the system suite, so they get more workers than there are cores.
+ * 3. The other files. They mostly wait, so they get more workers than there are cores. Still more would cost CPU time,
+ *    because a daemon or a lab goes on polling while its test waits for a core.
  */
 function getSchedule(name: string) {
   if (name.startsWith('computing')) return { sequence: { groupOrder: 1 }, maxWorkers: '100%', testTimeout: 2 * HOUR_MS }
   if (name.startsWith('time-critical')) return { sequence: { groupOrder: 2 }, maxWorkers: 2 }
-  return { sequence: { groupOrder: 3 }, maxWorkers: process.env[SUITE_VARIABLE] === 'system' ? 7 : 4 }
+  return { sequence: { groupOrder: 3 }, maxWorkers: 4 }
 }
 
 /** Quick tests run most code only briefly, so optimizing it early would cost more CPU time than it saves. */

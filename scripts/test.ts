@@ -36,7 +36,9 @@ const STATIC_CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = 
 
 type ToolResult = { readonly exitCode: number; readonly reason: string }
 
-type ToolOptions = { readonly env?: Record<string, string>; readonly isBackground?: boolean }
+type Env = Record<string, string>
+
+type ToolOptions = { readonly env?: Env; readonly isBackground?: boolean }
 
 /** Runs a development tool on this Node version, forwards signals to it, and waits until it exits. */
 function runTool(name: string, args: readonly string[], { env, isBackground }: ToolOptions = {}): Promise<ToolResult> {
@@ -81,13 +83,19 @@ async function runVitest(args: readonly string[], options: ToolOptions): Promise
 /**
  * Runs the CPU-bound files beside the others, at a lower priority. They use the time in which the others wait, and do
  * not starve a probe that has a timeout. With Linux's autogroups, the priority counts only within this session: a
- * program on a terminal of its own gets as much CPU time as the whole suite.
+ * program on a terminal of its own gets as much CPU time as the whole suite. They need no peer, so they also run while
+ * the peers are being unpacked.
  */
-function runWholeSuite(args: readonly string[], env: Record<string, string>): Promise<TestRunSummary[]> {
+function runWholeSuite(args: readonly string[], env: Env, peersReady: Promise<void>): Promise<TestRunSummary[]> {
   return Promise.all([
     runVitest(['--project=computing*', ...args], { env, isBackground: true }),
-    runVitest(['--project=!computing*', ...args], { env }),
+    peersReady.then(() => runVitest(['--project=!computing*', ...args], { env })),
   ])
+}
+
+async function runSomeFiles(args: readonly string[], env: Env, peersReady: Promise<void>): Promise<TestRunSummary[]> {
+  await peersReady
+  return [await runVitest(args, { env })]
 }
 
 function readSummary(file: string): TestRunSummary | undefined {
@@ -120,14 +128,15 @@ const checkResults = checks.map(async ([name, [program, ...programArgs]]) => ({
   name,
   ...(await runTool(program, programArgs)),
 }))
-if (!isQuickSuite && files.some(needsThirdPartyPrograms)) await installThirdPartyPrograms((line) => console.error(line))
 const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(({ exitCode }) => exitCode !== 0)
 // Build the program only when running a whole suite, because a few test files run faster from source. Skip the build if
 // a static check failed, because the code may not compile.
 const BUILT_PROGRAM = isFullSuiteRun && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
 const deepSuiteEnv = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP_TEST_FILES), process.env) : {}
 const env = { ...deepSuiteEnv, BUILT_PROGRAM, [SUITE_VARIABLE]: isFullSuiteRun ? suite : '' }
-const testResults = isFullSuiteRun ? await runWholeSuite(args, env) : [await runVitest(args, { env })]
+const needsPeers = !isQuickSuite && files.some(needsThirdPartyPrograms)
+const peersReady = needsPeers ? installThirdPartyPrograms((line) => console.error(line)) : Promise.resolve()
+const testResults = await (isFullSuiteRun ? runWholeSuite : runSomeFiles)(args, env, peersReady)
 const summary = mergeSummaries([
   { passed: checks.length - failedChecks.length, failed: failedChecks, skipped: [], files: [] },
   ...testResults,
