@@ -77,6 +77,21 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/together/open-faults/{presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
   'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
+  // These are about reports, predictions, the wording or grouping of messages, and needless ones.
+  'test/sim/problems/{disks,lost-guests}.test.ts',
+  'test/sim/what-if/{power,predictions}.test.ts',
+  'test/sim/together/alerts/{backups,ended-alerts,ignoring,one-story}.test.ts',
+  'test/sim/together/applications/{certificates,history,long-causes,off-after-reboot,outage-times}.test.ts',
+  'test/sim/together/{guests/guest-comeback,month/provider-updates,recovery/{cycle-limits,requested-cycle}}.test.ts',
+  'test/sim/together/reports/{availability,past-problems,single-node,weekly-report}.test.ts',
+  'test/sim/together/risks/{lone-node-risks,observed-risks}.test.ts',
+  'test/e2e/what-if.test.ts',
+  // These measure what the program costs.
+  'test/{e2e/loaded-modules,sim/together/all-features/idle-cost}.test.ts',
+  // These boot a kernel in QEMU.
+  'test/{peers/guest-watchdog,packages/node/witnesses}.test.ts',
+  // These try further ways to install the program, and the commands of the lab.
+  'test/{packages/image,peers/service,e2e/lab-command}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */
@@ -96,17 +111,6 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/together/sites/sites.test.ts': { SITE_SEEDS: '10-24,40001-40300,1000001-1000150' },
   'test/sim/what-if/power.test.ts': { WHAT_IF_NIGHTS: '30' },
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },
-  // These need no variable, because only `test:system` samples them.
-  'test/sim/together/applications/hidden-failures.test.ts': {},
-  'test/sim/together/applications/long-causes.test.ts': {},
-  'test/sim/together/guests/guest-readiness.test.ts': {},
-  'test/sim/together/guests/life-signs.test.ts': {},
-  'test/sim/together/power-failures/battery-plan.test.ts': {},
-  'test/sim/together/sites/compare/compare.test.ts': {},
-  'test/sim/together/sites/kept-stories.test.ts': {},
-  'test/sim/together/ordinary/table.test.ts': {},
-  'test/sim/together/open-faults/power-failures.test.ts': {},
-  'test/sim/together/power-failures/stay-up.test.ts': {},
 }
 
 /** These tests are CPU-bound and have no real-time deadlines. */
@@ -158,7 +162,7 @@ export function listTestFiles(suite?: string): string[] {
   const allFiles = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
   if (!suite) return allFiles
   const isDeepOnly = (file: string) => matchesAnyGlob(file, DEEP_ONLY_TEST_PATTERNS)
-  if (suite === 'deep') return allFiles.filter((file) => isDeepOnly(file) || file in DEEP_TEST_FILES)
+  if (suite === 'deep') return allFiles.filter((file) => isDeepOnly(file) || file in DEEP_TEST_FILES || isSampled(file))
   const isInSuite = (file: string) => (suite === 'quick' ? isQuick(file) : !isQuick(file) && !isDeepOnly(file))
   return allFiles.filter((file) => SPLIT_TEST_FILES.includes(file) || isInSuite(file))
 }
@@ -167,6 +171,9 @@ const listImportedTestCode = memoize((file: string) => {
   const imports = readFileSync(join(root, file), 'utf8').matchAll(/^(?:import|export|\}).* '(\..*\.ts)'$/gm)
   return [...imports].map(([, path = '']) => join(dirname(file), path)).filter((path) => path.startsWith('test/'))
 })
+
+/** Reports whether `test:system` runs only a part of a file. */
+const isSampled = (file: string) => listImportedTestCode(file).includes('test/support/sampling.ts')
 
 /**
  * Reports whether a test file needs a third-party program, either directly or through the test helpers that it imports.

@@ -1,7 +1,7 @@
-import { type TestContext, test } from 'vitest'
+import { test } from 'vitest'
 import { SUITE_VARIABLE } from '../../scripts/test/suites.ts'
 
-// Only a whole run of `test:system` leaves tests out. A file that uses this module belongs in `DEEP_TEST_FILES`.
+// Only a whole run of `test:system` leaves tests out. `test:deep` runs every file that imports this module.
 const IS_SAMPLED = process.env[SUITE_VARIABLE] === 'system'
 
 /** Returns all rows of a table. In `test:system` it returns only those that are kept, by default every fourth. */
@@ -12,7 +12,8 @@ export function sample<Row>(
   return IS_SAMPLED ? rows.filter(isKept) : rows
 }
 
+const ignore = () => {}
+const LEFT_OUT = Object.assign(() => {}, { each: () => ignore, for: () => ignore })
+
 /** Declares a test that `test:system` leaves to `test:deep`. Its `describe` needs another test, or fails as empty. */
-export function deepTest(title: string, run: (context: TestContext) => unknown): void {
-  if (!IS_SAMPLED) test(title, run)
-}
+export const deepTest = (IS_SAMPLED ? LEFT_OUT : test) as typeof test

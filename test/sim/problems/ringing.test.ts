@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { createOverviewBuilder } from '../../../src/http/page/overview.ts'
 import { addTask, guestTask } from '../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../support/sampling.ts'
 import { openSite } from '../together/open-faults/known-failure.ts'
 import type { SiteSpec } from '../together/sites/traits.ts'
 import { startNut } from '../together/sites/upsmon.ts'
@@ -43,7 +44,7 @@ async function open(spec: SiteSpec, alerts = {}, sections = {}) {
   }
 }
 
-test('a hang that is repaired is two silent posts, and the first says by when', async () => {
+deepTest('a hang that is repaired is two silent posts, and the first says by when', async () => {
   const { site, wait, posts } = await open(LONE)
   site.act(HANG)
   await wait(8)
@@ -93,7 +94,7 @@ test('a guest that a crash leaves down rings in quiet hours, although its alert 
   expect(rings()).toEqual([expect.stringContaining('minecraft (103) is still down')])
 })
 
-test('the page is not red once everything runs again after a crash', async () => {
+deepTest('the page is not red once everything runs again after a crash', async () => {
   const { site, wait, readPage } = await open({ ...LONE, watchdog: 'guest' })
   site.act(CRASH)
   await wait(5)
@@ -110,7 +111,7 @@ test('without the setting, a crash rings at once', async () => {
   expect(rings()).toEqual([expect.stringMatching(/rebooted unexpectedly.*minecraft/s)])
 })
 
-test('a blackout is one post, and one entry on the page', async () => {
+deepTest('a blackout is one post, and one entry on the page', async () => {
   const { site, wait, titles, readPage } = await open({})
   site.act({ kind: 'mains-off' })
   await wait(0.2)
@@ -127,14 +128,14 @@ test('a guest that powers off without a task rings once, and its reminders do no
   expect(titles()).toEqual(['CRITICAL', 'WARNING'].map((label) => `${label} wiki (102) is down but should be running`))
 })
 
-test('a guest that its owner shuts down gets one silent post, and none of the usual reminders', async () => {
+deepTest('a guest that its owner shuts down gets one silent post, and none of the usual reminders', async () => {
   const { site, wait, posts } = await open(LONE, { remindEvery: '10m' })
   site.act({ kind: 'guest-shutdown', guest: 'wiki' })
   await wait(30)
   expect(posts()).toMatchObject([{ message: { isSilent: true, title: expect.stringContaining('on purpose') } }])
 })
 
-test('a node that keeps failing is one problem from its third failure on', async () => {
+deepTest('a node that keeps failing is one problem from its third failure on', async () => {
   const { site, wait, titles } = await open(LONE)
   for (const guest of site.cluster.guests) guest.onboot = true
   for (let count = 0; count < 4; count += 1) {
@@ -213,7 +214,7 @@ test('the ring for a lost guest reaches the receiver of critical alerts, and so 
   expect(titles().at(-1)).toBe('RESOLVED minecraft (103) is running again')
 })
 
-test('a summary that quiet hours have delayed does not call a guest down that runs again', async () => {
+deepTest('a summary that quiet hours have delayed does not call a guest down that runs again', async () => {
   const { site, wait, posts } = await open(LONE, QUIET_HOURS, { guests: {} })
   site.act(HANG)
   await wait(10)
@@ -223,14 +224,14 @@ test('a summary that quiet hours have delayed does not call a guest down that ru
   expect(posts().at(-1).text).not.toContain('minecraft')
 })
 
-test('a pair does not ring while its other instance has yet to notice a hang', async () => {
+deepTest('a pair does not ring while its other instance has yet to notice a hang', async () => {
   const { site, wait, titles } = await open({ watchdog: 'pair' })
   site.act({ kind: 'hang', host: 'pve3' })
   await wait(7)
   expect(titles()).toEqual([expect.stringMatching(/^WARNING/), expect.stringMatching(/^RESOLVED/)])
 })
 
-test('the end of a kill says how long the guest was down, and not how long its alert lasted', async () => {
+deepTest('the end of a kill says how long the guest was down, and not how long its alert lasted', async () => {
   const { site, wait } = await open(LONE)
   site.act({ kind: 'guest-oom', guest: 'postgres' })
   await wait(11)
@@ -313,7 +314,7 @@ test.each<SiteSpec>([{}, { ring: 'critical' }])(
   },
 )
 
-test('with `ring: critical`, nodes that announce their shutdown together are not called unresponsive', async () => {
+deepTest('with `ring: critical`, nodes that announce their shutdown together are not called unresponsive', async () => {
   const { site, wait, rings } = await open({ guestStop: 'quick', ring: 'critical' })
   await wait(0.2)
   for (const host of ['pve1', 'pve2', 'pve3']) site.act({ kind: 'shutdown', host })
@@ -321,7 +322,7 @@ test('with `ring: critical`, nodes that announce their shutdown together are not
   expect(rings()).toEqual([])
 })
 
-test('a power failure in which nothing was stopped is two posts, even if the mains flicker', async () => {
+deepTest('a power failure in which nothing was stopped is two posts, even if the mains flicker', async () => {
   const { site, wait, titles } = await open({ ...LONE, upses: 'one' })
   for (const kind of ['mains-off', 'mains-on', 'mains-off', 'mains-on']) {
     site.act({ kind })

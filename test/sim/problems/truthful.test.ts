@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
 import type { Action, Guest } from '../../../src/lab/world/index.ts'
+import { deepTest } from '../../support/sampling.ts'
 import { MINUTE_MS, Site } from '../together/site.ts'
 import { buildLayout } from '../together/sites/build.ts'
 import { connectChannels, replaceMachine } from '../together/sites/outside.ts'
@@ -55,7 +56,7 @@ test('each guest of a dead node gets the fate that the placement predicts, and t
   expect(titles().filter((title) => title.includes('should be running'))).toEqual([])
 })
 
-test('a guest that an HA rule keeps on its node is not promised to be moved', async () => {
+deepTest('a guest that an HA rule keeps on its node is not promised to be moved', async () => {
   await begin({ ha: 'yes', storage: 'nas' }, () =>
     Object.assign(site.cluster, { haRules: [{ vmids: [101], nodes: { pve3: 1 }, strict: true }] }),
   )
@@ -96,7 +97,7 @@ test('a guest that does not start after a reboot is posted once, and one that cr
   ])
 })
 
-test('a dying disk is one problem, and a second disk is another', async () => {
+deepTest('a dying disk is one problem, and a second disk is another', async () => {
   await begin({ nodes: '1' })
   await play(12, { kind: 'disk-fail', host: 'pve1', disk: 'sda' })
   expect(titles()).toEqual(['Disk sda on pve1 is failing', 'Disk sda on pve1 is failing'])
@@ -106,7 +107,7 @@ test('a dying disk is one problem, and a second disk is another', async () => {
   expect(titles().slice(2)).toEqual(['Disk nvme0n1 on pve1 has I/O errors'])
 })
 
-test('a QDevice that has stopped is one problem', async () => {
+deepTest('a QDevice that has stopped is one problem', async () => {
   await begin({ nodes: '2', qdevice: 'outside' })
   await play(20, { kind: 'qdevice-down' })
   expect(titles()).toEqual([expect.stringMatching(/QDevice .*is not voting/)])
@@ -142,19 +143,22 @@ test('VMs that a full storage froze are all named, and their problem ends when t
   expect(posts().at(-1)?.message.alerts[0]?.endsMs).toBeGreaterThanOrEqual(resumedMs)
 })
 
-test('a storage that is still full after its VM has been resumed links to its own part of the runbook', async () => {
-  await begin({ nodes: '1', storage: 'nas' })
-  await play(1.75, { kind: 'storage-full', storage: 'shared' }, { kind: 'guest-freeze', guest: 'webshop' })
-  await play(
-    2.75,
-    { kind: 'storage-freed', storage: 'shared' },
-    { kind: 'guest-resume', guest: 'webshop' },
-    { kind: 'storage-full', storage: 'shared' },
-  )
-  expect(audience.on('discord').at(-1)?.text).toMatch(/Storage shared is nearly full.*#pvestoragefull/s)
-})
+deepTest(
+  'a storage that is still full after its VM has been resumed links to its own part of the runbook',
+  async () => {
+    await begin({ nodes: '1', storage: 'nas' })
+    await play(1.75, { kind: 'storage-full', storage: 'shared' }, { kind: 'guest-freeze', guest: 'webshop' })
+    await play(
+      2.75,
+      { kind: 'storage-freed', storage: 'shared' },
+      { kind: 'guest-resume', guest: 'webshop' },
+      { kind: 'storage-full', storage: 'shared' },
+    )
+    expect(audience.on('discord').at(-1)?.text).toMatch(/Storage shared is nearly full.*#pvestoragefull/s)
+  },
+)
 
-test('the end of a problem names a consequence whose alert has not fired yet', async () => {
+deepTest('the end of a problem names a consequence whose alert has not fired yet', async () => {
   await begin({ nodes: '1', storage: 'nas' })
   const nas = site.cluster.storages.find(({ name }) => name === 'shared') ?? {}
   Object.assign(nas, { unmountedAtMsByNode: { pve1: site.time.nowMs } })

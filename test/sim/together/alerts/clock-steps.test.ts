@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { HOUR_MS, MINUTE_MS } from '../../../../src/core/time.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { removeClockBatteries } from '../sites/clock-battery.ts'
@@ -13,23 +14,26 @@ async function open(spec: SiteSpec) {
   return { ...night, posts, rings }
 }
 
-test('a Raspberry Pi whose clock steps while the site returns from a blackout neither rings nor mentions the step', async () => {
-  const { site, wait, posts, rings } = await open({
-    nodes: '1',
-    storage: 'nas',
-    nasPower: 'mains',
-    nameServer: 'guest',
-  })
-  Object.assign(site.world.hosts.find(({ name }) => name === 'nas') ?? {}, { bootMs: 7 * MINUTE_MS })
-  site.act({ kind: 'mains-off' })
-  await wait(45)
-  site.act({ kind: 'mains-on' })
-  await wait(10)
-  expect(site.diary.join('\n')).toContain('clock-jumped: The system clock jumped forward by 45 min 30 s.')
-  expect(rings()).toEqual([])
-  expect(posts().filter(({ text }) => /suspended|clock/.test(text))).toEqual([])
-  expect(posts().map(({ text }) => text)).toContainEqual(expect.stringContaining('RESOLVED pve1 is back'))
-})
+deepTest(
+  'a Raspberry Pi whose clock steps while the site returns from a blackout neither rings nor mentions the step',
+  async () => {
+    const { site, wait, posts, rings } = await open({
+      nodes: '1',
+      storage: 'nas',
+      nasPower: 'mains',
+      nameServer: 'guest',
+    })
+    Object.assign(site.world.hosts.find(({ name }) => name === 'nas') ?? {}, { bootMs: 7 * MINUTE_MS })
+    site.act({ kind: 'mains-off' })
+    await wait(45)
+    site.act({ kind: 'mains-on' })
+    await wait(10)
+    expect(site.diary.join('\n')).toContain('clock-jumped: The system clock jumped forward by 45 min 30 s.')
+    expect(rings()).toEqual([])
+    expect(posts().filter(({ text }) => /suspended|clock/.test(text))).toEqual([])
+    expect(posts().map(({ text }) => text)).toContainEqual(expect.stringContaining('RESOLVED pve1 is back'))
+  },
+)
 
 test('a step while the process restarts neither hastens nor delays the ring for a host that stays down', async () => {
   const { site, wait, rings } = await open({ nodes: '1' })

@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import type { Action } from '../../../../src/lab/world/index.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { powerFailure, update } from '../episodes.ts'
 import { THREE_NODES } from '../night.ts'
 import { MINUTE_MS, Site } from '../site.ts'
@@ -90,28 +91,31 @@ test('each fault of a disk, guest or node raises its alerts, which outlast a res
   expect(wokenDisks()).toEqual([])
 })
 
-test('a scrub, a backup, a migration, an update with its reboot and a power failure raise no alert about health', async () => {
-  site = new Site(THREE_NODES, 0)
-  const passCalmly = async (minutes: number) => {
-    await site.pass(minutes * MINUTE_MS, () => firingAlerts().length > 0)
-    expect(firingAlerts()).toEqual([])
-  }
-  await passCalmly(2)
-  site.act({ kind: 'pool-scrub', host: 'pve1', pool: 'tank' })
-  site.act({ kind: 'backup-start', guest: 'manual', forMs: 5 * MINUTE_MS })
-  site.act({ kind: 'guest-freeze', guest: 'manual', state: 'paused' })
-  site.act({ kind: 'migrate', guest: 'web', to: 'pve3' })
-  await passCalmly(4)
-  site.act({ kind: 'guest-resume', guest: 'manual' })
-  void update(site, ['pve2'])
-  await passCalmly(12)
-  void powerFailure(site, 9 * MINUTE_MS)
-  await passCalmly(21)
-  expect(site.diary.filter((line) => /SENT .*noout/.test(line))).toHaveLength(4)
-  expect([site.faults, wokenDisks()]).toEqual([[], []])
-})
+deepTest(
+  'a scrub, a backup, a migration, an update with its reboot and a power failure raise no alert about health',
+  async () => {
+    site = new Site(THREE_NODES, 0)
+    const passCalmly = async (minutes: number) => {
+      await site.pass(minutes * MINUTE_MS, () => firingAlerts().length > 0)
+      expect(firingAlerts()).toEqual([])
+    }
+    await passCalmly(2)
+    site.act({ kind: 'pool-scrub', host: 'pve1', pool: 'tank' })
+    site.act({ kind: 'backup-start', guest: 'manual', forMs: 5 * MINUTE_MS })
+    site.act({ kind: 'guest-freeze', guest: 'manual', state: 'paused' })
+    site.act({ kind: 'migrate', guest: 'web', to: 'pve3' })
+    await passCalmly(4)
+    site.act({ kind: 'guest-resume', guest: 'manual' })
+    void update(site, ['pve2'])
+    await passCalmly(12)
+    void powerFailure(site, 9 * MINUTE_MS)
+    await passCalmly(21)
+    expect(site.diary.filter((line) => /SENT .*noout/.test(line))).toHaveLength(4)
+    expect([site.faults, wokenDisks()]).toEqual([[], []])
+  },
+)
 
-test('a hung network card is named as the cause after a person has reset the node', async () => {
+deepTest('a hung network card is named as the cause after a person has reset the node', async () => {
   site = new Site(THREE_NODES, 0)
   await site.pass(2 * MINUTE_MS)
   expect(site.act({ kind: 'hang-card', host: 'pve2' })).toBe(true)
@@ -124,7 +128,7 @@ test('a hung network card is named as the cause after a person has reset the nod
   expect(await site.pass(20 * MINUTE_MS, isNamed), site.diary.join('\n')).toBe(true)
 })
 
-test('a bond that loses or regains a link just before the watchdog restarts is reported as it is', async () => {
+deepTest('a bond that loses or regains a link just before the watchdog restarts is reported as it is', async () => {
   site = new Site(THREE_NODES, 0)
   const changeLinkAndRestart = async (status: string) => {
     const message = `bond0: (slave eno2): link status definitely ${status}`

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { lookUpDriver, REGISTRIES } from '../../../../src/app/registry.ts'
 import { activePowerOutage } from '../../../../src/core/queries/supply.ts'
 import type { Notifier } from '../../../../src/ports/notifier.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import type { Site } from '../site.ts'
@@ -189,7 +190,7 @@ describe('the last message of a power failure', () => {
     expect(rings()).toEqual([expect.stringContaining('The watchdog may stop too')])
   })
 
-  test('a ring during a slow recharge names the charge', async () => {
+  deepTest('a ring during a slow recharge names the charge', async () => {
     const { site, wait, rings, stateOf } = await openNight(UPS, { ups: { returnCharge: 95 } })
     Object.assign(site.ups, { chargingWatts: 0.1 })
     site.act({ kind: 'mains-off' })

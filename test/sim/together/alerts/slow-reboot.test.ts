@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
@@ -32,7 +33,7 @@ async function reboot(nodes, minutes, { host: settings = {}, ring = 'when-needed
   }
 }
 
-test.each([
+deepTest.each([
   ['the only node', '1', {}],
   ['a node without an outlet', '1', { host: { outlet: undefined, outlets: undefined } }],
   ['a node in dry-run mode', '1', { mode: 'dry-run' }],
@@ -44,19 +45,22 @@ test.each([
   expect(night.sounds()).toEqual([])
 })
 
-test('a node that rejoins its cluster before pveproxy starts makes no sound, also if the watchdog restarts', async () => {
-  const night = await reboot('3', 2)
-  night.host.bootMs = 20_000
-  await night.wait(3, () => night.host.state === 'up')
-  night.host.isWebServiceBroken = true
-  await night.wait(3)
-  expect(night.wasWedged()).toBe(true)
-  night.site.kill(10_000)
-  await night.wait(2)
-  night.host.isWebServiceBroken = false
-  await night.wait(3)
-  expect(night.sounds()).toEqual([])
-})
+deepTest(
+  'a node that rejoins its cluster before pveproxy starts makes no sound, also if the watchdog restarts',
+  async () => {
+    const night = await reboot('3', 2)
+    night.host.bootMs = 20_000
+    await night.wait(3, () => night.host.state === 'up')
+    night.host.isWebServiceBroken = true
+    await night.wait(3)
+    expect(night.wasWedged()).toBe(true)
+    night.site.kill(10_000)
+    await night.wait(2)
+    night.host.isWebServiceBroken = false
+    await night.wait(3)
+    expect(night.sounds()).toEqual([])
+  },
+)
 
 test.each([
   ['10m', 9, 10.5],
@@ -69,13 +73,16 @@ test.each([
   expect(night.sounds()).toEqual([expect.stringMatching(/CRITICAL pve1 is wedged.*Action required/s)])
 })
 
-test('with onWedged: cycle, a shutdown that never ends is power-cycled after its boot grace, without a sound', async () => {
-  const night = await reboot('1', 60, { host: { onWedged: 'cycle' } })
-  await night.wait(10.5)
-  expect(night.cuts()).toEqual(['pve1'])
-  await night.wait(5)
-  expect([night.host.state, night.sounds()]).toEqual(['up', []])
-})
+deepTest(
+  'with onWedged: cycle, a shutdown that never ends is power-cycled after its boot grace, without a sound',
+  async () => {
+    const night = await reboot('1', 60, { host: { onWedged: 'cycle' } })
+    await night.wait(10.5)
+    expect(night.cuts()).toEqual(['pve1'])
+    await night.wait(5)
+    expect([night.host.state, night.sounds()]).toEqual(['up', []])
+  },
+)
 
 test('with ring: critical, a slow reboot rings as soon as the node is wedged, and not again at its deadline', async () => {
   const night = await reboot('1', 60, { ring: 'critical' })

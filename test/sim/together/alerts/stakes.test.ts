@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { Wires } from '../wires.ts'
@@ -29,7 +30,7 @@ async function openWithShare(spec = {}, prepare = undefined) {
   return { ...night, setAway: (isAway) => Object.assign(share, { serverHost: isAway ? 'nowhere' : undefined }) }
 }
 
-test('a plug that is away for eight minutes fires its alert, and causes no post', async () => {
+deepTest('a plug that is away for eight minutes fires its alert, and causes no post', async () => {
   const { act, wait, titles, listFiring } = await open()
   act('strip-offline', { strip: 'strip' })
   await wait(8)
@@ -53,7 +54,7 @@ test('a plug that stays away gets a warning, and its host rings with the reason 
   expect(posts().at(-1).text).toMatch(/CRITICAL.*pve1.*power device/s)
 })
 
-test('plugs that are away together share one warning', async () => {
+deepTest('plugs that are away together share one warning', async () => {
   const { site, act, wait, titles, posts } = await open({ nodes: '2', upses: 'two' })
   for (const { name } of site.world.strips) act('strip-offline', { strip: name })
   await wait(13)
@@ -62,12 +63,12 @@ test('plugs that are away together share one warning', async () => {
     expect(posts()[0].text).toContain(`The power device ${name} is not responding`)
 })
 
-test('outlets that were counted from the wrong number share one warning', async () => {
+deepTest('outlets that were counted from the wrong number share one warning', async () => {
   const { titles } = await open({ nodes: '3', mapping: 'counted from 1, named' })
   expect(titles()).toContain('WARNING 3 outlets have different names on their power devices')
 })
 
-test.each([
+deepTest.each([
   ['auto-off', 'CRITICAL', 0],
   ['locked', 'WARNING', 9],
 ])('an outlet with the fault %s is posted as %s', async (kind, label, minutes) => {
@@ -94,7 +95,7 @@ test('with `ring: critical`, an absent plug rings at once and fails the heartbea
   expect(site.watchdog.daemon.checkHealth().reasons).toEqual([expect.stringContaining('power device strip')])
 })
 
-test('a share that no guest needs gets no post for five minutes, and a warning after ten', async () => {
+deepTest('a share that no guest needs gets no post for five minutes, and a warning after ten', async () => {
   const { site, setAway, wait, titles, listFiring } = await openWithShare()
   setAway(true)
   await wait(5)
@@ -121,7 +122,7 @@ test.each([
   expect(titles()).toEqual(['CRITICAL Storage dumps is not active'])
 })
 
-test('a full storage is posted again whenever its free space has halved, also after a restart', async () => {
+deepTest('a full storage is posted again whenever its free space has halved, also after a restart', async () => {
   const { site, wait, posts } = await open()
   const [storage] = site.cluster.storages
   const fill = (percent, minutes) => {
@@ -146,19 +147,22 @@ test('a RAID rings for each member that it loses', async () => {
   expect(posts().map(({ text }) => /CRITICAL.*has lost (\w+) member/s.exec(text)?.[1])).toEqual(['a', '2'])
 })
 
-test('a lost internet connection in which a drill fails makes no sound afterwards, and the drill is repeated at once', async () => {
-  const { site, wait, posts } = await open()
-  site.network.isInternetDown = true
-  void site.ask('a drill', (daemon) => daemon.alerting.drill(undefined))
-  await wait(20)
-  site.network.isInternetDown = false
-  await wait(6)
-  expect(posts().filter(({ message }) => !message.isSilent)).toEqual([])
-  expect(posts().map(({ text }) => text)).toContainEqual(expect.stringContaining('The drill passed'))
-  expect(site.watchdog.daemon.checkHealth().reasons).toEqual([])
-})
+deepTest(
+  'a lost internet connection in which a drill fails makes no sound afterwards, and the drill is repeated at once',
+  async () => {
+    const { site, wait, posts } = await open()
+    site.network.isInternetDown = true
+    void site.ask('a drill', (daemon) => daemon.alerting.drill(undefined))
+    await wait(20)
+    site.network.isInternetDown = false
+    await wait(6)
+    expect(posts().filter(({ message }) => !message.isSilent)).toEqual([])
+    expect(posts().map(({ text }) => text)).toContainEqual(expect.stringContaining('The drill passed'))
+    expect(site.watchdog.daemon.checkHealth().reasons).toEqual([])
+  },
+)
 
-test('a router that restarts three times in a day gets a warning afterwards, and never a ring', async () => {
+deepTest('a router that restarts three times in a day gets a warning afterwards, and never a ring', async () => {
   const { act, wait, posts } = await open()
   // The first two return between two rounds, just before a message is tried.
   for (const minutes of [2, 2, 3]) {
@@ -179,7 +183,7 @@ test('a watchdog that has lost its references, but can still post, rings a minut
   expect(posts().map(({ text }) => text.includes('Action required'))).toEqual([false, true])
 })
 
-test('the plugs of a hub whose guest was shut down are not said to have a new address', async () => {
+deepTest('the plugs of a hub whose guest was shut down are not said to have a new address', async () => {
   const { site, act, wait, posts } = await open({ hub: 'guest' })
   const hub = site.cluster.guests.find(({ name }) => name === 'hass')
   act('guest-shutdown', { guest: hub.id })
@@ -187,7 +191,7 @@ test('the plugs of a hub whose guest was shut down are not said to have a new ad
   expect(posts().at(-1).text).toMatch(/WARNING The power device .*Its hub is guest hass .*, which is stopped/s)
 })
 
-test('the reboot of the node that runs the name server makes no sound', async () => {
+deepTest('the reboot of the node that runs the name server makes no sound', async () => {
   const { site, act, wait, posts, listFiring } = await open({ nodes: '3', nameServer: 'guest' })
   site.world.hosts[0].bootMs = 5 * 60_000
   act('reboot', { host: 'pve1' })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { connectBackupServers } from '../backup-server.ts'
@@ -84,7 +85,7 @@ async function openBackupServer(storage) {
   return { ...night, faults }
 }
 
-test('a failed verify job shares the post about the backup that it found damaged', async () => {
+deepTest('a failed verify job shares the post about the backup that it found damaged', async () => {
   const { wait, posts } = await openBackupServer('pbs')
   await wait(18)
   expect(posts(/damaged|Verify job/).map(({ text }) => text)).toEqual([
@@ -92,13 +93,13 @@ test('a failed verify job shares the post about the backup that it found damaged
   ])
 })
 
-test('a failed verify job is posted by itself if no backup of a guest is damaged', async () => {
+deepTest('a failed verify job is posted by itself if no backup of a guest is damaged', async () => {
   const { wait, posts } = await openBackupServer('elsewhere')
   await wait(18)
   expect(posts(/damaged|Verify job/).map(({ text }) => text)).toEqual([expect.stringContaining('WARNING Verify job')])
 })
 
-test('a failed verify job is posted although its server goes off before the snapshots are read', async () => {
+deepTest('a failed verify job is posted although its server goes off before the snapshots are read', async () => {
   const { faults, wait, posts } = await openBackupServer('pbs')
   await wait(4)
   faults.add('off')
@@ -140,7 +141,7 @@ async function openPair(spec = {}) {
   return { ...night, leader: night.site.watchdogs[1] }
 }
 
-test('a new leader does not take a power cycle that an operator has ordered for an unexpected reboot', async () => {
+deepTest('a new leader does not take a power cycle that an operator has ordered for an unexpected reboot', async () => {
   const { site, leader, wait, cuts, posts } = await openPair()
   const order = {
     order: 'switch',
@@ -159,7 +160,7 @@ test('a new leader does not take a power cycle that an operator has ordered for 
   expect(posts(/unexpected/)).toEqual([])
 })
 
-test.each([
+deepTest.each([
   ['while it boots, and is back before it', 'booting', 1],
   ['just as it is back', 'up', 3],
 ])('the return of a host is posted once if the leader dies %s', async (_, state, minutes) => {
@@ -173,7 +174,7 @@ test.each([
   expect(audience.screen('discord').filter(({ message }) => message.status === 'firing')).toEqual([])
 })
 
-test('a new leader that restarts still posts the summary that has waited for the end of quiet hours', async () => {
+deepTest('a new leader that restarts still posts the summary that has waited for the end of quiet hours', async () => {
   const { site, leader, wait, cuts, stateOf, posts } = await openPair({ quietMinutes: 14 })
   site.act({ kind: 'hang', host: 'pve2' })
   await wait(9, () => cuts().length > 0 && stateOf('pve2') === 'booting')

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { isRebootOutstanding } from '../../../../src/core/guests/applications/reboot.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { AS_CONTAINER } from '../guest-night.ts'
 import { CHECKED, OTHER_ADDRESS, open as openNight } from './night.ts'
@@ -35,7 +36,7 @@ test.each(['when-needed', 'critical'])(
   },
 )
 
-test('a restart that follows a ring is announced by a post', async () => {
+deepTest('a restart that follows a ring is announced by a post', async () => {
   const { wait, act, requests, openConsole, posts } = await open(RESTART)
   openConsole(10)
   act('application-die')
@@ -67,7 +68,7 @@ test('a dead application rings when a silence has ended', async () => {
   expect(levels()).toContain('CRITICAL')
 })
 
-test('a restart that has cured the essential application is not said to have failed', async () => {
+deepTest('a restart that has cured the essential application is not said to have failed', async () => {
   const ports = [{ port: 8096, essential: true }, { port: 81 }]
   const { site, wait, act } = await open(withRestart({ checks: ports }), { guest: { applications: ports } })
   act('application-remove', { port: 81 })
@@ -84,7 +85,7 @@ test('a guest that has lost its lease and keeps a public IPv6 address rings', as
   expect(levels()).toContain('CRITICAL')
 })
 
-test('a URL does not ring while the guest of its proxy is backed up', async () => {
+deepTest('a URL does not ring while the guest of its proxy is backed up', async () => {
   const { wait, act, levels } = await open({ guests: [{ vmid: 103, checks: [{ url: `http://${OTHER_ADDRESS}/` }] }] })
   act('backup-start', { guest: 'postgres', forMs: 10 * MINUTE })
   act('application-die', { guest: 'postgres' })
@@ -129,13 +130,13 @@ test('a guest is not restarted while the other that failed with it is hung', asy
   expect(requests()).toEqual([])
 })
 
-test('a stopping container that is listed as running with an uptime of 0 is still wanted', () => {
+deepTest('a stopping container that is listed as running with an uptime of 0 is still wanted', () => {
   const guest = { running: true, node: 'pve1', vmid: 103, type: 'lxc', row: { uptimeS: 0 }, ageMs: 4_000 }
   const model = { nodes: [], tasks: [], at: { wallMs: 1_900_000 } }
   expect(isRebootOutstanding({ guest, record: { rebootRequestedS: 1_000 }, uptimeMs: 4_000 }, { model })).toBe(true)
 })
 
-test('an application that answers 9 minutes after the reboot does not ring with HTTP 200', async () => {
+deepTest('an application that answers 9 minutes after the reboot does not ring with HTTP 200', async () => {
   const { wait, act, levels } = await open(RESTART, { guest: { applications: [{ port: 8096, startMs: 9 * MINUTE }] } })
   act('application-die')
   await wait(25)

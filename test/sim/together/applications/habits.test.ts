@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, open } from './night.ts'
 
 const allow = (id: string) => ({ do: 'set-down-after', id, downAfterMs: 20 * 60_000 })
@@ -34,7 +35,7 @@ test.each([
   expect(guestPosts().at(-1)).toContain(level)
 })
 
-test('a guest that is killed comes back at once, however long its applications may be off', async () => {
+deepTest('a guest that is killed comes back at once, however long its applications may be off', async () => {
   const { wait, act, requests } = await open({ guests: [{ ...CHECKED, downAfter: '1d' }] })
   act('guest-oom')
   await wait(4)

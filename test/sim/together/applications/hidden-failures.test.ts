@@ -29,7 +29,7 @@ test('a restart loop rings once, and restarts nothing', async () => {
   expect(requests()).toEqual([])
 })
 
-test.each([undefined, 'backup'])(
+deepTest.each([undefined, 'backup'])(
   'a watched guest that stops without a task gets one warning (lock: %s)',
   async (lock) => {
     const { wait, act, guest, guestPosts, requests } = await open(RESTART, { alerts })
@@ -41,7 +41,7 @@ test.each([undefined, 'backup'])(
   },
 )
 
-test.each([
+deepTest.each([
   ['is shut down in Proxmox', RESTART, 'guest-shutdown', undefined],
   ['is hibernated', RESTART, 'guest-stop', 'suspended'],
   ['has only a found application', { discover: true }, 'guest-stop', undefined],
@@ -53,7 +53,7 @@ test.each([
   expect(guestPosts()).toEqual([])
 })
 
-test.each([
+deepTest.each([
   ['when-needed', 25, 'WARNING'],
   ['critical', 5, 'CRITICAL'],
 ])('a sleeping VM without a confirmed application is one message with ring: %s', async (ring, minutes, level) => {

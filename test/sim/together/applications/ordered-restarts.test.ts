@@ -13,6 +13,7 @@ import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import { RecordingFolder } from '../../../../src/store/recordings.ts'
 import { Writer } from '../../../../src/store/writer.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { AS_CONTAINER } from '../guest-night.ts'
 import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
@@ -61,7 +62,7 @@ test('an order needs no consent, reboots once even if it is sent twice, and is n
   expect([levels(), requests()]).toEqual([['CRITICAL', 'RESOLVED'], ['reboot']])
 })
 
-test('an order replaces an announced restart, and does not count as a repair by the watchdog', async () => {
+deepTest('an order replaces an announced restart, and does not count as a repair by the watchdog', async () => {
   const night = await openOutage({ guests: [{ ...CHECKED, restart: true }] })
   const { wait, ask, order, preview, levels, requests } = night
   expect((await preview()).will[0]).toContain('instead of at the announced time')
@@ -82,7 +83,7 @@ test('an ordered restart that does not help rings again, and can be ordered agai
   expect([(await order()).code, requests()]).toEqual(['restarting', ['reboot', 'reboot']])
 })
 
-test('with `ring: critical`, an ordered restart that does not help gets a post too', async () => {
+deepTest('with `ring: critical`, an ordered restart that does not help gets a post too', async () => {
   const { wait, order, posts } = await openOutage(WATCHED, { alerts: { ring: 'critical' } }, { survivesRestart: true })
   await order()
   await wait(14)
@@ -104,7 +105,7 @@ test('an ordered restart has not helped if it cures only the application that di
   expect(posts().at(-1)).toMatch(/CRITICAL.*8096.*restart of the guest has not helped/s)
 })
 
-test('a card about two guests names the one that is left to restart, and their ring is short', async () => {
+deepTest('a card about two guests names the one that is left to restart, and their ring is short', async () => {
   const name = 'Home Assistant'
   const applications = [{ port: 8096 }, { port: 81 }]
   const guests = [
@@ -135,7 +136,7 @@ test('a guest that powers off late after an order is started again, even in dry-
   expect(guestPosts().join()).not.toContain('will not start it')
 })
 
-test('the dialog warns of each harm, and neither those nor dry-run mode refuse the order', async () => {
+deepTest('the dialog warns of each harm, and neither those nor dry-run mode refuse the order', async () => {
   const checks = [{ port: 8096 }, { port: 81 }]
   const guest = { applications: checks, addresses: ['192.0.2.53'], tags: ['provides-proxy', 'no-recover'] }
   const { act, order, preview, requests } = await openOutage(
@@ -233,7 +234,7 @@ test('of a pair, only the leader takes an order', async () => {
   expect([codes.sort(), requests()]).toEqual([['not-leader', 'restarting'], ['reboot']])
 })
 
-test('an order and its refusal replay from a support file without names', async () => {
+deepTest('an order and its refusal replay from a support file without names', async () => {
   const createRecorder = (directory) => new Recorder({ folder: new RecordingFolder(directory), warn: assert.fail })
   const prepare = ({ watchdog }) => Object.assign(watchdog, { createRecorder })
   const { order, daemon } = await openOutage(WATCHED, { prepare, sections: { mode: 'dry-run' } })

@@ -5,6 +5,7 @@ import { currentClusters } from '../../../../src/http/views/cluster-models.ts'
 import { assessSite } from '../../../../src/http/views/headline.ts'
 import { buildStatusView } from '../../../../src/http/views/status.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, OTHER_CHECKED, open } from './night.ts'
 
 async function openPage(options = {}) {
@@ -13,7 +14,7 @@ async function openPage(options = {}) {
   return { ...night, look: () => createOverviewBuilder(night.daemon())() }
 }
 
-test('the headline counts what is up, and a guest with a dead application comes first', async () => {
+deepTest('the headline counts what is up, and a guest with a dead application comes first', async () => {
   const { act, wait, look } = await openPage()
   expect((await look()).headline).toMatchInlineSnapshot(`
     {
@@ -46,7 +47,7 @@ test('the guests of a dead node are down, and none of their applications is gree
   expect(tile).toMatchObject({ state: 'down', group: 'trouble', applications: [{ tone: 'unknown' }] })
 })
 
-test('an application that may be off is neither counted as up nor shown as trouble', async () => {
+deepTest('an application that may be off is neither counted as up nor shown as trouble', async () => {
   const applications = { guests: [{ ...CHECKED, downAfter: '1h' }, OTHER_CHECKED] }
   const { act, wait, look } = await openPage({ sections: { applications } })
   act('application-die')
@@ -58,7 +59,7 @@ test('an application that may be off is neither counted as up nor shown as troub
   })
 })
 
-test('a backup leaves the headline green, and the watchdog’s own guest needs no application', async () => {
+deepTest('a backup leaves the headline green, and the watchdog’s own guest needs no application', async () => {
   const { site, guest, wait, look } = await openPage({ spec: { nodes: '1', watchdog: 'guest' } })
   guest.lock = 'backup'
   site.atThisMoment(() =>
@@ -72,7 +73,7 @@ test('a backup leaves the headline green, and the watchdog’s own guest needs n
   })
 })
 
-test('a follower does not count the applications that only the leader probes', async () => {
+deepTest('a follower does not count the applications that only the leader probes', async () => {
   const { site } = await open({ guests: [CHECKED] }, { spec: { watchdog: 'pair' } })
   const overviews = await Promise.all(site.watchdogs.map(({ daemon }) => createOverviewBuilder(daemon)()))
   expect(overviews.map(({ headline }) => headline)).toMatchObject([{ tone: 'ok' }, { tone: 'ok' }])
@@ -85,7 +86,7 @@ test('a host that has missed two probes is not counted as up while its verdict i
   expect((await createOverviewBuilder(daemon())()).headline.note).toContain('0 of 1 host')
 })
 
-test('a guest that a crash has left down is not folded away, although restarts are off', async () => {
+deepTest('a guest that a crash has left down is not folded away, although restarts are off', async () => {
   const { site, wait, daemon } = await open({}, { sections: { guests: {} } })
   site.act({ kind: 'panic', host: 'pve1', rebootsAfterMs: 10_000 })
   await wait(8)
@@ -99,7 +100,7 @@ test('a guest that a crash has left down is not folded away, although restarts a
   expect(firstLine).toBe(`red: ${headline.sentence} ${headline.note}`)
 })
 
-test('a guest that its owner has shut down is stopped, not down, although it has "Start at boot"', async () => {
+deepTest('a guest that its owner has shut down is stopped, not down, although it has "Start at boot"', async () => {
   const { site, guest, wait, daemon } = await open({}, { guest: { onboot: true } })
   site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', type: 'qmshutdown', id: '103', forMs: 0 }))
   guest.running = false
@@ -107,7 +108,7 @@ test('a guest that its owner has shut down is stopped, not down, although it has
   expect((await createOverviewBuilder(daemon())()).guests[0]).toMatchObject({ state: 'stopped', tone: 'warning' })
 })
 
-test.for([
+deepTest.for([
   ['dry-run', 'critical'],
   ['act', 'warning'],
 ])('in %s mode, a power failure has the tone %s, like its post', async ([mode, tone]) => {

@@ -7,6 +7,7 @@ import { replayDecision } from '../../../../src/core/support/replay.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import { RecordingFolder } from '../../../../src/store/recordings.ts'
 import { Writer } from '../../../../src/store/writer.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { AS_CONTAINER } from '../guest-night.ts'
 import { ADDRESS, CHECKED, OTHER_ADDRESS, OTHER_CHECKED, open } from './night.ts'
@@ -31,7 +32,7 @@ test.each(KINDS)('a %s is rebooted five minutes after the warning, and nothing r
   expect(posts()[1]).toContain('after a restart')
 })
 
-test.each(['when-needed', 'critical'])(
+deepTest.each(['when-needed', 'critical'])(
   'only the announcement ignores quiet hours, with alerts.ring: %s',
   async (ring) => {
     const alerts = { ring, quietHours: { from: '07:00', to: '09:00', timeZone: 'UTC' } }
@@ -220,7 +221,7 @@ test('a reboot that waits is stopped in a power failure, so that its lock does n
   expect(requests()).toEqual(['reboot', 'DELETE'])
 })
 
-test.each([
+deepTest.each([
   ['the plan stops the node', { upses: 'one', timing: 'clock' }],
   ['the watchdog loses power too', { watchdog: 'guest' }],
 ])('a power failure just after a restart does not ring as if that had not helped, if %s', async (_, spec) => {
@@ -236,7 +237,7 @@ test.each([
   expect(posts().join()).toContain('answers again')
 })
 
-test('a restart gets its ten minutes again after a blackout that took the watchdog down too', async () => {
+deepTest('a restart gets its ten minutes again after a blackout that took the watchdog down too', async () => {
   const spec = { nodes: '1', watchdog: 'guest' }
   const { wait, act, posts, requests, daemon, guest } = await open(RESTART, { spec, guest: { onboot: true } })
   act('application-die', { survivesRestart: true })
@@ -262,7 +263,7 @@ test('a restart that has not helped still rings once a power failure has interru
   expect(posts().at(-1)).toMatch(/CRITICAL.*has not helped/s)
 })
 
-test.each([
+deepTest.each([
   ['act', 'guest-restarting', 0],
   ['dry-run', 'guest-not-restarted', 1],
 ])('the decision in %s mode replays from a support file without names', async (mode, code, sparedCount) => {

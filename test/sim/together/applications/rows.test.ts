@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { confirmAllApplications } from '../../../../src/engine/guests/applications/tracker.ts'
 import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, open } from './night.ts'
 
 async function listOutlooks(night): Promise<string[]> {
@@ -8,7 +9,7 @@ async function listOutlooks(night): Promise<string[]> {
   return guests.flatMap(({ applications }) => applications.map(({ outlook }) => outlook.label))
 }
 
-test('a row follows a confirmation, the consent to restarts, a pause and a silence at once', async () => {
+deepTest('a row follows a confirmation, the consent to restarts, a pause and a silence at once', async () => {
   const night = await open({ discover: true })
   const silence = (...matchers) =>
     night.daemon().alerting.createSilence({ matchers, forMs: 60_000, by: 'anna', comment: '' })
@@ -29,7 +30,7 @@ test('a row follows a confirmation, the consent to restarts, a pause and a silen
   expect(await listOutlooks(night)).toContain('Rings, no restart now')
 })
 
-test('in dry-run, a row promises a ring and no restart, and that is what happens', async () => {
+deepTest('in dry-run, a row promises a ring and no restart, and that is what happens', async () => {
   const night = await open({ guests: [{ ...CHECKED, restart: true }] }, { sections: { mode: 'dry-run' } })
   await night.wait(3)
   expect(await listOutlooks(night)).toEqual(['Rings, no restart in dry-run'])
@@ -60,7 +61,7 @@ test.each([
   expect(night.requests()).toEqual([])
 })
 
-test('"Confirm all" is one write for all clusters, and is refused if that fails', () => {
+deepTest('"Confirm all" is one write for all clusters, and is refused if that fails', () => {
   const trackers = ['home', 'away'].map((change) => ({
     save: () => true,
     planConfirmations: () => [{ change, count: 1 }],

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { summarizeApplications } from '../../../../src/core/checks/guests/application-results.ts'
 import { countAllApplications, listApplicationViews } from '../../../../src/http/views/applications.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { STRIP } from '../layout.ts'
 import { ADDRESS, CHECKED, OTHER_ADDRESS, OTHER_CHECKED, open } from './night.ts'
 
@@ -13,7 +14,7 @@ test('no port of a guest is probed without consent', async () => {
   expect(probedAt(ADDRESS)).toEqual([])
 })
 
-test('a found application gets one warning, and none again once the owner has stopped watching it', async () => {
+deepTest('a found application gets one warning, and none again once the owner has stopped watching it', async () => {
   const { site, wait, act, posts, levels, choose, probedAt } = await open(DISCOVER, { alerts: { remindEvery: '10m' } })
   await wait(63)
   act('application-die')
@@ -30,7 +31,7 @@ test('a found application gets one warning, and none again once the owner has st
   expect(probedAt(ADDRESS)).not.toContain(`http://${ADDRESS}:8096/`)
 })
 
-test('a port that has answered for less than an hour is not watched', async () => {
+deepTest('a port that has answered for less than an hour is not watched', async () => {
   const { wait, act, posts } = await open(DISCOVER)
   await wait(50)
   act('application-remove')
@@ -71,7 +72,7 @@ test.each(['refuse', 'timeout', 'drop', 502])(
   },
 )
 
-test('applications that fail together in two guests are one ring and one all-clear', async () => {
+deepTest('applications that fail together in two guests are one ring and one all-clear', async () => {
   const { wait, act, posts, levels } = await open({ guests: [CHECKED, OTHER_CHECKED] })
   for (const guest of ['minecraft', 'postgres']) act('application-die', { guest })
   await wait(9)
@@ -84,7 +85,7 @@ test('applications that fail together in two guests are one ring and one all-cle
   expect(levels()).toEqual(['CRITICAL', 'RESOLVED'])
 })
 
-test('a later failure has a problem of its own', async () => {
+deepTest('a later failure has a problem of its own', async () => {
   const { wait, act, levels } = await open({ guests: [CHECKED, OTHER_CHECKED] })
   act('application-die')
   await wait(10)
@@ -108,7 +109,7 @@ test('neither a backup, a reboot nor a restart of the watchdog ends the alert of
   expect(levels()).toEqual(['CRITICAL'])
 })
 
-test('the six minutes begin again after a backup', async () => {
+deepTest('the six minutes begin again after a backup', async () => {
   const { wait, act, levels } = await open(WATCH)
   act('application-die')
   await wait(3)
@@ -119,7 +120,7 @@ test('the six minutes begin again after a backup', async () => {
   expect(levels()).toEqual(['CRITICAL'])
 })
 
-test.each([
+deepTest.each([
   ['guest-shutdown', {}],
   ['guest-pause', {}],
   ['guest-hang', {}],
@@ -134,7 +135,7 @@ test.each([
   expect(posts()).toEqual([])
 })
 
-test('an application has 15 minutes to come up after a boot', async () => {
+deepTest('an application has 15 minutes to come up after a boot', async () => {
   const { wait, act, levels } = await open(WATCH)
   act('application-die', { survivesRestart: true })
   act('guest-reboot')
@@ -144,7 +145,7 @@ test('an application has 15 minutes to come up after a boot', async () => {
   expect(levels()).toEqual(['CRITICAL'])
 })
 
-test('the address is read again before a report, and a new one is followed', async () => {
+deepTest('the address is read again before a report, and a new one is followed', async () => {
   const { wait, act, posts } = await open(WATCH)
   act('application-die')
   await wait(4)

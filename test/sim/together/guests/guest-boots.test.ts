@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { HA, INSIDE, LONE, NAS, open } from '../guest-night.ts'
 
@@ -84,7 +85,7 @@ describe('the end of the boot in which a guest ran', () => {
     expect(await night.comesBack('minecraft', 3)).toBe(isLost)
   })
 
-  test('a guest is still lost after a second blackout that comes before the watchdog has started', async () => {
+  deepTest('a guest is still lost after a second blackout that comes before the watchdog has started', async () => {
     const night = await open(INSIDE)
     await night.blackout()
     await night.wait(3, () => night.site.cluster.nodes[0].host.state === 'up')
@@ -127,7 +128,7 @@ describe('a boot gate', () => {
     return open(NAS, { guests, prepare })
   }
 
-  test.each([
+  deepTest.each([
     [11, 'blackout', 0],
     [11, 'reboot', 0],
     [20, 'blackout', 1],

@@ -16,7 +16,7 @@ function listRisks({ site }): string[] {
   return listUnstartedGuestRisks(daemon.state(), context, false).map(({ sentence }) => sentence)
 }
 
-test('nodes bring their guests back side by side, and notice the end of a start within a second', async () => {
+deepTest('nodes bring their guests back side by side, and notice the end of a start within a second', async () => {
   const night = await open({}, { prepare: (_, guest) => (guest('wiki').onboot = false) })
   await night.blackout()
   expect(await night.wait(5, () => night.lines('guest-started').length === 2)).toBe(true)
@@ -109,7 +109,7 @@ describe('the startall of this boot', () => {
     expect(await night.comesBack('minecraft')).toBe(false)
   })
 
-  test.each([
+  deepTest.each([
     ['only the node’s own log has its startall', () => {}],
     ['the log no longer reaches the boot', (cluster) => Object.assign(cluster, { tasks: [], earlierTasks: [] })],
     [
@@ -189,11 +189,14 @@ describe('bind mounts', () => {
     expect(await night.comesBack('minecraft', 3)).toBe(false)
   })
 
-  test('on a node without an endpoint, a container is started as soon as its share is mounted after a boot', async () => {
-    const night = await openWithShare('/mnt/pve/media', {}, { nodes: '3' }, { prepareMore: removeLastEndpoint })
-    night.crash('pve3')
-    expect(await night.comesBack('minecraft', 4)).toBe(true)
-  })
+  deepTest(
+    'on a node without an endpoint, a container is started as soon as its share is mounted after a boot',
+    async () => {
+      const night = await openWithShare('/mnt/pve/media', {}, { nodes: '3' }, { prepareMore: removeLastEndpoint })
+      night.crash('pve3')
+      expect(await night.comesBack('minecraft', 4)).toBe(true)
+    },
+  )
 
   test('a container waits for a share that the cluster still lists as active after a boot', async () => {
     const night = await openWithShare('/mnt/pve/media', {}, { nodes: '3' }, { prepareMore: removeLastEndpoint })
@@ -263,7 +266,7 @@ describe('bind mounts', () => {
     await expectStartWithoutShare(night)
   })
 
-  test('a repair reports a container that it starts without a suspected share', async () => {
+  deepTest('a repair reports a container that it starts without a suspected share', async () => {
     const night = await openWithShare('/srv/media', {}, {}, { prepareMore: startAtBoot })
     night.act('shutdown', { host: 'nas' })
     await night.wait(2)
@@ -303,7 +306,7 @@ describe('bind mounts', () => {
     expect(await night.comesBack('postgres')).toBe(true)
   })
 
-  test('a missing mount is listed as a risk, and the Start button only warns of it', async () => {
+  deepTest('a missing mount is listed as a risk, and the Start button only warns of it', async () => {
     const night = await openWithShare('/mnt/pve/media')
     expect(listRisks(night)).toEqual([])
     night.act('shutdown', { host: 'nas' })
@@ -486,16 +489,19 @@ describe('rivals', () => {
     expect(['postgres', 'wiki', 'minecraft'].filter(night.runs)).toEqual(['postgres', 'wiki'])
   })
 
-  test('on a node without an endpoint, a guest is started beside a lookalike that ran on another node', async () => {
-    const prepare = (site, guest) => {
-      share({ seed: 'copy' }, 'wiki', { node: 'pve1' })(site, guest)
-      removeLastEndpoint(site)
-    }
-    const night = await open({}, { prepare })
-    await night.wait(6)
-    night.crash('pve3')
-    expect(await night.comesBack('minecraft')).toBe(true)
-  })
+  deepTest(
+    'on a node without an endpoint, a guest is started beside a lookalike that ran on another node',
+    async () => {
+      const prepare = (site, guest) => {
+        share({ seed: 'copy' }, 'wiki', { node: 'pve1' })(site, guest)
+        removeLastEndpoint(site)
+      }
+      const night = await open({}, { prepare })
+      await night.wait(6)
+      night.crash('pve3')
+      expect(await night.comesBack('minecraft')).toBe(true)
+    },
+  )
 
   test('after another crash, the copy that has replaced a guest is started, and the old guest stays off', async () => {
     const prepare = (_, guest) => {

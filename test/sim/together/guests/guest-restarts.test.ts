@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { HA, LONE, NAS, open } from '../guest-night.ts'
 
@@ -81,7 +82,7 @@ describe('a guest that went down with its node', () => {
     expect(await night.comesBack('minecraft', 2)).toBe(false)
   })
 
-  test('a guest is started after a crash during its backup in stop mode', async () => {
+  deepTest('a guest is started after a crash during its backup in stop mode', async () => {
     const night = await open(LONE)
     night.act('backup-start', { guest: 'minecraft', forMs: 30 * MINUTE })
     night.addTask({ type: 'qmshutdown', id: '103' })
@@ -138,7 +139,7 @@ describe('a late storage', () => {
     expect(night.lines('guest-start-failed')).toEqual([])
   })
 
-  test('lost guests start in their order, and after the delay of the one before', async () => {
+  deepTest('lost guests start in their order, and after the delay of the one before', async () => {
     const night = await open(NAS, { prepare: (_, guest) => (guest('minecraft').startup = 'order=1,up=90') })
     await night.blackout()
     expect(await night.comesBack('webshop', 8)).toBe(true)
@@ -157,7 +158,7 @@ describe('a late storage', () => {
     expect(service.state).toBe('started')
   })
 
-  test('a guest is enabled again although the network fails just after it was disabled', async () => {
+  deepTest('a guest is enabled again although the network fails just after it was disabled', async () => {
     const night = await open(HA)
     await night.blackout()
     expect(await night.wait(8, () => night.site.cluster.ha.services[0].requestedState === 'disabled')).toBe(true)

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { AS_CONTAINER, HA, INSIDE, LONE, NAS, open, removeLastEndpoint } from '../guest-night.ts'
 
@@ -14,7 +15,7 @@ describe('a dead pvestatd', () => {
     expect(await night.comesBack('minecraft')).toBe(false)
   })
 
-  test('without pvestatd a killed container is brought back, and the owner is told about the service', async () => {
+  deepTest('without pvestatd a killed container is brought back, and the owner is told about the service', async () => {
     const night = await open(LONE, { prepare: (_, guest) => Object.assign(guest('minecraft'), AS_CONTAINER) })
     night.act('service-break', { host: 'pve1', service: 'pvestatd' })
     await night.wait(20)
@@ -23,7 +24,7 @@ describe('a dead pvestatd', () => {
     expect(night.messages()).toContain('pvestatd')
   })
 
-  test('a node without pvestatd and without an endpoint is asked through a peer', async () => {
+  deepTest('a node without pvestatd and without an endpoint is asked through a peer', async () => {
     const prepare = (site, guest) => {
       guest('postgres').onboot = false
       removeLastEndpoint(site)
@@ -127,7 +128,7 @@ describe('what a person has done', () => {
     expect(await night.comesBack('minecraft')).toBe(false)
   })
 
-  test('a VM that its owner paused and resumed is brought back', async () => {
+  deepTest('a VM that its owner paused and resumed is brought back', async () => {
     const night = await open(LONE)
     night.act('guest-pause', { guest: 'minecraft' })
     await night.wait(1)
@@ -163,14 +164,14 @@ describe('what a person has done', () => {
     return night
   }
 
-  test('a guest that waits for its storage is still lost after its node has been rebooted', async () => {
+  deepTest('a guest that waits for its storage is still lost after its node has been rebooted', async () => {
     const night = await openWithLateNas()
     night.act('reboot', { host: 'pve1' })
     expect(await night.comesBack('minecraft', 9)).toBe(true)
     expect(night.messages()).not.toContain('no longer expected')
   })
 
-  test('a VM that is paused on an I/O error is still lost after its node has been rebooted', async () => {
+  deepTest('a VM that is paused on an I/O error is still lost after its node has been rebooted', async () => {
     const night = await open(NAS)
     night.act('reboot', { host: 'nas' })
     night.act('guest-freeze', { guest: 'minecraft', state: 'io-error' })
@@ -237,7 +238,7 @@ describe('crash loops', () => {
     expect(await fail(await open(spec), ['blackout', 'blackout', 'blackout'], 1)).toEqual([true, true, true])
   })
 
-  test('the owner’s reboots are no crash loop', async () => {
+  deepTest('the owner’s reboots are no crash loop', async () => {
     const night = await open(LONE)
     for (const _ of [1, 2]) {
       night.act('reboot', { host: 'pve1' })

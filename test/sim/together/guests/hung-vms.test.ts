@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { getGuestSystem } from '../../../../src/lab/world/cluster/guest-system.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
@@ -88,7 +89,7 @@ test('a VM that hangs after it was killed and started again gets no all-clear fo
   expect(posts()[1].text).toContain('Still open:')
 })
 
-test('the problem of a hung VM begins with the hang, and not with its alert', async () => {
+deepTest('the problem of a hung VM begins with the hang, and not with its alert', async () => {
   const { site, wait, vms, posts, hang } = await openSiteWithVms(1)
   const hungMs = site.epochMs + site.time.nowMs
   hang(vms[0])

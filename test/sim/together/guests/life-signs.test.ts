@@ -44,7 +44,7 @@ test('a VM that sticks in its boot after a crash rings once after 15 minutes, an
   expect(posts(/RESOLVED/)).toHaveLength(1)
 })
 
-test('the ring, the closing message and the history tell one story about a stuck VM', async () => {
+deepTest('the ring, the closing message and the history tell one story about a stuck VM', async () => {
   const { site, audience, guest, act, wait, stick, posts } = await open(
     { watchdog: 'guest', outlets: 'none' },
     { agent: true, onboot: false },
@@ -94,7 +94,7 @@ test('a VM that HA has moved and that sticks in its boot rings once', async () =
   expect(posts(/CRITICAL|RESOLVED/)).toEqual([expect.stringMatching(/CRITICAL.*postgres.*Open its console/s)])
 })
 
-test('a pair rings once for a stuck VM, although both instances have posted about its power failure', async () => {
+deepTest('a pair rings once for a stuck VM, although both instances have posted about its power failure', async () => {
   const { diary, findings } = await playStory({
     site: { watchdog: 'pair', upses: 'one', agent: 'wiki' },
     episodes: [

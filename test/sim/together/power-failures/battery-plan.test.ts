@@ -90,7 +90,7 @@ describe('a short power failure', () => {
     expect(countEvents('power-stage-begun')).toBe(0)
   })
 
-  test('is announced with the time at which the battery will make the first stage begin', async () => {
+  deepTest('is announced with the time at which the battery will make the first stage begin', async () => {
     const night = await openUpsSite(TWO)
     await night.blackout(1)
     expect(night.site.diary.join('\n')).toMatch(/stage secondaries will begin in 7 min \d+ s/)
@@ -183,7 +183,7 @@ test('a node that loses its HA lock in the last shutdown is not said to be about
   expect(site.diary.join('\n')).not.toContain('HA has lost its lock')
 })
 
-test.each([
+deepTest.each([
   ['a mac', { mac: macOf('pve1') }, true],
   ['no mac', {}, false],
   ['a mac and the suggested startBy', { mac: macOf('pve1'), startBy: ['firmware', 'outlet'] }, false],
@@ -278,7 +278,7 @@ describe('the return of mains power', () => {
     expect(night.countEvents('power-returning')).toBe(1)
   })
 
-  test.each([
+  deepTest.each([
     [0.5, 0],
     [3, 1],
     [7, 2],
@@ -332,27 +332,30 @@ describe('the return of mains power', () => {
     expect([night.stateOf('pve1'), night.listStopped().length]).toEqual(['up', 4])
   })
 
-  test('brings back the guests of a node that has booted by itself, while another node waits for the charge', async () => {
-    const night = await openUpsSite(
-      { timing: 'clock', battery: 'small', ha: 'yes', storage: 'nas' },
-      ({ ups, world }) => {
-        Object.assign(ups, { chargingWatts: 5 })
-        Object.assign(world.hosts[1], { powerRestorePolicy: 'stay-off' })
-      },
-    )
-    await night.runDownBattery()
-    await night.wait(0.5)
-    night.site.act({ kind: 'set-battery', ups: 'ups', percent: 0 })
-    await night.wait(1)
-    night.site.act({ kind: 'mains-on' })
-    await night.wait(3)
-    expect(night.listStopped()).not.toContain('minecraft')
-    await night.wait(4)
-    expect(night.site.diary.filter((line) => line.endsWith('/status/start'))).toEqual([
-      expect.stringContaining('/103/'),
-    ])
-    expect(night.stateOf('pve2')).toBe('standby')
-  })
+  deepTest(
+    'brings back the guests of a node that has booted by itself, while another node waits for the charge',
+    async () => {
+      const night = await openUpsSite(
+        { timing: 'clock', battery: 'small', ha: 'yes', storage: 'nas' },
+        ({ ups, world }) => {
+          Object.assign(ups, { chargingWatts: 5 })
+          Object.assign(world.hosts[1], { powerRestorePolicy: 'stay-off' })
+        },
+      )
+      await night.runDownBattery()
+      await night.wait(0.5)
+      night.site.act({ kind: 'set-battery', ups: 'ups', percent: 0 })
+      await night.wait(1)
+      night.site.act({ kind: 'mains-on' })
+      await night.wait(3)
+      expect(night.listStopped()).not.toContain('minecraft')
+      await night.wait(4)
+      expect(night.site.diary.filter((line) => line.endsWith('/status/start'))).toEqual([
+        expect.stringContaining('/103/'),
+      ])
+      expect(night.stateOf('pve2')).toBe('standby')
+    },
+  )
 })
 
 test.each<[string, SiteSpec, number]>([
@@ -382,7 +385,7 @@ test.each([
   },
 )
 
-test('the shutdowns of an owner’s reboot are learned once', async () => {
+deepTest('the shutdowns of an owner’s reboot are learned once', async () => {
   const { site, wait } = await openUpsSite({ ...LONE, guestStop: 'slow' })
   site.act({ kind: 'reboot', host: 'pve1' })
   await wait(6)
@@ -392,7 +395,7 @@ test('the shutdowns of an owner’s reboot are learned once', async () => {
   expect(tookMs).toEqual([expect.closeTo(105_000, -4)])
 })
 
-test.each<[string, SiteSpec, string | undefined]>([
+deepTest.each<[string, SiteSpec, string | undefined]>([
   ['the node of upsd stays up', { upsd: 'node' }, 'HOSTSYNC 120'],
   ['the watchdog is logged in', {}, 'HOSTSYNC 450'],
   ['nothing waits for the watchdog', { primary: undefined }, undefined],

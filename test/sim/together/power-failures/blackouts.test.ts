@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
@@ -46,7 +47,7 @@ describe('a watchdog in a guest of pve1', () => {
     expect(posts()).not.toContain('lost power')
   })
 
-  test.each<[string, SiteSpec, string[]]>([
+  deepTest.each<[string, SiteSpec, string[]]>([
     ['its outlet shows', TWO, ['pve1']],
     ['the boots of two nodes show', { watchdog: 'guest', outlets: 'none' }, ['pve1', 'pve3']],
   ])('wakes pve2 after a blackout that %s, and names the cause', async (_, spec, booting) => {
@@ -63,7 +64,7 @@ describe('a watchdog in a guest of pve1', () => {
   })
 })
 
-test('a crash during the planned reboot of another node is not called a loss of power', async () => {
+deepTest('a crash during the planned reboot of another node is not called a loss of power', async () => {
   const { site, wait, posts } = await open({ outlets: 'none' })
   site.act({ kind: 'reboot', host: 'pve1' })
   await wait(0.7)
@@ -110,7 +111,7 @@ describe('a lone node that is silent when the watchdog starts', () => {
     expect(cuts()).toEqual([])
   })
 
-  test.each<[string, (night: Awaited<ReturnType<typeof open>>) => Promise<unknown>]>([
+  deepTest.each<[string, (night: Awaited<ReturnType<typeof open>>) => Promise<unknown>]>([
     [
       'the watchdog had crashed',
       async ({ site }) => {

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { activePowerOutage } from '../../../../src/core/queries/supply.ts'
 import { simulateProbe } from '../../../../src/lab/world/index.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { addressOf, configurationOf, usualSurroundings } from '../layout.ts'
 import { TWO_NODES } from '../night.ts'
 import { MINUTE_MS, Site } from '../site.ts'
@@ -101,7 +102,7 @@ test('a NAS is shut down over its own SSH after its guests, and is up before the
   expect(site.faults).toEqual([])
 })
 
-test('a rehearsal says if only the login of a NAS could be tested, and no alert fires', async () => {
+deepTest('a rehearsal says if only the login of a NAS could be tested, and no alert fires', async () => {
   const rig = open()
   rig.limitation = 'Only the login was tested.'
   await rig.site.pass(4 * MINUTE_MS)
@@ -112,7 +113,7 @@ test('a rehearsal says if only the login of a NAS could be tested, and no alert 
   expect(await rehearsal).toContainEqual({ about: NAS, result: 'hint', sentence: rig.limitation })
 })
 
-test('a NAS that rejects the key is reported while all is well', async () => {
+deepTest('a NAS that rejects the key is reported while all is well', async () => {
   const rig = open()
   rig.isKeyAccepted = false
   await rig.site.pass(4 * MINUTE_MS)

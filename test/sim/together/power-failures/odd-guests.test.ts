@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { listPowerRisks } from '../../../../src/core/ups/return-risks.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { FIXED, openSite } from '../open-faults/known-failure.ts'
 import type { Site } from '../site.ts'
 import type { SiteSpec } from '../sites/traits.ts'
@@ -76,7 +77,7 @@ describe.each(['8.4', '9.2'] as const)('Proxmox VE %s', (version) => {
   const titles = Object.keys(ODDITIES).filter(
     (title) => process.env.ODD_GUESTS === 'all' || SAMPLE.includes(`${version} ${title}`),
   )
-  test.each(titles)('the site comes back from a power failure although a guest is %s', async (title) => {
+  deepTest.each(titles)('the site comes back from a power failure although a guest is %s', async (title) => {
     const text = await expectReturn({ version }, 22, ODDITIES[title])
     // Only a node that stays up and cannot release its watchdog keeps a second node running.
     const needsQuorum = version === '8.4' && /in error (on pve1|but running)/.test(title)
@@ -84,7 +85,7 @@ describe.each(['8.4', '9.2'] as const)('Proxmox VE %s', (version) => {
   })
 })
 
-test('the plan does not wait for a guest that HA gives up on when mains is back', async () => {
+deepTest('the plan does not wait for a guest that HA gives up on when mains is back', async () => {
   const { site, wait } = await openSite({ ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' })
   site.act({ kind: 'mains-off' })
   await wait(7)
@@ -107,18 +108,21 @@ test('while HA holds the watchdogs, the guests of a stage stop, and its nodes wa
   expect(text).not.toMatch(/power-node-shutting-down|on pve1 has shut down/)
 })
 
-test('known failure: on 8.4, the boot briefly starts a guest that HA keeps stopped, as the owner was warned', async () => {
-  const stop = inState({ state: 'stopped', requestedState: 'stopped' }, { running: false, onboot: true }, 'postgres')
-  const { site, wait } = await openSite(
-    { version: '8.4', ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' },
-    stop,
-  )
-  const risks = listPowerRisks(site.watchdog.daemon!.state()).filter(({ code }) => code === 'stopped-guest-boots')
-  expect(risks).toMatchObject([{ subjects: ['postgres'] }])
-  site.act({ kind: 'mains-off' })
-  await wait(22)
-  site.act({ kind: 'mains-on' })
-  const guest = findGuest(site, 'postgres')
-  expect(await wait(15, () => guest.running), FIXED).toBe(true)
-  expect(await wait(10, () => !guest.running), site.diary.join('\n')).toBe(true)
-})
+deepTest(
+  'known failure: on 8.4, the boot briefly starts a guest that HA keeps stopped, as the owner was warned',
+  async () => {
+    const stop = inState({ state: 'stopped', requestedState: 'stopped' }, { running: false, onboot: true }, 'postgres')
+    const { site, wait } = await openSite(
+      { version: '8.4', ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' },
+      stop,
+    )
+    const risks = listPowerRisks(site.watchdog.daemon!.state()).filter(({ code }) => code === 'stopped-guest-boots')
+    expect(risks).toMatchObject([{ subjects: ['postgres'] }])
+    site.act({ kind: 'mains-off' })
+    await wait(22)
+    site.act({ kind: 'mains-on' })
+    const guest = findGuest(site, 'postgres')
+    expect(await wait(15, () => guest.running), FIXED).toBe(true)
+    expect(await wait(10, () => !guest.running), site.diary.join('\n')).toBe(true)
+  },
+)

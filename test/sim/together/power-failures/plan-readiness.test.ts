@@ -1,5 +1,6 @@
 import { assert, expect, test } from 'vitest'
 import { guestMemoryUsedBytes } from '../../../../src/lab/world/cluster/memory.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { AS_CONTAINER, LONE, open, removeLastEndpoint } from '../guest-night.ts'
 
 const GIB = 2 ** 30
@@ -39,7 +40,7 @@ test('the plan holds a guest back whose memory the boot has given to another', a
   expect(await night.comesBack('minecraft', 0.5)).toBe(false)
 })
 
-test('the plan starts a guest on a full node if it ran beside all that run there', async () => {
+deepTest('the plan starts a guest on a full node if it ran beside all that run there', async () => {
   const night = await openWithUps({}, (_, guest) => (guest('minecraft').memoryBytes = 8 * GIB))
   night.act('guest-memory', { guest: 'minecraft', usedMiB: 2_000 })
   fillNode(night)
@@ -82,7 +83,7 @@ test('on a node without an endpoint, the plan leaves a guest with a rival off, a
   expect(night.lines('power-guest-held-up')).toEqual([])
 })
 
-test('the plan starts lookalikes that ran side by side, although the node of one has no endpoint', async () => {
+deepTest('the plan starts lookalikes that ran side by side, although the node of one has no endpoint', async () => {
   const night = await openWithUps({ nodes: '3' }, (site, guest) => {
     removeLastEndpoint(site)
     Object.assign(guest('minecraft'), { seed: 'copy' })
@@ -94,7 +95,7 @@ test('the plan starts lookalikes that ran side by side, although the node of one
   expect([night.runs('minecraft'), night.runs('wiki')]).toEqual([true, true])
 })
 
-test('the plan waits ten minutes for a share that a container with "Start at boot" may not need', async () => {
+deepTest('the plan waits ten minutes for a share that a container with "Start at boot" may not need', async () => {
   const spec = { watchdog: 'guest', timing: undefined, primary: 'upsmon', bindMount: 'storage' }
   const night = await openWithUps(spec, (_, guest) =>
     Object.assign(guest('minecraft'), { ...AS_CONTAINER, onboot: true, devices: { mp0: '/mnt/data,mp=/data' } }),

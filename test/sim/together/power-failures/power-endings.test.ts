@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { MINUTE_MS } from '../site.ts'
@@ -38,7 +39,7 @@ test('in dry-run, the watchdog does not keep the primary waiting until the batte
   expect(site.diary.join('\n')).toContain('upsmon writes its power-down flag')
 })
 
-test('the primary’s node waits for a long HOSTSYNC if another client never logs out', async () => {
+deepTest('the primary’s node waits for a long HOSTSYNC if another client never logs out', async () => {
   const spec: SiteSpec = { ...CABLE_TO_NODE, nodes: '1', watchdog: 'guest' }
   const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec, 60 * MINUTE_MS, 810_000))
   site.act({ kind: 'mains-off' })
@@ -48,7 +49,7 @@ test('the primary’s node waits for a long HOSTSYNC if another client never log
   expect(site.diary.join('\n')).toContain('upsmon writes its power-down flag')
 })
 
-test.each<[string, SiteSpec, string]>([
+deepTest.each<[string, SiteSpec, string]>([
   ['after a forced shutdown', {}, 'The watchdog is stopping too'],
   ['at its stage', { stayUp: 'no' }, 'everything stays off'],
 ])('before the watchdog stops its own node %s, it says whether the site will come back', async (_title, spec, text) => {
@@ -67,7 +68,7 @@ test.each<[string, SiteSpec, string]>([
 
 const APART: SiteSpec = { ...CABLE_TO_NODE, nodes: '2', qdevice: 'outside', on: { watchdog: 'pve2' } }
 
-test.each<[string, SiteSpec, string]>([
+deepTest.each<[string, SiteSpec, string]>([
   ['is off before the low mark if no login holds the primary', {}, 'standby'],
   ['is off before the low mark if the primary is a guest', { upsd: 'guest', primary: 'upsmon' }, 'standby'],
   ['is off before the low mark if the primary is another node', APART, 'standby'],

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { deepTest } from '../../../support/sampling.ts'
 import { macOf } from '../layout.ts'
 import { FIXED, openSite } from '../open-faults/known-failure.ts'
 import { serviceAddress } from '../sites/build.ts'
@@ -19,7 +20,7 @@ async function playPowerFailure({ site, wait, stateOf }: Awaited<ReturnType<type
   return (site.world.nowMs - beganAtMs) / 60_000
 }
 
-test('another node wakes a power-cycled node that the watchdog’s own packets cannot reach', async () => {
+deepTest('another node wakes a power-cycled node that the watchdog’s own packets cannot reach', async () => {
   const { site, wait, cuts, stateOf } = await openSite({ firmware: 'stays off' }, ({ cluster, network }) => {
     for (const node of cluster.nodes) node.wakeAddress = macOf(node.name)
     network.isInOtherSubnet = (address) => address === cluster.nodes[2]?.address
@@ -40,7 +41,7 @@ test('learned addresses wake the nodes after a blackout, except the one that its
   expect([['pve1', 'pve2', 'pve3'].map(stateOf), cuts()]).toEqual([['up', 'up', 'standby'], []])
 })
 
-test('nodes that restore their last state are woken in turn after a power failure', async () => {
+deepTest('nodes that restore their last state are woken in turn after a power failure', async () => {
   const { site, wait, stateOf } = await openSite({ firmware: 'last state', upses: 'one', timing: 'clock' })
   const countOff = () => ['pve2', 'pve3'].filter((node) => stateOf(node) === 'standby').length
   site.act({ kind: 'mains-off' })
@@ -62,7 +63,7 @@ test('a node without a meter gets its whole boot grace period after the packet t
   expect([stateOf('pve1'), cuts()]).toEqual(['up', ['pve1']])
 })
 
-test('a check of the plan finds a new address in Proxmox, for the plan and for recovery', async () => {
+deepTest('a check of the plan finds a new address in Proxmox, for the plan and for recovery', async () => {
   const { site, wait } = await openSite({ nodes: '1', upses: 'one', timing: 'clock' })
   const { watchdog, cluster } = site
   const readKnowledge = () => {
@@ -75,7 +76,7 @@ test('a check of the plan finds a new address in Proxmox, for the plan and for r
   expect(readKnowledge()).toEqual([true, macOf('pve1')])
 })
 
-test('the plan wakes a node by its learned address while the hub of its outlet is down', async () => {
+deepTest('the plan wakes a node by its learned address while the hub of its outlet is down', async () => {
   const { site, wait, cuts, stateOf } = await openSite({
     upses: 'one',
     timing: 'clock',
@@ -93,7 +94,7 @@ test('the plan wakes a node by its learned address while the hub of its outlet i
 
 const LONE_NODE = { nodes: '1', upses: 'one', timing: 'clock' } as const
 
-test.each<SiteSpec>([{}, { outlets: 'unmetered' }, { meter: 'slow' }, { watts: '14 and 90' }])(
+deepTest.each<SiteSpec>([{}, { outlets: 'unmetered' }, { meter: 'slow' }, { watts: '14 and 90' }])(
   'a "Last State" node comes back after the plan, although a cut would make it forget Wake-on-LAN (%o)',
   async (hardware) => {
     const night = await openSite({ ...LONE_NODE, firmware: 'last state', wakeOnLan: 'forgotten', ...hardware })
@@ -108,7 +109,7 @@ test.each<SiteSpec>([{}, { outlets: 'unmetered' }, { meter: 'slow' }, { watts: '
   },
 )
 
-test('without a meter or a measured cold boot, a learned address does not delay the outlet', async () => {
+deepTest('without a meter or a measured cold boot, a learned address does not delay the outlet', async () => {
   const night = await openSite({ ...LONE_NODE, outlets: 'unmetered' })
   night.site.act({ kind: 'reboot', host: 'pve1' })
   await night.wait(5)
@@ -118,30 +119,33 @@ test('without a meter or a measured cold boot, a learned address does not delay 
   expect(minutes).toBeLessThan(2)
 })
 
-test('known failure: such a node comes back although it has "Last State" and forgets Wake-on-LAN', async () => {
+deepTest('known failure: such a node comes back although it has "Last State" and forgets Wake-on-LAN', async () => {
   const night = await openSite({ ...LONE_NODE, outlets: 'unmetered', firmware: 'last state', wakeOnLan: 'forgotten' })
   await playPowerFailure(night)
   expect(night.stateOf('pve1'), FIXED).toBe('standby')
 })
 
-test('a learned address that does not wake its node delays the outlet only in the first power failure', async () => {
-  const night = await openSite(LONE_NODE)
-  // The draw of a real host varies, which proves that its meter is prompt.
-  for (const watts of [1, 2, 0]) {
-    night.site.act({ kind: 'set-load', host: 'pve1', watts })
-    await night.wait(1)
-  }
-  const disarm = () => {
-    for (const host of night.site.world.hosts) host.isWakeOnLanArmed = false
-  }
-  const firstMinutes = await playPowerFailure(night, disarm)
-  await night.wait(30)
-  const secondMinutes = await playPowerFailure(night, disarm)
-  expect(night.cuts()).toEqual(['pve1', 'pve1'])
-  expect(firstMinutes - secondMinutes).toBeCloseTo(2, 0)
-})
+deepTest(
+  'a learned address that does not wake its node delays the outlet only in the first power failure',
+  async () => {
+    const night = await openSite(LONE_NODE)
+    // The draw of a real host varies, which proves that its meter is prompt.
+    for (const watts of [1, 2, 0]) {
+      night.site.act({ kind: 'set-load', host: 'pve1', watts })
+      await night.wait(1)
+    }
+    const disarm = () => {
+      for (const host of night.site.world.hosts) host.isWakeOnLanArmed = false
+    }
+    const firstMinutes = await playPowerFailure(night, disarm)
+    await night.wait(30)
+    const secondMinutes = await playPowerFailure(night, disarm)
+    expect(night.cuts()).toEqual(['pve1', 'pve1'])
+    expect(firstMinutes - secondMinutes).toBeCloseTo(2, 0)
+  },
+)
 
-test('upsd’s "Last State" node keeps its standby power for Wake-on-LAN, although it has an outlet', async () => {
+deepTest('upsd’s "Last State" node keeps its standby power for Wake-on-LAN, although it has an outlet', async () => {
   const hardware: SiteSpec = { battery: 'small', firmware: 'last state', wakeOnLan: 'forgotten' }
   const spec: SiteSpec = { ...LONE_NODE, upsd: 'node', ...hardware }
   const units = [{ name: 'ups', upsName: 'ups', server: serviceAddress(spec, 'upsd') }]

@@ -78,7 +78,7 @@ describe('if mains power returns before the battery is low', () => {
     expect(forecasts).toEqual([expected, expected])
   })
 
-  test.each<[string, SiteSpec]>([
+  deepTest.each<[string, SiteSpec]>([
     ['with', {}],
     ['without', { runsIn: 'missing' }],
   ])('the site comes back %s `runsIn` although the watchdog was restarted without quorum', async (_title, spec) => {
@@ -90,7 +90,7 @@ describe('if mains power returns before the battery is low', () => {
     expect(night.stillDown).toEqual([])
   })
 
-  test('the watchdog’s node is emptied and stays up although a hung node has cost the quorum', async () => {
+  deepTest('the watchdog’s node is emptied and stays up although a hung node has cost the quorum', async () => {
     const night = await blackout({ ha: 'yes', on: { watchdog: 'pve2' }, upsSetUp: 'later' }, 20, undefined, [
       7,
       'hang',
@@ -178,7 +178,7 @@ describe('if the battery gets low', () => {
     expect(night.stillDown).toEqual([])
   })
 
-  test('a node with a locked guest waits for the low mark, so that the primary turns the UPS off', async () => {
+  deepTest('a node with a locked guest waits for the low mark, so that the primary turns the UPS off', async () => {
     const lockWebshop = (site: Site) => site.act({ kind: 'guest-lock', guest: 'webshop', lock: 'backup' })
     const night = await blackout({ primary: 'upsmon' }, 42, lockWebshop)
     expect(night.guestsAtLowMark).toEqual(['webshop', 'dogbox'])
@@ -245,7 +245,7 @@ describe('the guests that the alerts need', () => {
     expect(night.stillDown).toEqual([])
   })
 
-  test('a slow router stops early, so that its node still waits for the low battery', async () => {
+  deepTest('a slow router stops early, so that its node still waits for the low battery', async () => {
     const slowRouter = (site: Site) =>
       changeGuest(site, 'opnsense', { startup: 'order=1,down=300', shutdownMs: 280_000 })
     const night = await blackout({ router: 'guest', battery: 'small', primary: 'upsmon' }, 26, slowRouter)
@@ -255,14 +255,14 @@ describe('the guests that the alerts need', () => {
     expect(night.stillDown).toEqual([])
   })
 
-  test('if the UPS stops responding, the router keeps running until shortly before its node goes', async () => {
+  deepTest('if the UPS stops responding, the router keeps running until shortly before its node goes', async () => {
     const site: SiteSpec = { ...RECOMMENDED, router: 'guest' }
     const silenceUps = atMinute(17, (site) => site.act({ kind: 'ups-silent', ups: 'ups' }))
     const { diary } = await playStory({ site, episodes: [[0, 'blackout', '', 35]] }, silenceUps)
     expect(diary.join('\n')).toMatch(/^3\d:\d\d [^\n]*power-guest-stopped: opnsense.*pve1 is shutting down/ms)
   })
 
-  test('a router that was stopped early is started again if mains returns before the battery is low', async () => {
+  deepTest('a router that was stopped early is started again if mains returns before the battery is low', async () => {
     const slowRouter = (site: Site) => changeGuest(site, 'opnsense', { startup: 'order=1,down=300' })
     const night = await blackout({ nodes: '1', router: 'guest' }, 18, slowRouter)
     expect(night.minuteOf('power-guest-stopped: opnsense')).toBeGreaterThan(night.minuteOf('power-node-staying-up'))
@@ -270,7 +270,7 @@ describe('the guests that the alerts need', () => {
     expect(night.stillDown).toEqual([])
   })
 
-  test.each<[string, SiteSpec, string]>([
+  deepTest.each<[string, SiteSpec, string]>([
     ['runs on another node', { on: { router: 'pve2' } }, 'pve2 does not stay up'],
     ['has its disk on Ceph', { storage: 'ceph 3/2' }, 'it needs the storage shared'],
     ['has its disk on another node', { storage: 'nas guest', on: { nas: 'pve2' } }, 'it needs the storage shared'],

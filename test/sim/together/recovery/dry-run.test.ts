@@ -9,6 +9,7 @@ import { NULL_CLI } from '../../../../src/cli/reference.ts'
 import type { Prompts } from '../../../../src/cli/setup/dialogue.ts'
 import { runSetup } from '../../../../src/cli/setup/run.ts'
 import { createSocketApp } from '../../../../src/http/apps.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import type { Site } from '../site.ts'
@@ -79,7 +80,7 @@ test('in a power failure, dry-run says what it would have shut down and when, an
   expect(JSON.stringify(await get(site, 'report'))).toContain(decision)
 })
 
-test.each(['none', 'one'] as const)(
+deepTest.each(['none', 'one'] as const)(
   'in a container on a node (UPSes: %s), `setup act` asks without "anyway" after load tests, which cut nothing',
   async (upses) => {
     const { site, wait, cuts } = await openSite(normalize({ watchdog: 'guest', upses }), configureDryRun)

@@ -1,6 +1,7 @@
 import { assert, expect, test } from 'vitest'
 import { predictFailures } from '../../../../src/app/what-if.ts'
 import { findHost } from '../../../../src/lab/world/index.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { playStory } from '../sites/night.ts'
@@ -13,7 +14,7 @@ function listOffMinutes({ world: { relayChanges } }: Site): number[] {
   })
 }
 
-test.each([
+deepTest.each([
   ['hang', 'prompt'],
   ['hang', 'slow'],
   ['reboot', 'prompt'],
@@ -59,7 +60,7 @@ test.each([
   expect([stateOf('pve1'), cuts()]).toEqual(['standby', ['pve1']])
 })
 
-test.each([
+deepTest.each([
   [{}, 10],
   [{ firstOffHold: '30s' }, 0.5],
   [{ firstOffHold: '30s', maxCyclesPerOutage: 1 }, 10],
@@ -102,7 +103,7 @@ test('an outlet is suspect if its node returns after a short cut without having 
   expect(site.watchdog.daemon?.state().hosts.pve1?.mappingSuspect?.sentence).toContain('kept running')
 })
 
-test('HA’s guests run again if a short cut brings their node back while HA is recovering them', async () => {
+deepTest('HA’s guests run again if a short cut brings their node back while HA is recovering them', async () => {
   // The node is back 110 s after its hang, and its HA lock lasts 120 s.
   const { findings, stillDown } = await playStory(
     { site: { ha: 'yes', storage: 'ceph 3/2' }, episodes: [[0.45, 'hang', 'pve3']] },

@@ -5,6 +5,7 @@ import { currentClusters } from '../../../../src/http/views/cluster-models.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import type { Action, ClusterNode, GuestSpec } from '../../../../src/lab/world/index.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { BY } from '../episodes.ts'
 import type { Home } from '../layout.ts'
@@ -82,7 +83,7 @@ const UNMETERED: SiteSpec = { ...TWO, outlets: 'unmetered' }
 const withSpare: Changes = { configure: ({ hosts }) => Object.assign(hosts[1] as object, { mayBeOff: true }) }
 
 describe('the last running node', () => {
-  test.each<[string, SiteSpec]>([
+  deepTest.each<[string, SiteSpec]>([
     ['one of two nodes with a QDevice', TWO],
     ['one of two nodes without a QDevice or meters', { nodes: '2', outlets: 'unmetered' }],
     ['one of four nodes', { nodes: '4' }],
@@ -93,14 +94,14 @@ describe('the last running node', () => {
     expect(await outcome('pve1')).toBe('cycled')
   })
 
-  test('is cycled if the outlet of the other node was switched off by hand', async () => {
+  deepTest('is cycled if the outlet of the other node was switched off by hand', async () => {
     const { act, outcome } = await watch(UNMETERED)
     await act({ kind: 'person-switches', strip: 'strip', outlet: 1, on: false }, 4)
     await act(hang('pve1'))
     expect(await outcome('pve1')).toBe('cycled')
   })
 
-  test('is cycled after a restart of the watchdog, if that had seen it miss a single check', async () => {
+  deepTest('is cycled after a restart of the watchdog, if that had seen it miss a single check', async () => {
     const { site, act, wait, shutDown, outcome } = await watch(UNMETERED)
     await shutDown('pve2', 5)
     await act(hang('pve1'))
@@ -142,14 +143,17 @@ describe('the last running node', () => {
     expect(await outcome('pve1', 10)).toBe('shut-down')
   })
 
-  test('is cycled as the test of a storm if a meter shows that the other node is off for no known reason', async () => {
-    const { act, outcome } = await watch(TWO, {
-      configure: (configuration) => Object.assign(configuration, { recovery: { stormCanaryAfter: '6m' } }),
-    })
-    await act({ kind: 'hold-power-button', host: 'pve2' }, 4)
-    await act(hang('pve1'))
-    expect([await outcome('pve1', 4), await outcome('pve1')]).toEqual(['storm', 'cycled'])
-  })
+  deepTest(
+    'is cycled as the test of a storm if a meter shows that the other node is off for no known reason',
+    async () => {
+      const { act, outcome } = await watch(TWO, {
+        configure: (configuration) => Object.assign(configuration, { recovery: { stormCanaryAfter: '6m' } }),
+      })
+      await act({ kind: 'hold-power-button', host: 'pve2' }, 4)
+      await act(hang('pve1'))
+      expect([await outcome('pve1', 4), await outcome('pve1')]).toEqual(['storm', 'cycled'])
+    },
+  )
 
   test.each<[string, SiteSpec, string]>([
     ['is cycled if a meter shows that the plan has not got the other node to start', TWO, 'cycled'],
@@ -243,7 +247,7 @@ describe('a storage problem', () => {
     return night
   }
 
-  test('does not hold a node whose guests are on other storages', async () => {
+  deepTest('does not hold a node whose guests are on other storages', async () => {
     const { act, outcome } = await withoutNas()
     await act(hang('pve2'))
     expect(await outcome('pve2')).toBe('cycled')
@@ -296,7 +300,7 @@ describe('HA maintenance', () => {
     expect(await outcome('pve3')).toBe('cycled')
   })
 
-  test('that a forced abort has left behind does not hold a hung node', async () => {
+  deepTest('that a forced abort has left behind does not hold a hung node', async () => {
     const { site, wait, act, ask, outcome } = await drained()
     await ask(forceAbort)
     await ask(endMaintenance)
@@ -339,7 +343,7 @@ describe('a UPS', () => {
   })
 })
 
-test('two nodes are not said to survive a failure if one of them runs their QDevice', async () => {
+deepTest('two nodes are not said to survive a failure if one of them runs their QDevice', async () => {
   const { site, wait } = await watch({ nodes: '2', qdevice: 'node' })
   await wait(3)
   const daemon = site.watchdog.daemon as RunningDaemon

@@ -3,6 +3,7 @@ import { activeUpdateRun } from '../../../../src/core/queries/active-update.ts'
 import { toUnprotectedJson } from '../../../../src/core/risk-catalog/released.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
 import type { ClusterNode } from '../../../../src/lab/world/index.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { BY } from '../episodes.ts'
 import { MINUTE_MS, Site } from '../site.ts'
@@ -60,23 +61,26 @@ async function open(spec: SiteSpec) {
   }
 }
 
-test('a lone node that runs the watchdog, its router and its storage proves its timer, and then resets itself', async () => {
-  const { site, daemon, ask, prove, guests, selfReset, gaps, posts } = await open(LONE)
-  const before = guests()
-  expect(gaps()).toMatchObject([{ code: 'no-reset', command: 'sudo proxmox-watchdog node-watchdog hardware pve1' }])
-  expect(await prove()).toMatch(/^pve1 passed the timer test: Intel TCO \(iTCO_wdt\) reset it after 10 s/)
-  expect(guests()).toEqual(before)
-  expect(posts().join('\n')).not.toMatch(/CRITICAL|WARNING/)
-  expect([selfReset(), gaps()]).toEqual([expect.stringMatching(RESETS_ITSELF), []])
-  expect((await ask(() => daemon().whatIf({ host: 'pve1' })))[0]?.summary).toMatch(RESETS_ITSELF)
+deepTest(
+  'a lone node that runs the watchdog, its router and its storage proves its timer, and then resets itself',
+  async () => {
+    const { site, daemon, ask, prove, guests, selfReset, gaps, posts } = await open(LONE)
+    const before = guests()
+    expect(gaps()).toMatchObject([{ code: 'no-reset', command: 'sudo proxmox-watchdog node-watchdog hardware pve1' }])
+    expect(await prove()).toMatch(/^pve1 passed the timer test: Intel TCO \(iTCO_wdt\) reset it after 10 s/)
+    expect(guests()).toEqual(before)
+    expect(posts().join('\n')).not.toMatch(/CRITICAL|WARNING/)
+    expect([selfReset(), gaps()]).toEqual([expect.stringMatching(RESETS_ITSELF), []])
+    expect((await ask(() => daemon().whatIf({ host: 'pve1' })))[0]?.summary).toMatch(RESETS_ITSELF)
 
-  const hungAtMs = site.time.nowMs
-  site.act({ kind: 'hang', host: 'pve1' })
-  await site.pass(10 * MINUTE_MS)
-  expect(posts(hungAtMs).filter((text) => text.includes('unexpectedly'))).toEqual([
-    expect.stringMatching(/was away for up to \d+ (s|min).*It was reset by its watchdog timer/s),
-  ])
-})
+    const hungAtMs = site.time.nowMs
+    site.act({ kind: 'hang', host: 'pve1' })
+    await site.pass(10 * MINUTE_MS)
+    expect(posts(hungAtMs).filter((text) => text.includes('unexpectedly'))).toEqual([
+      expect.stringMatching(/was away for up to \d+ (s|min).*It was reset by its watchdog timer/s),
+    ])
+  },
+)
 
 test('a node with HA is drained for its test, and afterwards its outlet is cut only if the timer does not help', async () => {
   const { site, node, start, finish, guests, posts } = await open(CLUSTER)
@@ -117,7 +121,7 @@ test.each([
   expect([guests(), node.maintenance, selfReset()]).toEqual([before, false, undefined])
 })
 
-test('an abort during the reboots leaves the node in HA maintenance until its test is over', async () => {
+deepTest('an abort during the reboots leaves the node in HA maintenance until its test is over', async () => {
   const { site, node, updates, ask, start, finish, guests } = await open(CLUSTER)
   const before = guests()
   await start()
@@ -130,7 +134,7 @@ test('an abort during the reboots leaves the node in HA maintenance until its te
   expect(guests()).toEqual(before)
 })
 
-test('a node that goes back to softdog is reported once, and is no longer said to reset itself', async () => {
+deepTest('a node that goes back to softdog is reported once, and is no longer said to reset itself', async () => {
   const { site, node, prove, selfReset, gaps, posts } = await open(LONE)
   await prove()
   node.timer = node.timer && { ...node.timer, fault: 'no-driver' }
@@ -171,7 +175,7 @@ test.each<[string, SiteSpec, (site: Site) => unknown]>([
   expect(await ask(() => updates().startOutletTest(OPTIONS, BY))).toMatchObject({ ok: false })
 })
 
-test('a cluster node is tested although the watchdog is its guest and cannot move', async () => {
+deepTest('a cluster node is tested although the watchdog is its guest and cannot move', async () => {
   const { site, node, prove, guests, selfReset } = await open({ ...CLUSTER, watchdog: 'guest' })
   const before = guests()
   expect(await prove()).toMatch(/^pve1 passed the timer test/)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { acceptSelfCut, countRequests } from '../request-counts.ts'
@@ -18,11 +19,11 @@ async function countReadsInMinute(spec: SiteSpec, prepare?: (site: Site) => void
   return counts.journal
 }
 
-test('the journal of a single node that carries the watchdog is read every 15 seconds', async () => {
+deepTest('the journal of a single node that carries the watchdog is read every 15 seconds', async () => {
   expect(await countReadsInMinute(INSIDE)).toBe(4)
 })
 
-test.each<[string, ...Parameters<typeof countReadsInMinute>]>([
+deepTest.each<[string, ...Parameters<typeof countReadsInMinute>]>([
   ['the watchdog runs elsewhere', { nodes: '1' }, undefined, undefined],
   ['it is not known where the watchdog runs', { nodes: '1', watchdog: 'pod' }, undefined, undefined],
   ['HA can reset it', { ...INSIDE, ha: 'yes' }, undefined, undefined],
@@ -44,7 +45,7 @@ test.each<[string, ...Parameters<typeof countReadsInMinute>]>([
   expect(await countReadsInMinute(...story)).toBe(20)
 })
 
-test('the journal of the last running node of a cluster is read every 3 seconds', async () => {
+deepTest('the journal of the last running node of a cluster is read every 3 seconds', async () => {
   const { site, wait } = await openSite({ ...INSIDE, nodes: '2' })
   site.act({ kind: 'shutdown', host: 'pve2' })
   await wait(3)
@@ -53,7 +54,7 @@ test('the journal of the last running node of a cluster is read every 3 seconds'
   expect(counts.journal).toBe(20)
 })
 
-test('the journal of a single node is read every 3 seconds until its power failure is over', async () => {
+deepTest('the journal of a single node is read every 3 seconds until its power failure is over', async () => {
   const { site, wait } = await openSite({ ...INSIDE, timing: 'clock' })
   site.act({ kind: 'mains-off' })
   await wait(7)
@@ -83,7 +84,7 @@ test.each([0, 5, 10])(
   },
 )
 
-test('a service that has crashed on the node of the watchdog is started before its alert fires', async () => {
+deepTest('a service that has crashed on the node of the watchdog is started before its alert fires', async () => {
   const { site, wait } = await openSite(INSIDE)
   await wait(2)
   site.act({ kind: 'service-stop', host: 'pve1', service: 'pvestatd' })

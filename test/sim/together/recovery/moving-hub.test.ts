@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { isHubMoving } from '../../../../src/core/power/moving-hub.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { FIXED, openSite } from '../open-faults/known-failure.ts'
 import type { SiteSpec } from '../sites/traits.ts'
@@ -13,14 +14,14 @@ async function open(spec: SiteSpec = {}) {
   return { ...night, posts, rings: () => posts().filter((text) => text.startsWith('🔥')) }
 }
 
-test('a hung node is power-cycled without a ring as soon as HA has moved the hub of its outlet', async () => {
+deepTest('a hung node is power-cycled without a ring as soon as HA has moved the hub of its outlet', async () => {
   const { site, wait, cuts, stateOf, rings } = await open()
   site.act({ kind: 'hang', host: 'pve1' })
   await wait(8)
   expect([stateOf('pve1'), cuts(), rings()]).toEqual(['up', ['pve1'], []])
 })
 
-test('with `ring: critical`, the plugs of a hub are not reported while HA moves it', async () => {
+deepTest('with `ring: critical`, the plugs of a hub are not reported while HA moves it', async () => {
   const { site, wait, posts } = await open({ ring: 'critical' })
   site.act({ kind: 'hang', host: 'pve1' })
   await wait(6)
@@ -43,7 +44,7 @@ test('a plug rings without further delay if the other plugs of the moved hub are
   expect(rings()).toEqual([expect.stringContaining('Check the power device')])
 })
 
-test('the plugs of a hub under HA are reported as usual while its node runs', async () => {
+deepTest('the plugs of a hub under HA are reported as usual while its node runs', async () => {
   const { site, wait, rings } = await open({ ring: 'critical' })
   site.act({ kind: 'strip-offline', strip: 'strip' })
   await wait(4)
@@ -85,6 +86,9 @@ test('a node that its owner restarts is left to boot if the hub of its meter run
   expect(await listCutsAfterRestartByHand('pve2')).toEqual([])
 })
 
-test('known failure: a node that its owner restarts is left to boot while HA moves the hub of its meter', async () => {
-  expect(await listCutsAfterRestartByHand('pve3'), FIXED).toEqual(['pve3'])
-})
+deepTest(
+  'known failure: a node that its owner restarts is left to boot while HA moves the hub of its meter',
+  async () => {
+    expect(await listCutsAfterRestartByHand('pve3'), FIXED).toEqual(['pve3'])
+  },
+)

@@ -7,6 +7,7 @@ import { systemDns } from '../../../../src/io/dns/system.ts'
 import { isAddressUp } from '../../../../src/lab/world/cluster/serving.ts'
 import type { Notifier } from '../../../../src/ports/notifier.ts'
 import { fakeSendFailure } from '../../../support/engine/alert-channel.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { THREE_NODES } from '../night.ts'
 import { MINUTE_MS, Site } from '../site.ts'
 
@@ -68,7 +69,7 @@ test('when the name server’s node hangs, an unused channel gets the alerts, al
   expect(site.faults).toEqual([])
 })
 
-test('a channel without any address is blamed on the name server, not on the internet connection', async () => {
+deepTest('a channel without any address is blamed on the name server, not on the internet connection', async () => {
   const rig = open()
   rig.isServerDown = true
   await rig.site.pass(8 * MINUTE_MS)
@@ -80,7 +81,7 @@ test('a channel without any address is blamed on the name server, not on the int
   expect(await rig.site.pass(10 * MINUTE_MS, () => rig.ntfy.length > 0)).toBe(true)
 })
 
-test('a name server that has lost its upstream servers is not called down, and is reported late', async () => {
+deepTest('a name server that has lost its upstream servers is not called down, and is reported late', async () => {
   const rig = open()
   await rig.site.pass(MINUTE_MS)
   rig.hasUpstream = false

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import type { GuestSpec } from '../../../../src/lab/world/index.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience, settingsWith } from '../../problems/audience.ts'
 import { configurationOf, type Layout, STRIP, usualSurroundings } from '../layout.ts'
 import { MINUTE_MS, Site } from '../site.ts'
@@ -54,30 +55,33 @@ const guest = (vmid: number, name: string, more: Partial<GuestSpec> = {}): Guest
 })
 
 describe('a clean shutdown', () => {
-  test('is one warning with the guests that went down, through a restart of the watchdog and the next start', async () => {
-    const guests = [
-      guest(100, 'db', { ha: 'started' }),
-      guest(101, 'wiki'),
-      guest(102, 'old', { onboot: false, running: false }),
-    ]
-    const { site, wait, act, posts, wasCut } = await watch({ guests, hasMeter: false })
-    act('shutdown')
-    await wait(5)
-    site.kill(10_000)
-    await wait(18)
-    act('press-power-button')
-    await wait(6)
-    expect(posts()).toEqual([
-      expect.stringMatching(
-        /WARNING pve3 was shut down at \d\d:\d\d and will be left off\n.*: db \(100\) and wiki \(101\)\./,
-      ),
-    ])
-    expect(wasCut()).toBe(false)
-    act('hang')
-    expect(await wait(6, wasCut), 'the record has ended, so a hang is recovered').toBe(true)
-  })
+  deepTest(
+    'is one warning with the guests that went down, through a restart of the watchdog and the next start',
+    async () => {
+      const guests = [
+        guest(100, 'db', { ha: 'started' }),
+        guest(101, 'wiki'),
+        guest(102, 'old', { onboot: false, running: false }),
+      ]
+      const { site, wait, act, posts, wasCut } = await watch({ guests, hasMeter: false })
+      act('shutdown')
+      await wait(5)
+      site.kill(10_000)
+      await wait(18)
+      act('press-power-button')
+      await wait(6)
+      expect(posts()).toEqual([
+        expect.stringMatching(
+          /WARNING pve3 was shut down at \d\d:\d\d and will be left off\n.*: db \(100\) and wiki \(101\)\./,
+        ),
+      ])
+      expect(wasCut()).toBe(false)
+      act('hang')
+      expect(await wait(6, wasCut), 'the record has ended, so a hang is recovered').toBe(true)
+    },
+  )
 
-  test.each([
+  deepTest.each([
     ['while the watchdog is not running', 0, 2 * MINUTE_MS],
     ['just before the watchdog restarts', 20 / 60, 5_000],
   ])('%s is recognized without HA or a meter', async (_, afterMinutes, downMs) => {
@@ -103,7 +107,7 @@ describe('a clean shutdown', () => {
     expect(alerts()).toContain('PveQuorumLost')
   })
 
-  test('is not given as the cause of a later loss of quorum', async () => {
+  deepTest('is not given as the cause of a later loss of quorum', async () => {
     const { site, wait, act, posts } = await watch()
     act('shutdown')
     await wait(11)
@@ -137,7 +141,7 @@ describe('a clean shutdown', () => {
 })
 
 describe('a host with mayBeOff', () => {
-  test('is shut down and started without a message', async () => {
+  deepTest('is shut down and started without a message', async () => {
     const { wait, act, posts, wasCut } = await watch({ mayBeOff: true })
     act('shutdown')
     await wait(7)
@@ -157,13 +161,13 @@ describe('a host with mayBeOff', () => {
     expect(site.world.cuts.map(({ host }) => host)).toEqual(['pve2'])
   })
 
-  test('is power-cycled if its meter shows that it is still on', async () => {
+  deepTest('is power-cycled if its meter shows that it is still on', async () => {
     const { wait, act, wasCut } = await watch({ mayBeOff: true })
     act('hang')
     expect([await wait(5, wasCut), await wait(3, wasCut)]).toEqual([false, true])
   })
 
-  test('is power-cycled if its journal shows a crash', async () => {
+  deepTest('is power-cycled if its journal shows a crash', async () => {
     const { wait, act, log, wasCut } = await watch({ mayBeOff: true, hasMeter: false })
     log('kernel', 'watchdog: BUG: soft lockup - CPU#2 stuck for 26s! [kvm:1234]')
     await wait(0.5)
@@ -195,7 +199,7 @@ describe('after a blackout', () => {
     expect(await wait(6, wasCut)).toBe(false)
   })
 
-  test('the first node is not called wedged while it waits for quorum', async () => {
+  deepTest('the first node is not called wedged while it waits for quorum', async () => {
     const { site, wait } = await watch({ hasMeter: false })
     for (const host of ['pve1', 'pve2', 'pve3']) site.act({ kind: 'hold-power-button', host })
     await wait(2)

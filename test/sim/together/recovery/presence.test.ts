@@ -4,6 +4,7 @@ import { explainHost } from '../../../../src/core/recovery/explain.ts'
 import { getRoundState } from '../../../../src/core/state/initial.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import type { HostWatts } from '../../../../src/lab/world/spec.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE, SECOND } from '../../setup.ts'
 import { macOf } from '../layout.ts'
@@ -88,7 +89,7 @@ describe('a node that its owner shuts down', () => {
   })
 })
 
-test('a node that the plan has shut down is not said to have been shut down on purpose', async () => {
+deepTest('a node that the plan has shut down is not said to have been shut down on purpose', async () => {
   const { site, wait, machine } = await watch({ upses: 'one', timing: 'clock' })
   site.act({ kind: 'mains-off' })
   await wait(9)
@@ -107,7 +108,7 @@ describe('a reboot that hangs', () => {
     return night
   }
 
-  test('is recovered after the boot grace if the node has announced it', async () => {
+  deepTest('is recovered after the boot grace if the node has announced it', async () => {
     const { wait, wasCut, machine } = await hangInReboot(ANNOUNCED)
     expect(await wait(9, wasCut)).toBe(false)
     expect(await wait(5, wasCut)).toBe(true)
@@ -158,7 +159,7 @@ describe('a server that upsmon shuts down in its first power failure', () => {
     return night
   }
 
-  test.each([8, 32, 50])('is started again if it draws %i W when it is off', async (standby) => {
+  deepTest.each([8, 32, 50])('is started again if it draws %i W when it is off', async (standby) => {
     const { wait, machine } = await shutDownOnBattery(standby)
     expect(await wait(12, () => machine() === 'booting')).toBe(true)
   })
@@ -171,12 +172,12 @@ describe('a server that upsmon shuts down in its first power failure', () => {
   })
 })
 
-test('the owner of a spare that draws too little for a hang to show is warned', async () => {
+deepTest('the owner of a spare that draws too little for a hang to show is warned', async () => {
   const { wait, posts } = await watch({ spare: 'yes', watts: '0.5 and 6' })
   expect(await wait(25, () => /pve3.*a hang may look like sleep/s.test(posts().join()))).toBe(true)
 })
 
-test('a node that carries the watchdog and stops responding is not called down, nor are its guests', async () => {
+deepTest('a node that carries the watchdog and stops responding is not called down, nor are its guests', async () => {
   const { site, wait, presence, posts } = await watch({ watchdog: 'guest', on: { watchdog: 'pve3' } })
   site.network.lostAddresses.add(site.watchdog.daemon!.state().policy.hosts[2]!.address)
   await wait(5)
@@ -185,7 +186,7 @@ test('a node that carries the watchdog and stops responding is not called down, 
   expect(posts().join('\n')).not.toMatch(/(is|are) down/)
 })
 
-test('a spare that hangs is power-cycled, as what-if has predicted', async () => {
+deepTest('a spare that hangs is power-cycled, as what-if has predicted', async () => {
   const { site, wait, wasCut } = await watch({ spare: 'yes' })
   const [prediction] = (await site.watchdog.daemon?.whatIf({ host: 'pve3', fresh: false })) ?? []
   expect(prediction?.recovery?.outcome).toBe('power-cycle')
@@ -224,7 +225,7 @@ test.each([0, 2.5])(
   },
 )
 
-test('nodes that have announced their shutdown are not reported as a mass failure', async () => {
+deepTest('nodes that have announced their shutdown are not reported as a mass failure', async () => {
   const { site, wait, posts } = await watch({ ring: 'critical' })
   await wait(ANNOUNCED)
   for (const host of ['pve1', 'pve2', 'pve3']) site.act({ kind: 'shutdown', host })
@@ -232,7 +233,7 @@ test('nodes that have announced their shutdown are not reported as a mass failur
   expect(posts()).toEqual([expect.stringContaining('will be left off')])
 })
 
-test('two nodes that boot together are not reported as a mass failure', async () => {
+deepTest('two nodes that boot together are not reported as a mass failure', async () => {
   const { site, wait, posts } = await watch({ nodes: '2', qdevice: 'outside', outlets: 'unmetered' })
   await wait(ANNOUNCED)
   site.act({ kind: 'shutdown', host: 'pve1' })

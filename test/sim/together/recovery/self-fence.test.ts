@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { isRing } from '../sites/arrivals.ts'
@@ -13,7 +14,7 @@ async function cutOffLastNode(spec: SiteSpec) {
   return { site, wait, posts: () => audience.on('slack'), hasRung: () => audience.on('slack').some(isRing) }
 }
 
-test('a node that fences itself is one silent problem, even if it boots slowly and has no outlet', async () => {
+deepTest('a node that fences itself is one silent problem, even if it boots slowly and has no outlet', async () => {
   const { site, wait, posts, hasRung } = await cutOffLastNode({ ...HA, outlets: 'none', bootSeconds: '240' })
   await wait(1.5)
   site.act({ kind: 'rejoin', host: 'pve3' })

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
@@ -61,7 +62,7 @@ describe.each(['1', '3'] as const)('a site of %s', (nodes) => {
   )
 })
 
-test.each([0, 1.5, 3])(
+deepTest.each([0, 1.5, 3])(
   'without journals, a failure after %s minutes is also reported within three',
   async (minutes) => {
     const night = await open(LONE, ({ proxmox }) => Object.assign(proxmox[0], { journals: false }))
@@ -72,7 +73,7 @@ test.each([0, 1.5, 3])(
   },
 )
 
-test.each([0, 1.5, 3])(
+deepTest.each([0, 1.5, 3])(
   'a service that is stopped after %s minutes for four is not reported because another one fails meanwhile',
   async (minutes) => {
     const night = await open(LONE)
@@ -86,7 +87,7 @@ test.each([0, 1.5, 3])(
   },
 )
 
-test('a service that stays stopped is reported within twelve minutes, and its start within one', async () => {
+deepTest('a service that stays stopped is reported within twelve minutes, and its start within one', async () => {
   const night = await open(LONE)
   await night.wait(2)
   night.act('shutdown', 'pvescheduler')
@@ -98,15 +99,18 @@ test('a service that stays stopped is reported within twelve minutes, and its st
   expect(night.alert('pvescheduler')).toBe('quiet')
 })
 
-test('a service that is started seconds before its alert is due is not reported, even without journals', async () => {
-  const night = await open(LONE, ({ proxmox }) => Object.assign(proxmox[0], { journals: false }))
-  night.act('shutdown', 'pvescheduler')
-  while (night.alert('pvescheduler') !== 'pending') await night.wait(0.05)
-  await night.wait(6.9)
-  night.act('start', 'pvescheduler')
-  await night.wait(3)
-  expect(night.text()).not.toContain('pvescheduler')
-})
+deepTest(
+  'a service that is started seconds before its alert is due is not reported, even without journals',
+  async () => {
+    const night = await open(LONE, ({ proxmox }) => Object.assign(proxmox[0], { journals: false }))
+    night.act('shutdown', 'pvescheduler')
+    while (night.alert('pvescheduler') !== 'pending') await night.wait(0.05)
+    await night.wait(6.9)
+    night.act('start', 'pvescheduler')
+    await night.wait(3)
+    expect(night.text()).not.toContain('pvescheduler')
+  },
+)
 
 test('a dead pvedaemon gets no all-clear when its node falls silent', async () => {
   const night = await open({ ...LONE, outlets: 'none' })
@@ -117,7 +121,7 @@ test('a dead pvedaemon gets no all-clear when its node falls silent', async () =
   expect(night.alert('pvedaemon')).toBe('firing')
 })
 
-test('a pvedaemon that is stopped during maintenance is not reported', async () => {
+deepTest('a pvedaemon that is stopped during maintenance is not reported', async () => {
   const night = await open(LONE)
   void night.order({ order: 'maintenance', host: 'pve1', forMs: 3_600_000 })
   night.act('shutdown', 'pvedaemon')
@@ -161,7 +165,7 @@ describe('a closed port 8006', () => {
     expect(night.posts().find(isRing)?.text).toMatch(/^.*pveproxy/)
   })
 
-  test('a port that its node reopens within three minutes does not ring', async () => {
+  deepTest('a port that its node reopens within three minutes does not ring', async () => {
     const night = await open(LONE, withRetry)
     night.act('stop', 'pveproxy')
     await night.wait(2.6)
@@ -191,13 +195,16 @@ describe('a closed port 8006', () => {
     expect(night.text()).toContain('pve1 is down')
   })
 
-  test('two wedged hosts without an outlet send the owner neither to onWedged nor to the power supply', async () => {
-    const night = await open({ outlets: 'none' })
-    for (const host of ['pve1', 'pve2']) night.site.act({ kind: 'wedge', host })
-    await night.wait(5)
-    expect(night.text()).toContain('check those services and what they share')
-    expect(night.text()).not.toMatch(/onWedged|power supply|responded .* ago/)
-  })
+  deepTest(
+    'two wedged hosts without an outlet send the owner neither to onWedged nor to the power supply',
+    async () => {
+      const night = await open({ outlets: 'none' })
+      for (const host of ['pve1', 'pve2']) night.site.act({ kind: 'wedge', host })
+      await night.wait(5)
+      expect(night.text()).toContain('check those services and what they share')
+      expect(night.text()).not.toMatch(/onWedged|power supply|responded .* ago/)
+    },
+  )
 })
 
 describe('starting a failed service', () => {
@@ -270,7 +277,7 @@ describe('starting a failed service', () => {
     expect(night.countStarts()).toBe(1)
   })
 
-  test('a service that fails after an earlier clean stop is started', async () => {
+  deepTest('a service that fails after an earlier clean stop is started', async () => {
     const night = await open(LONE)
     night.log(`Stopping ${PVESTATD}...`)
     night.log(`Stopped ${PVESTATD}.`)

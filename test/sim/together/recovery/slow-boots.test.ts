@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { findMeasuredBootMs } from '../../../../src/core/queries/boot-time.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
 import { LONE, open } from '../guest-night.ts'
 import { Chronicle } from '../sites/chronicle.ts'
@@ -69,7 +70,7 @@ test.each(Object.entries(BOOTS))(
   },
 )
 
-test.each([
+deepTest.each([
   ['more than when idle', 0, 95],
   ['more than in a boot', 0, 150],
   ['as much as in a boot, as it did before', 60, 120],
@@ -116,7 +117,7 @@ test('a proved timer ends the risk, and a measured boot does not shorten the wai
   expect(Math.abs((await night.minutesUntilCut()) - 12.5)).toBeLessThan(1)
 })
 
-test.each([false, true])(
+deepTest.each([false, true])(
   'the remedy for a slow boot ends both the risk and the cut (applied: %s)',
   async (isApplied) => {
     const night = await openSlow({ ...LONE, outlets: 'unmetered' })
@@ -131,13 +132,13 @@ test.each([false, true])(
   },
 )
 
-test('a stay in the firmware setup is not kept as a boot, and a quick boot is no risk', async () => {
+deepTest('a stay in the firmware setup is not kept as a boot, and a quick boot is no risk', async () => {
   const night = await openSlow()
   for (const minutes of [7, 1, 7]) await night.reboot(minutes)
   expect([night.bootMinutes(), night.risk()]).toEqual([1, undefined])
 })
 
-test.each<SiteSpec>([
+deepTest.each<SiteSpec>([
   LONE,
   { ...LONE, outlets: 'unmetered' },
   { outlets: 'unmetered', guestStop: 'quickest' },

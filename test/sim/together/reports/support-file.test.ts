@@ -4,6 +4,7 @@ import { parseSupportFile } from '../../../../src/api/support-file.ts'
 import { Recorder } from '../../../../src/app/support/recorder.ts'
 import { replayDecision } from '../../../../src/core/support/replay.ts'
 import { RecordingFolder } from '../../../../src/store/recordings.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import type { Site } from '../site.ts'
@@ -52,7 +53,7 @@ async function exportNight(site: Site) {
   }
 }
 
-test.each<SiteSpec>([{ ha: 'yes', router: 'guest' }, { watchdog: 'pair' }])(
+deepTest.each<SiteSpec>([{ ha: 'yes', router: 'guest' }, { watchdog: 'pair' }])(
   'a power cycle on the site %j keeps its evidence, and is replayed from a file without names',
   async (spec) => {
     const { site, wait, cuts } = await openRecordedSite(spec)
@@ -74,7 +75,7 @@ test.each<SiteSpec>([{ ha: 'yes', router: 'guest' }, { watchdog: 'pair' }])(
   },
 )
 
-test('the shutdowns and starts of a power failure keep their evidence, and are replayed', async () => {
+deepTest('the shutdowns and starts of a power failure keep their evidence, and are replayed', async () => {
   const { site, wait, stateOf } = await openRecordedSite({ upses: 'one', ha: 'yes' })
   site.act({ kind: 'mains-off' })
   await wait(20, () => stateOf('pve3') === 'off')
@@ -103,7 +104,7 @@ test('an outlet is turned on at the same moment whether recording is absent, sta
   }
 })
 
-test('a healthy site records nothing, not even the drills of its channels', async () => {
+deepTest('a healthy site records nothing, not even the drills of its channels', async () => {
   const add = vi.fn(async () => {})
   const audience = new Audience()
   const prepare = ({ watchdog }: Site) => {
@@ -116,7 +117,7 @@ test('a healthy site records nothing, not even the drills of its channels', asyn
   expect(add).not.toHaveBeenCalled()
 })
 
-test('support files that are requested together are built one after another, also after a failure', async () => {
+deepTest('support files that are requested together are built one after another, also after a failure', async () => {
   const { daemon } = (await openRecordedSite({ nodes: '1' })).site.watchdog
   assert(daemon !== undefined)
   const steps: string[] = []
@@ -155,7 +156,7 @@ async function openSiteWithResets(mode: 'act' | 'dry-run', audience?: Audience) 
   return openSite({ nodes: '1' }, prepare, audience)
 }
 
-test.each([
+deepTest.each([
   ['act', 'guest-recovering', 'Holds: none applied.'],
   ['dry-run', 'guest-hung', 'Holds: none applied, except for dry-run mode.'],
 ] as const)(

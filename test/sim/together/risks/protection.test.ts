@@ -6,6 +6,7 @@ import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { buildClusterRow } from '../../../../src/http/page/rows.ts'
 import { currentClusters, getCheckContext } from '../../../../src/http/views/cluster-models.ts'
 import { buildStatusView } from '../../../../src/http/views/status.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import type { SiteSpec } from '../sites/traits.ts'
 
@@ -19,7 +20,7 @@ async function open(spec: SiteSpec, sections = {}) {
   return { site, wait, daemon, status, line, overview: createOverviewBuilder(daemon) }
 }
 
-test('a lone node without an outlet is armed for its guests, until Proxmox stops responding', async () => {
+deepTest('a lone node without an outlet is armed for its guests, until Proxmox stops responding', async () => {
   const { site, wait, line, overview } = await open(LONE)
   expect(line()).toMatch(/^guests on; .*services partial .*hosts off \(`.+`\); power off \(`setup ups`\)/)
   const { mode } = await overview()
@@ -34,7 +35,7 @@ test('a lone node without an outlet is armed for its guests, until Proxmox stops
   )
 })
 
-test('an upgraded configuration gets the command for each repair, which the risks do not repeat', async () => {
+deepTest('an upgraded configuration gets the command for each repair, which the risks do not repeat', async () => {
   const { line, overview } = await open(LONE, { guests: {}, recovery: {}, applications: {} })
   expect(line()).toContain(
     'guests off (`setup proxmox --restart-guests`); applications off (`setup proxmox --watch-applications`); services off (`setup proxmox --start-failed-services`)',
@@ -47,7 +48,7 @@ test('an upgraded configuration gets the command for each repair, which the risk
 const STARTS = 'The watchdog restarts pvestatd, pvescheduler and qmeventd on 1 node.'
 const API = 'pveproxy and the other API services'
 
-test.for([
+deepTest.for([
   [{ nodes: undefined }, 'partial', `${STARTS} ${API} need the node package.`, 'setup ssh --ssh-for node-package'],
   [{ nodes: {} }, 'on', `${STARTS} The node package restarts ${API} on 1 node.`, undefined],
   [{ nodes: { retryServices: false } }, 'partial', `${STARTS} ${API} are not restarted.`, undefined],
@@ -63,12 +64,12 @@ test('a node package that is configured but missing starts no service', async ()
   expect(line()).toContain('services partial (`nodes install --all`)')
 })
 
-test('version 8 does not list qmeventd, so its start is not promised', async () => {
+deepTest('version 8 does not list qmeventd, so its start is not promised', async () => {
   const { status } = await open({ ...LONE, version: '8.4' })
   expect(status().protection[2].sentence).toContain('restarts pvestatd and pvescheduler on')
 })
 
-test.for([
+deepTest.for([
   ['1', 'timer'],
   ['3', 'updates,node-package'],
 ] as const)('for a timer on a site of %s nodes, the command names the features %s', async ([nodes, features]) => {
@@ -85,7 +86,7 @@ test('dry-run promises no repair, except by a proved hardware timer', async () =
   expect(assessHosts({ state, now: daemon.now(), clusters: [], risks: [] }).state).toBe('on')
 })
 
-test('a pause holds back the repairs of its hosts, but not the power failure plan', async () => {
+deepTest('a pause holds back the repairs of its hosts, but not the power failure plan', async () => {
   const { daemon, wait, line, status, overview } = await open({ upses: 'one', rescue: 'installed' })
   const pause = async (target) => {
     void daemon.order({ order: 'pause', target, by: 'anna', reason: '' })
@@ -100,7 +101,7 @@ test('a pause holds back the repairs of its hosts, but not the power failure pla
   expect(line()).toMatch(/guests and hosts paused.*services partial.*power on/)
 })
 
-test.for([
+deepTest.for([
   [{ nodes: '1', watchdog: 'guest' }, 'hosts', 'off'],
   [{ ...LONE, upses: 'one', battery: 'too small', guestStop: 'slow' }, 'power', 'blocked'],
 ] as const)('on the site %j, the row for %s reads %s', async ([spec, area, state]) => {
@@ -108,7 +109,7 @@ test.for([
   expect(status().protection.find((row) => row.area === area)).toMatchObject({ state })
 })
 
-test.for([
+deepTest.for([
   [false, 'watched'],
   [true, 'on'],
 ] as const)('with `restart: %s`, the row for applications reads %s', async ([restart, state]) => {
@@ -132,7 +133,7 @@ test('missing or unread privileges protect nothing, and an unread cluster is not
     expect(buildClusterRow({ ...model, ...doubt }, []).isStandalone).toBe(false)
 })
 
-test.for(['yes', 'no'] as const)('a standalone node has an HA status only if it uses HA: %s', async (ha) => {
+deepTest.for(['yes', 'no'] as const)('a standalone node has an HA status only if it uses HA: %s', async (ha) => {
   const [cluster] = (await (await open({ ...LONE, ha })).overview()).clusters
   expect([cluster.isStandalone, cluster.ha !== undefined]).toEqual([true, ha === 'yes'])
 })

@@ -10,6 +10,7 @@ import { findConfigurationRisks } from '../../../../src/config/risks/risks.ts'
 import { summarizeReturn } from '../../../../src/core/ups/return-risks.ts'
 import { createSocketApp, createTcpApp } from '../../../../src/http/apps.ts'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import type { Site } from '../site.ts'
 import type { SiteSpec } from '../sites/traits.ts'
@@ -40,21 +41,24 @@ async function openEvening(spec: SiteSpec, prepare?: (site: Site) => void) {
 
 type Evening = Awaited<ReturnType<typeof openEvening>>
 
-test('the printed report says of each risk what would go wrong, and then gives the name that accepts it', async () => {
-  const { call } = await openEvening({ nodes: '2', ha: 'yes', router: 'guest' })
-  const report = await call('report')
-  const lines = renderReport(report).split('\n')
-  expect(report.riskIds).toContain('next-loss-fences')
-  for (const id of report.riskIds) {
-    expect(
-      lines.find((line) => line.endsWith(` [${id}]`)),
-      id,
-    ).toMatch(/^- \S+ .{20,}\. \[/)
-    expect(lines).not.toContain(`- ${id}`)
-  }
-})
+deepTest(
+  'the printed report says of each risk what would go wrong, and then gives the name that accepts it',
+  async () => {
+    const { call } = await openEvening({ nodes: '2', ha: 'yes', router: 'guest' })
+    const report = await call('report')
+    const lines = renderReport(report).split('\n')
+    expect(report.riskIds).toContain('next-loss-fences')
+    for (const id of report.riskIds) {
+      expect(
+        lines.find((line) => line.endsWith(` [${id}]`)),
+        id,
+      ).toMatch(/^- \S+ .{20,}\. \[/)
+      expect(lines).not.toContain(`- ${id}`)
+    }
+  },
+)
 
-test('what only `config check`, the audit or the report finds is in the status, and can be accepted', async () => {
+deepTest('what only `config check`, the audit or the report finds is in the status, and can be accepted', async () => {
   const { ask, call } = await openEvening({ watchdog: 'pair' })
   const print = async (showsAll) =>
     renderStatus(await call('status'), { paint: (_, text) => text, columns: 0 }, showsAll)
@@ -75,19 +79,22 @@ test('what only `config check`, the audit or the report finds is in the status, 
   expect([anonymous.hosts.length, anonymous.inspectedRisks]).toEqual([3, undefined])
 })
 
-test('a node that is expected back makes its peers a risk only while it is away, and without an alert', async () => {
-  const { site, wait, call, listIds } = await openEvening({ bootSeconds: '590' })
-  const isListed = async () => (await listIds()).some((id) => id.startsWith('unrecoverable-host'))
-  site.act({ kind: 'break-boot', host: 'pve3', bootCount: 1 })
-  site.act({ kind: 'hang', host: 'pve3' })
-  await wait(3)
-  expect(await isListed()).toBe(true)
-  await wait(17)
-  expect(await isListed()).toBe(true)
-  expect((await call('alerts')).alerts.map(({ name }) => name)).not.toContain('ProxmoxHostUnprotected')
-  await wait(16)
-  expect(await isListed()).toBe(false)
-})
+deepTest(
+  'a node that is expected back makes its peers a risk only while it is away, and without an alert',
+  async () => {
+    const { site, wait, call, listIds } = await openEvening({ bootSeconds: '590' })
+    const isListed = async () => (await listIds()).some((id) => id.startsWith('unrecoverable-host'))
+    site.act({ kind: 'break-boot', host: 'pve3', bootCount: 1 })
+    site.act({ kind: 'hang', host: 'pve3' })
+    await wait(3)
+    expect(await isListed()).toBe(true)
+    await wait(17)
+    expect(await isListed()).toBe(true)
+    expect((await call('alerts')).alerts.map(({ name }) => name)).not.toContain('ProxmoxHostUnprotected')
+    await wait(16)
+    expect(await isListed()).toBe(false)
+  },
+)
 
 /** Reads every place as the owner would, and returns each all-clear that another place contradicts. */
 async function findContradictions({ site, ask, call }: Evening): Promise<string[]> {
@@ -152,7 +159,7 @@ function setOutletsToStayOff({ watchdog }: Site): void {
   })
 }
 
-test.each<[string, SiteSpec, string, ((site: Site) => void)?]>([
+deepTest.each<[string, SiteSpec, string, ((site: Site) => void)?]>([
   ['a lone node without a plug', { nodes: '1', watchdog: 'guest', outlets: 'none' }, 'no-reset'],
   ['plugs that stay off after a blackout', { upses: 'one' }, 'outlet-stays-off', setOutletsToStayOff],
   ['a watchdog that the plan stops early', { upses: 'one', watchdog: 'guest', stayUp: 'no' }, 'stays-off'],
