@@ -74,7 +74,7 @@ export async function playStory(
   const chronicle = new Chronicle(site)
   const judge = new WorldJudge(site, spec, chronicle, audience)
   const owner = new Owner(site, chronicle)
-  const outageLog = new OutageLog(site)
+  const outageLog = new OutageLog(site, chronicle)
   try {
     for (const guest of site.cluster.guests) if (!guest.running) chronicle.noteStop(guest, true)
     site.observer = judge

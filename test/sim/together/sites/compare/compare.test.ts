@@ -168,6 +168,19 @@ deepTest('compare shows that 0.6.0 did not ring for a VM that sticks in its boot
   expect(status).toBe(0)
 })
 
+deepTest(
+  'compare --exact plays four nights, and fails although 0.6.0 only worded their posts differently',
+  ({ skip }) => {
+    const missing = missingRelease('ccb64a9')
+    if (missing !== undefined) skip(missing)
+    const story = JSON.stringify({ site: { nodes: '1' }, episodes: [[0, 'hang', 'pve1']] })
+    const { status, stdout } = run('ccb64a9', '--exact', '--story', story)
+    expect(stdout).toContain('The story (ring: critical, quiet hours) is different:\n  the first message that differs:')
+    expect(stdout).toContain('0 worse, 4 different, 0 better, 0 the same')
+    expect(status).toBe(1)
+  },
+)
+
 test('compare refuses an unknown commit', () => {
   expect(run('no-such-commit')).toMatchObject({ status: 2, stderr: expect.stringContaining('not in this clone') })
 })
