@@ -159,9 +159,12 @@ export class PageSite {
     }
   }
 
-  /** Fast-forwards until the condition holds, and returns false if it never does. */
-  runUntil(isSo: () => boolean | Promise<boolean>): Promise<boolean> {
-    return this.fastForward(() => until(isSo))
+  /** Fast-forwards until the condition holds, and throws if it never does. */
+  async runUntil(
+    isSo: () => boolean | Promise<boolean>,
+    explain = () => `the site never came to ${isSo}`,
+  ): Promise<void> {
+    if (!(await this.fastForward(() => until(isSo)))) throw new Error(explain())
   }
 
   /** Writes a secret to a file, and returns the reference to use in the configuration. */
@@ -195,13 +198,12 @@ export class PageSite {
         policy.devices.every(({ name }) => liveDevices[name]?.reachable === true)
       )
     }
-    if (!(await this.runUntil(isSo))) throw new Error('not every host and device came up')
+    await this.runUntil(isSo, () => 'not every host and device came up')
   }
 
   async reports(code: EventCode, host?: string): Promise<void> {
     const isSo = () => this.events.some((event) => event.code === code && (host === undefined || event.host === host))
-    if (!(await this.runUntil(isSo)))
-      throw new Error(`no ${code} among ${this.events.map((event) => event.code).join(', ')}`)
+    await this.runUntil(isSo, () => `no ${code} among ${this.events.map((event) => event.code).join(', ')}`)
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,10 @@
 import { expect, test, vi } from 'vitest'
 import { MINUTE, night, three } from '../../../test/sim/power/story.ts'
+import { holdTimeouts } from '../../../test/support/held-timeouts.ts'
 import { createForecaster, MAX_FORECAST_MS } from './plan.ts'
+
+/** A forecast runs at a low priority, so on a busy machine it can take longer than its timeout. */
+const waitForSlowForecasts = () => holdTimeouts(MAX_FORECAST_MS, () => false)
 
 function open(closing = new AbortController().signal) {
   const site = night()
@@ -8,6 +12,7 @@ function open(closing = new AbortController().signal) {
 }
 
 test('concurrent requests share one forecast, and a power failure triggers a new one', async () => {
+  waitForSlowForecasts()
   const { site, forecast } = open()
   const [one, other] = await Promise.all([forecast(), forecast()])
   expect(one).toBe(other)
@@ -27,6 +32,7 @@ test('a forecast is cancelled when it takes too long, or when the watchdog stops
 })
 
 test('the forecast of the page says why a host is shut down later than its stage', async () => {
+  waitForSlowForecasts()
   const site = night({ world: { ...three, guests: [{ id: 'qemu/100', host: 'pve3', provides: 'watchdog' }] } })
   const forecast = createForecaster({ state: () => site.state, now: () => site.now() }, new AbortController().signal)
   expect(await forecast()).toMatchObject({ plan: { order: expect.arrayContaining([expect.stringContaining('pve3')]) } })
