@@ -78,20 +78,21 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
   'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
   // These are about reports, predictions, the wording or grouping of messages, and needless ones.
-  'test/sim/problems/{disks,lost-guests}.test.ts',
+  'test/sim/problems/disks.test.ts',
   'test/sim/what-if/{power,predictions}.test.ts',
   'test/sim/together/alerts/{backups,ended-alerts,ignoring,one-story}.test.ts',
-  'test/sim/together/applications/{certificates,history,long-causes,off-after-reboot,outage-times}.test.ts',
+  'test/sim/together/applications/{certificates,history,long-causes,outage-times}.test.ts',
   'test/sim/together/{guests/guest-comeback,month/provider-updates,recovery/{cycle-limits,requested-cycle}}.test.ts',
   'test/sim/together/reports/{availability,past-problems,single-node,weekly-report}.test.ts',
   'test/sim/together/risks/{lone-node-risks,observed-risks}.test.ts',
-  'test/e2e/what-if.test.ts',
+  'test/{e2e/what-if,faces/rules-agreement}.test.ts',
   // These measure what the program costs.
   'test/{e2e/loaded-modules,sim/together/all-features/idle-cost}.test.ts',
-  // These boot a kernel in QEMU.
-  'test/{peers/guest-watchdog,packages/node/witnesses}.test.ts',
-  // These try further ways to install the program, and the commands of the lab.
-  'test/{packages/image,peers/service,e2e/lab-command}.test.ts',
+  // This boots a kernel in QEMU, to record its panic.
+  'test/packages/node/witnesses.test.ts',
+  // These try further ways to install and set up the program, and the commands of the lab.
+  'test/{packages/image,peers/service,setup/backup-server}.test.ts',
+  'test/e2e/{lab-command,setup-ups}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { Caller, FORWARDED, PASSWORD } from '../faces/caller.ts'
 import { CommandLine } from '../faces/command-line.ts'
 import { PROGRAM_FROM_SOURCE } from '../faces/program.ts'
+import { deepTest } from '../support/sampling.ts'
 import { openSite } from './site/lab-site.ts'
 
 const PAUSE = { order: 'pause', target: '*', reason: 'new cables' }
@@ -51,40 +52,43 @@ test('accounts can be managed before the first start and while the daemon runs, 
   for (const secret of [PASSWORD, token]) expect(daemon.output).not.toContain(secret)
 })
 
-test('logins cost nothing until they are used, and a thousand wrong passwords do not delay a probe round', async (context) => {
-  const site = await openSite(context)
-  const list = join(site.directory, 'modules')
-  const stalls = join(site.directory, 'stalls')
-  // A busy machine can miss a short round by itself, so rounds are long here and stalls are measured in CPU time.
-  site.configure((all) => ({ ...all, rounds: { interval: `${site.here(4_000)}ms`, failureThreshold: 2 } }))
-  const NODE_OPTIONS = ['list-modules', 'note-stalls']
-    .map((name) => `--import=${new URL(`./site/${name}.ts`, import.meta.url)}`)
-    .join(' ')
-  const env = { NODE_OPTIONS, MODULE_LIST: list, STALL_FILE: stalls }
-  const daemon = await site.startWatching({ program: PROGRAM_FROM_SOURCE, env })
-  for (const path of ['/metrics', '/healthz', '/api/v1/status']) await daemon.get(path)
-  expect(readFileSync(list, 'utf8')).not.toMatch(
-    /src\/(?:accounts\/|store\/accounts|http\/(?:access|page|certificate)|api\/session)/,
-  )
+deepTest(
+  'logins cost nothing until they are used, and a thousand wrong passwords do not delay a probe round',
+  async (context) => {
+    const site = await openSite(context)
+    const list = join(site.directory, 'modules')
+    const stalls = join(site.directory, 'stalls')
+    // A busy machine can miss a short round by itself, so rounds are long here and stalls are measured in CPU time.
+    site.configure((all) => ({ ...all, rounds: { interval: `${site.here(4_000)}ms`, failureThreshold: 2 } }))
+    const NODE_OPTIONS = ['list-modules', 'note-stalls']
+      .map((name) => `--import=${new URL(`./site/${name}.ts`, import.meta.url)}`)
+      .join(' ')
+    const env = { NODE_OPTIONS, MODULE_LIST: list, STALL_FILE: stalls }
+    const daemon = await site.startWatching({ program: PROGRAM_FROM_SOURCE, env })
+    for (const path of ['/metrics', '/healthz', '/api/v1/status']) await daemon.get(path)
+    expect(readFileSync(list, 'utf8')).not.toMatch(
+      /src\/(?:accounts\/|store\/accounts|http\/(?:access|page|certificate)|api\/session)/,
+    )
 
-  const url = `http://${site.address}:8000`
-  await new Caller(url).session()
-  const health = async () => JSON.parse((await daemon.get('/healthz')).text)
-  const before = await health()
-  writeFileSync(stalls, '')
-  const statuses = new Set<number | undefined>()
-  let sent = 0
-  const guess = async () => {
-    while (sent++ < 1000 || (await health()).rounds < before.rounds + 2) {
-      const caller = new Caller(url, { 'x-forwarded-for': `2001:db8::${sent.toString(16)}` })
-      statuses.add((await caller.logIn('anna', `guess ${sent}`)).status)
+    const url = `http://${site.address}:8000`
+    await new Caller(url).session()
+    const health = async () => JSON.parse((await daemon.get('/healthz')).text)
+    const before = await health()
+    writeFileSync(stalls, '')
+    const statuses = new Set<number | undefined>()
+    let sent = 0
+    const guess = async () => {
+      while (sent++ < 1000 || (await health()).rounds < before.rounds + 2) {
+        const caller = new Caller(url, { 'x-forwarded-for': `2001:db8::${sent.toString(16)}` })
+        statuses.add((await caller.logIn('anna', `guess ${sent}`)).status)
+      }
     }
-  }
-  await Promise.all(Array.from({ length: 24 }, guess))
-  expect(statuses).toEqual(new Set([401, 429]))
-  const stallsMs = readFileSync(stalls, 'utf8').split('\n').map(Number)
-  expect(Math.max(...stallsMs)).toBeLessThan(site.here(500))
-  const late = await daemon.events('code=watchdog-late')
-  expect(late.filter(({ sentence }) => sentence.includes('lost'))).toEqual([])
-  expect(readFileSync(list, 'utf8')).not.toContain('openid')
-})
+    await Promise.all(Array.from({ length: 24 }, guess))
+    expect(statuses).toEqual(new Set([401, 429]))
+    const stallsMs = readFileSync(stalls, 'utf8').split('\n').map(Number)
+    expect(Math.max(...stallsMs)).toBeLessThan(site.here(500))
+    const late = await daemon.events('code=watchdog-late')
+    expect(late.filter(({ sentence }) => sentence.includes('lost'))).toEqual([])
+    expect(readFileSync(list, 'utf8')).not.toContain('openid')
+  },
+)

@@ -5,6 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { expect, type TestContext, test } from 'vitest'
 import { capped, PROGRAM_HEAP_MIB, preload, YOUNG_MIB } from '../limits/heap-cap.ts'
 import { listener } from '../sockets/listeners.ts'
+import { deepTest } from '../support/sampling.ts'
 import { firing, fromAlertmanager, openAlertSite, TOKEN } from './site/alert-site.ts'
 import { openSite } from './site/lab-site.ts'
 
@@ -21,44 +22,47 @@ async function watching({ onTestFinished }: TestContext): Promise<object> {
 /**
  * docs/limits.md promises that under any input the rounds continue and the next alert is delivered, with little memory.
  */
-test('a watchdog with a small heap survives every kind of oversized input and keeps monitoring', async (context) => {
-  const site = await openAlertSite(context, {
-    ...(await watching(context)),
-    deadman: { expect: [{ name: 'nightly', every: '1d' }] },
-  })
-  const printHeap = preload(`import v8 from 'node:v8'; console.error('heap', v8.getHeapStatistics().heap_size_limit)`)
-  const daemon = await site.start({ env: capped(printHeap) })
-  expect(Number(/heap (\d+)/.exec(daemon.stderr)?.[1]) / MEBIBYTE).toBeLessThanOrEqual(PROGRAM_HEAP_MIB + YOUNG_MIB)
-  const long = 'x'.repeat(16 * MEBIBYTE)
-  const many = Array.from({ length: 4_000 }, (_, index) => {
-    return { ...firing('NodeDown', { host: `pve${index}` }), annotations: { description: long.slice(0, 4_000) } }
-  })
-  const headers = { authorization: `Bearer ${TOKEN}`, 'content-encoding': 'gzip' }
-  const answers = {
-    alerts: await site.post('/hooks/alertmanager', fromAlertmanager(many)),
-    log: await site.post('/hooks/proxmox', { title: 'Backup failed', message: long, severity: 'error' }),
-    text: await site.post('/hooks/generic', long),
-    compressed: await fetch(`${site.url}/hooks/generic`, { method: 'POST', body: gzipSync(long), headers }),
-    heartbeat: await site.post('/heartbeats/nightly', { log: long }),
-    order: await daemon.ask('POST', '/api/v1/orders', { long }),
-  }
-  const statuses = Object.fromEntries(Object.entries(answers).map(([name, { status }]) => [name, status]))
-  expect(statuses).toEqual({ alerts: 413, log: 200, text: 413, compressed: 413, heartbeat: 200, order: 413 })
-  await site.arrives(({ text }) => text.includes('max_alerts'), 'who sent too many alerts')
-  const idle = Array.from({ length: 700 }, () => connect(8000, site.address).on('error', () => {}))
-  context.onTestFinished(() => {
-    for (const socket of idle) socket.destroy()
-  })
-  await Promise.all(idle.map((socket) => new Promise((resolve) => socket.once('connect', resolve))))
-  expect(await daemon.get('/healthz')).toMatchObject({ status: 200 })
-  await site.post('/hooks/alertmanager', fromAlertmanager([firing('DiskFull', { host: 'nas' })]))
-  await site.arrives(({ alerts }) => alerts.some(({ labels }) => labels.alertname === 'DiskFull'), 'the next alert')
-  const { number } = (await daemon.status()).round
-  await daemon.sees(({ round }) => round.number > number, 'a further round')
-  expect(await daemon.stop()).toMatchObject({ code: 0 })
-})
+deepTest(
+  'a watchdog with a small heap survives every kind of oversized input and keeps monitoring',
+  async (context) => {
+    const site = await openAlertSite(context, {
+      ...(await watching(context)),
+      deadman: { expect: [{ name: 'nightly', every: '1d' }] },
+    })
+    const printHeap = preload(`import v8 from 'node:v8'; console.error('heap', v8.getHeapStatistics().heap_size_limit)`)
+    const daemon = await site.start({ env: capped(printHeap) })
+    expect(Number(/heap (\d+)/.exec(daemon.stderr)?.[1]) / MEBIBYTE).toBeLessThanOrEqual(PROGRAM_HEAP_MIB + YOUNG_MIB)
+    const long = 'x'.repeat(16 * MEBIBYTE)
+    const many = Array.from({ length: 4_000 }, (_, index) => {
+      return { ...firing('NodeDown', { host: `pve${index}` }), annotations: { description: long.slice(0, 4_000) } }
+    })
+    const headers = { authorization: `Bearer ${TOKEN}`, 'content-encoding': 'gzip' }
+    const answers = {
+      alerts: await site.post('/hooks/alertmanager', fromAlertmanager(many)),
+      log: await site.post('/hooks/proxmox', { title: 'Backup failed', message: long, severity: 'error' }),
+      text: await site.post('/hooks/generic', long),
+      compressed: await fetch(`${site.url}/hooks/generic`, { method: 'POST', body: gzipSync(long), headers }),
+      heartbeat: await site.post('/heartbeats/nightly', { log: long }),
+      order: await daemon.ask('POST', '/api/v1/orders', { long }),
+    }
+    const statuses = Object.fromEntries(Object.entries(answers).map(([name, { status }]) => [name, status]))
+    expect(statuses).toEqual({ alerts: 413, log: 200, text: 413, compressed: 413, heartbeat: 200, order: 413 })
+    await site.arrives(({ text }) => text.includes('max_alerts'), 'who sent too many alerts')
+    const idle = Array.from({ length: 700 }, () => connect(8000, site.address).on('error', () => {}))
+    context.onTestFinished(() => {
+      for (const socket of idle) socket.destroy()
+    })
+    await Promise.all(idle.map((socket) => new Promise((resolve) => socket.once('connect', resolve))))
+    expect(await daemon.get('/healthz')).toMatchObject({ status: 200 })
+    await site.post('/hooks/alertmanager', fromAlertmanager([firing('DiskFull', { host: 'nas' })]))
+    await site.arrives(({ alerts }) => alerts.some(({ labels }) => labels.alertname === 'DiskFull'), 'the next alert')
+    const { number } = (await daemon.status()).round
+    await daemon.sees(({ round }) => round.number > number, 'a further round')
+    expect(await daemon.stop()).toMatchObject({ code: 0 })
+  },
+)
 
-test('huge invalid files are rejected on SIGHUP while probe rounds continue', async (context) => {
+deepTest('huge invalid files are rejected on SIGHUP while probe rounds continue', async (context) => {
   const site = await openAlertSite(context, await watching(context))
   const daemon = await site.start({ env: capped() })
   await daemon.sees(({ hosts }) => hosts[0]?.verdict === 'up', 'a healthy host')

@@ -2,7 +2,7 @@ import { test } from 'vitest'
 import { SUITE_VARIABLE } from '../../scripts/test/suites.ts'
 
 // Only a whole run of `test:system` leaves tests out. `test:deep` runs every file that imports this module.
-const IS_SAMPLED = process.env[SUITE_VARIABLE] === 'system'
+export const IS_SAMPLED = process.env[SUITE_VARIABLE] === 'system'
 
 /** Returns all rows of a table. In `test:system` it returns only those that are kept, by default every fourth. */
 export function sample<Row>(

@@ -3,6 +3,7 @@ import { createOverviewBuilder } from '../../../src/http/page/overview.ts'
 import { loadProblemReport } from '../../../src/http/page/problem-report.ts'
 import { loadDryRunRecord } from '../../../src/http/views/dry-run-record.ts'
 import { listProblemViews } from '../../../src/http/views/problems.ts'
+import { deepTest } from '../../support/sampling.ts'
 import { openSite } from '../together/open-faults/known-failure.ts'
 import type { SiteSpec } from '../together/sites/traits.ts'
 import { Audience } from './audience.ts'
@@ -51,7 +52,7 @@ async function open(spec: SiteSpec, prepare = (_site) => {}) {
   }
 }
 
-test('guests that are brought back after a crash share one calm message, as predicted', async () => {
+deepTest('guests that are brought back after a crash share one calm message, as predicted', async () => {
   const { site, wait, posts, predict } = await open(LONE)
   expect(await predict()).toMatch(/The watchdog would then start [^.]*minecraft/)
   site.act(CRASH)
@@ -61,7 +62,7 @@ test('guests that are brought back after a crash share one calm message, as pred
   ])
 })
 
-test('a guest whose first start fails is in the same message as the others', async () => {
+deepTest('a guest whose first start fails is in the same message as the others', async () => {
   const { site, wait, posts } = await open(LONE)
   const minecraft = Object.assign(findGuest(site, 'minecraft'), MISSING_DEVICE)
   site.act(CRASH)
@@ -71,7 +72,7 @@ test('a guest whose first start fails is in the same message as the others', asy
   expect(posts()).toEqual([expect.stringMatching(/has brought back \w+ \(\d+\) and /)])
 })
 
-test('the repair of a hung node’s guests is part of the message that the node is back', async () => {
+deepTest('the repair of a hung node’s guests is part of the message that the node is back', async () => {
   const { site, wait, posts } = await open({ nodes: '1' })
   site.act({ kind: 'hang', host: 'pve1' })
   await wait(18, () => posts().some((post) => post.includes('pve1 is back')))
@@ -81,7 +82,7 @@ test('the repair of a hung node’s guests is part of the message that the node 
   ])
 })
 
-test('without consent, lost guests stay a problem with Start buttons until they run or are let go', async () => {
+deepTest('without consent, lost guests stay a problem with Start buttons until they run or are let go', async () => {
   const { site, wait, posts, listButtons } = await open(LONE, withoutConsent)
   site.act(CRASH)
   await wait(5)
@@ -98,7 +99,7 @@ test('without consent, lost guests stay a problem with Start buttons until they 
   expect(posts()[2]).toContain('RESOLVED')
 })
 
-test('dry-run promises no start, and keeps score of the repairs', async () => {
+deepTest('dry-run promises no start, and keeps score of the repairs', async () => {
   const { site, wait, posts, predict, ask } = await open(LONE, (site) => (site.watchdog.configuredMode = 'dry-run'))
   expect(await predict()).toMatch(/would stay down even after.*Dry-run mode is on/)
   site.act(CRASH)
@@ -107,19 +108,22 @@ test('dry-run promises no start, and keeps score of the repairs', async () => {
   expect((await ask(loadDryRunRecord)).summary).toContain('brought back a lost guest twice')
 })
 
-test('a tagged guest and one that fails to start are reported with their reasons, and have Start buttons', async () => {
-  const { site, wait, posts, listButtons } = await open(LONE)
-  site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-recover'] })
-  Object.assign(findGuest(site, 'postgres'), MISSING_DEVICE)
-  site.act(CRASH)
-  await wait(17)
-  expect(findGuest(site, 'wiki').running).toBe(true)
-  expect(posts()).toContainEqual(expect.stringMatching(/minecraft \(103\) is still down.*tag no-recover/s))
-  expect(posts()).toContainEqual(expect.stringMatching(/postgres.*did not start when pve1 booted.*PCI device/))
-  expect(await listButtons()).toEqual(['minecraft (103)', 'postgres (101)'])
-})
+deepTest(
+  'a tagged guest and one that fails to start are reported with their reasons, and have Start buttons',
+  async () => {
+    const { site, wait, posts, listButtons } = await open(LONE)
+    site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-recover'] })
+    Object.assign(findGuest(site, 'postgres'), MISSING_DEVICE)
+    site.act(CRASH)
+    await wait(17)
+    expect(findGuest(site, 'wiki').running).toBe(true)
+    expect(posts()).toContainEqual(expect.stringMatching(/minecraft \(103\) is still down.*tag no-recover/s))
+    expect(posts()).toContainEqual(expect.stringMatching(/postgres.*did not start when pve1 booted.*PCI device/))
+    expect(await listButtons()).toEqual(['minecraft (103)', 'postgres (101)'])
+  },
+)
 
-test('an HA error is reported only if it is not repaired, and then quotes Proxmox', async () => {
+deepTest('an HA error is reported only if it is not repaired, and then quotes Proxmox', async () => {
   const { site, wait, posts } = await open(HA)
   site.act({ kind: 'mains-off' })
   await wait(0.2)
@@ -144,7 +148,7 @@ test('the alerts about an HA guest end only when its late repair has made it run
   expect(site.diary.join('\n')).toContain('trouble-over: webshop (100) is running again.')
 })
 
-test('a guest that a person stopped just before the hang is not missed when its node is back', async () => {
+deepTest('a guest that a person stopped just before the hang is not missed when its node is back', async () => {
   const { site, wait, posts } = await open({ nodes: '1' })
   site.act({ kind: 'guest-shutdown', guest: 'minecraft' })
   await wait(1 / 60)
@@ -153,7 +157,7 @@ test('a guest that a person stopped just before the hang is not missed when its 
   expect(posts().at(-1)).toContain('RESOLVED pve1 is back')
 })
 
-test('the symptoms that a closing message leaves out are on the screen of its problem', async () => {
+deepTest('the symptoms that a closing message leaves out are on the screen of its problem', async () => {
   const { site, wait, posts, ask } = await open({})
   site.act({ kind: 'hang', host: 'pve3' })
   await wait(10, () => posts().some((post) => post.includes('pve3 is back')))
@@ -165,7 +169,7 @@ test('the symptoms that a closing message leaves out are on the screen of its pr
   expect(timeline.map(({ sentence }) => sentence)).toContain('Resolved: pve3 is offline')
 })
 
-test('the alert about a lost guest follows what holds its start, and does not rule out a later one', async () => {
+deepTest('the alert about a lost guest follows what holds its start, and does not rule out a later one', async () => {
   const { site, wait } = await open(LONE)
   const readProblems = () => JSON.stringify(listProblemViews(site.watchdog.daemon))
   site.act({ kind: 'guest-tags', guest: 'minecraft', tags: ['no-recover'] })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { deepTest } from '../../../support/sampling.ts'
 import { play, randomNight } from '../night.ts'
 import { checkStory } from '../sites/check.ts'
 import { drawStory } from '../sites/story.ts'
@@ -8,6 +9,6 @@ test('a night in which several features overlap keeps every invariant', async ()
   expect([...coverage.seen].filter((seen) => seen.includes(' during '))).not.toEqual([])
 })
 
-test.each([109, 118])('the night on site %i breaks no rule', async (seed) => {
+deepTest.each([109, 118])('the night on site %i breaks no rule', async (seed) => {
   expect(await checkStory(drawStory(seed))).toBe('')
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { HA, INSIDE, LONE } from '../guest-night.ts'
 import { CHECKED, OTHER_CHECKED, open } from './night.ts'
@@ -35,14 +36,17 @@ async function openNight(spec, applications = BOTH) {
   }
 }
 
-test.each([LONE, INSIDE, { nodes: '3' }])('one warning names the guests that a reboot left off on %j', async (spec) => {
-  const night = await openNight(spec)
-  await night.reboot(12)
-  expect(night.posts()).toHaveLength(1)
-  for (const text of ['WARNING 2 guests', 'minecraft (103)', 'postgres (101)', 'turn on "Start at boot"'])
-    expect(night.posts()[0]).toContain(text)
-  expect(night.requests()).toEqual([])
-})
+deepTest.each([LONE, INSIDE, { nodes: '3' }])(
+  'one warning names the guests that a reboot left off on %j',
+  async (spec) => {
+    const night = await openNight(spec)
+    await night.reboot(12)
+    expect(night.posts()).toHaveLength(1)
+    for (const text of ['WARNING 2 guests', 'minecraft (103)', 'postgres (101)', 'turn on "Start at boot"'])
+      expect(night.posts()[0]).toContain(text)
+    expect(night.requests()).toEqual([])
+  },
+)
 
 test('the warning outlasts a restart and a second reboot, and ends only when the last guest runs', async () => {
   const night = await openNight(LONE)
@@ -58,7 +62,7 @@ test('the warning outlasts a restart and a second reboot, and ends only when the
   expect(night.posts()).toEqual([expect.any(String), expect.stringContaining('RESOLVED')])
 })
 
-test('guests that the owner stops before a reboot, or starts soon after it, are not named', async () => {
+deepTest('guests that the owner stops before a reboot, or starts soon after it, are not named', async () => {
   const night = await openNight(INSIDE)
   night.to('minecraft', 'guest-shutdown')
   await night.wait(0.1)
@@ -68,7 +72,7 @@ test('guests that the owner stops before a reboot, or starts soon after it, are 
   expect(night.posts()).toEqual([])
 })
 
-test('guests that a bulk shutdown stopped before a reboot are not named', async () => {
+deepTest('guests that a bulk shutdown stopped before a reboot are not named', async () => {
   const night = await openNight(LONE)
   const { site } = night
   site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', type: 'stopall', id: '', forMs: 30_000 }))
@@ -78,14 +82,14 @@ test('guests that a bulk shutdown stopped before a reboot are not named', async 
   expect(night.posts()).toEqual([])
 })
 
-test('a guest without a confirmed application is not named', async () => {
+deepTest('a guest without a confirmed application is not named', async () => {
   const night = await openNight(LONE, { discover: true, guests: [CHECKED] })
   await night.reboot()
   expect(night.posts()).toEqual([expect.stringContaining('minecraft (103) has stayed off')])
   expect(night.posts()[0]).not.toContain('postgres')
 })
 
-test('a guest that HA manages (postgres), and one that has been migrated away, are not named', async () => {
+deepTest('a guest that HA manages (postgres), and one that has been migrated away, are not named', async () => {
   const night = await openNight(HA)
   const { cluster } = night.site
   night.to('minecraft', 'migrate', { to: cluster.nodes.find(({ name }) => name !== night.host).name })

@@ -149,7 +149,7 @@ test.each([
   expect([night.levels(), night.requests()]).toEqual([['WARNING', level], []])
 })
 
-test.each([
+deepTest.each([
   [3, ['WARNING', 'RESOLVED']],
   [10, ['WARNING', 'WARNING', 'RESOLVED']],
 ])(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { summarizeApplications } from '../../../../src/core/checks/guests/application-results.ts'
 import { countAllApplications, listApplicationViews } from '../../../../src/http/views/applications.ts'
-import { deepTest } from '../../../support/sampling.ts'
+import { deepTest, sample } from '../../../support/sampling.ts'
 import { STRIP } from '../layout.ts'
 import { ADDRESS, CHECKED, OTHER_ADDRESS, OTHER_CHECKED, open } from './night.ts'
 
@@ -52,7 +52,7 @@ test.each([
   expect(levels()).toEqual(['CRITICAL'])
 })
 
-test.each(['refuse', 'timeout', 'drop', 502])(
+test.each(sample(['refuse', 'timeout', 'drop', 502]))(
   'a failure (%s) rings after six minutes, and ends with the answers',
   async (how) => {
     const { wait, act, posts, levels, requests } = await open(WATCH, {
@@ -85,7 +85,7 @@ deepTest('applications that fail together in two guests are one ring and one all
   expect(levels()).toEqual(['CRITICAL', 'RESOLVED'])
 })
 
-deepTest('a later failure has a problem of its own', async () => {
+test('a later failure has a problem of its own', async () => {
   const { wait, act, levels } = await open({ guests: [CHECKED, OTHER_CHECKED] })
   act('application-die')
   await wait(10)
@@ -109,7 +109,7 @@ test('neither a backup, a reboot nor a restart of the watchdog ends the alert of
   expect(levels()).toEqual(['CRITICAL'])
 })
 
-deepTest('the six minutes begin again after a backup', async () => {
+test('the six minutes begin again after a backup', async () => {
   const { wait, act, levels } = await open(WATCH)
   act('application-die')
   await wait(3)

@@ -109,7 +109,7 @@ describe('the startall of this boot', () => {
     expect(await night.comesBack('minecraft')).toBe(false)
   })
 
-  deepTest.each([
+  test.each([
     ['only the node’s own log has its startall', () => {}],
     ['the log no longer reaches the boot', (cluster) => Object.assign(cluster, { tasks: [], earlierTasks: [] })],
     [

@@ -158,7 +158,7 @@ describe('a late storage', () => {
     expect(service.state).toBe('started')
   })
 
-  deepTest('a guest is enabled again although the network fails just after it was disabled', async () => {
+  test('a guest is enabled again although the network fails just after it was disabled', async () => {
     const night = await open(HA)
     await night.blackout()
     expect(await night.wait(8, () => night.site.cluster.ha.services[0].requestedState === 'disabled')).toBe(true)

@@ -68,7 +68,7 @@ deepTest.each<[string, SiteSpec, string]>([
 
 const APART: SiteSpec = { ...CABLE_TO_NODE, nodes: '2', qdevice: 'outside', on: { watchdog: 'pve2' } }
 
-deepTest.each<[string, SiteSpec, string]>([
+test.each<[string, SiteSpec, string]>([
   ['is off before the low mark if no login holds the primary', {}, 'standby'],
   ['is off before the low mark if the primary is a guest', { upsd: 'guest', primary: 'upsmon' }, 'standby'],
   ['is off before the low mark if the primary is another node', APART, 'standby'],

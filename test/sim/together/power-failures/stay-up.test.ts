@@ -118,7 +118,7 @@ describe('if mains power returns before the battery is low', () => {
 })
 
 describe('if the battery gets low', () => {
-  test.each(
+  deepTest.each(
     sample<[string, SiteSpec, string[]]>([
       ['on another machine', {}, ['dogbox']],
       ['on the watchdog’s node', { upsd: 'node', router: 'guest' }, ['dogbox', 'opnsense']],
@@ -215,7 +215,7 @@ describe('the guests that the alerts need', () => {
     },
   )
 
-  test.each(
+  deepTest.each(
     sample<[string, SiteSpec, string[]]>([
       ['on a single node', { nodes: '1' }, ['opnsense']],
       ['if the UPS reports no runtime', { runtime: 'missing' }, ['opnsense']],

@@ -121,7 +121,7 @@ test.each([
   expect([guests(), node.maintenance, selfReset()]).toEqual([before, false, undefined])
 })
 
-deepTest('an abort during the reboots leaves the node in HA maintenance until its test is over', async () => {
+test('an abort during the reboots leaves the node in HA maintenance until its test is over', async () => {
   const { site, node, updates, ask, start, finish, guests } = await open(CLUSTER)
   const before = guests()
   await start()

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
-import { deepTest } from '../../../support/sampling.ts'
+import { deepTest, sample } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
@@ -45,7 +45,7 @@ async function open(spec: SiteSpec, edit = undefined) {
 }
 
 describe.each(['1', '3'] as const)('a site of %s', (nodes) => {
-  test.each(['pvestatd', 'pvescheduler', 'qmeventd', 'pveproxy', 'pvedaemon', 'pve-cluster'])(
+  test.each(sample(['pvestatd', 'pvescheduler', 'qmeventd', 'pveproxy', 'pvedaemon', 'pve-cluster']))(
     'a failed %s is named with its command within three minutes, and is not started without consent',
     async (service) => {
       const night = await open({ nodes }, withoutConsent)
