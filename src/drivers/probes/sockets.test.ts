@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type KeyPair, selfSigned } from '../../../test/sockets/certificate.ts'
@@ -60,12 +61,17 @@ async function ask<S>(kind: ProbeDriver<S, ProbeDeps>, settings: object, options
   return answers[0] as ProbeResult
 }
 
-/** Starts a listener that sends `text` and then hangs. The short timeout does not expire before it has sent that. */
-function hangingAfter(text: string): Promise<Listener> {
+/** Starts a listener that sends these parts and then hangs. The short timeout does not expire before they have arrived. */
+function hangingAfter(...parts: string[]): Promise<Listener> {
   let hasSent = false
   holdTimeouts(400, () => hasSent)
-  return listener((socket) => {
-    socket.write(text)
+  return listener(async (socket) => {
+    for (const part of parts) {
+      await sleep(50)
+      socket.write(part)
+    }
+    // The probe reads the last part before the next immediate runs.
+    await new Promise((resolve) => setImmediate(resolve))
     hasSent = true
   })
 }
@@ -107,11 +113,8 @@ describe('http', () => {
   })
 
   test('the HTTP probe accepts a fragmented HTTP/1.0 status line without a reason phrase', async () => {
-    const act = (socket: Socket) => {
-      socket.write('HTT')
-      setTimeout(() => socket.write('P/1.0 401\r\n'), 50)
-    }
-    expect(await ask(http, { port: await kept(listener(act)) })).toMatchObject(alive(/401/))
+    const port = await kept(hangingAfter('HTT', 'P/1.0 401\r\n'))
+    expect(await ask(http, { port, timeout: SHORT })).toMatchObject(alive(/401/))
   })
 
   test('the HTTP probe sends one request for the configured host and path, and closes the connection', async () => {
