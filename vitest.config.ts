@@ -22,7 +22,9 @@ function needsOwnProcess(file: string): boolean {
 
 function projectName(file: string): string {
   if (isTimeCritical(file)) return 'time-critical alone'
-  const kind = CAPPED.includes(file) ? 'capped' : isComputing(file) ? 'computing' : 'waiting'
+  // What earlier files have left in a shared process would count towards the cap of the heap.
+  if (CAPPED.includes(file)) return 'capped alone'
+  const kind = isComputing(file) ? 'computing' : 'waiting'
   return needsOwnProcess(file) ? `${kind} alone` : kind
 }
 
