@@ -79,20 +79,23 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
   // These are about reports, predictions, the wording or grouping of messages, and needless ones.
   'test/sim/problems/disks.test.ts',
-  'test/sim/what-if/{power,predictions}.test.ts',
+  'test/sim/what-if/{power,predictions,unprotected}.test.ts',
   'test/sim/together/alerts/{backups,ended-alerts,ignoring,one-story}.test.ts',
   'test/sim/together/applications/{certificates,history,long-causes,outage-times}.test.ts',
   'test/sim/together/{guests/guest-comeback,month/provider-updates,recovery/{cycle-limits,requested-cycle}}.test.ts',
   'test/sim/together/reports/{availability,past-problems,single-node,weekly-report}.test.ts',
   'test/sim/together/risks/{lone-node-risks,observed-risks}.test.ts',
-  'test/{e2e/what-if,faces/rules-agreement}.test.ts',
+  'test/{e2e/support,e2e/what-if,faces/rules-agreement,golden/alertmanager/amtool}.test.ts',
+  // These repeat with real processes what the simulations and the driver contracts check in CI.
+  'test/e2e/{alerts-relay,pair/life-cycle,power-faults,power-kill,recovery,rolling-update,second-name-server}.test.ts',
+  'test/page/watching.test.ts',
   // These measure what the program costs.
   'test/{e2e/loaded-modules,sim/together/all-features/idle-cost}.test.ts',
   // This boots a kernel in QEMU, to record its panic.
   'test/packages/node/witnesses.test.ts',
   // These try further ways to install and set up the program, and the commands of the lab.
-  'test/{packages/image,peers/service,setup/backup-server}.test.ts',
-  'test/e2e/{lab-command,setup-ups}.test.ts',
+  'test/{packages/image,peers/service,setup/backup-server,setup/docker}.test.ts',
+  'test/e2e/{lab-command,lab-single-node,setup-token,setup-ups}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */

@@ -4,14 +4,14 @@ import { setTimeout } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { fromStoredState } from '../../src/core/state/stored-names.ts'
 import type { State } from '../../src/core/state/types.ts'
-import { IS_SAMPLED } from '../support/sampling.ts'
+import { deepTest } from '../support/sampling.ts'
 import type { DaemonProcess } from './site/daemon-process.ts'
 import { LabSite } from './site/lab-site.ts'
 import { seededRandom } from './site/seeded-random.ts'
 import { PATIENCE_MS } from './site/until.ts'
 
 /** Set `KILLS=100` for more kills, or `KILL_SEED` to repeat the same moments. */
-const KILLS = Number(process.env.KILLS ?? (IS_SAMPLED ? 8 : 15))
+const KILLS = Number(process.env.KILLS ?? 15)
 const SEED = Number(process.env.KILL_SEED ?? 20_251)
 const LANES = 8
 /** The time from the hang until well after the outlet is on, which covers every step of an undisturbed cycle. */
@@ -141,7 +141,7 @@ async function staysDryUntilResumed(site: LabSite, daemon: DaemonProcess): Promi
 const stateFiles = (site: LabSite) => readdirSync(site.stateDirectory).filter((name) => name.startsWith('state.sqlite'))
 
 describe.concurrent('kill -9', () => {
-  test(
+  deepTest(
     `after ${KILLS} SIGKILLs at random moments of an outage, every outlet is on and each host was cut once`,
     async () => {
       const moments = killMoments(KILLS)

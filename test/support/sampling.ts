@@ -15,5 +15,8 @@ export function sample<Row>(
 const ignore = () => {}
 const LEFT_OUT = Object.assign(() => {}, { each: () => ignore, for: () => ignore })
 
-/** Declares a test that `test:system` leaves to `test:deep`. Its `describe` needs another test, or fails as empty. */
+/**
+ * Declares a test that `test:system` leaves to `test:deep`. Its `describe` needs another test, or fails as empty. No
+ * later test may rely on what it does to a shared site.
+ */
 export const deepTest = (IS_SAMPLED ? LEFT_OUT : test) as typeof test

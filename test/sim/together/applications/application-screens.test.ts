@@ -9,7 +9,6 @@ import { buildApplicationList } from '../../../../src/http/page/application-rows
 import { loadGuestDetails } from '../../../../src/http/page/guests.ts'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
-import { deepTest } from '../../../support/sampling.ts'
 import { Audience, settingsWith } from '../../problems/audience.ts'
 import { THREE_NODES } from '../night.ts'
 import { MINUTE_MS, Site } from '../site.ts'
@@ -64,33 +63,30 @@ async function revive(): Promise<void> {
   await site.pass(10 * MINUTE_MS)
 }
 
-deepTest('status dates its events once they are older than a day', async () => {
+test('status dates its events once they are older than a day', async () => {
   const status = await readJson(ROUTES.status.path)
   const render = (at: string) => renderStatus({ ...status, at }, { paint: (_, text) => text, columns: 0 })
   expect(render(status.at)).toMatch(/Recent events\s+\d\d:/)
   expect(render('2099-01-01T00:00:00Z')).toMatch(/Recent events\s+\d{4}-/)
 })
 
-deepTest(
-  'the API, the check’s rows and the metrics list what is watched, and why the other guests are not',
-  async () => {
-    expect((await readGuest()).applications).toMatchObject([
-      { id: '80', origin: 'found', state: 'up' },
-      { title: 'Home Assistant (port 8123)', state: 'up' },
-    ])
-    expect((await listGuests()).map(({ notWatched }) => notWatched?.code)).toContain('no-address')
-    const { checks } = ROUTES.checks.response.parse(await readJson(ROUTES.checks.path))
-    const rows = checks
-      .find(({ name }) => name === 'applications')!
-      .rows.map(({ subject, state }) => `${subject} ${state}`)
-    expect(rows).toEqual(expect.arrayContaining(['102/80 ok', '100 not-applicable']))
-    const metrics = await readText('/metrics')
-    expect(metrics).toMatch(/^proxmox_watchdog_application_up\{.*guest="qemu\/102",application="80"\} 1$/m)
-    expect(metrics).toMatch(/^proxmox_watchdog_guest_applications_unwatched\{.*reason="no-address"\} 1$/m)
-  },
-)
+test('the API, the check’s rows and the metrics list what is watched, and why the other guests are not', async () => {
+  expect((await readGuest()).applications).toMatchObject([
+    { id: '80', origin: 'found', state: 'up' },
+    { title: 'Home Assistant (port 8123)', state: 'up' },
+  ])
+  expect((await listGuests()).map(({ notWatched }) => notWatched?.code)).toContain('no-address')
+  const { checks } = ROUTES.checks.response.parse(await readJson(ROUTES.checks.path))
+  const rows = checks
+    .find(({ name }) => name === 'applications')!
+    .rows.map(({ subject, state }) => `${subject} ${state}`)
+  expect(rows).toEqual(expect.arrayContaining(['102/80 ok', '100 not-applicable']))
+  const metrics = await readText('/metrics')
+  expect(metrics).toMatch(/^proxmox_watchdog_application_up\{.*guest="qemu\/102",application="80"\} 1$/m)
+  expect(metrics).toMatch(/^proxmox_watchdog_guest_applications_unwatched\{.*reason="no-address"\} 1$/m)
+})
 
-deepTest.for([
+test.for([
   { path: '/ HTTP/1.1\r\nHost: other' },
   { path: '/health\n' },
   { path: 'health' },
@@ -105,7 +101,7 @@ deepTest.for([
   expect((await choose({ do: 'add', port: 7000, ...fields })).status).toBe(400)
 })
 
-deepTest('a choice about an unknown guest or application is refused', async () => {
+test('a choice about an unknown guest or application is refused', async () => {
   expect((await choose({ do: 'confirm', id: '80' }, 'qemu/999')).status).toBe(409)
   expect((await choose({ do: 'confirm', id: '81' })).status).toBe(409)
 })
@@ -129,24 +125,21 @@ test('a dead application shows in the status, the report and the metrics, but th
   expect(JSON.stringify([metrics, await overview(), await loadGuestDetails(daemon(), '102')])).not.toContain('hunter2')
 })
 
-deepTest(
-  'ignoring the alert of one application hides its problem, and leaves the guest’s other applications alone',
-  async () => {
-    const listProblems = async () => (await overview()).problems.filter(({ id }) => id.startsWith('applications/'))
-    for (const [name, nextPort] of [
-      ['PveApplicationDown', 80],
-      ['PveApplicationMissing', 8123],
-    ] as const) {
-      const { id, ignorable } = await findAlert(name)
-      expect(ignorable).toBe('application')
-      await act({ order: 'ignore', id })
-      await kill(nextPort)
-      expect(await listProblems()).toMatchObject([{ title: expect.stringContaining(`port ${nextPort}`) }])
-    }
-  },
-)
+test('ignoring the alert of one application hides its problem, and leaves the guest’s other applications alone', async () => {
+  const listProblems = async () => (await overview()).problems.filter(({ id }) => id.startsWith('applications/'))
+  for (const [name, nextPort] of [
+    ['PveApplicationDown', 80],
+    ['PveApplicationMissing', 8123],
+  ] as const) {
+    const { id, ignorable } = await findAlert(name)
+    expect(ignorable).toBe('application')
+    await act({ order: 'ignore', id })
+    await kill(nextPort)
+    expect(await listProblems()).toMatchObject([{ title: expect.stringContaining(`port ${nextPort}`) }])
+  }
+})
 
-deepTest('the problem of an application offers an hour or a day, whether it was found or added', async () => {
+test('the problem of an application offers an hour or a day, whether it was found or added', async () => {
   const offers = (await overview()).problems.flatMap(({ downAfterOffers = [] }) => downAfterOffers)
   expect(offers).toMatchObject([{ guest: GUEST, id: '8123', choicesMs: [3_600_000, 86_400_000] }])
   expect((await findAlert('PveApplicationDown')).downAfterOffers).toMatchObject([{ id: '7000/ping' }])
@@ -156,7 +149,7 @@ deepTest('the problem of an application offers an hour or a day, whether it was 
   expect(await act({ ...action, choice: { ...choice, downAfterMs: undefined } })).toContain('for six minutes')
 })
 
-deepTest('the problem of an application that was only found ends with its "Stop watching" button', async () => {
+test('the problem of an application that was only found ends with its "Stop watching" button', async () => {
   const [remedy] = (await overview()).problems.flatMap(({ alertRemedies = [] }) => alertRemedies)
   expect(await act(remedy!)).toContain('neither probe nor report Home Assistant (port 8123) in app (102)')
   await site.pass(2 * MINUTE_MS)
@@ -165,18 +158,14 @@ deepTest('the problem of an application that was only found ends with its "Stop 
   await revive()
 })
 
-deepTest(
-  'restarts are allowed for all ticked guests or for none, and an allowed guest is no longer offered',
-  async () => {
-    const listOffered = async () =>
-      (await buildApplicationList(daemon())).guests.filter((view) => view.isConsentOffered)
-    const guests = [GUEST, 'qemu/999'].map((guest) => ({ cluster: cluster(), guest }))
-    expect((await request(ROUTES.allowRestarts.path, { guests })).status).toBe(409)
-    expect(await listOffered()).toMatchObject([{ guest: GUEST }])
-    await act({ order: 'allow-restarts', guests: guests.slice(0, 1) })
-    expect(await listOffered()).toEqual([])
-  },
-)
+test('restarts are allowed for all ticked guests or for none, and an allowed guest is no longer offered', async () => {
+  const listOffered = async () => (await buildApplicationList(daemon())).guests.filter((view) => view.isConsentOffered)
+  const guests = [GUEST, 'qemu/999'].map((guest) => ({ cluster: cluster(), guest }))
+  expect((await request(ROUTES.allowRestarts.path, { guests })).status).toBe(409)
+  expect(await listOffered()).toMatchObject([{ guest: GUEST }])
+  await act({ order: 'allow-restarts', guests: guests.slice(0, 1) })
+  expect(await listOffered()).toEqual([])
+})
 
 test('the alert that announces a restart has a button that cancels it', async () => {
   await choose({ do: 'confirm', id: '8123' })
@@ -189,19 +178,16 @@ test('the alert that announces a restart has a button that cancels it', async ()
   await revive()
 })
 
-deepTest(
-  'a restart that has begun can no longer be cancelled, and the weekly report says that it did not help',
-  async () => {
-    await kill(8123, true)
-    await site.pass(7 * MINUTE_MS)
-    const { id, remedy } = await findAlert('PveApplicationRestart')
-    expect(remedy).toBeUndefined()
-    expect(JSON.stringify(await buildPreview(daemon(), { order: 'acknowledge', id }))).toContain('too late')
-    await site.pass(11 * MINUTE_MS)
-    expect(await readText(ROUTES.report.path)).toMatch(/application was restarted on \w+day; .* did not help on \w+day/)
-    await revive()
-  },
-)
+test('a restart that has begun can no longer be cancelled, and the weekly report says that it did not help', async () => {
+  await kill(8123, true)
+  await site.pass(7 * MINUTE_MS)
+  const { id, remedy } = await findAlert('PveApplicationRestart')
+  expect(remedy).toBeUndefined()
+  expect(JSON.stringify(await buildPreview(daemon(), { order: 'acknowledge', id }))).toContain('too late')
+  await site.pass(11 * MINUTE_MS)
+  expect(await readText(ROUTES.report.path)).toMatch(/application was restarted on \w+day; .* did not help on \w+day/)
+  await revive()
+})
 
 test('a guest whose restart alert is ignored is not restarted, and its next failure rings', async () => {
   await kill(8123)

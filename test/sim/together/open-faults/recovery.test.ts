@@ -5,7 +5,6 @@ import { runsWatchdog } from '../../../../src/core/dependencies/queries.ts'
 import { activePowerOutage } from '../../../../src/core/queries/supply.ts'
 import { failure } from '../../../../src/core/result.ts'
 import { SqliteStore } from '../../../../src/store/store.ts'
-import { deepTest } from '../../../support/sampling.ts'
 import { realCore } from '../../core.ts'
 import { night as powerNight } from '../../power/story.ts'
 import { Audience } from '../../problems/audience.ts'
@@ -124,7 +123,7 @@ describe('a site that depends on itself', () => {
 })
 
 describe('a power failure', () => {
-  deepTest('known failure: a node on mains does not fence itself when the nodes of a small UPS must go', () => {
+  test('known failure: a node on mains does not fence itself when the nodes of a small UPS must go', () => {
     const names = ['pve1', 'pve2', 'pve3']
     const hosts = names.map((name) => ({ name, unit: name === 'pve1' ? 'large' : 'small' }))
     const guests = names.map((host, index) => ({ id: `qemu/10${index}`, host, ha: true }))
@@ -135,28 +134,25 @@ describe('a power failure', () => {
     expect(night.world.broken, FIXED).toEqual([expect.stringMatching(/pve1.*fenc/)])
   })
 
-  deepTest(
-    'known failure: a plan that began on a full disk survives a restart, as an operator’s command does',
-    async () => {
-      const { site, wait, stateOf } = await openSite({ upses: 'one', timing: 'clock' })
-      const findPlan = () => site.watchdog.daemon && activePowerOutage(site.watchdog.daemon.state())
-      // Only the database is full. The space that `orders.reserve` has set aside can still be written.
-      site.sockets.replace(SqliteStore.prototype, 'commit', () => failure('full', 'The disk is full.'))
-      site.act({ kind: 'mains-off' })
-      expect(await wait(9, () => stateOf('pve2') === 'standby')).toBe(true)
-      site.act({ kind: 'mains-on' })
-      await wait(0.5)
-      expect(findPlan()).toBeDefined()
-      site.kill(5 * SECOND)
-      await wait(0.5)
-      expect(site.watchdog.isRunning).toBe(true)
-      expect(findPlan(), FIXED).toBeUndefined()
-    },
-  )
+  test('known failure: a plan that began on a full disk survives a restart, as an operator’s command does', async () => {
+    const { site, wait, stateOf } = await openSite({ upses: 'one', timing: 'clock' })
+    const findPlan = () => site.watchdog.daemon && activePowerOutage(site.watchdog.daemon.state())
+    // Only the database is full. The space that `orders.reserve` has set aside can still be written.
+    site.sockets.replace(SqliteStore.prototype, 'commit', () => failure('full', 'The disk is full.'))
+    site.act({ kind: 'mains-off' })
+    expect(await wait(9, () => stateOf('pve2') === 'standby')).toBe(true)
+    site.act({ kind: 'mains-on' })
+    await wait(0.5)
+    expect(findPlan()).toBeDefined()
+    site.kill(5 * SECOND)
+    await wait(0.5)
+    expect(site.watchdog.isRunning).toBe(true)
+    expect(findPlan(), FIXED).toBeUndefined()
+  })
 })
 
 describe('the test of a hardware timer', () => {
-  deepTest('known failure: one of two nodes without a QDevice can be tested if updates may disarm HA', () => {
+  test('known failure: one of two nodes without a QDevice can be tested if updates may disarm HA', () => {
     const night = new ProofNight(realCore, { nodes: 2, guests: [], updates: { twoNodes: 'disarm-ha' } })
     const codes = night.planProof({ timer: true }).objections.map(({ code }) => code)
     expect(codes, FIXED).toContain('quorum-cost')

@@ -77,7 +77,7 @@ describe.each(['8.4', '9.2'] as const)('Proxmox VE %s', (version) => {
   const titles = Object.keys(ODDITIES).filter(
     (title) => process.env.ODD_GUESTS === 'all' || SAMPLE.includes(`${version} ${title}`),
   )
-  deepTest.each(titles)('the site comes back from a power failure although a guest is %s', async (title) => {
+  test.each(titles)('the site comes back from a power failure although a guest is %s', async (title) => {
     const text = await expectReturn({ version }, 22, ODDITIES[title])
     // Only a node that stays up and cannot release its watchdog keeps a second node running.
     const needsQuorum = version === '8.4' && /in error (on pve1|but running)/.test(title)

@@ -215,7 +215,7 @@ describe('the guests that the alerts need', () => {
     },
   )
 
-  deepTest.each(
+  test.each(
     sample<[string, SiteSpec, string[]]>([
       ['on a single node', { nodes: '1' }, ['opnsense']],
       ['if the UPS reports no runtime', { runtime: 'missing' }, ['opnsense']],
