@@ -163,7 +163,7 @@ test('an operator allows restarts for an essential application, and cancels one 
   expect(await dialog(page).count()).toBe(0)
   await link(page, 'c3 (103)').first().click()
   await button(page, /Details of Wiki/).click()
-  await shows(row(applications, 'Wiki'), 'Restarts guest, then rings')
+  await showsLater(row(applications, 'Wiki'), 'Restarts guest, then rings')
   openPorts.delete(7000)
   await waitForAlert('PveApplicationRestart')
   await shows(applications, 'A restart was announced')
