@@ -22,7 +22,7 @@ function needsOwnProcess(file: string): boolean {
 
 function projectName(file: string): string {
   if (isTimeCritical(file)) return 'time-critical alone'
-  // What earlier files have left in a shared process would count towards the cap of the heap.
+  // In a shared process, the memory of earlier files would count towards the cap of the heap.
   if (CAPPED.includes(file)) return 'capped alone'
   const kind = isComputing(file) ? 'computing' : 'waiting'
   return needsOwnProcess(file) ? `${kind} alone` : kind

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { sample } from '../../../support/sampling.ts'
 import type { Site } from '../site.ts'
 import type { Episode } from '../sites/episodes.ts'
 import { playStory } from '../sites/night.ts'
@@ -14,7 +13,7 @@ const CAUSES: readonly (readonly [cause: string, site: SiteSpec, ...episodes: Ep
   ['its guest is paused', {}, [0, 'guest paused', 'postgres'], [15, 'reload']],
 ]
 
-test.each(sample(CAUSES))('an application is not blamed if %s for a long time', async (_, traits, ...episodes) => {
+test.each(CAUSES)('an application is not blamed if %s for a long time', async (_, traits, ...episodes) => {
   const site = { nodes: '1', ...traits, application: { guest: 'postgres', restart: true } } as const
   let probed: Site['probed'] = new Map()
   const { findings, idleEpisodeCount } = await playStory({ site, episodes }, (each) => (probed = each.probed))

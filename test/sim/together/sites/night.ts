@@ -33,7 +33,7 @@ export type Night = {
   readonly warnings: readonly string[]
   /** The nodes and guests that are down when the owner gets up. */
   readonly stillDown: readonly string[]
-  /** What has been down until the owner gets up. */
+  /** The outages of hosts, guests and applications until the owner gets up. */
   readonly outages: readonly Outage[]
   readonly ownerUpAtMs: number
   /** The posts on the channel that cannot edit, until the owner gets up. */
