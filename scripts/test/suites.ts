@@ -72,7 +72,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/{faces/grafana,images/podman}.test.ts',
   'test/packages/{lxc-release,lxc-retry,npm}.test.ts',
   // These check that the simulations notice a bug. The stories that check the program itself run in CI.
-  'test/sim/**/{mutants,world-judge}.test.ts',
+  'test/sim/**/{mutants,self-tests/*}.test.ts',
   'test/sim/problems/{newest-message,properties,wording}.test.ts',
   'test/sim/together/open-faults/{presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
@@ -84,18 +84,21 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/together/applications/{certificates,history,long-causes,outage-times}.test.ts',
   'test/sim/together/{guests/guest-comeback,month/provider-updates,recovery/{cycle-limits,requested-cycle}}.test.ts',
   'test/sim/together/reports/{availability,past-problems,single-node,weekly-report}.test.ts',
-  'test/sim/together/risks/{lone-node-risks,observed-risks}.test.ts',
+  'test/sim/together/{ordinary/predictions,risks/{lone-node-risks,observed-risks,risks}}.test.ts',
   'test/{e2e/support,e2e/what-if,faces/rules-agreement,golden/alertmanager/amtool}.test.ts',
   // These repeat with real processes what the simulations and the driver contracts check in CI.
   'test/e2e/{alerts-relay,pair/life-cycle,power-faults,power-kill,recovery,rolling-update,second-name-server}.test.ts',
   'test/page/watching.test.ts',
   // These measure what the program costs.
-  'test/{e2e/loaded-modules,sim/together/all-features/idle-cost}.test.ts',
+  'test/{e2e/loaded-modules,guests/cost,sim/together/all-features/idle-cost}.test.ts',
   // This boots a kernel in QEMU, to record its panic.
   'test/packages/node/witnesses.test.ts',
   // These try further ways to install and set up the program, and the commands of the lab.
-  'test/{packages/image,peers/service,setup/backup-server,setup/docker}.test.ts',
+  'test/{packages/image,peers/service}.test.ts',
+  'test/setup/{backup-server,docker,moved-node,node-package,replace}.test.ts',
   'test/e2e/{lab-command,lab-single-node,setup-token,setup-ups}.test.ts',
+  // These run Ansible itself. The script that it runs in a guest, and our side of a run, are tested in CI.
+  'test/patching/{playbooks,remote}.test.ts',
 ]
 
 /** `npm run test:deep` also runs these files, each with the environment variables that enable its longest tests. */
