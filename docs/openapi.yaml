@@ -147,6 +147,20 @@ paths:
                         needsPerson: { type: boolean }
                         hasRingReason: { description: "whether the problem has a reason to ring under `ring: when-needed`; absent in older versions", type: boolean }
                         action: { description: what the operator needs to know or do, type: string }
+                        advice:
+                          description: set if `action` ends with a command for a host whose recovery is blocked
+                          type: object
+                          properties:
+                            text: { type: string, description: "`action`, up to where it names the command" }
+                            order:
+                              type: object
+                              properties:
+                                kind:
+                                  type: string
+                                  enum: [ turn-on, power-cycle, clear-lockout, resume ]
+                                target: { type: string, description: "the host, or `*` for all hosts" }
+                              required: [ kind, target ]
+                          required: [ text ]
                         consequences:
                           type: array
                           items:
@@ -769,6 +783,20 @@ paths:
                         needsPerson: { type: boolean }
                         hasRingReason: { description: "whether the problem has a reason to ring under `ring: when-needed`; absent in older versions", type: boolean }
                         action: { description: what the operator needs to know or do, type: string }
+                        advice:
+                          description: set if `action` ends with a command for a host whose recovery is blocked
+                          type: object
+                          properties:
+                            text: { type: string, description: "`action`, up to where it names the command" }
+                            order:
+                              type: object
+                              properties:
+                                kind:
+                                  type: string
+                                  enum: [ turn-on, power-cycle, clear-lockout, resume ]
+                                target: { type: string, description: "the host, or `*` for all hosts" }
+                              required: [ kind, target ]
+                          required: [ text ]
                         consequences:
                           type: array
                           items:

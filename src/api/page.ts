@@ -231,6 +231,8 @@ export type ProblemReport = Pick<ProblemRow, 'tone' | 'title' | 'link'> & {
   readonly ended?: ServerTimeMs
   readonly lines: readonly string[]
   readonly timeline: readonly TimelineRow[]
+  /** Says which channel got the newest post, and why that was as loud as it was. */
+  readonly newestPost?: Pick<TimelineRow, 'at' | 'sentence'>
   readonly guests: readonly GuestRow[]
   readonly alerts: readonly Pick<Alert, 'id' | 'summary' | 'status' | 'severity'>[]
 }

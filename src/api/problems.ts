@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { ALERT_SEVERITIES } from '../core/alert-catalog/types.ts'
+import { ADVISED_ORDER_KINDS } from '../core/guards/advice.ts'
 import { PROBLEM_KINDS, PROBLEM_STATUSES } from '../core/problems/types.ts'
 import type { Route } from './route.ts'
 import { futureTimeSchema, pastTimeSchema } from './values.ts'
@@ -31,6 +32,15 @@ export const problemSchema = z.object({
     .optional()
     .describe('whether the problem has a reason to ring under `ring: when-needed`; absent in older versions'),
   action: z.string().optional().describe('what the operator needs to know or do'),
+  advice: z
+    .object({
+      text: z.string().describe('`action`, up to where it names the command'),
+      order: z
+        .object({ kind: z.enum(ADVISED_ORDER_KINDS), target: z.string().describe('the host, or `*` for all hosts') })
+        .optional(),
+    })
+    .optional()
+    .describe('set if `action` ends with a command for a host whose recovery is blocked'),
   consequences: z.array(z.object({ sentence: z.string(), severity: severitySchema, alert: z.int().optional() })),
   since: pastTimeSchema,
   host: z.string().optional(),

@@ -126,7 +126,12 @@ export interface Alerting {
   list(query: IncidentQuery): readonly Incident[]
   recallProblems?(): ProblemMemory
   /** Returns the stored problems that an incident has been part of, oldest first, with it and their other incidents. */
-  getProblems?(id: number): { readonly records: readonly ProblemRecord[]; readonly incidents: readonly Incident[] }
+  getProblems?(id: number): {
+    readonly records: readonly ProblemRecord[]
+    readonly incidents: readonly Incident[]
+    /** The timeline's entry about the newest post that any of them has had. */
+    readonly newestPost?: TimelineEntry
+  }
   /** Returns the problems that have lasted beyond `sinceMs`, with their incidents and the latest others, unless the store fails. */
   getProblemsSince?(
     sinceMs: number,

@@ -102,6 +102,8 @@ export type TimelineEntry = {
   readonly atMs: number
   readonly kind: TimelineKind
   readonly sentence: string
+  /** Set on a `sent` entry that reports a post to a person, and says why it was as loud as it was. */
+  readonly isPost?: true
 }
 
 /** A silence suppresses notifications for alerts with matching labels until `endsMs`. The alerts are still recorded. */

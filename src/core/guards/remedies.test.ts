@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { healthySiteState, hostNow } from '../../../test/faces/situation.ts'
-import { describeRemedy } from './remedies.ts'
+import { formatAdvice } from './advice.ts'
+import { adviseOnGuards } from './remedies.ts'
+
+const describeRemedy = (state, host, codes) => formatAdvice(adviseOnGuards(state, host, codes))
 
 test.each([
   ['wedged', 'run proxmox-watchdog outlets cycle pve2.'],

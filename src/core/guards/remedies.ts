@@ -5,22 +5,27 @@ import { findPresence } from '../power/presence/presence.ts'
 import { requestsForTarget } from '../power/requests.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
+import { type Advice, withPreface } from './advice.ts'
 import { describeSelfCutObstacle, findSelfCutObstacle } from './own-host.ts'
 import { findHubLostInCut } from './own-hub.ts'
 import { GUARD_REASON_CLAUSES } from './reasons.ts'
 import { adviseOnDoubt, describeDoubt, describeFailedStart } from './shut-down.ts'
 
-type Remedies = Readonly<Partial<Record<GuardCode, (host: string, state: State) => string>>>
+type Remedies = Readonly<Partial<Record<GuardCode, (host: string, state: State) => Advice>>>
 
-const restartByHand = () => 'Check its console, and restart it by hand.'
-const checkOutlet = () => 'Restart it by hand, and check its outlet in the configuration.'
-const cycleOnRequest = (host: string) => `Check its console, or run proxmox-watchdog outlets cycle ${host}.`
-const checkNetwork = () => 'Check the network between it and the watchdog.'
+const say = (text: string) => (): Advice => ({ text })
+const restartByHand = say('Check its console, and restart it by hand.')
+const checkOutlet = say('Restart it by hand, and check its outlet in the configuration.')
+const checkNetwork = say('Check the network between it and the watchdog.')
+const cycleOnRequest = (target: string): Advice => ({
+  text: 'Check its console, or',
+  order: { kind: 'power-cycle', target },
+})
 
 /** The advice for each guard that does not clear by itself. The first entry that applies is used. */
 const LASTING_REMEDIES: Remedies = {
-  'switched-off-by-operator': (host) => `To start it, run proxmox-watchdog outlets on ${host}.`,
-  'shut-down': (host, state) => adviseOnDoubt(findPresence(state, host)),
+  'switched-off-by-operator': (target) => ({ text: 'To start it,', order: { kind: 'turn-on', target } }),
+  'shut-down': (host, state) => ({ text: adviseOnDoubt(findPresence(state, host)) }),
   unmapped: restartByHand,
   'runs-here': restartByHand,
   'may-run-here'(name, state) {
@@ -29,21 +34,24 @@ const LASTING_REMEDIES: Remedies = {
     const advice = obstacle
       ? describeSelfCutObstacle(name, obstacle)
       : 'Then set runsIn to say where the watchdog runs.'
-    return `${restartByHand()} ${advice}`
+    return { text: `${restartByHand().text} ${advice}` }
   },
   'protected-outlet': restartByHand,
-  'identity-mismatch': () => 'Restart it by hand, and check its power device.',
+  'identity-mismatch': say('Restart it by hand, and check its power device.'),
   'outlet-missing': checkOutlet,
   'outlet-name-mismatch': checkOutlet,
   'mapping-suspect': checkOutlet,
-  'cycle-limit': (host) => `Check its console. When the host is fixed, run proxmox-watchdog lockout clear ${host}.`,
+  'cycle-limit': (target) => ({
+    text: 'Check its console. When the host is fixed,',
+    order: { kind: 'clear-lockout', target },
+  }),
   wedged: cycleOnRequest,
   'dry-run': cycleOnRequest,
   paused(host, state) {
     const isOwnPause = requestsForTarget(state, host).some(
       ({ target, goal }) => target === host && goal === 'hands-off',
     )
-    return `Restart it by hand, or run proxmox-watchdog resume${isOwnPause ? ` ${host}` : ''}.`
+    return { text: 'Restart it by hand, or', order: { kind: 'resume', target: isOwnPause ? host : '*' } }
   },
 }
 
@@ -53,11 +61,11 @@ const REMEDIES: Remedies = {
   'self-isolated': checkNetwork,
   'peers-see-it': checkNetwork,
   'seen-elsewhere': checkNetwork,
-  storm: () => 'Check the network and the power supply that these hosts share.',
-  'split-brain-risk': () => 'Check the cluster network, and run pvecm status on each node.',
-  'storage-hold': () => 'Repair the storage first.',
-  'store-unavailable': () => 'Check the watchdog’s disk, or restart the host by hand.',
-  'power-device-unreachable': () => 'Check the power device and its network, or restart the host by hand.',
+  storm: say('Check the network and the power supply that these hosts share.'),
+  'split-brain-risk': say('Check the cluster network, and run pvecm status on each node.'),
+  'storage-hold': say('Repair the storage first.'),
+  'store-unavailable': say('Check the watchdog’s disk, or restart the host by hand.'),
+  'power-device-unreachable': say('Check the power device and its network, or restart the host by hand.'),
 }
 
 export const isLastingGuard = (code: GuardCode) => code in LASTING_REMEDIES
@@ -86,12 +94,12 @@ function isProbedAtPveproxy({ policy }: State, host: string): boolean {
 }
 
 /** The probes cannot tell a dead web service from a lost system disk, but a login can. */
-function adviseOnWedgedNode(host: string, refusals: readonly Hold<GuardCode>[]): string {
-  const reset = refusals.some(({ code }) => OUTLET_GUARDS.includes(code))
-    ? 'use its reset or power button'
-    : `run proxmox-watchdog outlets cycle ${host}`
+function adviseOnWedgedNode(host: string, refusals: readonly Hold<GuardCode>[]): Advice {
   const guests = isSeenByPeers(refusals) ? 'It is still in its cluster, and its guests' : 'Its guests'
-  return `${guests} may be running. Log in and run systemctl start pveproxy. If you cannot, or get I/O errors, reset it, which stops its guests: ${reset}.`
+  const text = `${guests} may be running. Log in and run systemctl start pveproxy. If you cannot, or get I/O errors, reset it, which stops its guests:`
+  return refusals.some(({ code }) => OUTLET_GUARDS.includes(code))
+    ? { text: `${text} use its reset or power button.` }
+    : { text, order: { kind: 'power-cycle', target: host } }
 }
 
 /** Reports whether a probe gets no reply from the host on which the watchdog runs, and which must therefore be running. */
@@ -117,14 +125,18 @@ export function adviseOnOwnHost(state: State, host: string): string | undefined 
 }
 
 /** Tells a person what to do about a dead host whose recovery these guards block. */
-export function describeRemedy(state: State, host: string, codes: readonly GuardCode[]): string {
+export function adviseOnGuards(state: State, host: string, codes: readonly GuardCode[]): Advice {
   const ownHostAdvice = adviseOnOwnHost(state, host)
-  if (ownHostAdvice !== undefined) return ownHostAdvice
+  if (ownHostAdvice !== undefined) return { text: ownHostAdvice }
   const { wedgedRounds = 0, refusals = [] } = state.liveHosts[host] ?? {}
   const mayLackPveproxy = isSeenByPeers(refusals) || (codes.includes('wedged') && isProbedAtPveproxy(state, host))
   if (wedgedRounds > 0 && mayLackPveproxy && !codes.includes('cycle-limit')) return adviseOnWedgedNode(host, refusals)
   const remedy = Object.entries(REMEDIES).find(([code]) => codes.includes(code as GuardCode))?.[1]
-  return remedy?.(host, state) ?? 'Check its console, and restart it by hand if it hangs.'
+  return remedy?.(host, state) ?? { text: 'Check its console, and restart it by hand if it hangs.' }
+}
+
+export function adviseOnLockout(state: State, host: string): Advice {
+  return withPreface(state.hosts[host]?.lockout?.sentence ?? '', adviseOnGuards(state, host, ['cycle-limit']))
 }
 
 /** Joins the guards' clauses, which complete "The host will not be power-cycled because ...". */
@@ -140,13 +152,13 @@ export function formatReasons(state: State, host: string, codes: readonly GuardC
 }
 
 /** Gives the reasons and the remedy. Unlike the guards' own messages, the text has no countdown that could go stale. */
-export function describeBlockedHost(state: State, host: string, codes: readonly GuardCode[]): string {
+export function adviseOnBlockedHost(state: State, host: string, codes: readonly GuardCode[]): Advice {
   if (codes.includes('host-alive') && !codes.includes('wedged'))
-    return 'It has begun to respond again. Check its console if it is not up soon.'
+    return { text: 'It has begun to respond again. Check its console if it is not up soon.' }
   const ownHostAdvice = adviseOnOwnHost(state, host)
-  if (ownHostAdvice !== undefined) return ownHostAdvice
+  if (ownHostAdvice !== undefined) return { text: ownHostAdvice }
   const lockout = codes.includes('cycle-limit') ? state.hosts[host]?.lockout : undefined
-  if (lockout !== undefined) return `${lockout.sentence} ${describeRemedy(state, host, codes)}`
+  if (lockout !== undefined) return withPreface(lockout.sentence, adviseOnGuards(state, host, codes))
   const reason =
     codes.includes('shut-down') && findPresence(state, host)?.doubt === 'stayed-off'
       ? describeFailedStart(state, host)
@@ -155,5 +167,5 @@ export function describeBlockedHost(state: State, host: string, codes: readonly 
           host,
           codes.filter((code) => code !== 'host-alive'),
         )}.`
-  return `${reason} ${describeRemedy(state, host, codes)}`
+  return withPreface(reason, adviseOnGuards(state, host, codes))
 }

@@ -2,6 +2,7 @@ import type { Stake } from '../alert-catalog/built-in-types.ts'
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
+import type { Advice } from '../guards/advice.ts'
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
@@ -63,6 +64,8 @@ export type ProblemAlert = {
   readonly status: Incident['status']
   readonly summary: string
   readonly description: string
+  /** The description as a value, if it is the advice for a blocked host. */
+  readonly advice?: Advice
   /** The display name of the alert's guest, such as `web1 (100)`. */
   readonly guestTitle?: string
   /** The description to use if other guests have the same one. See `AlertFacts.sharedSentence`. */
@@ -105,6 +108,8 @@ export type ProblemBase = {
   readonly due?: ExpectedEvent
   /** Tells the operator what to do, or why the watchdog will not act. If set, the problem needs an operator. */
   readonly action?: string
+  /** `action` as a value, if it is the advice for a blocked host. Rows that were stored by 0.8.0 have only the text. */
+  readonly advice?: Advice
   readonly sinceMs: number
   readonly host?: string
   readonly cluster?: string

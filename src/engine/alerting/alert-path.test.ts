@@ -16,9 +16,9 @@ describe('an alert', () => {
     expect(bench.channel('chat').received).toEqual(['firing HostDown', 'resolved HostDown'])
     expect(bench.timeline('HostDown')).toEqual([
       'fired: HostDown fires',
-      'sent: Delivered by chat.',
+      'sent: Delivered by chat. It rang because its severity is critical.',
       'resolved: The alert resolved after 1 min.',
-      'sent: Delivered by chat.',
+      'sent: Delivered by chat. It did not ring because what it reports was over.',
     ])
     await bench.stop()
   })

@@ -267,7 +267,5 @@ export function addTimelineEntries(
 ): void {
   const ids = typeof incidents === 'number' ? [incidents] : incidents
   if (lines.length === 0 || ids.length === 0) return
-  tx.rows.addTimelineEntries(
-    ids.flatMap((incident) => lines.map(({ kind, sentence }) => ({ incident, atMs, kind, sentence }))),
-  )
+  tx.rows.addTimelineEntries(ids.flatMap((incident) => lines.map((line) => ({ ...line, incident, atMs }))))
 }

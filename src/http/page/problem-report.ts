@@ -37,7 +37,7 @@ type History = {
 
 /** Describes the problem that an alert belongs or belonged to. An alert without a stored problem stands for itself. */
 export async function loadProblemReport(daemon: Daemon, alertId: number): Promise<ProblemReport | undefined> {
-  const { incidents = [], records = [] } = daemon.alerting?.getProblems?.(alertId) ?? {}
+  const { incidents = [], records = [], newestPost } = daemon.alerting?.getProblems?.(alertId) ?? {}
   const site = { state: daemon.state(), now: daemon.now(), clusters: currentClusters(daemon).map(({ model }) => model) }
   const lingering = findLingeringAlerts(site.state)
   const alerts = incidents.map((incident) => ({
@@ -87,6 +87,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     ]
       .sort((a, b) => Date.parse(a.at) - Date.parse(b.at))
       .slice(-MAX_TIMELINE_ROWS),
+    newestPost: newestPost && { at: toIsoTimestamp(newestPost.atMs), sentence: newestPost.sentence },
     alerts: alerts.map(({ id, summary, status, severity }) => ({ id, summary, status, severity })),
   }
 }

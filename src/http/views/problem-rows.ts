@@ -8,6 +8,7 @@ import { getShownSeverity } from '../../api/text/status.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { stripFinalPeriod } from '../../core/format.ts'
+import type { AdvisedOrder } from '../../core/guards/advice.ts'
 import { stripTitlePrefix } from '../../core/problems/format.ts'
 import { isApplicationAlert } from '../../core/problems/grouping/correlation-rules.ts'
 import type { Instant } from '../../core/time.ts'
@@ -33,8 +34,8 @@ export function buildProblemRows(
     const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
     const withoutTitle = (text: string | undefined) =>
       text && rewordForPage(stripTitlePrefix(text, stripFinalPeriod(title)))
-    const advised = findAdvisedButton(problem)
-    const action = advised?.advice ?? problem.action
+    const { text, order } = problem.advice ?? {}
+    const action = order === undefined ? problem.action : `${text} use the “${BUTTON_LABELS[order.kind]}” button.`
     return {
       ...{ id, kind, planned, title: stripFinalPeriod(title), doing, acknowledgedBy, silenced, runbook },
       // Omit the detail for a failed host, because the host's own screen shows its probe results.
@@ -51,7 +52,7 @@ export function buildProblemRows(
       alerts: problem.alerts,
       name: runbook ?? alert?.name,
       alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
-      remedy: advised?.remedy ?? findRemedy(problem, status, models),
+      remedy: order === undefined ? findRemedy(problem, status, models) : toAction(order),
       guestActions: listGuestActions(problem, models),
       ...collectApplicationActions(problem, alerts),
     }
@@ -105,22 +106,17 @@ function listDistinct<Offer extends { readonly name: string }>(offers: readonly 
   return [...new Map(offers.map((offer) => [offer.name, offer])).values()].slice(0, MAX_ALERT_REMEDIES)
 }
 
-/** If the advice for a failed host names a command, returns the equivalent button and advice that names the button. */
-function findAdvisedButton({ kind, host, action }: Problem): { advice: string; remedy: Action } | undefined {
-  if (kind !== 'host' || host === undefined || action === undefined) return undefined
-  const switching = { order: 'switch', target: host, reason: DEFAULT_REASON } as const
-  const buttons: readonly (readonly [command: string, label: string, remedy: Action])[] = [
-    [`outlets on ${host}`, 'Turn on', { ...switching, goal: 'on' }],
-    [`outlets cycle ${host}`, 'Power-cycle', { ...switching, goal: 'cycle' }],
-    [`lockout clear ${host}`, 'Clear lockout', { order: 'clear-lockout', host }],
-    [`resume ${host}`, 'Resume', { order: 'resume', target: host }],
-    ['resume', 'Resume', { order: 'resume', target: '*' }],
-  ]
-  for (const [command, label, remedy] of buttons) {
-    const phrase = `run proxmox-watchdog ${command}.`
-    if (action.includes(phrase)) return { advice: action.replace(phrase, `use the “${label}” button.`), remedy }
-  }
-  return undefined
+const BUTTON_LABELS: Readonly<Record<AdvisedOrder['kind'], string>> = {
+  'turn-on': 'Turn on',
+  'power-cycle': 'Power-cycle',
+  'clear-lockout': 'Clear lockout',
+  resume: 'Resume',
+}
+
+function toAction({ kind, target }: AdvisedOrder): Action {
+  if (kind === 'clear-lockout') return { order: 'clear-lockout', host: target }
+  if (kind === 'resume') return { order: 'resume', target }
+  return { order: 'switch', target, reason: DEFAULT_REASON, goal: kind === 'turn-on' ? 'on' : 'cycle' }
 }
 
 function findRemedy(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {

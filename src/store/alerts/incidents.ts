@@ -219,15 +219,20 @@ const TIMELINE_KINDS: readonly TimelineKind[] = [
   'resolved',
 ]
 
-export function createTimelineAccessors(sql: AlertSql): Pick<AlertRows, 'addTimelineEntries' | 'timeline'> {
+/** The stored kind of a `sent` entry that has `isPost`. */
+const POST_KIND = 'posted'
+
+export function createTimelineAccessors(
+  sql: AlertSql,
+): Pick<AlertRows, 'addTimelineEntries' | 'timeline' | 'findNewestPost'> {
   return {
     addTimelineEntries(entries) {
-      for (const { incident, atMs, kind, sentence } of entries) {
+      for (const { incident, atMs, kind, sentence, isPost } of entries) {
         sql.run(
           'insert into timeline (incident, at_ms, kind, sentence) values (?, ?, ?, ?)',
           incident,
           atMs,
-          kind,
+          isPost ? POST_KIND : kind,
           sentence,
         )
       }
@@ -238,6 +243,14 @@ export function createTimelineAccessors(sql: AlertSql): Pick<AlertRows, 'addTime
         .rows('select * from timeline where incident = ? order by id desc limit +?', incident, clampPageSize(limit))
         .map(decodeTimelineEntry)
         .reverse(),
+    findNewestPost: (incidents) =>
+      sql
+        .rows(
+          'select * from timeline where id = (select max(id) from timeline where incident in (select value from json_each(?)) and kind = ?)',
+          encodeIds(incidents),
+          POST_KIND,
+        )
+        .map(decodeTimelineEntry)[0],
   }
 }
 
@@ -256,5 +269,6 @@ function decodeTimelineEntry(row: Row): TimelineEntry {
     atMs: row.at_ms as number,
     kind: decodeEnum(TIMELINE_KINDS, row.kind, 'note'),
     sentence: row.sentence as string,
+    ...(row.kind === POST_KIND && { kind: 'sent', isPost: true }),
   }
 }

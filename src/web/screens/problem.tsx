@@ -33,6 +33,11 @@ export function ProblemScreen({ id, overview }: { id: string; overview: Overview
                 <SentenceTimeline rows={report.timeline.map(stripProbeDetails)} />
               </Card>
               <div class="stack">
+                {report.newestPost && (
+                  <Card title="The newest message">
+                    <SentenceTimeline rows={[{ ...report.newestPost, tone: 'info' }]} />
+                  </Card>
+                )}
                 <ActionBasis timeline={report.timeline} />
                 {report.guests.length > 0 && (
                   <Card title="Its guests now">

@@ -5,14 +5,14 @@ import type {
   AlertUpdate,
   Incident,
   Labels,
-  TimelineKind,
+  TimelineEntry,
 } from '../../alert-catalog/types.ts'
 import { formatDurationText } from '../../format.ts'
 
 /** An incident that has not been stored yet. */
 export type NewIncident = Omit<Incident, 'id'>
 
-export type TimelineLine = { readonly kind: TimelineKind; readonly sentence: string }
+export type TimelineLine = Omit<TimelineEntry, 'incident' | 'atMs'>
 
 /** A change to one incident: the row to write, the new timeline entries, and the events to send, in order. */
 export type IncidentChange = {

@@ -2,8 +2,9 @@ import type { AlertRecord, ConditionResult } from '../../alert-catalog/built-in-
 import { MINUTE } from '../../checks/frame/check.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
 import { formatCount, formatDurationText, formatShortList } from '../../format.ts'
+import { formatAdvice } from '../../guards/advice.ts'
 import { wasCycleSuccessful } from '../../guards/power.ts'
-import { adviseOnOwnHost, describeRemedy, isOwnHostOutOfReach } from '../../guards/remedies.ts'
+import { adviseOnGuards, adviseOnLockout, adviseOnOwnHost, isOwnHostOutOfReach } from '../../guards/remedies.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
 import { findCondition } from '../../power/presence/presence.ts'
 import { describeRecoveryBlockers, formatCycleCountSuffix } from '../../recovery/recover.ts'
@@ -146,8 +147,7 @@ export const RECOVERY_ALERTS = {
         ? `${host} keeps failing, so the watchdog has stopped power-cycling it`
         : `Power cycles did not recover ${host}, so the watchdog has stopped trying`
     },
-    describe: (context, host) =>
-      `${getHostState(context, host).record?.lockout?.sentence ?? ''} ${describeRemedy(context.state, host, ['cycle-limit'])}`.trim(),
+    describe: ({ state }, host) => formatAdvice(adviseOnLockout(state, host)),
     describeResolution: (_context, host) => `The lockout has been cleared, so ${host} can be power-cycled again.`,
   },
   ProxmoxHostUnmatched: {
@@ -182,7 +182,7 @@ export const RECOVERY_ALERTS = {
     describe({ state }, host) {
       const now = state.liveHosts[host]
       const codes = now?.refusals.map(({ code }) => code) ?? []
-      return `${describeHostRecoveryBlockers(now)} ${describeRemedy(state, host, codes)}`
+      return `${describeHostRecoveryBlockers(now)} ${formatAdvice(adviseOnGuards(state, host, codes))}`
     },
     describeResolution(context, host) {
       if (getHostState(context, host).now?.verdict === 'up') return `${host} is responding again.`

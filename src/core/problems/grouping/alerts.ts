@@ -9,7 +9,8 @@ import { findFiringRecord, withCurrentDescription } from '../../alerts/own/curre
 import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
 import { formatGuestName, stripFinalPeriod } from '../../format.ts'
-import { describeBlockedHost } from '../../guards/remedies.ts'
+import { type Advice, formatAdvice } from '../../guards/advice.ts'
+import { adviseOnBlockedHost, adviseOnLockout } from '../../guards/remedies.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
 import { findCondition } from '../../power/presence/presence.ts'
 import { Draft } from '../../state/draft.ts'
@@ -73,11 +74,13 @@ function isBeingRecovered({ state }: ProblemContext, host: string): boolean {
 export function toProblemAlert(incident: Incident, site: ProblemContext | undefined): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, endsMs, muted, source } = incident
   const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
+  const hold = adviseOnCurrentHold(incident, site)
   const alert = rewordGuestAlert(site, {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? labels.alertname : undefined,
     summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
-    description: describeCurrentHold(incident, site) ?? reword(describeFinding(incident, site)),
+    description: hold === undefined ? reword(describeFinding(incident, site)) : formatAdvice(hold),
+    advice: hold ?? adviseOnCurrentLockout(incident, site),
     acknowledgedBy: incident.acknowledged?.by,
     stake: source === 'own' ? findStake(labels, site, site && findFiringRecord(site.state, incident)) : undefined,
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
@@ -125,17 +128,22 @@ export function withoutAdvice(description: string, name = ''): string {
  * The guards that block a recovery can change while its alert fires, and the action changes with them. A host that is
  * back, or is being power-cycled, needs none.
  */
-function describeCurrentHold(
+function adviseOnCurrentHold(
   { source, status, labels }: Incident,
   site: ProblemContext | undefined,
-): string | undefined {
+): Advice | undefined {
   const { alertname, host = '' } = labels
   if (site === undefined || source !== 'own' || alertname !== 'ProxmoxRecoveryHeld' || status !== 'firing')
     return undefined
   const liveHost = site.state.liveHosts[host]
-  if (liveHost?.verdict === 'up' || isBeingRecovered(site, host)) return ''
+  if (liveHost?.verdict === 'up' || isBeingRecovered(site, host)) return { text: '' }
   const codes = liveHost?.refusals.map(({ code }) => code) ?? []
-  return codes.length === 0 ? undefined : describeBlockedHost(site.state, host, codes)
+  return codes.length === 0 ? undefined : adviseOnBlockedHost(site.state, host, codes)
+}
+
+function adviseOnCurrentLockout({ source, status, labels }: Incident, site: ProblemContext | undefined) {
+  const isLockout = source === 'own' && labels.alertname === 'ProxmoxMaxPowerCycles' && status === 'firing'
+  return isLockout && site !== undefined ? adviseOnLockout(site.state, labels.host ?? '') : undefined
 }
 
 /** A start can fail long after the alert about the stopped guest was worded. */

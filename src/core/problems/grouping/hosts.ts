@@ -2,7 +2,8 @@ import { targetDisplayName } from '../../alerts/own/condition.ts'
 import type { GuardCode } from '../../codes.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
 import { stripFinalPeriod } from '../../format.ts'
-import { adviseOnOwnHost, describeBlockedHost, describeRemedy, formatReasons } from '../../guards/remedies.ts'
+import { type Advice, formatAdvice } from '../../guards/advice.ts'
+import { adviseOnBlockedHost, adviseOnGuards, adviseOnOwnHost, formatReasons } from '../../guards/remedies.ts'
 import { offPeriodEnd } from '../../operations/off-period.ts'
 import { ASSUMED_BOOT_MS } from '../../plan/ups/site-model.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../../power/arbiter.ts'
@@ -150,7 +151,7 @@ function describeRecovery(
   site: ProblemContext,
   host: HostPolicy,
   recovery: Recovery,
-): Pick<Cause, 'doing' | 'due' | 'action'> {
+): Pick<Cause, 'doing' | 'due' | 'action' | 'advice'> {
   const { state } = site
   const cycles = state.hosts[host.name]?.outage?.cycles ?? 0
   switch (recovery.kind) {
@@ -175,17 +176,19 @@ function describeRecovery(
     case 'blocked':
       return {
         doing: recovery.lasting.join() === 'dry-run' ? describeDryRun(site, host.name, recovery.codes) : undefined,
-        action: describeBlockedHost(state, host.name, recovery.lasting),
+        ...toAction(adviseOnBlockedHost(state, host.name, recovery.lasting)),
       }
     case 'waiting':
     case 'held':
       if (recovery.codes.length === 0) return { doing: 'A power cycle is about to begin' }
       return {
         doing: `No power cycle yet, because ${formatReasons(state, host.name, recovery.codes)}`,
-        action: recovery.kind === 'held' ? describeRemedy(state, host.name, recovery.codes) : undefined,
+        ...(recovery.kind === 'held' && toAction(adviseOnGuards(state, host.name, recovery.codes))),
       }
   }
 }
+
+const toAction = (advice: Advice) => ({ action: formatAdvice(advice), advice })
 
 function describeSwitching(site: ProblemContext, host: HostPolicy, operation: PowerOperation, cycles: number) {
   const { state } = site

@@ -104,6 +104,8 @@ export type ChannelRecord = {
   readonly queued?: string
   /** Set if a post has been held back, for example until the end of quiet hours. */
   readonly isDeferred?: true
+  /** Set while a post waits for the end of quiet hours, so that the timeline can say so. It decides nothing. */
+  readonly isHeldByQuietHours?: true
   readonly ended?: true
 }
 

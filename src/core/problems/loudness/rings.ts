@@ -14,17 +14,42 @@ import { isSymptom, listNeeds, type Need } from './status.ts'
 /** The rings that a channel has accepted for a problem. */
 export type Listener = { readonly channel: string; readonly rings: readonly RingReason[] }
 
-/** Lists the reasons to ring. With a listener, it leaves out those that have already rung there. */
-export function listRingReasons(situation: Situation, listener?: Listener): readonly RingReason[] {
+/**
+ * Why the owner has to be woken.
+ * - `overdue`: something has been down for too long.
+ * - `beyond-repair`: something is down, and nothing will repair it.
+ * - `no-return`: the site is on battery, and the owner may have to bring it back.
+ * - `person`: the cause or a critical alert needs the owner.
+ * - `repeats`: this is at least the third failure of a day.
+ * - `harm`: an alert reports more than the failure itself would explain.
+ */
+export type RingGround = 'overdue' | 'beyond-repair' | 'no-return' | 'person' | 'repeats' | 'harm'
+
+/** `reason` is what is stored, so that it does not ring again. */
+type Ring = { readonly reason: RingReason; readonly ground: RingGround }
+
+/** Lists the rings that a problem calls for. With a listener, it leaves out those that have already rung there. */
+export function listRings(situation: Situation, listener?: Listener): readonly Ring[] {
   if (!situation.members.some(isWorthRinging)) return []
-  const rung = listener?.rings ?? []
-  const reasons: RingReason[] = []
+  const covered = [...(listener?.rings ?? [])]
+  const rings: Ring[] = []
   for (const need of listUnsilencedNeeds(situation)) {
     for (const reason of toRingReasons(need, situation, listener?.channel)) {
-      if (!isCovered(reason, rung) && !isCovered(reason, reasons)) reasons.push(reason)
+      if (isCovered(reason, covered)) continue
+      covered.push(reason)
+      rings.push({ reason, ground: toGround(need, reason) })
     }
   }
-  return reasons
+  return rings
+}
+
+export function listRingReasons(situation: Situation, listener?: Listener): readonly RingReason[] {
+  return listRings(situation, listener).map(({ reason }) => reason)
+}
+
+function toGround(need: Need, { kind }: RingReason): RingGround {
+  if (need.kind !== 'cause' && need.kind !== 'alert') return need.kind
+  return kind === 'no-return' || kind === 'harm' ? kind : 'person'
 }
 
 /** Leaves out what only a silenced host needs, because the alerts of the other hosts would otherwise ring for it. */

@@ -10,6 +10,7 @@ import {
   type RingTopic,
 } from '../grouping/record.ts'
 import { isAvailabilityAtStake, listCoveredKeys } from '../loudness/rings.ts'
+import { rateClosingMessage } from '../loudness/rules.ts'
 import { getStatus } from '../loudness/status.ts'
 import { buildClosingText } from '../wording/closing.ts'
 import { computeMessageDigest } from '../wording/message-text.ts'
@@ -46,27 +47,43 @@ export function nextProblemMessage(whole: NotificationContext): ProblemMessage |
   return message && { ...message, mayWait, isUnhurried }
 }
 
+/** `premature` means that it is not known yet whether anything has failed. */
+export type PostHold = 'quiet-hours' | 'premature'
+
 /**
- * Reports whether a post must wait, for the end of quiet hours or until it is known that something has failed. An owner
- * who has been woken because something is down gets the later posts at once.
+ * Returns what a post must wait for, if anything. An owner who has been woken because something is down gets the later
+ * posts at once.
  */
-export function isPostDeferred(
+export function findPostHold(
   record: ProblemRecord,
   channel: string,
   { text, sendOptions, mayWait, isUnhurried }: ProblemMessage,
   isHeldByQuietHours: (severity: AlertSeverity) => boolean,
-): boolean {
-  if (!mayWait || sendOptions.how !== 'post' || text.announcedIncidentId !== undefined) return false
-  if (text.isSilent && record.cause.isPremature && record.ending === undefined) return true
-  if (isUnhurried) return isHeldByQuietHours(text.severity)
+): PostHold | undefined {
+  if (!mayWait || sendOptions.how !== 'post' || text.announcedIncidentId !== undefined) return undefined
+  if (text.isSilent && record.cause.isPremature && record.ending === undefined) return 'premature'
   const { severity = 'info', rings = [] } = getChannelRecord(record, channel) ?? {}
-  return isHeldByQuietHours(highestSeverity([text.severity, severity, rings.length > 0 ? 'critical' : 'info']))
+  const earlier: AlertSeverity[] = isUnhurried ? [] : [severity, rings.length > 0 ? 'critical' : 'info']
+  return isHeldByQuietHours(highestSeverity([text.severity, ...earlier])) ? 'quiet-hours' : undefined
+}
+
+/** Notes that quiet hours hold a post, and forgets that if no post is due any more. Returns `sent` if nothing changes. */
+export function followQuietHours(
+  sent: ChannelRecord,
+  message: ProblemMessage | undefined,
+  hold: PostHold | undefined,
+): ChannelRecord {
+  const wasHeld = sent.isHeldByQuietHours === true
+  const isHeld = hold === 'quiet-hours' || (wasHeld && message?.sendOptions.how === 'post')
+  return isHeld === wasHeld ? sent : { ...sent, isHeldByQuietHours: isHeld || undefined }
 }
 
 function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
   const { record, events, channelRecord, messageEditSupport } = context
   if (context.isHandedOver && events.every(({ kind }) => kind === 'resolved')) return undefined
-  const { text, news, isPost, rings } = context.ringMode.decide(context)
+  const { text: draft, news, isPost, rings, rate } = context.ringMode.decide(context)
+  const addendum = isPost ? undefined : findAddendum(context)
+  const text = addendum === undefined ? rate(draft, isPost ? 'post' : 'edit') : rate(addendum, 'addendum')
   const ref = channelRecord?.refs.at(-1)
   // If this message shows an acknowledgement, record it as sent. Otherwise the next update would treat the
   // acknowledgement as new. On channels that do not support editing, that update would withdraw the message.
@@ -84,8 +101,7 @@ function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
     const ringTopic = isCriticalOrWorse(text.severity) ? text.topic : undefined
     return { text, sendOptions: { ...sending, how: 'post', ref: replacedRef, rings, covers, ringTopic } }
   }
-  const addendum = findAddendum(context)
-  if (addendum !== undefined) return { text: addendum, sendOptions: { ...sending, how: 'post', isAddendum: true } }
+  if (addendum !== undefined) return { text, sendOptions: { ...sending, how: 'post', isAddendum: true } }
   if (channelRecord === undefined || ref === undefined || messageEditSupport === false) return undefined
   const isDeescalated =
     acknowledgement.some((key) => !channelRecord.news.includes(key)) ||
@@ -108,13 +124,12 @@ function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
 
 /** A channel that cannot edit needs a post for whatever joins a problem that needs the owner. */
 function findAddendum(context: NotificationContext): ProblemText | undefined {
-  const { channelRecord, messageEditSupport, ringMode, nowMs } = context
+  const { channelRecord, messageEditSupport, nowMs } = context
   if (messageEditSupport === true || channelRecord?.named === undefined) return undefined
   const newcomers = listNewcomers(context, channelRecord.named)
   const isDue = newcomers.some(({ alert }) => nowMs - alert.startsMs >= NEWCOMER_WAIT_MS)
   if (!isDue || getStatus(context) !== 'needs-you') return undefined
-  const text = buildAddendum(context, newcomers)
-  return { ...text, severity: ringMode.lower(text.severity) }
+  return buildAddendum(context, newcomers)
 }
 
 function buildFinalMessage(context: NotificationContext, ending: ResolutionSummary): Outgoing | undefined {
@@ -138,10 +153,16 @@ function buildFinalMessage(context: NotificationContext, ending: ResolutionSumma
   // A channel that can edit or withdraw its messages does not keep the text of a ring.
   const topics = messageEditSupport === false ? [] : channelRecord?.ringTopics
   const closing = buildClosingText(context, ending, isRing, topics)
-  const { severity } = closing
-  const text: ProblemText = {
+  const loudness = rateClosingMessage({
+    mayBeSilent: context.ringMode.mayBeSilent,
+    isRingOwed: isRing,
+    isAllBack: isClean,
+    hasRestOwnPosts: isQuiet === true,
+  })
+  const { severity } = loudness
+  const text = {
     ...closing,
-    isSilent: context.ringMode.mayBeSilent && !isRing && (isClean || isQuiet === true),
+    ...loudness,
     title: isHandedOver ? HANDED_OVER_TITLE : closing.title,
     lines: isSuperseded ? [SUPERSEDED_MESSAGE] : closing.lines,
   }
@@ -188,7 +209,7 @@ export function recordSentMessage(
 function recordPost(sent: ChannelRecord, options: ProblemSendOptions, nowMs: number): Partial<ChannelRecord> {
   const { news, severity, rings = [], ringTopic, isAddendum } = options
   const named = [...new Set([...(sent.named ?? []), ...(options.named ?? [])])]
-  if (isAddendum) return { named }
+  if (isAddendum) return { named, isHeldByQuietHours: undefined }
   return {
     named,
     news: [...new Set([...sent.news, ...news])],
@@ -197,6 +218,7 @@ function recordPost(sent: ChannelRecord, options: ProblemSendOptions, nowMs: num
     severity,
     postedMs: nowMs,
     isDeferred: undefined,
+    isHeldByQuietHours: undefined,
   }
 }
 

@@ -1,4 +1,4 @@
-import { highestSeverity, isCriticalOrWorse, severityRank } from '../../alert-catalog/severity.ts'
+import { isCriticalOrWorse, severityRank } from '../../alert-catalog/severity.ts'
 import type { AlertEventKind } from '../../alert-catalog/types.ts'
 import type { AlertPolicy } from '../../alerts/policy.ts'
 import { DAY_MS } from '../../time.ts'
@@ -6,7 +6,9 @@ import { isOverdue } from '../down/records.ts'
 import { getFailureMs } from '../grouping/downtime.ts'
 import { isLeftBehind, isOngoing, isPrimaryAlert } from '../grouping/members.ts'
 import type { RingReason } from '../grouping/record.ts'
+import { gatherOpenFacts } from '../loudness/facts.ts'
 import { isAvailabilityAtStake, isCovered, listRingReasons } from '../loudness/rings.ts'
+import { atMostWarning, matchesRingRule, rateOpenMessage, ratePlainMessage } from '../loudness/rules.ts'
 import { getStatus } from '../loudness/status.ts'
 import type { ProblemAlert } from '../types.ts'
 import { buildProblemText } from '../wording/message-text.ts'
@@ -40,7 +42,6 @@ const CRITICAL: RingMode = {
     !context.channelRecord?.postedMs && isKnownByReboot(context)
       ? [{ kind: 'failure', failureMs: getFailureMs(context) }]
       : [],
-  lower: (severity) => severity,
   mayBeSilent: false,
   weighsStakes: false,
 }
@@ -50,7 +51,6 @@ const WHEN_NEEDED: RingMode = {
   decide: decideByNeed,
   listCalls: listRingReasons,
   listOwedRings,
-  lower: (severity) => (isCriticalOrWorse(severity) ? 'warning' : severity),
   mayBeSilent: true,
   weighsStakes: true,
 }
@@ -69,19 +69,23 @@ function decideBySeverity(context: NotificationContext): PostDecision {
   const isAnyGuestUnnamed = members.some((member) => isLeftBehind(member, cause) && !isPosted(toAlertKey(member)))
   const isLate = down.some((record) => isOverdue(record, nowMs))
   const isPost = shouldPostNewMessage(context, text, news) || worsened.length > 0 || (isAnyGuestUnnamed && isLate)
-  // A failure that has rung and ended does not ring again for a warning about what it has left.
-  const remaining = members.filter(isOngoing).map(({ alert }) => alert.severity)
   const hasRung = isCriticalOrWorse(channelRecord?.severity ?? 'info') && relapses.every(isPosted)
-  const isAftermath = isPost && cause.hasEnded && hasRung
-  const severity = isAftermath ? highestSeverity(['warning', ...remaining]) : text.severity
-  return { text: { ...text, severity }, news, isPost, rings: [] }
+  const rate: PostDecision['rate'] = (draft, form) => ({
+    ...draft,
+    ...ratePlainMessage({
+      mayBeSilent: false,
+      severity: draft.severity,
+      hasRungAndEnded: form === 'post' && cause.hasEnded && hasRung,
+      remaining: members.filter(isOngoing).map(({ alert }) => alert.severity),
+    }),
+  })
+  return { text, news, isPost, rings: [], rate }
 }
 
 function decideByNeed(context: NotificationContext): PostDecision {
   const { cause, members, channel, channelRecord, nowMs } = context
-  const { news = [], rings: rung = [], postedMs = 0, severity = 'info' } = channelRecord ?? {}
+  const { news = [], rings: rung = [] } = channelRecord ?? {}
   const isNeeded = getStatus(context) === 'needs-you'
-  const hasReason = listRingReasons(context).length > 0
   const rings = listRingReasons(context, { channel, rings: rung })
   const isDayOld = !isNeeded && cause.mayBeIntended === true && !cause.hasEnded && nowMs - cause.sinceMs >= DAY_MS
   const built = buildProblemText(context)
@@ -90,29 +94,27 @@ function decideByNeed(context: NotificationContext): PostDecision {
       ? isDayOld && !news.includes('day') && members.length > 0 && !built.acknowledgedBy
       : isReminderDue(context)
   const worsened = listWorsenedAlerts(context)
-  const quietText = { ...withWorsenings(built, worsened), isReminder, severity: WHEN_NEEDED.lower(built.severity) }
+  const facts = gatherOpenFacts(context, { severity: built.severity, isReminder, worsened })
   const changes = [
-    ...(isNeeded && !hasReason ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded)),
+    ...(isNeeded && !facts.hasGroundToRing ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded)),
     ...listTaskKeys(context, [...context.calls, ...rings]),
   ]
-  // An alert that has outlasted another problem begins this one with a reminder.
-  const isLoudReminder = isReminder && postedMs > 0 && !cause.mayBeIntended && isAvailabilityAtStake(context)
-  const isUrgent =
-    rings.length > 0 || (hasReason && isLoudReminder) || worsened.some(({ stake }) => stake !== undefined)
-  const isRing = isUrgent && (!context.hasRungForDisk || isAvailabilityAtStake(context))
   const isPost =
-    isUrgent ||
+    matchesRingRule(facts) ||
     worsened.length > 0 ||
     isAbsenceDue(context) ||
-    shouldPostNewMessage(context, { isReminder, severity: isNeeded ? quietText.severity : 'info' }, changes)
-  const isLoud = isPost ? isRing : hasReason && isCriticalOrWorse(severity)
+    shouldPostNewMessage(context, { isReminder, severity: isNeeded ? atMostWarning(built.severity) : 'info' }, changes)
+  const rate: PostDecision['rate'] = (draft, form) => {
+    const loudness = rateOpenMessage({ ...facts, form, severity: draft.severity })
+    // Channels show planned work without its severity.
+    return { ...draft, ...loudness, planned: draft.planned && !isCriticalOrWorse(loudness.severity) }
+  }
   return {
-    text: isLoud
-      ? { ...quietText, planned: false, severity: highestSeverity(['critical', built.severity]) }
-      : { ...quietText, isSilent: !isNeeded || quietText.severity === 'info' },
+    text: { ...withWorsenings(built, worsened), isReminder },
     news: [...listSignificantChangeKeys(context), ...changes, ...(isDayOld ? ['day'] : [])],
     isPost,
     rings,
+    rate,
   }
 }
 

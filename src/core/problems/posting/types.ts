@@ -1,6 +1,8 @@
 import type { AlertEventKind, AlertSeverity } from '../../alert-catalog/types.ts'
 import type { ChannelRecord, RingReason, RingTopic } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
+import type { MessageForm } from '../loudness/facts.ts'
+import type { Loudness } from '../loudness/rules.ts'
 import type { MessageContext, ProblemText } from '../wording/types.ts'
 
 /**
@@ -35,23 +37,25 @@ export type NotificationContext = MessageContext & {
   readonly ringMode: RingMode
 }
 
+export type RatedText = ProblemText & Loudness
+
 /** `rings` are the reasons for which the post rings for the first time. */
 export type PostDecision = {
   readonly text: ProblemText
   readonly news: readonly string[]
   readonly isPost: boolean
   readonly rings: readonly RingReason[]
+  /** Gives `text`, or an addendum that takes its place, the loudness that the rules choose. */
+  readonly rate: (text: ProblemText, form: MessageForm) => RatedText
 }
 
 export type RingMode = {
-  /** Decides whether an open problem gets a new post, and how loud that is. */
+  /** Decides whether an open problem gets a new post, and gathers the facts for its loudness. */
   readonly decide: (context: NotificationContext) => PostDecision
   /** Lists the reasons to ring although no alert has changed. */
   readonly listCalls: (situation: Situation) => readonly RingReason[]
   /** Lists the reasons that are still due, although the problem has ended before its ring could reach the channel. */
   readonly listOwedRings: (context: NotificationContext) => readonly RingReason[]
-  /** Returns the severity of a post that has no reason of its own to ring. */
-  readonly lower: (severity: AlertSeverity) => AlertSeverity
   /** Whether a message for which the owner is not needed is silent, and may wait. */
   readonly mayBeSilent: boolean
   /** Whether the stake of an alert decides how loud its messages are, how soon they come, and how often. */
@@ -87,7 +91,7 @@ export type ProblemSendOptions = {
 
 export type ProblemMessage = {
   readonly sendOptions: ProblemSendOptions
-  readonly text: ProblemText
+  readonly text: RatedText
   /** False if the message carries an alert that is due, and must be as prompt as that alert would have been. */
   readonly mayWait: boolean
   /** True if nothing is down, so that an earlier ring is no reason to post in quiet hours. */

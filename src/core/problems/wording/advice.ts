@@ -3,9 +3,10 @@ import { formatNameList, formatRoundedDuration } from '../format.ts'
 import type { Situation } from '../grouping/situation.ts'
 import { asOutage, type Cause } from '../grouping/types.ts'
 import { listNeeds, type Need } from '../loudness/status.ts'
+import type { Problem } from '../types.ts'
 
-/** Says what the owner should do. Returns undefined if the owner is not needed, or if an alert's description says it. */
-export function advise(situation: Situation): string | undefined {
+/** Says what the owner should do. There is no action if the owner is not needed, or if an alert's description says it. */
+export function advise(situation: Situation): Pick<Problem, 'action' | 'advice'> {
   const { cause, downtime } = situation
   const needs = listNeeds(situation)
   const has = (kind: Need['kind']) => needs.some((need) => need.kind === kind)
@@ -13,13 +14,14 @@ export function advise(situation: Situation): string | undefined {
   const stuck = situation.down.filter(({ kind, repair }) => kind === 'host' && repair === 'none')
   if (cause.kind === 'power' && stuck.length > 0) {
     const names = formatNameList(stuck.flatMap(({ host }) => host ?? []))
-    return `Restart ${names} by hand, because the watchdog cannot. ${cause.action ?? ''}`.trim()
+    return { action: `Restart ${names} by hand, because the watchdog cannot. ${cause.action ?? ''}`.trim() }
   }
-  const known = unhandled.findLast(({ role }) => role === 'person')?.alert.description || cause.action
-  if (known) return known
-  if (has('overdue') && unhandled.length === 0) return adviseOnDelay(cause)
-  if (has('repeats')) return adviseOnRepeats(cause, downtime?.failuresMs.length ?? 0)
-  return undefined
+  const alert = unhandled.findLast(({ role }) => role === 'person')?.alert
+  if (alert?.description) return { action: alert.description, advice: alert.advice }
+  if (cause.action) return { action: cause.action, advice: cause.advice }
+  if (has('overdue') && unhandled.length === 0) return { action: adviseOnDelay(cause) }
+  if (has('repeats')) return { action: adviseOnRepeats(cause, downtime?.failuresMs.length ?? 0) }
+  return {}
 }
 
 export function adviseOnDelay({ hosts, hasEnded, kind }: Cause): string {

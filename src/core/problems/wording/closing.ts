@@ -31,7 +31,7 @@ export function buildClosingText(
   ending: ResolutionSummary,
   isRing: boolean,
   topics: readonly RingTopic[] = [],
-): ProblemText {
+): Omit<ProblemText, 'severity'> {
   const { record, members } = context
   const { cause } = record
   const { title, lines, isClean, namedGuests = [], stillOpen = [], calledDown } = withoutOutdatedGuests(ending, context)
@@ -57,7 +57,6 @@ export function buildClosingText(
   return {
     title,
     lines: [...(isRing && !isClean ? [FINAL_ADVICE] : []), ...summary],
-    severity: isRing ? 'critical' : isClean ? 'info' : 'warning',
     status: isRing ? 'firing' : isClean ? 'resolved' : 'notice',
     planned: isClean && cause.planned && cause.kind !== 'power',
     isReminder: false,

@@ -20,11 +20,9 @@ import type { Consequence, Problem, ProblemAlert } from '../types.ts'
 import { adviseOnDelay } from './advice.ts'
 import { type Bullet, formatBullets, MAX_CONSEQUENCES, truncateLines } from './bullets.ts'
 import { isStandingNotice } from './problem.ts'
-import type { MessageContext } from './types.ts'
+import type { MessageContext, ProblemText } from './types.ts'
 
 // This file words the lines of a message about an open problem.
-
-const ACTION_PREFIX = 'Action required: '
 
 /** This leaves room for the emoji and the severity before the title. */
 const MAX_WORDS = 78
@@ -52,26 +50,21 @@ export type Outline = {
   readonly lead?: ProblemAlert
 }
 
+type Lines = Pick<ProblemText, 'lines' | 'actionLine'>
+
 /** Returns the fullest form that is short enough to be read at night. */
-export function formatLines(outline: Outline): readonly string[] {
+export function formatLines(outline: Outline): Lines {
   const { cause, problem, title } = outline
   // A group of warnings is read at leisure, and each of its alerts may quote an error of its own.
   const mayBeLong = cause.kind === 'group' && !isCriticalOrWorse(problem.severity)
   for (const form of FORMS) {
-    const lines = composeLines(outline, form)
-    if (mayBeLong || [title, ...lines].join(' ').split(' ').length <= MAX_WORDS) return lines
+    const composed = composeLines(outline, form)
+    if (mayBeLong || [title, ...composed.lines].join(' ').split(' ').length <= MAX_WORDS) return composed
   }
   return composeLines(outline, BRIEF)
 }
 
-/** Replaces the call for action in a message that is posted silently, ahead of its ring. */
-export function deferAction(lines: readonly string[]): readonly string[] {
-  return lines.map((line) =>
-    line.startsWith(ACTION_PREFIX) ? 'You are needed only if the next probes fail too.' : line,
-  )
-}
-
-function composeLines(outline: Outline, form: Form): readonly string[] {
+function composeLines(outline: Outline, form: Form): Lines {
   const { context, cause, problem, title, urgent } = outline
   const handling = problem.status === 'handled' ? describeHandling(context) : ''
   const described = form.omitsDetails
@@ -90,12 +83,13 @@ function composeLines(outline: Outline, form: Form): readonly string[] {
     ),
   )
   const actionDescription = descriptions.find((description) => action !== undefined && description.includes(action))
+  const actionLine = action === undefined ? '' : `Action required: ${actionDescription ?? action}`
   const lines = [
     ...descriptions.map((description) =>
-      description === actionDescription ? `${ACTION_PREFIX}${description}` : stripTitlePrefix(description, title),
+      description === actionDescription ? actionLine : stripTitlePrefix(description, title),
     ),
     ...describeCause(outline, form),
-    action === undefined || actionDescription !== undefined ? '' : `${ACTION_PREFIX}${action}`,
+    actionDescription === undefined ? actionLine : '',
     handling,
     ...(form.omitsAsides && handling === '' ? [] : describeRepairs(context)),
     ...formatBullets(listBullets(outline, described, form)),
@@ -103,7 +97,7 @@ function composeLines(outline: Outline, form: Form): readonly string[] {
       ? `• ${formatCount(context.inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
       : '',
   ]
-  return [...new Set(lines)].filter((line) => line !== '')
+  return { lines: [...new Set(lines)].filter((line) => line !== ''), actionLine: actionLine || undefined }
 }
 
 function selectLeading({ cause, urgent, lead = urgent.at(-1), problem }: Outline): readonly ProblemAlert[] {

@@ -39,7 +39,7 @@ export function buildProblemText(context: MessageContext): ProblemText {
   const isCapped = members.length > 0 && severityRank(maxSeverity) < severityRank(problem.severity)
   return {
     title,
-    lines: formatLines(outline),
+    ...formatLines(outline),
     topic: findTopic(outline),
     status: 'firing',
     severity: isCapped ? maxSeverity : problem.severity,
@@ -49,6 +49,11 @@ export function buildProblemText(context: MessageContext): ProblemText {
     primaryIncidentId: problem.alerts[0],
     ...(announcement && { announcedIncidentId: announcement.alert.id }),
   }
+}
+
+/** Replaces the call for action in a message that is posted silently, ahead of its ring. */
+export function deferAction({ lines, actionLine }: ProblemText): readonly string[] {
+  return lines.map((line) => (line === actionLine ? 'You are needed only if the next probes fail too.' : line))
 }
 
 /** Lists the alerts that a message describes, and does not merely name. */

@@ -34,7 +34,7 @@ export function toProblem(situation: Situation): Problem {
   const firing = members.filter(({ alert }) => alert.status === 'firing')
   const urgentAlerts = members.filter((member) => isCurrentlyUrgent(member, cause, nowMs)).map(({ alert }) => alert)
   const status = getStatus(situation)
-  const action = advise(situation)
+  const { action, advice } = advise(situation)
   const planned = cause.planned && urgentAlerts.length === 0 && status !== 'needs-you'
   const lateTitle = cause.kind === 'power' ? cause.lateTitle : undefined
   const title = (cause.planned && !planned ? (urgentAlerts.at(-1)?.summary ?? lateTitle) : undefined) ?? cause.title
@@ -76,6 +76,8 @@ export function toProblem(situation: Situation): Problem {
   return {
     kind: toProblemKind(cause),
     ...{ id, severity, planned, title, detail, doing, action, sinceMs, host, cluster, guest, storage },
+    // Only the problem of a single host has a button for its advice.
+    advice: cause.kind === 'host' && advice?.order !== undefined ? advice : undefined,
     due: cause.due !== undefined && cause.due.atMs > nowMs ? cause.due : undefined,
     status,
     // A pending alert may still clear by itself.

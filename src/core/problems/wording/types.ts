@@ -17,10 +17,12 @@ export type ProblemText = {
   readonly title: string
   readonly lines: readonly string[]
   readonly status: 'firing' | 'resolved' | 'notice'
+  /** The severity of what the text says. A rule of `loudness/` replaces it with that of the message. */
   readonly severity: AlertSeverity
   readonly planned: boolean
   readonly isReminder: boolean
-  readonly isSilent?: boolean
+  /** The line that calls the owner to act, if there is one. */
+  readonly actionLine?: string
   /** The reason for which the owner is needed. It is set only if the closing message would not show it. */
   readonly topic?: RingTopic
   /** The ID of the incident whose restart the message announces. Such a message ignores quiet hours. */

@@ -8,19 +8,18 @@ import { splitTitle, stripTitlePrefix } from '../../../core/problems/format.ts'
 import { toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { asOutage, getBeginMs, isOutage } from '../../../core/problems/grouping/types.ts'
+import type { Loudness } from '../../../core/problems/loudness/rules.ts'
 import { listNeeds } from '../../../core/problems/loudness/status.ts'
-import type { ProblemMessage } from '../../../core/problems/posting/types.ts'
 import type { Site } from '../../../core/problems/types.ts'
-import { deferAction } from '../../../core/problems/wording/message-lines.ts'
 import { findClockStep, measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { getRoundState } from '../../../core/state/initial.ts'
 import { listAlertRecords } from '../../../core/state/rows.ts'
 import { elapsedMs } from '../../../core/time.ts'
 import {
   buildNextProblemMessage,
+  findMessageHold,
   loadProblemMembers,
   loadSituation,
-  mustPostWait,
   type SentProblemMessage,
 } from '../problems/messages.ts'
 import { findProblemByGroup, listProblemRecords } from '../problems/records.ts'
@@ -36,6 +35,8 @@ type Story = Pick<ProblemContent, 'title' | 'lines' | 'status' | 'severity' | 'p
   readonly incident: Incident
   /** Set if the story is a problem and not a single alert. */
   readonly problem?: SentProblemMessage
+  /** The reason for the loudness that the problem's own message would have had. */
+  readonly reason?: Loudness['reason']
 }
 
 /** `lead` is the most important of `stories`, and gives the account its title. */
@@ -167,32 +168,6 @@ export function isAwaitingRepeatedDrill(
   return setup.site?.().state.alerts['WatchdogUplinkDown/']?.state === 'firing'
 }
 
-/**
- * A ring about the loss of the network that gets through may only show that the network is back. It is therefore first
- * posted silently, and rings only if the probes still fail after that. Returns the message to send, or `wait`.
- */
-export function confirmNetworkRing(
-  { setup, nowMs }: AlertTransaction,
-  record: ProblemRecord,
-  channel: string,
-  message: ProblemMessage,
-): ProblemMessage | 'wait' {
-  const { text, sendOptions } = message
-  const { rings = [] } = sendOptions
-  const isOnlyNetwork = rings.length > 0 && rings.every(({ kind }) => kind === 'interruption' || kind === 'repeats')
-  const site = isOnlyNetwork && asOutage(record.cause)?.origin === 'network' ? setup.site?.() : undefined
-  const isolatedSince = site && getRoundState(site.state).isolatedSince
-  if (site === undefined || isolatedSince === undefined || setup.channel(channel)?.local) return message
-  const sincePostMs = Math.abs(nowMs - (getChannelRecord(record, channel)?.postedMs ?? 0))
-  const hasPosted = sincePostMs < elapsedMs(isolatedSince, site.now)
-  if (hasPosted) return sincePostMs < 2 * site.state.policy.intervalMs ? 'wait' : message
-  return {
-    ...message,
-    text: { ...text, lines: deferAction(text.lines), severity: 'warning', isSilent: true },
-    sendOptions: { ...sendOptions, severity: 'warning', rings: [], covers: [] },
-  }
-}
-
 /** Returns a channel's queued deliveries, if they have been held up. */
 function listBacklog({ rows, nowMs }: AlertTransaction, channel: string): readonly Delivery[] {
   const queued = rows.listQueuedDeliveries(channel, MAX_DELIVERIES)
@@ -228,7 +203,7 @@ function listProblemStories(
   const members = loadProblemMembers(tx, record)
   const message = buildNextProblemMessage(tx, record, members, delivery.channel, events)
   const incident = members[0]?.incident
-  if (!message || !incident || mustPostWait(tx, record, delivery.channel, message)) return []
+  if (!message || !incident || findMessageHold(tx, record, delivery.channel, message)) return []
   const { text, sendOptions } = message
   if (sendOptions.how !== 'post' || sendOptions.ref !== undefined) return []
   const times = { startsMs: getBeginMs(record.cause), endsMs: record.ending.overMs }

@@ -1,6 +1,6 @@
 import type { Delivery } from '../../../core/alert-catalog/types.ts'
 import { applyAttempt, retryBackoffMs, withoutProgress, withProgress } from '../../../core/alerts/delivery/outcome.ts'
-import { newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
+import { newAlertEvent, type TimelineLine } from '../../../core/alerts/incidents/incident.ts'
 import type { Notifier, SendOutcome } from '../../../ports/notifier.ts'
 import { moveToDeadLetters, queueMessageEdits, reviewNotification } from '../grouping/notifications.ts'
 import { forgetProblemMessage, recordProblemSent } from '../problems/messages.ts'
@@ -236,9 +236,8 @@ function recordDelivered(
   else if (outgoing.endedProblems !== undefined)
     for (const problem of outgoing.endedProblems) recordProblemSent(tx, channel, problem)
   else storeMessageRef(tx, channel, outgoing, isFinal ? undefined : (outcome.ref ?? outgoing.edit))
-  const note = outcome.note === undefined ? '.' : `, but only partially: ${outcome.note}`
   addTimelineEntries(tx, outgoing.incidents, [
-    { kind: 'sent', sentence: `${describeDelivery(outgoing, setup.getEditSupport(channel))} ${channel}${note}` },
+    describeDelivery(outgoing, channel, setup.getEditSupport(channel), outcome.note),
   ])
   for (const merged of outgoing.merged) removeAlreadySentIncidents(tx, merged, delivery.id)
   // Update any older message that still shows the alert as firing. Reminders and grouped notifications can leave such
@@ -263,9 +262,21 @@ function storeMessageRef(
   if (ref !== undefined) rows.putMessage(channel, ref, incidents, nowMs)
 }
 
-function describeDelivery({ edit, update }: OutgoingMessage, edits: Notifier['edits']): string {
-  if (edit === undefined || (edits === 'end' && update !== true)) return 'Delivered by'
-  return edits === 'end' ? 'The message was withdrawn from' : 'The message was updated on'
+function describeDelivery(
+  { edit, update, explanation }: OutgoingMessage,
+  channel: string,
+  edits: Notifier['edits'],
+  note: string | undefined,
+): TimelineLine {
+  const end = note === undefined ? '.' : `, but only partially: ${note}`
+  if (edit !== undefined && (edits !== 'end' || update === true)) {
+    const change = edits === 'end' ? 'withdrawn from' : 'updated on'
+    return { kind: 'sent', sentence: `The message was ${change} ${channel}${end}` }
+  }
+  const sentence = `Delivered by ${channel}${end}`
+  return explanation === undefined
+    ? { kind: 'sent', sentence }
+    : { kind: 'sent', sentence: `${sentence} ${explanation}`, isPost: true }
 }
 
 /**

@@ -24,19 +24,24 @@ import { isCheckAlert } from '../../../core/checks/catalog.ts'
 import { parseJson } from '../../../core/json.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { getBeginMs } from '../../../core/problems/grouping/types.ts'
-import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/posting/notify.ts'
+import { isHarmlessAlert } from '../../../core/problems/loudness/facts.ts'
+import { ratePlainMessage } from '../../../core/problems/loudness/rules.ts'
+import { holdNetworkRing } from '../../../core/problems/posting/network-ring.ts'
+import { EMPTY_CHANNEL_RECORD, followQuietHours } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { isThinnedReminderDue } from '../../../core/problems/posting/thinning.ts'
 import { formatCommands } from '../../../core/problems/wording/commands.ts'
+import { explainPost } from '../../../core/problems/wording/loudness.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { withCurrentDescriptions } from '../descriptions.ts'
 import { isEdit, reviewNotification } from '../grouping/notifications.ts'
 import {
   buildNextProblemMessage,
+  findMessageHold,
+  hasWaitedForQuietHours,
   isDisprovedByDelivery,
   type LoadedProblemMember,
   loadProblemMembers,
-  mustPostWait,
   precedesProgram,
   type SentProblemMessage,
 } from '../problems/messages.ts'
@@ -45,7 +50,6 @@ import { advanceProblem } from '../problems/tracker.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import {
   type CatchUp,
-  confirmNetworkRing,
   describeOwnAlert,
   findCatchUp,
   isAwaitingConnectionAlerts,
@@ -77,6 +81,8 @@ export type OutgoingMessage = {
   readonly problem?: SentProblemMessage
   /** The ended problems that the message reports, if it is an account of several things. */
   readonly endedProblems?: readonly SentProblemMessage[]
+  /** Says for the timeline why a post to a person is as loud as it is. */
+  readonly explanation?: string
 }
 
 export type PreparedDelivery =
@@ -181,19 +187,21 @@ function prepareProblemMessage(
     return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
   const leadMember = members.find(({ incident }) => incident.id === next?.text.primaryIncidentId) ?? members[0]
   // The problem's tracker sends such a post later, as the problem then stands.
-  const isDeferred = next && mustPostWait(tx, record, channel, next)
-  if (next === undefined || leadMember === undefined || isDeferred) {
+  const hold = next && findMessageHold(tx, record, channel, next)
+  if (next === undefined || leadMember === undefined || hold !== undefined) {
     saveChannelRecord(tx, record.key, channel, {
-      ...(getChannelRecord(record, channel) ?? EMPTY_CHANNEL_RECORD),
+      ...followQuietHours(getChannelRecord(record, channel) ?? EMPTY_CHANNEL_RECORD, next, hold),
       queued: undefined,
-      ...(isDeferred && { isDeferred }),
+      ...(hold && { isDeferred: true }),
     })
-    const sentence = `On ${channel}, this alert is grouped under the problem “${record.cause.title}”.`
+    const wait = hold === 'quiet-hours' ? ' Its post waits for the end of quiet hours.' : ''
+    const sentence = `On ${channel}, this alert is grouped under the problem “${record.cause.title}”.${wait}`
     const grouped = events.filter(({ kind }) => kind !== 'resolved')
     addTimelineEntries(tx, listCoveredIncidents(grouped, members), [{ kind: 'sent', sentence }])
     return completeUnsent(tx, delivery, events.length > 0 ? 'merged' : 'dropped')
   }
-  const confirmed = confirmNetworkRing(tx, record, channel, next)
+  const site = tx.setup.channel(channel)?.local ? undefined : tx.setup.site?.()
+  const confirmed = site === undefined ? next : holdNetworkRing(site, record, channel, next)
   if (confirmed === 'wait') return postponeDelivery(tx, delivery, tx.nowMs + CONNECTION_RECHECK_MS)
   const { sendOptions, text } = confirmed
   const late = sendOptions.how === 'post' ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
@@ -220,6 +228,7 @@ function prepareProblemMessage(
     ),
     merged: [],
     problem: { ...sendOptions, key: record.key },
+    explanation: explainPost(text, text.status, delivery.digest || hasWaitedForQuietHours(tx, record, channel, text)),
     ...(sendOptions.ref === undefined ? {} : { edit: sendOptions.ref, update: sendOptions.how === 'edit' }),
   })
 }
@@ -257,17 +266,24 @@ function prepareCatchUp(tx: AlertTransaction, delivery: Delivery, { lead, lines,
       ...queueResolutionsForMerge(tx, delivery, allEvents, [{ incident }]),
     ]
   })
+  const loudness = ratePlainMessage({
+    mayBeSilent: getRingMode(tx.setup.policy).mayBeSilent,
+    severity: lead.severity,
+    isHarmless: stories.every(({ status }) => status === 'resolved'),
+    isResolved: lead.status === 'resolved',
+    isRingOwed: lead.reason === 'ring-still-owed',
+  })
   const content = {
-    ...{ ...lead, nowMs, isReminder: false, thread: buildThreadId(lead.incident) },
+    ...{ ...lead, ...loudness, nowMs, isReminder: false, thread: buildThreadId(lead.incident) },
     lines: formatLines(tx, lines),
     late: describeDeliveryDelay(lead.delivery, nowMs),
-    isSilent: getRingMode(tx.setup.policy).mayBeSilent && stories.every(({ status }) => status === 'resolved'),
   }
   return markSending(tx, delivery, {
     message: composeProblemMessage(delivery, lead.incident, content, tx.setup.senderInfo),
     incidents: listIncidentIds(stories.flatMap(({ events }) => events)),
     merged,
     endedProblems: stories.flatMap(({ problem }) => problem ?? []),
+    explanation: explainPost(loudness, lead.status, false),
   })
 }
 
@@ -305,15 +321,8 @@ function prepareMessage(
     { thread, delayNotice },
     setup.senderInfo,
   )
-  const isHarmless = ({ incident }: NotifiedIncident) => {
-    const { source, status, severity, labels } = incident
-    if (source !== 'own') return false
-    if (status === 'resolved' || labels.alertname === 'ProxmoxServiceStarted') return true
-    return setup.isHumanFacing(channel) && (severity === 'info' || isOutdatedByDelivery(tx, delivery, incident))
-  }
   return markSending(tx, delivery, {
-    message:
-      notified.every(isHarmless) && getRingMode(setup.policy).mayBeSilent ? { ...message, isSilent: true } : message,
+    ...(setup.isHumanFacing(channel) ? rateLoneAlerts(tx, delivery, message, notified) : { message }),
     incidents: notified.map(({ incident }) => incident.id),
     merged: [
       ...merged.map((other) => ({
@@ -324,6 +333,24 @@ function prepareMessage(
     ],
     ...(edit === undefined ? {} : { edit, update: hasOnlyUpdateEvents(allEvents) }),
   })
+}
+
+function rateLoneAlerts(
+  tx: AlertTransaction,
+  delivery: Delivery,
+  message: Message,
+  notified: readonly NotifiedIncident[],
+): Pick<OutgoingMessage, 'message' | 'explanation'> {
+  const loudness = ratePlainMessage({
+    mayBeSilent: getRingMode(tx.setup.policy).mayBeSilent,
+    severity: message.severity,
+    isHarmless: notified.every(({ incident }) =>
+      isHarmlessAlert(incident, isOutdatedByDelivery(tx, delivery, incident)),
+    ),
+    isResolved: message.status === 'resolved',
+  })
+  const { reason: _, ...level } = loudness
+  return { message: { ...message, ...level }, explanation: explainPost(loudness, message.status, delivery.digest) }
 }
 
 /**

@@ -1,4 +1,5 @@
-import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
+import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
+import type { AlertEvent, AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
 import { hasTag } from '../../../core/alerts/delivery/events.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
@@ -9,9 +10,15 @@ import { getChannelRecord, listCalledReasons, type ProblemRecord } from '../../.
 import { type Situation, toSituation } from '../../../core/problems/grouping/situation.ts'
 import { asOutage, type ProblemContext, type ProblemMember } from '../../../core/problems/grouping/types.ts'
 import { hasJustRung, isSameDiskFailure, listDiskAlerts } from '../../../core/problems/loudness/disk-rings.ts'
+import type { Level } from '../../../core/problems/loudness/rules.ts'
 import { getStatus } from '../../../core/problems/loudness/status.ts'
 import { wasInheritedByLeader } from '../../../core/problems/posting/handover.ts'
-import { isPostDeferred, nextProblemMessage, recordSentMessage } from '../../../core/problems/posting/notify.ts'
+import {
+  findPostHold,
+  nextProblemMessage,
+  type PostHold,
+  recordSentMessage,
+} from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/posting/types.ts'
 import { withoutReturnedGuests } from '../../../core/problems/wording/resolution.ts'
@@ -187,16 +194,29 @@ function hasRungForDisk(
   return alerts.some((alert) => isSameDiskFailure(site, alert, rung))
 }
 
-export function mustPostWait(
-  { setup, nowMs }: AlertTransaction,
+export function findMessageHold(
+  tx: AlertTransaction,
   record: ProblemRecord,
   channel: string,
   message: ProblemMessage,
+): PostHold | undefined {
+  if (tx.setup.site !== undefined && mayBeLastMessage(tx.setup.site(), record)) return undefined
+  return findPostHold(record, channel, message, (severity) => isHeldByQuietHours(tx, severity))
+}
+
+/** A ring, or any post that leaves during quiet hours, has only overtaken the post that they were holding. */
+export function hasWaitedForQuietHours(
+  tx: AlertTransaction,
+  record: ProblemRecord,
+  channel: string,
+  { severity }: Level,
 ): boolean {
-  if (setup.site !== undefined && mayBeLastMessage(setup.site(), record)) return false
-  return isPostDeferred(record, channel, message, (severity) =>
-    isDeferredByQuietHours(setup.policy.quietHours, severity, setup.getQuietHoursMinuteOfDay(nowMs)),
-  )
+  const isHeld = getChannelRecord(record, channel)?.isHeldByQuietHours === true
+  return isHeld && !isCriticalOrWorse(severity) && !isHeldByQuietHours(tx, severity)
+}
+
+function isHeldByQuietHours({ setup, nowMs }: AlertTransaction, severity: AlertSeverity): boolean {
+  return isDeferredByQuietHours(setup.policy.quietHours, severity, setup.getQuietHoursMinuteOfDay(nowMs))
 }
 
 /**

@@ -73,7 +73,8 @@ export function readIncidentProblems(rows: AlertRows, id: number) {
     ({ members }) => members.some((member) => member.id === id),
   )
   const ids = new Set([id, ...records.flatMap(({ members }) => members.map((member) => member.id))])
-  return { records, incidents: rows.incidents([...ids]).toSorted((a, b) => a.id - b.id) }
+  const incidents = rows.incidents([...ids]).toSorted((a, b) => a.id - b.id)
+  return { records, incidents, newestPost: rows.findNewestPost([...ids]) }
 }
 
 export function readProblemsSince(store: AlertStore, sinceMs: number) {

@@ -8,6 +8,7 @@ import { followProblem, listCurrentParts } from '../../../core/problems/grouping
 import type { ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { isAwaitingGuests } from '../../../core/problems/grouping/settling.ts'
 import { isOutage, listParts, type ProblemContext } from '../../../core/problems/grouping/types.ts'
+import { followQuietHours } from '../../../core/problems/posting/notify.ts'
 import { buildResolutionSummary } from '../../../core/problems/wording/resolution.ts'
 import { measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { HOUR_MS } from '../../../core/time.ts'
@@ -17,11 +18,11 @@ import { type AlertTransaction, addTimelineEntries } from '../transaction-runner
 import { listDown } from './down-list.ts'
 import {
   buildNextProblemMessage,
+  findMessageHold,
   type LoadedProblemMember,
   listReceivers,
   loadProblemMembers,
   loadSituation,
-  mustPostWait,
 } from './messages.ts'
 import {
   absorbRecord,
@@ -99,15 +100,18 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
   const { setup, nowMs } = tx
   const leadMember = members.find(({ hasLeftProblem }) => !hasLeftProblem) ?? members[0]
   const called = new Set<ReceiverPolicy>()
-  for (const [channel, channelRecord] of Object.entries(record.channels)) {
+  for (const [channel, storedChannel] of Object.entries(record.channels)) {
     if (!setup.isPresent(channel)) continue
     const message = buildNextProblemMessage(tx, record, members, channel, [])
+    const hold = message && findMessageHold(tx, record, channel, message)
+    const channelRecord = followQuietHours(storedChannel, message, hold)
+    if (channelRecord !== storedChannel) saveChannelRecord(tx, key, channel, channelRecord)
     if (message === undefined || leadMember === undefined) {
       if (!isProblemOpen(record)) saveChannelRecord(tx, key, channel, { ...channelRecord, refs: [], ended: true })
       continue
     }
     const { text, sendOptions } = message
-    const isDeferred = mustPostWait(tx, record, channel, message)
+    const isDeferred = hold !== undefined
     const isRecent = Math.abs(nowMs - channelRecord.shownMs) < MIN_EDIT_INTERVAL_MS && text.acknowledgedBy === undefined
     if (
       channelRecord.queued === sendOptions.shown ||

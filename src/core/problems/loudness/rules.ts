@@ -1,0 +1,119 @@
+import { highestSeverity, isCriticalOrWorse } from '../../alert-catalog/severity.ts'
+import type { AlertSeverity } from '../../alert-catalog/types.ts'
+import type { ClosingFacts, NetworkFacts, OpenFacts, PlainFacts } from './facts.ts'
+
+// This file decides how loud each message to a person is. In each list, the first rule that matches wins. A critical
+// message rings, also in quiet hours. Any other waits for the morning, and makes an ordinary sound unless it is silent.
+
+export type Level = { readonly severity: AlertSeverity; readonly isSilent: boolean }
+type Rule<Facts> = { readonly name: string; when(facts: Facts): boolean; level(facts: Facts): Level }
+type Stated = { readonly severity: AlertSeverity }
+
+export const atMostWarning = (severity: AlertSeverity) => (isCriticalOrWorse(severity) ? 'warning' : severity)
+const ring = ({ severity }: Stated): Level => ({ severity: highestSeverity(['critical', severity]), isSilent: false })
+const sound = ({ severity }: Stated): Level => ({ severity: atMostWarning(severity), isSilent: false })
+const silent = ({ severity }: Stated): Level => ({ severity: atMostWarning(severity), isSilent: true })
+const unchanged = ({ severity }: Stated): Level => ({ severity, isSilent: false })
+const always = () => true
+
+/** A match also forces a new post. `unrung` has the grounds to wake the owner for which this channel has not rung yet. */
+const RING_RULES = [
+  { name: 'not-repaired-in-time', when: ({ unrung }) => unrung.includes('overdue'), level: ring },
+  { name: 'nothing-will-repair', when: ({ unrung }) => unrung.includes('beyond-repair'), level: ring },
+  { name: 'may-not-return', when: ({ unrung }) => unrung.includes('no-return'), level: ring },
+  { name: 'needs-a-person', when: ({ unrung }) => unrung.includes('person'), level: ring },
+  { name: 'keeps-failing', when: ({ unrung }) => unrung.includes('repeats'), level: ring },
+  { name: 'further-harm', when: ({ unrung }) => unrung.includes('harm'), level: ring },
+  {
+    name: 'still-down',
+    when: (facts) => facts.isReminder && facts.hasGroundToRing && facts.isAvailabilityAtStake && !facts.mayBeIntended,
+    level: ring,
+  },
+  { name: 'got-worse', when: (facts) => facts.hasCriticalAlertWorsened, level: ring },
+] as const satisfies readonly Rule<OpenFacts>[]
+
+export const matchesRingRule = (facts: OpenFacts) => RING_RULES.some((rule) => rule.when(facts))
+
+/** For a problem that is still open, with `ring: when-needed`. */
+const OPEN_RULES = [
+  // An edit makes no sound. It must not make a ring look harmless while there is still a ground for it.
+  {
+    name: 'edit-keeps-ring',
+    when: (facts) => facts.form === 'edit' && facts.wasLastPostRing && facts.hasGroundToRing,
+    level: ring,
+  },
+  // A channel that cannot edit gets a short post about the alerts that have joined a problem that needs the owner.
+  { name: 'newcomers-only', when: (facts) => facts.form === 'addendum', level: sound },
+  // A failing disk and its degraded pool can be two problems.
+  {
+    name: 'same-disk-has-rung',
+    when: (facts) => facts.hasRungForDisk && !facts.isAvailabilityAtStake && matchesRingRule(facts),
+    level: (facts) => (facts.isOwnerNeeded ? sound(facts) : silent(facts)),
+  },
+  ...RING_RULES,
+  { name: 'being-handled', when: (facts) => !facts.isOwnerNeeded, level: silent },
+  { name: 'only-info', when: (facts) => facts.severity === 'info', level: silent },
+  // The owner is needed, but only for a warning or for a lost protection.
+  { name: 'can-wait', when: (facts) => !facts.hasGroundToRing, level: sound },
+  { name: 'has-rung', when: always, level: sound },
+] as const satisfies readonly Rule<OpenFacts>[]
+
+/** For the last message about a problem. With `ring: critical`, `mayBeSilent` is false, here and below. */
+const CLOSING_RULES = [
+  // The problem has ended badly before its ring could reach the channel.
+  { name: 'ring-still-owed', when: (facts) => facts.isRingOwed, level: () => ring({ severity: 'critical' }) },
+  {
+    name: 'all-clear',
+    when: (facts) => facts.isAllBack,
+    level: (facts) => ({ severity: 'info', isSilent: facts.mayBeSilent }),
+  },
+  {
+    name: 'rest-has-own-posts',
+    when: (facts) => facts.hasRestOwnPosts,
+    level: (facts) => ({ severity: 'warning', isSilent: facts.mayBeSilent }),
+  },
+  { name: 'something-remains', when: always, level: () => sound({ severity: 'warning' }) },
+] as const satisfies readonly Rule<ClosingFacts>[]
+
+/** For an open problem with `ring: critical`, for alerts that belong to no problem, and for a summary of delayed posts. */
+const PLAIN_RULES = [
+  // A failure that has rung and ended rings again only if an alert that it has left is critical.
+  {
+    name: 'aftermath',
+    when: (facts) => facts.hasRungAndEnded === true,
+    level: ({ remaining = [] }) => unchanged({ severity: highestSeverity(['warning', ...remaining]) }),
+  },
+  // The watchdog's own alerts are harmless if they have ended, are `info`, or report what has already been repaired.
+  {
+    name: 'harmless',
+    when: (facts) => facts.mayBeSilent && facts.isHarmless === true,
+    level: ({ severity }) => ({ severity, isSilent: true }),
+  },
+  // No channel rings for a resolved message, whatever its severity.
+  { name: 'has-ended', when: (facts) => facts.isResolved === true, level: unchanged },
+  { name: 'ring-still-owed', when: (facts) => facts.isRingOwed === true, level: unchanged },
+  { name: 'alert-severity', when: always, level: unchanged },
+] as const satisfies readonly Rule<PlainFacts>[]
+
+type RuleName = (typeof OPEN_RULES | typeof CLOSING_RULES | typeof PLAIN_RULES)[number]['name']
+export type Loudness = Level & { readonly reason: RuleName | 'network-may-be-back' }
+
+export const rateOpenMessage = (facts: OpenFacts) => applyFirstMatch(OPEN_RULES, facts)
+export const rateClosingMessage = (facts: ClosingFacts) => applyFirstMatch(CLOSING_RULES, facts)
+export const ratePlainMessage = (facts: PlainFacts) => applyFirstMatch(PLAIN_RULES, facts)
+
+function applyFirstMatch<Facts>(rules: readonly (Rule<Facts> & { name: RuleName })[], facts: Facts): Loudness {
+  const rule = rules.find(({ when }) => when(facts))
+  if (rule === undefined) throw new Error('The last rule of a list must match always.')
+  return { reason: rule.name, ...rule.level(facts) }
+}
+
+/**
+ * The last step, for a ring that is only about the watchdog's lost network. If it gets through, the network may be back.
+ * So it is first posted silently, and rings only if the probes still fail after that. This step follows quiet hours,
+ * which would otherwise hold the silent post, and with it the ring.
+ */
+export function confirmNetworkRing(facts: NetworkFacts): Loudness | 'wait' | 'ring' {
+  if (!facts.hasPostedSinceLoss) return { reason: 'network-may-be-back', ...silent({ severity: 'warning' }) }
+  return facts.hasProbedSincePost ? 'ring' : 'wait'
+}
