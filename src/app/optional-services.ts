@@ -1,4 +1,5 @@
 import type { Configuration } from '../config/configuration.ts'
+import { isAlert } from '../core/alert-catalog/names.ts'
 import { isCheckAlert } from '../core/checks/catalog.ts'
 import { findBackupServer } from '../core/cluster/server-storages.ts'
 import { activeUpdateRun } from '../core/queries/active-update.ts'
@@ -209,7 +210,7 @@ export class OptionalServices {
     if (proxmox.length > 0 || pbs.length > 0 || netconsole !== undefined) return true
     const { state } = this.#deps
     if (Object.values(state().alerts).some(({ name }) => isCheckAlert(name))) return true
-    if (Object.values(state().alerts).some(({ name }) => name === 'ProxmoxGuestHung')) return true
+    if (Object.values(state().alerts).some(({ name }) => isAlert(name, 'ProxmoxGuestHung'))) return true
     return Object.keys(state().disarms).length > 0
   }
 
@@ -252,7 +253,9 @@ export class OptionalServices {
 
   /** If all outlets were removed from the configuration, the watch is still needed to resolve its alerts. */
   async #createUnprotectedHostsWatch({ powerDevices }: Configuration): Promise<UnprotectedHostsWatch | undefined> {
-    const hasAlert = Object.values(this.#deps.state().alerts).some(({ name }) => name === 'ProxmoxHostUnprotected')
+    const hasAlert = Object.values(this.#deps.state().alerts).some(({ name }) =>
+      isAlert(name, 'ProxmoxHostUnprotected'),
+    )
     if (powerDevices.length === 0 && !hasAlert) return undefined
     const { UnprotectedHostsWatch } = await import('./unprotected-hosts.ts')
     const deps = {

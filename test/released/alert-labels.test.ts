@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import type { BuiltInAlertName } from '../../src/core/alert-catalog/names.ts'
 import { buildAlertLabels } from '../../src/core/alerts/own/build-update.ts'
-import type { BuiltInAlertName } from '../../src/core/alerts/own/catalog.ts'
 import { AlertContext } from '../../src/core/alerts/own/condition.ts'
 import { decide } from '../../src/core/decide.ts'
 import { Draft } from '../../src/core/state/draft.ts'

@@ -1,3 +1,4 @@
+import type { BuiltInAlertName } from '../../core/alert-catalog/names.ts'
 import type { Labels } from '../../core/alert-catalog/types.ts'
 import { formatDurationText, formatGuestName, formatList } from '../../core/format.ts'
 import type { ResolutionSummary } from '../../core/problems/grouping/record.ts'
@@ -13,7 +14,7 @@ export type PastFailure = {
   readonly host?: string
   readonly cluster: Cluster
   readonly guests: readonly Guest[]
-  readonly labels: Labels
+  readonly labels: Labels & { readonly alertname: BuiltInAlertName }
   readonly summary: string
   readonly events: readonly Event[]
   readonly ending: Pick<ResolutionSummary, 'atMs' | 'title' | 'lines'>

@@ -1,5 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { AlertRecord } from '../../core/alert-catalog/built-in-types.ts'
+import { toRecordKey } from '../../core/alert-catalog/names.ts'
 import type { CheckInputs } from '../../core/checks/frame/context.ts'
 import { listNodeAddresses } from '../../core/checks/nodes/bonds.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
@@ -57,13 +58,15 @@ export function readAnnouncement(
   { restart, down }: ApplicationRecord,
 ): RestartAnnouncement | undefined {
   const [cluster, , vmid] = guestKey.split('/')
-  const announcement = alerts[`PveApplicationRestart/${guestKey}`]
+  const announcement = alerts[toRecordKey('PveApplicationRestart', guestKey)]
   const isCurrent = restart !== undefined && announcement?.raised?.facts?.occurrenceId === String(restart.announcedMs)
   const outageMs = restart?.outageMs ?? Math.max(...down.map((each) => each.outageMs))
   const related = down
     .filter((each) => each.outageMs >= outageMs)
     .flatMap(({ id }) =>
-      ['PveApplicationDown', 'PveApplicationMissing'].map((name) => alerts[`${name}/${cluster}/${vmid}/${id}`]),
+      (['PveApplicationDown', 'PveApplicationMissing'] as const).map(
+        (name) => alerts[toRecordKey(name, `${cluster}/${vmid}/${id}`)],
+      ),
     )
   const result = store.transact((rows) => {
     const findIncident = (alert: AlertRecord | undefined) =>

@@ -1,6 +1,7 @@
 import { toApplicationPolicy } from '../../config/applications.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import type { ClusterInputs } from '../../core/checks/frame/context.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
@@ -124,10 +125,10 @@ export class GuestService {
     }
     for (const watch of watches) if (!this.#runningMonitors.has(watch)) this.#start(watch)
     for (const { name, subject, raised } of Object.values(this.#deps.state().alerts)) {
-      if (name !== 'ProxmoxGuestHung' || !raised?.holds || this.getMonitor(subject.split('/')[0] ?? '')) continue
+      if (!isAlert(name, 'ProxmoxGuestHung') || !raised?.holds || this.getMonitor(subject.split('/')[0] ?? '')) continue
       this.#deps.dispatch({
         kind: 'observed',
-        name,
+        name: 'ProxmoxGuestHung',
         subject,
         holds: false,
         sentence: 'This VM’s cluster is no longer monitored.',

@@ -1,5 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { REPORT_DAYS } from '../../config/schema/report.ts'
+import type { BuiltInAlertName } from '../../core/alert-catalog/names.ts'
 import { createIgnoreFilter } from '../../core/alerts/routing/ignoring.ts'
 import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
@@ -37,7 +38,7 @@ export async function gatherReport(
 ): Promise<WeeklyReport> {
   const isIgnored = createIgnoreFilter(daemon.alerting?.silences() ?? [])
   const isGuestIgnored = (cluster: string, guest: string) =>
-    isIgnored({ alertname: 'PveHaUnrecoverable', cluster, guest })
+    isIgnored({ alertname: 'PveHaUnrecoverable' satisfies BuiltInAlertName, cluster, guest })
   // The polled data is used, because a refresh first predicts every failover in one step.
   const input = { ...(await buildWhatIfInput(daemon, configuration, false)), isGuestIgnored }
   const predictions = await mapInSteps(input.state.policy.hosts, (host) => predictHostFailure(input, host))

@@ -25,11 +25,6 @@ export type AlertSubjectKind =
 export type ClusterSubjectKind = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
 
 /**
- * The name of an alert that is raised by a Proxmox health check. The checks are listed in src/core/checks/catalog.ts.
- */
-export type CheckAlertName = `Pve${string}` | `Pbs${string}`
-
-/**
  * What the owner stands to lose while a critical alert fires. It decides how loud the alert's messages are.
  * - `availability`: something is down or about to be, or the watchdog cannot watch. Choose this when in doubt.
  * - `data`: everything runs, but the next fault may lose data.

@@ -1,5 +1,6 @@
 import { MINUTE_MS, SECOND_MS } from '../time.ts'
-import type { CheckAlertName, ObservedAlert } from './built-in-types.ts'
+import type { ObservedAlert } from './built-in-types.ts'
+import type { CheckAlertName } from './names.ts'
 
 // The alerts that other components raise and clear with an `observed` input. They do not read the state, whose types
 // need their names. All other alerts are declared in alerts/own/ and checks/.

@@ -1,4 +1,4 @@
-import type { CheckAlertName } from '../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../alert-catalog/names.ts'
 import type { Labels } from '../alert-catalog/types.ts'
 import * as declared from './all.ts'
 import { createBlindSpotCheck } from './frame/blind-spots.ts'

@@ -1,3 +1,4 @@
+import { toRecordKey } from '../alert-catalog/names.ts'
 import type { GuestRun } from '../cluster/guest-runs.ts'
 import { indexGuestsById } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
@@ -82,7 +83,8 @@ export function inferSignWait(
   if (record?.signs === undefined || guest === undefined) return undefined
   const { kinds, atS, resetS } = record.signs
   const wait = findSignWait(record, run)
-  if (state.alerts[`PveGuestStuck/${key}`]?.raised?.holds) return { sinceS: atS, kinds, ...wait, isInferred: true }
+  if (state.alerts[toRecordKey('PveGuestStuck', key)]?.raised?.holds)
+    return { sinceS: atS, kinds, ...wait, isInferred: true }
   if (wait === undefined) return undefined
   const { nowS } = getNodeTimes(model, guest.node)
   const startedS = resetS ?? nowS - guest.ageMs / 1000 - guest.row.uptimeS - STATUS_LAG_S

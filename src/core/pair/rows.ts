@@ -1,10 +1,11 @@
+import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import { isDurable } from '../state/apply.ts'
 import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../state/stored-names.ts'
 import { type Change, DURABLE_COLLECTION_NAMES, type DurableCollectionName, type State } from '../state/types.ts'
 import { type EtcdEntries, ROWS_KEY_PREFIX } from './records.ts'
 
 /** Alerts that concern a single instance. Each instance raises its own, and their rows are not replicated. */
-export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
+export const LOCAL_ALERTS: ReadonlySet<string> = new Set<BuiltInAlertName>([
   // Ansible sends its reports to the local watchdog instance, which may not be the leader.
   'GuestPatchingFailed',
   'GuestPatchingFinished',

@@ -1,3 +1,4 @@
+import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import { capitalize, formatDurationText, formatShortList } from '../format.ts'
 import { MINUTE_MS } from '../time.ts'
 import type { ProblemAlert } from './types.ts'
@@ -45,7 +46,7 @@ export function wrapCommandsInBackticks(text: string): string {
   return text.replace(COMMAND_PATTERN, '`$&`')
 }
 
-const PAST_SUMMARIES: Readonly<Record<string, (alert: ProblemAlert) => string>> = {
+const PAST_SUMMARIES: Readonly<Partial<Record<BuiltInAlertName, (alert: ProblemAlert) => string>>> = {
   PveGuestDown: ({ labels, guestTitle = labels.guest }) => `${guestTitle} was down`,
   PveGuestStuck: ({ labels, guestTitle = labels.guest }) => `${guestTitle} showed no sign of life`,
   PveGuestLeftDown: ({ labels, guestTitle = labels.guest }) => `${guestTitle} was down`,
@@ -54,8 +55,8 @@ const PAST_SUMMARIES: Readonly<Record<string, (alert: ProblemAlert) => string>> 
 
 /** Returns the summary of an alert for the list of what happened during a problem. */
 export function formatPastSummary(alert: ProblemAlert): string {
-  const { name = '', summary, status } = alert
-  return PAST_SUMMARIES[name]?.(alert) ?? (status === 'resolved' ? `${summary} (resolved)` : summary)
+  const { name, summary, status } = alert
+  return (name && PAST_SUMMARIES[name]?.(alert)) ?? (status === 'resolved' ? `${summary} (resolved)` : summary)
 }
 
 export function formatStorageName({ storage, node }: { storage?: string; node?: string }): string {

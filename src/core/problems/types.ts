@@ -1,4 +1,5 @@
 import type { Stake } from '../alert-catalog/built-in-types.ts'
+import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
@@ -56,7 +57,7 @@ export type ProblemAlert = {
   readonly id?: number
   readonly fingerprint: string
   /** The name of a built-in alert. It is undefined for alerts from other sources. */
-  readonly name?: string
+  readonly name?: BuiltInAlertName
   readonly labels: Labels
   readonly severity: AlertSeverity
   /** The alert's stake. It is undefined unless the alert is declared as critical. */

@@ -1,8 +1,9 @@
+import { type AlertNames, isAlert } from '../alert-catalog/names.ts'
 import { getRoundState } from '../state/initial.ts'
 import { listAlertRecords } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 
-const NETWORK_ALERTS: readonly string[] = ['WatchdogDnsFailing', 'WatchdogUplinkDown']
+const NETWORK_ALERTS: AlertNames = ['WatchdogDnsFailing', 'WatchdogUplinkDown']
 
 /**
  * Counts the signs that the watchdog's way to other servers is broken: silent references, failing name servers and
@@ -10,7 +11,7 @@ const NETWORK_ALERTS: readonly string[] = ['WatchdogDnsFailing', 'WatchdogUplink
  */
 export function countNetworkFaults(state: State): number {
   const alerts = listAlertRecords(state.alerts).filter(
-    ({ name, raised }) => NETWORK_ALERTS.includes(name) && raised?.holds === true,
+    ({ name, raised }) => isAlert(name, ...NETWORK_ALERTS) && raised?.holds === true,
   )
   return alerts.length + (getRoundState(state).referencesAnswer === false ? 1 : 0)
 }

@@ -1,4 +1,5 @@
 import { listActiveHolds } from '../actions/holds.ts'
+import { toRecordKey } from '../alert-catalog/names.ts'
 import type { Hold } from '../codes.ts'
 import { findQdeviceProvider } from '../dependencies/order.ts'
 import { shellQuote } from '../escape.ts'
@@ -157,7 +158,7 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
   const { clusterState, node, alerts, isPatching } = context
   // Wait if one of the watchdog instances is unhealthy. The host to be updated may run a second instance, and etcd
   // could lose its majority if both are down.
-  const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
+  const isDegraded = state.alerts[toRecordKey('WatchdogPairDegraded')]?.raised?.holds === true
   const { missingPrivileges: missing, replication } = clusterState
   const staleJobs = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
   const chargeDoubts = (state.policy.ups?.units ?? []).flatMap(

@@ -1,5 +1,5 @@
 import { listActiveHolds } from '../actions/holds.ts'
-import type { BuiltInAlertName } from '../alerts/own/catalog.ts'
+import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import type { Hold } from '../codes.ts'
 import { formatList } from '../format.ts'
 import { getPresence } from '../power/presence/presence.ts'

@@ -1,3 +1,4 @@
+import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import { getDependencies, runsWatchdog } from '../dependencies/queries.ts'
 import { listCircleRisks } from '../dependencies/risks.ts'
 import { formatDurationText, formatList } from '../format.ts'
@@ -72,7 +73,7 @@ function listOutletRisks({ liveDevices, policy }: State): Risk[] {
       const fault = outletFaults.find(({ code }) => code === 'outlet-stays-off')
       const [host] = getPolicyIndex(policy).hostsOnOutlet(outletKey({ device, outlet }))
       if (fault === undefined || host === undefined) return []
-      const alerts = [{ alertname: 'OutletStaysOff', device, outlet }]
+      const alerts = [{ alertname: 'OutletStaysOff' satisfies BuiltInAlertName, device, outlet }]
       return createRisk('outlet-stays-off', fault.sentence, { subjects: [host.name], remedy: fault.remedy, alerts })
     }),
   )

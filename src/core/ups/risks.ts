@@ -1,3 +1,4 @@
+import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import { type Essential, listEssentials } from '../dependencies/order.ts'
 import {
   describeService,
@@ -249,7 +250,7 @@ export function findInsufficientRuntimeRisk(state: State, policy: UpsPolicy, uni
   const sentence = `UPS ${unit} has ${formatDurationText(runtimeMs)} of runtime, but shutting down its hosts takes ${formatDurationText(requiredMs)} plus a margin of ${formatDurationText(policy.marginMs)}. The shutdown will start soon after mains fails, and may not finish.`
   return createRisk('too-short', sentence, {
     subjects: [unit],
-    alerts: [{ alertname: 'UpsBudgetTooSmall', ups: unit }],
+    alerts: [{ alertname: 'UpsBudgetTooSmall' satisfies BuiltInAlertName, ups: unit }],
   })
 }
 

@@ -1,3 +1,4 @@
+import { toRecordKey } from '../../core/alert-catalog/names.ts'
 import { isSurelyRunning, wasTurnedOff } from '../../core/cluster/guest-runs.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
@@ -238,7 +239,7 @@ export class LifeSignWatcher {
     if (toHoldTarget(guest).guestHost !== undefined || this.#deps.runsWatchdog(guest)) return []
     const signs = listApplicationSigns(this.#applications.get(guest))
     const hasAgentAnswered = guest.agent && this.#tracker.getState(id).observations.healthySince !== undefined
-    const isAgentDown = state.alerts[`PveGuestAgentDown/${this.#tracker.keyOf(id)}`]?.raised?.holds
+    const isAgentDown = state.alerts[toRecordKey('PveGuestAgentDown', this.#tracker.keyOf(id))]?.raised?.holds
     if (hasAgentAnswered && !isAgentDown) signs.push('agent')
     if (this.#observations.get(id)?.address !== undefined) signs.push('ping')
     return signs

@@ -1,3 +1,4 @@
+import { toRecordKey } from '../../core/alert-catalog/names.ts'
 import { oldestMajorVersion, type ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { hasPrivilegesOnGuest } from '../../core/audit/access/privileges.ts'
 import { isLockInUse } from '../../core/cluster/guest-locks.ts'
@@ -148,7 +149,7 @@ export class GuestMonitor {
   }
 
   #isReportedHung(id: string): boolean {
-    return this.deps.alerts()[`ProxmoxGuestHung/${this.guestStates.keyOf(id)}`]?.raised?.holds === true
+    return this.deps.alerts()[toRecordKey('ProxmoxGuestHung', this.guestStates.keyOf(id))]?.raised?.holds === true
   }
 
   #hasDevice({ id, watchdog }: GuestModel): boolean {

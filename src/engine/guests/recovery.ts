@@ -1,4 +1,5 @@
 import type { AlertFacts } from '../../core/alert-catalog/built-in-types.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
@@ -261,7 +262,9 @@ export class GuestRecovery {
   #resolveRecoveredAlerts(model: ClusterModel): void {
     const prefix = this.#tracks.keyOf('')
     const alertedIds = Object.values(this.#deps.alerts())
-      .filter(({ name, subject, raised }) => name === 'ProxmoxGuestHung' && raised?.holds && subject.startsWith(prefix))
+      .filter(
+        ({ name, subject, raised }) => isAlert(name, 'ProxmoxGuestHung') && raised?.holds && subject.startsWith(prefix),
+      )
       .map(({ subject }) => subject.slice(prefix.length))
     for (const id of new Set([...alertedIds, ...this.#reportedReasons.keys()])) {
       if (!this.#isNoLongerHung(id, model)) continue

@@ -1,3 +1,4 @@
+import type { CheckAlertName } from '../../core/alert-catalog/names.ts'
 import { checkAlertLabels } from '../../core/checks/catalog.ts'
 import { explainIdleReplication } from '../../core/cluster/guest-state.ts'
 import { listHostsWithNodes, listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
@@ -74,7 +75,7 @@ const NODE_ALERT_METRICS = {
   PveGuestNotStarted: 'proxmox_watchdog_node_guests_not_started',
   PveFenceCountdown: 'proxmox_watchdog_node_fence_countdown',
   PveNodeRebooted: 'proxmox_watchdog_node_rebooted_unexpectedly',
-} as const
+} as const satisfies Partial<Record<CheckAlertName, string>>
 
 export function collectNodeAlerts(state: State, put: SampleRecorder): void {
   for (const { name, subject, raised } of Object.values(state.alerts)) {

@@ -1,4 +1,5 @@
 import type { ApplicationList, GuestApplicationRows } from '../../api/page-applications.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import { BUILT_IN_SOURCE_LABEL } from '../../core/alerts/own/build-update.ts'
 import { BUILT_IN_ALERTS } from '../../core/alerts/own/catalog.ts'
 import { findMatchingSilence, parseSilences } from '../../core/alerts/routing/muting.ts'
@@ -58,7 +59,7 @@ function createDeliveryCheck(daemon: Daemon, cluster: string) {
   const { disabledAlerts = [] } = daemon.state().policy
   const nowMs = daemon.now().wallMs
   return (alertname: ApplicationAlertName, guest: GuestModel, id: string): boolean => {
-    const subject = alertname === 'PveApplicationRestart' ? guest.id : `${guest.vmid}/${id}`
+    const subject = isAlert(alertname, 'PveApplicationRestart') ? guest.id : `${guest.vmid}/${id}`
     const severity = BUILT_IN_ALERTS[alertname]?.severity ?? 'warning'
     const subjectLabels = checkAlertLabels(alertname, `${cluster}/${subject}`)
     const labels = { alertname, ...subjectLabels, guest: guest.id, source: BUILT_IN_SOURCE_LABEL }

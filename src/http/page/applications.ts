@@ -1,6 +1,7 @@
 import type { ApplicationChoiceRequest, ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
 import type { AlertRow, RestartAction } from '../../api/page.ts'
 import { formatDownAfter } from '../../api/text/down-after.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import { formatGuestName } from '../../core/format.ts'
@@ -30,7 +31,7 @@ function findRecord(state: State, { source, labels }: Incident) {
 export function findApplicationRemedy(state: State, incident: Incident): AlertRow['remedy'] {
   const { alertname, cluster = '', guest = '', vmid, application: id } = incident.labels
   const record = findRecord(state, incident)
-  if (alertname === 'PveApplicationRestart') {
+  if (isAlert(alertname, 'PveApplicationRestart')) {
     const isPending = record?.restart?.stage === 'announced' && incident.acknowledged === undefined
     return isPending ? { order: 'cancel-restart', id: incident.id, name: `${cluster}/${guest}` } : undefined
   }

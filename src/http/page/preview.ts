@@ -12,6 +12,7 @@ import { formatDisarmWarning, formatForcedShutdownWarning } from '../../api/text
 import { drainRequest, UPDATE_REQUEST_SCHEMAS } from '../../api/updates.ts'
 import { forcedShutdownRequest } from '../../api/ups.ts'
 import { singleLineString } from '../../api/values.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import { getAlertSummary } from '../../core/alerts/incidents/incident.ts'
 import { buildIgnoreRule, describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
@@ -196,10 +197,9 @@ function previewIgnore({ alerting }: Daemon, alertId: number): PreviewDetails {
       `${describeIgnoreRule(built.rule)} will be neither sent nor listed as a problem, until you undo this under Alerts.`,
       'Safety checks and updates still take it into account, and the weekly report counts it.',
     ],
-    against:
-      incident?.labels.alertname === 'PveApplicationRestart'
-        ? ['A guest is never restarted without this warning. Later failures of its applications will ring instead.']
-        : [],
+    against: isAlert(incident?.labels.alertname, 'PveApplicationRestart')
+      ? ['A guest is never restarted without this warning. Later failures of its applications will ring instead.']
+      : [],
   }
 }
 

@@ -8,6 +8,7 @@ import type {
   Quorum,
 } from '../../api/cluster.ts'
 import type { SiteProblem } from '../../api/values.ts'
+import type { CheckAlertName } from '../../core/alert-catalog/names.ts'
 import { collectDeclarations } from '../../core/checks/catalog.ts'
 import type { ClusterContext } from '../../core/checks/frame/check.ts'
 import { listActiveFindings } from '../../core/checks/frame/evaluate.ts'
@@ -248,7 +249,7 @@ const MAX_LISTED_NAMES = 4
 const SHORT_ALERT_DELAY_THRESHOLD_MS = 300_000
 
 /** Returns the subjects (such as nodes or guests) that fail the check for `alert`. Suppressed findings are ignored. */
-export function findFailingSubjects(model: ClusterModel, alert: string): ReadonlySet<string> {
+export function findFailingSubjects(model: ClusterModel, alert: CheckAlertName): ReadonlySet<string> {
   const { alerts, context } = runClusterChecks(model)
   const findings = alerts.flatMap((evaluation) =>
     evaluation.name === alert ? listActiveFindings(evaluation, context) : [],

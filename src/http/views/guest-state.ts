@@ -1,4 +1,5 @@
 import type { GuestRow } from '../../api/page.ts'
+import type { CheckAlertName } from '../../core/alert-catalog/names.ts'
 import { awaitsSignOfLife } from '../../core/checks/guests/guest-stuck.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { findCondition } from '../../core/power/presence/presence.ts'
@@ -10,7 +11,12 @@ import { getCheckContext, getGuestRuns } from './cluster-models.ts'
 
 type DisplayState = Pick<GuestRow, 'state' | 'tone'>
 
-const FAILURE_ALERTS = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveGuestStuck']
+const FAILURE_ALERTS: readonly CheckAlertName[] = [
+  'PveGuestDown',
+  'PveGuestLeftDown',
+  'PveGuestFrozen',
+  'PveGuestStuck',
+]
 
 const DOWN: DisplayState = { state: 'down', tone: 'critical' }
 const STOPPED: DisplayState = { state: 'stopped', tone: 'unknown' }

@@ -5,6 +5,7 @@ import type { Status } from '../../api/status.ts'
 import { rewordForPage } from '../../api/text/on-page.ts'
 import { DEFAULT_REASON } from '../../api/text/power.ts'
 import { getShownSeverity } from '../../api/text/status.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { stripFinalPeriod } from '../../core/format.ts'
@@ -26,7 +27,7 @@ export function buildProblemRows(
   now: Instant,
 ): ProblemRow[] {
   // That its node is offline would only repeat the title of a failed host.
-  const offlineAlerts = new Set<unknown>(alerts.flatMap(({ id, name }) => (name === 'PveNodeOffline' ? id : [])))
+  const offlineAlerts = new Set<unknown>(alerts.flatMap(({ id, name }) => (isAlert(name, 'PveNodeOffline') ? id : [])))
   return (status.problems ?? []).map((problem) => {
     const { id, kind, planned, title, detail, doing, due, acknowledgedBy, silenced, runbook } = problem
     const alert = alerts.find((row) => row.id === problem.alerts[0])

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, expectTypeOf, test } from 'vitest'
+import { type BuiltInAlertName, CHECK_ALERT_NAMES } from '../../alert-catalog/names.ts'
 import { buildRunbookLink } from '../../alert-catalog/table.ts'
-import { isCheckAlert } from '../../checks/catalog.ts'
-import { BUILT_IN_ALERTS, type BuiltInAlertName, LASTING_ALERTS } from './catalog.ts'
+import { ALL_CHECKS, isCheckAlert } from '../../checks/catalog.ts'
+import { BUILT_IN_ALERTS, LASTING_ALERTS } from './catalog.ts'
 import type { OwnAlert } from './declaration.ts'
 import type { SITE_ALERTS } from './site-conditions.ts'
 import { TRIGGERS } from './triggers.ts'
@@ -53,4 +54,8 @@ describe('the alert catalog', () => {
         expect([name, alert.keepFiringMs]).toEqual([name, 0])
     }
   })
+})
+
+test('the list of the checks’ alerts equals their declarations', () => {
+  expect(CHECK_ALERT_NAMES).toEqual(ALL_CHECKS.flatMap(({ alerts }) => Object.keys(alerts)).sort())
 })

@@ -1,4 +1,5 @@
-import type { AlertDefinition, CheckAlertName, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
+import type { AlertDefinition, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
+import type { BuiltInAlertName, CheckAlertName, OwnAlertName } from '../../alert-catalog/names.ts'
 import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS, PREDICTION_ALERTS } from '../../alert-catalog/table.ts'
 import { CHECK_ALERTS, checkAlertSummary, type DeclaredAlert } from '../../checks/catalog.ts'
 import { withoutFirstStep } from '../../state/released-text.ts'
@@ -28,18 +29,20 @@ const OWN_ALERTS = {
   ...INSTANCE_ALERTS,
   ...UPDATE_ALERTS,
   ...POWER_ALERTS,
-}
+} satisfies Record<OwnAlertName, unknown>
 
-type OwnAlertName = keyof typeof OWN_ALERTS
-export type BuiltInAlertName = OwnAlertName | CheckAlertName
-type NoticeName = { [N in OwnAlertName]: (typeof OWN_ALERTS)[N]['kind'] extends 'notice' ? N : never }[OwnAlertName]
+type NoticeName = {
+  [N in keyof typeof OWN_ALERTS]: (typeof OWN_ALERTS)[N]['kind'] extends 'notice' ? N : never
+}[OwnAlertName]
 /** The alerts that fire and later resolve, as opposed to notices. */
 export type ConditionAlertName = Exclude<BuiltInAlertName, NoticeName>
+
+const CHECK_DEFINITIONS = [...CHECK_ALERTS].map(([name, alert]) => [name, toDefinition(alert)])
 
 /** All built-in alerts. The names must not change, because routes, silences and `disabledAlerts` refer to them. */
 export const BUILT_IN_ALERTS: Readonly<Record<BuiltInAlertName, AlertDefinition>> = {
   ...OWN_ALERTS,
-  ...Object.fromEntries([...CHECK_ALERTS].map(([name, alert]) => [name, toDefinition(alert)])),
+  ...(Object.fromEntries(CHECK_DEFINITIONS) as Record<CheckAlertName, AlertDefinition>),
 }
 
 function toDefinition(alert: DeclaredAlert): AlertDefinition {

@@ -1,4 +1,5 @@
 import type { AlertRecord, ConditionResult, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../../power/arbiter.ts'
 import { isManagedElsewhere } from '../../power/managed-elsewhere.ts'
@@ -76,9 +77,9 @@ export function createExplicitCondition(summary: ObservedAlert['summary'], resol
  * hashed again for each lookup in the state.
  */
 const getAlertKeysByVerdict = memoizeByIdentity(({ name }: HostPolicy) => ({
-  down: `ProxmoxHostDown/${name}`,
-  wedged: `ProxmoxHostWedged/${name}`,
-  unknown: `ProxmoxHostUnknown/${name}`,
+  down: toRecordKey('ProxmoxHostDown', name),
+  wedged: toRecordKey('ProxmoxHostWedged', name),
+  unknown: toRecordKey('ProxmoxHostUnknown', name),
 }))
 
 /** The context in which alerts are evaluated. It holds the state before and after the core processed an input. */

@@ -1,4 +1,5 @@
 import type { AlertFacts, AlertRecord } from '../../alert-catalog/built-in-types.ts'
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { findGravityChange, isWorse } from '../../alert-catalog/worsening.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
@@ -30,7 +31,7 @@ export type AlertTransitions = { readonly fired: AlertUpdate[]; readonly ended: 
  * the alert is disabled, already pending or already firing.
  */
 export function openAlert(context: AlertContext, name: ConditionAlertName, subject: string): void {
-  const key = `${name}/${subject}`
+  const key = toRecordKey(name, subject)
   const existing = context.state.alerts[key]
   if ((existing !== undefined && existing.state !== 'quiet') || isAlertDisabled(context, name)) return
   context.draft.put('alerts', key, pendingAlertRecord(context, name, subject, existing))
@@ -43,7 +44,7 @@ function pendingAlertRecord(
   existing: AlertRecord | undefined,
 ): AlertRecord {
   const history = existing === undefined ? {} : { resolvedAt: existing.resolvedAt, fired: existing.fired }
-  return { key: `${name}/${subject}`, name, subject, state: 'pending', since: context.now, ...history }
+  return { key: toRecordKey(name, subject), name, subject, state: 'pending', since: context.now, ...history }
 }
 
 /**
@@ -58,7 +59,7 @@ export function raiseAlert(
   labels?: Labels,
   facts?: AlertFacts,
 ): void {
-  const key = `${name}/${subject}`
+  const key = toRecordKey(name, subject)
   const existing = context.state.alerts[key]
   if (isAlertDisabled(context, name)) return
   const raised = { holds: true, sentence, ...(labels && { labels }), ...(facts && { facts }) }
@@ -93,7 +94,7 @@ function isNewText(name: ConditionAlertName, stored: NonNullable<AlertRecord['ra
 
 /** Marks the condition of an explicitly raised alert as false. `sentence` describes the resolution and may be empty. */
 export function clearAlert(context: AlertContext, name: ConditionAlertName, subject: string, sentence: string): void {
-  const existing = context.state.alerts[`${name}/${subject}`]
+  const existing = context.state.alerts[toRecordKey(name, subject)]
   if (existing?.raised?.holds !== true) return
   context.draft.put('alerts', existing.key, { ...existing, raised: { holds: false, sentence } })
 }

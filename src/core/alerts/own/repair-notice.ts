@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import { describeStop } from '../../cluster/guest-stops.ts'
 import type { EventCode } from '../../codes.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
@@ -15,7 +16,13 @@ const SAME_FAILURE_S = 5 * MINUTE_S
 const AWAITED_ATTEMPTS = 3
 const SETBACK_EVENTS: readonly EventCode[] = ['guest-start-failed', 'guest-not-started']
 /** The end of one of these alerts already says that its guest is back. */
-const GUEST_ALERTS = ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveGuestOomKilled', 'PveHaError']
+const GUEST_ALERTS: AlertNames = [
+  'PveGuestDown',
+  'PveGuestLeftDown',
+  'PveGuestFrozen',
+  'PveGuestOomKilled',
+  'PveHaError',
+]
 
 /** Returns one notice for all the guests of a failure, once the last of them has had its turn. */
 export function findRepairNotices({ draft, state, previousState }: AlertContext): Notice[] {

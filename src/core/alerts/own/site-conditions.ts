@@ -1,3 +1,4 @@
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import { MINUTE } from '../../checks/frame/check.ts'
 import type { EventCode } from '../../codes.ts'
 import { describeProvider, getDependencies, listServices } from '../../dependencies/queries.ts'
@@ -151,11 +152,12 @@ export const SITE_ALERTS = {
  * time in an alert record for the next call.
  */
 function passesRateLimit(context: AlertContext, code: EventCode): boolean {
-  const key = `WatchdogLate/${code}`
+  const name = 'WatchdogLate'
+  const key = toRecordKey(name, code)
   const last = context.state.alerts[key]?.resolvedAt?.at(-1)
   if (last !== undefined && context.elapsedMs(last) < LATE_NOTICE_INTERVAL_MS) return false
   const { now } = context
-  const row = { key, name: 'WatchdogLate', subject: code, state: 'quiet', since: now, resolvedAt: [now] } as const
+  const row = { key, name, subject: code, state: 'quiet', since: now, resolvedAt: [now] } as const
   context.draft.put('alerts', key, row)
   return true
 }

@@ -1,3 +1,4 @@
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import { listOutletConflicts } from '../../power/outlet-conflicts.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
@@ -59,7 +60,7 @@ export const TRIGGERS = {
   storm: {
     liveRound: (context) =>
       Object.keys(context.state.liveRound.now?.storms ?? {}).filter(
-        (cluster) => !isAlertOpen(context, `ProxmoxStorm/${cluster}`),
+        (cluster) => !isAlertOpen(context, toRecordKey('ProxmoxStorm', cluster)),
       ),
   },
   brokenProbe: { liveRound: ({ state }) => state.liveRound.now?.brokenProbes ?? NONE },

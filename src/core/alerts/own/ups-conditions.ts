@@ -1,4 +1,5 @@
 import type { ConditionResult } from '../../alert-catalog/built-in-types.ts'
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import { MINUTE } from '../../checks/frame/check.ts'
 import type { EventCode } from '../../codes.ts'
 import { formatDurationText, formatList } from '../../format.ts'
@@ -331,7 +332,7 @@ export const POWER_ALERTS = {
       if (getPowerSource(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
       if (describeRuntimeShortfall(state, unit.name) !== undefined)
         return isRecharging(context, unit.name) ? 'unsure' : 'holds'
-      const isFiring = state.alerts[`UpsBudgetTooSmall/${unit.name}`]?.state === 'firing'
+      const isFiring = state.alerts[toRecordKey('UpsBudgetTooSmall', unit.name)]?.state === 'firing'
       return isFiring && hasNarrowReserve(state, unit.name) ? 'unsure' : 'over'
     }),
     summary: (_context, ups) => `The battery of UPS ${ups} would not last through a shutdown`,

@@ -1,3 +1,4 @@
+import { type AlertNames, isAlert } from '../../alert-catalog/names.ts'
 import type { Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { CHECK_ALERTS } from '../../checks/catalog.ts'
 import type { SubjectChange } from '../../cluster/identities.ts'
@@ -7,10 +8,24 @@ import { matchesAll, parseMatcher } from './matchers.ts'
 import { IGNORE_MARK, isIgnoreRule, parseAcceptedRisk, parseSilence, parseSilences } from './muting.ts'
 
 /** These alerts mean that guests are stopping or that the watchdog is blind, which is never a matter of taste. */
-const NEVER_IGNORED =
-  /^Pve(NodeOffline|QuorumLost|HaFence|FenceCountdown|PoolStopped|ViewStale|ApiUnreadable|Unwatched)$/
-const IGNORABLE_POWER_ALERTS =
-  /^(ProxmoxHostUnprotected|OutletStaysOff|KasaOutletHighPower|Ups(ReplaceBattery|TestFailed|BudgetTooSmall))$/
+const NEVER_IGNORED: AlertNames = [
+  'PveNodeOffline',
+  'PveQuorumLost',
+  'PveHaFence',
+  'PveFenceCountdown',
+  'PvePoolStopped',
+  'PveViewStale',
+  'PveApiUnreadable',
+  'PveUnwatched',
+]
+const IGNORABLE_POWER_ALERTS: AlertNames = [
+  'ProxmoxHostUnprotected',
+  'OutletStaysOff',
+  'KasaOutletHighPower',
+  'UpsReplaceBattery',
+  'UpsTestFailed',
+  'UpsBudgetTooSmall',
+]
 
 /** Maps labels to the noun for an alert's subject. The first label that the alert has decides. */
 const SUBJECT_NOUNS = Object.entries({
@@ -29,10 +44,11 @@ type Alert = Pick<Incident, 'labels' | 'source'>
 /** Returns what an alert can be ignored for, such as `guest`, or undefined if it cannot be ignored. */
 export function findIgnorableSubject({ labels, source }: Alert): string | undefined {
   const name = labels.alertname ?? ''
-  const isTaste = CHECK_ALERTS.has(name) ? !NEVER_IGNORED.test(name) : IGNORABLE_POWER_ALERTS.test(name)
+  const isTaste = CHECK_ALERTS.has(name) ? !isAlert(name, ...NEVER_IGNORED) : isAlert(name, ...IGNORABLE_POWER_ALERTS)
   if (source !== 'own' || !isTaste) return undefined
   return (
-    SUBJECT_NOUNS.find(([label]) => label in labels)?.[1] ?? (name === 'PveGuestNotBackedUp' ? 'cluster' : undefined)
+    SUBJECT_NOUNS.find(([label]) => label in labels)?.[1] ??
+    (isAlert(name, 'PveGuestNotBackedUp') ? 'cluster' : undefined)
   )
 }
 

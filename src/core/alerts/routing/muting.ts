@@ -1,3 +1,4 @@
+import type { AlertNames, BuiltInAlertName } from '../../alert-catalog/names.ts'
 import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { formatCount, formatShortList, stripFinalPeriod } from '../../format.ts'
 import { parseJsonObject } from '../../json.ts'
@@ -7,8 +8,10 @@ import type { InhibitionPolicy } from '../policy.ts'
 import { getMatchLabels, type Matcher, matchesAll } from './matchers.ts'
 import { type Inhibition, parseMatcherList, type Routing } from './routing.ts'
 
+const NODE_OFFLINE: BuiltInAlertName = 'PveNodeOffline'
+const DEAD_HOST_ALERTS: AlertNames = ['ProxmoxHostDown', 'ProxmoxHostWedged', NODE_OFFLINE]
 const DEAD_HOST_RULE_BASE = {
-  source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
+  source: [`alertname=~"${DEAD_HOST_ALERTS.join('|')}"`],
   equal: ['host', 'host=node', 'host=instance', 'host=hostname'],
 }
 
@@ -22,7 +25,7 @@ const DEAD_HOST_RULE_BASE = {
  */
 export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
   { ...DEAD_HOST_RULE_BASE, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
-  { ...DEAD_HOST_RULE_BASE, target: ['alertname=~"Pve.*"', 'alertname!=PveNodeOffline'], unlessSilenced: true },
+  { ...DEAD_HOST_RULE_BASE, target: ['alertname=~"Pve.*"', `alertname!=${NODE_OFFLINE}`], unlessSilenced: true },
 ]
 
 /**

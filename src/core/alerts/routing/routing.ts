@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { AlertSeverity, DeferredAlertEvent, Labels } from '../../alert-catalog/types.ts'
 import { MINUTE_MS } from '../../time.ts'
@@ -85,7 +86,7 @@ export function buildGroupKey(
 const MINUTES_PER_DAY = 1_440
 
 /** The owner must get the chance to cancel a restart. */
-export const ignoresQuietHours = (labels: Labels) => labels.alertname === 'PveApplicationRestart'
+export const ignoresQuietHours = (labels: Labels) => isAlert(labels.alertname, 'PveApplicationRestart')
 
 /** Reports whether quiet hours defer this severity at this local time. Critical alerts are never deferred. */
 export function isDeferredByQuietHours(

@@ -1,4 +1,4 @@
-import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { formatList } from '../../format.ts'
 import { PERSISTENT_FAILURES } from '../frame/blind-spots.ts'

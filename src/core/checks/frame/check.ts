@@ -1,4 +1,5 @@
-import type { AlertFacts, CheckAlertName, ClusterSubjectKind, Gravity } from '../../alert-catalog/built-in-types.ts'
+import type { AlertFacts, ClusterSubjectKind, Gravity } from '../../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { BootsByNode } from '../../cluster/boots.ts'
 import type { CleanStopIndicators } from '../../cluster/clean-stops.ts'
@@ -182,7 +183,7 @@ type BaseCheck<Context> = {
   readonly area: CheckArea
   readonly readings?: readonly Reading[]
   readonly thresholds?: readonly Threshold[]
-  readonly alerts: Readonly<Record<CheckAlertName, CheckAlert<Context>>>
+  readonly alerts: Readonly<Partial<Record<CheckAlertName, CheckAlert<Context>>>>
   readonly metrics?: Readonly<Record<string, CheckMetric<Context>>>
   /**
    * Reports whether there is anything to check. By default, a check is skipped if all of its readings return

@@ -1,4 +1,5 @@
-import type { AlertFacts, CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import type { AlertFacts } from '../../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { maxSectionAgeMs } from '../../cluster/freshness.ts'
 import { indexGuestsById } from '../../cluster/guest-state.ts'

@@ -1,4 +1,4 @@
-import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'

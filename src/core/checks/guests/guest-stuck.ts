@@ -1,4 +1,4 @@
-import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import { wasTurnedOff } from '../../cluster/guest-runs.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'

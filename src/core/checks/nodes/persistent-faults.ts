@@ -1,4 +1,4 @@
-import type { CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import type { CheckAlert, ClusterContext, OpenAlert } from '../frame/check.ts'
 import { findNodeByName } from '../frame/subjects.ts'

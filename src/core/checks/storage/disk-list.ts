@@ -1,4 +1,5 @@
-import type { AlertFacts, CheckAlertName } from '../../alert-catalog/built-in-types.ts'
+import type { AlertFacts } from '../../alert-catalog/built-in-types.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import { asRow, asRows, asText, maybeLine, numberOrZero, type Row } from '../../lenient-parse.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'

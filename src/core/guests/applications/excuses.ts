@@ -1,5 +1,6 @@
 import type { HoldTarget } from '../../actions/hold-rules.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import { isLockInUse } from '../../cluster/guest-locks.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
@@ -64,7 +65,7 @@ function findGuestExcuse(guest: GuestModel, { model, state, facts }: Surrounding
   if (!running)
     return { code: isStoppedOnPurpose(guest, facts) ? 'shut-down' : 'stopped', sentence: 'The guest is stopped.' }
   if (frozen === 'suspended') return { code: 'frozen', sentence: 'The guest is asleep.' }
-  if (frozen !== undefined || state.alerts[`ProxmoxGuestHung/${model.cluster}/${id}`]?.raised?.holds)
+  if (frozen !== undefined || state.alerts[toRecordKey('ProxmoxGuestHung', `${model.cluster}/${id}`)]?.raised?.holds)
     return { code: 'frozen', sentence: 'The guest is paused or hung.' }
   if (isLockInUse(guest, model)) return { code: 'locked', sentence: `The guest is locked (${lock}).` }
   // A console can stay open for days, and the backup of other guests can take all night.

@@ -1,3 +1,4 @@
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import { isLoss } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
@@ -112,7 +113,7 @@ function findGuestFailure(
   if (isSilenced(guest)) return undefined
   const { stop, onboot, failedS } = facts.guestRuns?.[guest.id] ?? {}
   const outage = { state: 'down', sinceMs: now.wallMs } as const
-  const hang = state.alerts[`ProxmoxGuestHung/${model.cluster}/${guest.id}`]?.raised
+  const hang = state.alerts[toRecordKey('ProxmoxGuestHung', `${model.cluster}/${guest.id}`)]?.raised
   if (hang?.holds) return { ...outage, sinceMs: Math.min(hang.facts?.outageMs ?? Infinity, now.wallMs) }
   if (
     isLoss(stop) ||

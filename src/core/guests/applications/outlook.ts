@@ -1,3 +1,4 @@
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import { isWorthRinging } from '../../checks/guests/applications.ts'
 import type { Hold } from '../../codes.ts'
 import type {
@@ -25,7 +26,10 @@ export function predictRestart(evidence: RestartEvidence, index: number, globalH
   return { needsOthers, hold: 'hold' in decision ? decision.hold : undefined }
 }
 
-export type ApplicationAlertName = 'PveApplicationDown' | 'PveApplicationMissing' | 'PveApplicationRestart'
+export type ApplicationAlertName = Extract<
+  CheckAlertName,
+  'PveApplicationDown' | 'PveApplicationMissing' | 'PveApplicationRestart'
+>
 
 /** `label` fits into a row, and `sentence` explains it. */
 export type FailureOutlook = { readonly label: string; readonly sentence: string; readonly rings: boolean }

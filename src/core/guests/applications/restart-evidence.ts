@@ -1,3 +1,4 @@
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import { getGrantedPrivileges } from '../../cluster/granted-privileges.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
@@ -140,8 +141,8 @@ export function listFailedGuests(
 ): FailedGuest[] {
   return guests.flatMap((watched) => {
     const { guest } = watched
-    const frozen = ['ProxmoxGuestHung', 'PveGuestFrozen']
-      .map((name) => state.alerts[`${name}/${model.cluster}/${guest.id}`])
+    const frozen = (['ProxmoxGuestHung', 'PveGuestFrozen'] as const)
+      .map((name) => state.alerts[toRecordKey(name, `${model.cluster}/${guest.id}`)])
       .find((alert) => alert?.raised?.holds)
     const lostMs = findLoss(facts.guestRuns, guest) && facts.guestRuns?.[guest.id]?.stoppedMs
     const sinceMs = frozen?.since.wallMs ?? lostMs ?? findLatestFailureMs(watched)

@@ -1,3 +1,4 @@
+import { type AlertNames, isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { awaitsSignOfLife, findWaitStartMs } from '../../checks/guests/guest-stuck.ts'
@@ -14,7 +15,7 @@ import { findAlertGuest, findCheckContext, listAlertGuests } from './site.ts'
 
 // An alert says that a guest has stopped. This file finds out who stopped it, and whether anything will start it.
 
-export const GUEST_DOWN_ALERTS: readonly unknown[] = [
+export const GUEST_DOWN_ALERTS: AlertNames = [
   'PveGuestDown',
   'PveGuestLeftDown',
   'PveGuestFrozen',
@@ -23,7 +24,7 @@ export const GUEST_DOWN_ALERTS: readonly unknown[] = [
 ]
 
 export function reportsStoppedGuest(name: string | undefined): boolean {
-  return name === 'PveGuestOomKilled' || name === 'PveGuestNotStarted' || GUEST_DOWN_ALERTS.includes(name)
+  return isAlert(name, 'PveGuestOomKilled', 'PveGuestNotStarted', ...GUEST_DOWN_ALERTS)
 }
 
 type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp'>
@@ -35,7 +36,7 @@ const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-no
 export function assessGuestAlert(site: Site, labels: Labels, startsMs: number): GuestStanding {
   const { alertname, cluster } = labels
   if (isAboutSleep(site, labels)) return { guestState: 'intended' }
-  const isKill = alertname === 'PveGuestOomKilled'
+  const isKill = isAlert(alertname, 'PveGuestOomKilled')
   const context = reportsStoppedGuest(alertname) ? findCheckContext(site, cluster) : undefined
   if (context === undefined) return {}
   const standings = listAlertGuests(site, labels).map((guest) =>
@@ -86,7 +87,7 @@ function predictLoss({ state }: Site, guest: GuestModel, context: ClusterContext
 /** Reports whether an alert is about a VM that has gone to sleep. While its state is unknown, the alert remembers that. */
 export function isAboutSleep(site: Site | undefined, labels: Labels): boolean {
   const { alertname, cluster, guest } = labels
-  if (site === undefined || alertname !== 'PveGuestFrozen') return false
+  if (site === undefined || !isAlert(alertname, 'PveGuestFrozen')) return false
   const frozen = findAlertGuest(site, labels)?.frozen
   if (frozen !== undefined) return frozen === 'suspended'
   return site.state.alerts[`${alertname}/${cluster}/${guest}`]?.raised?.facts?.isAsleep === true
@@ -94,7 +95,7 @@ export function isAboutSleep(site: Site | undefined, labels: Labels): boolean {
 
 /** Reports whether an alert is about a guest that a boot gate has held back. */
 export function isAboutGatedGuest(site: Site, labels: Labels): boolean {
-  const guest = labels.alertname === 'PveGuestDown' ? findAlertGuest(site, labels) : undefined
+  const guest = isAlert(labels.alertname, 'PveGuestDown') ? findAlertGuest(site, labels) : undefined
   const context = guest && findCheckContext(site, labels.cluster)
   return guest !== undefined && context !== undefined && awaitsGatedStart(guest, context)
 }

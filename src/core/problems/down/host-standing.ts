@@ -1,3 +1,4 @@
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
 import type { GuardCode } from '../../codes.ts'
 import { initialLiveHostState } from '../../evidence/observe.ts'
@@ -50,8 +51,8 @@ export function findHostStanding(
   if (requests.some(({ goal }) => goal === 'off')) return { kind: 'off-request' }
   // An operator may power-cycle or reboot a host that has already failed. That remains a failure, rather than planned
   // work, as long as an alert reports the host as down or hung.
-  const isReported = ['ProxmoxHostDown', 'ProxmoxHostWedged'].some((name) => {
-    const record = site.state.alerts[`${name}/${host.name}`]
+  const isReported = (['ProxmoxHostDown', 'ProxmoxHostWedged'] as const).some((name) => {
+    const record = site.state.alerts[toRecordKey(name, host.name)]
     return record?.state === 'firing' && record.overSince === undefined
   })
   const work = isReported ? undefined : (findRequestedOperation(site, host) ?? findCleanStop(site, host))

@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { getDependencies, listLostServices, listServices } from '../../dependencies/queries.ts'
 import { findCondition, findPresence, MAX_STOP_DURATION_MS } from '../../power/presence/presence.ts'
@@ -29,7 +30,7 @@ import type { DownIndex, Observation } from './types.ts'
 
 type Finding = Pick<Observation, 'sinceMs'> & Partial<Pick<Observation, 'by' | 'repair' | 'excusedMs'>>
 
-const HOST_DOWN_ALERTS: readonly unknown[] = ['ProxmoxHostDown', 'ProxmoxHostWedged', 'PveNodeOffline']
+const HOST_DOWN_ALERTS: AlertNames = ['ProxmoxHostDown', 'ProxmoxHostWedged', 'PveNodeOffline']
 /** A ring is sent within this time of its deadline. */
 const RING_DELAY_MS = 30_000
 

@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import type { NodeModel } from '../../cluster/model-types.ts'
 import { getDependencies, listLostServices, runsWatchdog } from '../../dependencies/queries.ts'
 import { isAlive } from '../../power/presence/presence.ts'
@@ -8,7 +9,7 @@ import type { Site } from '../types.ts'
 import { findClusterModel, hostToNodeName } from './site.ts'
 
 /** These alerts come from the node itself, so they tell a node that is cut off from one that has hung. */
-export const SELF_FENCE_ALERTS: readonly unknown[] = ['PveQuorumLost', 'PveFenceCountdown']
+export const SELF_FENCE_ALERTS: AlertNames = ['PveQuorumLost', 'PveFenceCountdown']
 
 /** watchdog-mux waits 60 seconds for HA, and the timer another 10 (watchdog-mux.c). The rest is a margin. */
 const RESET_MS = 2 * MINUTE_MS

@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { createClusterContext } from '../../checks/frame/context.ts'
@@ -37,7 +38,7 @@ export function findAlertGuest(site: Site, { cluster, guest }: Labels): GuestMod
 /** Returns the alert's guest, or the guests that its node did not start. */
 export function listAlertGuests(site: Site, labels: Labels): readonly GuestModel[] {
   const { alertname, cluster, node = '' } = labels
-  if (alertname !== 'PveGuestNotStarted') return [findAlertGuest(site, labels) ?? []].flat()
+  if (!isAlert(alertname, 'PveGuestNotStarted')) return [findAlertGuest(site, labels) ?? []].flat()
   const { model, boots = {} } = findCheckContext(site, cluster) ?? {}
   const boot = boots[node]
   return model === undefined || boot === undefined ? [] : guestsNotStartedAtBoot(node, boot, model)

@@ -1,4 +1,5 @@
 import type { AlertRecord, Stake } from '../../alert-catalog/built-in-types.ts'
+import { type BuiltInAlertName, isAlert } from '../../alert-catalog/names.ts'
 import type { AlertSeverity, Incident, Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { getAlertDescription, getAlertSummary } from '../../alerts/incidents/incident.ts'
@@ -57,14 +58,14 @@ function summarizeUnreachableHost(
 ): string | undefined {
   if (site === undefined) return undefined
   if (site.state.liveHosts[host]?.verdict === 'up') {
-    if (alertname === 'ProxmoxRecoveryHeld') return `The recovery of ${host} was blocked`
-    return alertname === 'ProxmoxHostDown' && status === 'firing' ? `${host} had stopped responding` : undefined
+    if (isAlert(alertname, 'ProxmoxRecoveryHeld')) return `The recovery of ${host} was blocked`
+    return isAlert(alertname, 'ProxmoxHostDown') && status === 'firing' ? `${host} had stopped responding` : undefined
   }
   const condition = findCondition(site.state, host)
   if (condition === undefined) return undefined
-  if (alertname === 'ProxmoxRecoveryHeld')
+  if (isAlert(alertname, 'ProxmoxRecoveryHeld'))
     return `${host} is ${condition}, and its recovery is ${isBeingRecovered(site, host) ? 'no longer ' : ''}blocked`
-  return alertname === 'ProxmoxHostDown' && condition !== 'down' ? `${host} is not responding` : undefined
+  return isAlert(alertname, 'ProxmoxHostDown') && condition !== 'down' ? `${host} is not responding` : undefined
 }
 
 function isBeingRecovered({ state }: ProblemContext, host: string): boolean {
@@ -77,7 +78,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
   const hold = adviseOnCurrentHold(incident, site)
   const alert = rewordGuestAlert(site, {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
-    name: source === 'own' ? labels.alertname : undefined,
+    name: source === 'own' ? (labels.alertname as BuiltInAlertName) : undefined,
     summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
     description: hold === undefined ? reword(describeFinding(incident, site)) : formatAdvice(hold),
     advice: hold ?? adviseOnCurrentLockout(incident, site),
@@ -119,7 +120,7 @@ function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert)
 /** Removes the advice from an alert's description, for a problem in which the owner need not act. That for a kill prevents the next one. */
 export function withoutAdvice(description: string, name = ''): string {
   const { firstStep } = findAlertDefinition(name) ?? {}
-  return firstStep === undefined || name === 'PveGuestOomKilled'
+  return firstStep === undefined || isAlert(name, 'PveGuestOomKilled')
     ? description
     : withoutFirstStep(description, firstStep)
 }
@@ -133,7 +134,7 @@ function adviseOnCurrentHold(
   site: ProblemContext | undefined,
 ): Advice | undefined {
   const { alertname, host = '' } = labels
-  if (site === undefined || source !== 'own' || alertname !== 'ProxmoxRecoveryHeld' || status !== 'firing')
+  if (site === undefined || source !== 'own' || !isAlert(alertname, 'ProxmoxRecoveryHeld') || status !== 'firing')
     return undefined
   const liveHost = site.state.liveHosts[host]
   if (liveHost?.verdict === 'up' || isBeingRecovered(site, host)) return { text: '' }
@@ -142,7 +143,7 @@ function adviseOnCurrentHold(
 }
 
 function adviseOnCurrentLockout({ source, status, labels }: Incident, site: ProblemContext | undefined) {
-  const isLockout = source === 'own' && labels.alertname === 'ProxmoxMaxPowerCycles' && status === 'firing'
+  const isLockout = source === 'own' && isAlert(labels.alertname, 'ProxmoxMaxPowerCycles') && status === 'firing'
   return isLockout && site !== undefined ? adviseOnLockout(site.state, labels.host ?? '') : undefined
 }
 

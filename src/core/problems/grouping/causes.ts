@@ -1,7 +1,8 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import { severityRank } from '../../alert-catalog/severity.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
-import { findAlertDefinition } from '../../alerts/own/catalog.ts'
+import { BUILT_IN_ALERTS } from '../../alerts/own/catalog.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { findMissingStorage } from '../../cluster/storage-problems.ts'
 import { API_SERVICES } from '../../cluster/types.ts'
@@ -123,7 +124,7 @@ function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): 
   if (clusterWideAlert !== undefined)
     return { ...cause, detail: clusterWideAlert.description, milestones: ALL_NODES_MILESTONES }
   const nodes = formatNameList(listNodeLabels(alerts))
-  const detail = `${formatStorageName(cause)} is inactive on ${nodes}. ${findAlertDefinition('PveStorageInactive')?.firstStep}`
+  const detail = `${formatStorageName(cause)} is inactive on ${nodes}. ${BUILT_IN_ALERTS.PveStorageInactive.firstStep}`
   return { ...cause, detail }
 }
 
@@ -158,7 +159,7 @@ function determineRole(
   const isLater = name === 'PveDiskMissing' || startsMs - cause.sinceMs > SAME_EVENT_MS
   if (rule?.opens === 'disk' && rule.role === 'worse' && isLater && cause.labels?.alertname !== name) return 'worse'
   if (rule === undefined || isReportedCause) return cause.kind === 'group' ? 'worse' : 'cause'
-  if ((cause.kind === 'work' || cause.kind === 'update') && cause.expects?.includes(name ?? '')) return 'expected'
+  if ((cause.kind === 'work' || cause.kind === 'update') && cause.expects?.includes(name)) return 'expected'
   if (site.state.alerts[`${rule.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
   if (SELF_FENCE_ALERTS.includes(name) && listAlertHosts(site, labels).some((host) => isSelfFenceHandled(site, host)))
     return 'effect'
@@ -261,7 +262,7 @@ function buildCauseMatcher(
       return (cause) => asOutage(cause)?.origin === 'network'
     case 'cluster': {
       // Only a node with a monitor or an OSD can explain the health of Ceph.
-      const isCeph = labels.alertname?.startsWith('PveCeph') === true
+      const isCeph = isAlert(labels.alertname, 'PveCephWarning', 'PveCephError')
       const ceph = isCeph
         ? getDependencies(site.state).cephStorages?.find(({ cluster }) => cluster === labels.cluster)
         : undefined

@@ -1,3 +1,4 @@
+import type { BuiltInAlertName } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { API_SERVICES } from '../../cluster/types.ts'
 import type { ServiceKind } from '../../state/features/dependencies.ts'
@@ -28,7 +29,7 @@ export type CauseSelector =
   | 'update'
   | 'network'
   | 'provider'
-  | { readonly alert: string; readonly same: SharedSubject; readonly where?: Labels }
+  | { readonly alert: BuiltInAlertName; readonly same: SharedSubject; readonly where?: Labels }
 
 /**
  * What an alert must have in common with its cause. The less obvious ones are:
@@ -90,7 +91,7 @@ export type CorrelationRule = {
   /** Alerts that start within this time of the problem's first alert with their name share its notification. */
   readonly burstMs?: number
   /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */
-  readonly repeats?: string
+  readonly repeats?: BuiltInAlertName
   /**
    * Combines all alerts with this name into one problem per cluster. Alerts that have a known cause are not included.
    * `title` returns the title while the problem is open, and `over` is the title after it is resolved.
@@ -137,7 +138,7 @@ function sharedDeviceFault(predicate: string, over: string): CorrelationRule {
 }
 
 /** The possible causes of each built-in alert. An alert that is not listed here becomes a standalone problem. */
-const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
+const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRule>>> = {
   ProxmoxHostDown: { role: 'worse', by: ['host'], opens: 'host', isSymptom: true },
   ProxmoxHostWedged: { role: 'worse', by: ['host'], opens: 'host', isSymptom: true },
   ProxmoxHostUnknown: { role: 'worse', by: ['host'], opens: 'unknown' },
@@ -367,7 +368,9 @@ const CORRELATION_RULES: Readonly<Record<string, CorrelationRule>> = {
 }
 
 export function findCorrelationRule(name: string | undefined): CorrelationRule | undefined {
-  return name !== undefined && Object.hasOwn(CORRELATION_RULES, name) ? CORRELATION_RULES[name] : undefined
+  return name !== undefined && Object.hasOwn(CORRELATION_RULES, name)
+    ? CORRELATION_RULES[name as BuiltInAlertName]
+    : undefined
 }
 
 const ALERT_CAUSE_SELECTORS = Object.values(CORRELATION_RULES).flatMap(({ by }) =>

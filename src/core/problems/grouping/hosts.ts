@@ -312,7 +312,7 @@ function describeCleanStop(site: ProblemContext, host: HostPolicy, hasReturned: 
   const common = {
     ...PLANNED_WORK,
     clusters: [cluster],
-    expects: ['ProxmoxStorm'],
+    expects: ['ProxmoxStorm'] as const,
     isPremature: true,
     leftMs: (liveHost?.verdict === 'up' ? now : (liveHost?.silentAfter ?? stop?.at))?.wallMs,
     sinceMs: (stop?.at ?? liveHost?.silentAfter ?? liveHost?.verdictSince ?? now).wallMs,

@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import type { ProblemAlert } from '../types.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import type { Cause, ProblemMember } from './types.ts'
@@ -61,7 +62,7 @@ export function isAboutDelivery({ alert: { name } }: Pick<ProblemMember, 'alert'
 }
 
 /** A message may leave these out. Whether an alert can ring without its cause is up to `isSymptom` in its rule. */
-const RESTATEMENTS: readonly unknown[] = [
+const RESTATEMENTS: AlertNames = [
   'ProxmoxHostDown',
   'ProxmoxHostWedged',
   'ProxmoxStorm',

@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { getLatestDiskList } from '../../checks/storage/disk-list.ts'
 import { HEALTHY_STATES, zfsPoolsReading } from '../../checks/storage/zfs-pools.ts'
@@ -44,7 +45,7 @@ export function listProviders(
   { alertname, cluster, device, ups, storage, server }: Labels,
 ): readonly Provider[] {
   // A name server that responds but resolves nothing has lost its way out.
-  const isForwarding = alertname === 'WatchdogDnsFailing' && server === undefined
+  const isForwarding = isAlert(alertname, 'WatchdogDnsFailing') && server === undefined
   const kind = isForwarding ? 'gateway' : findCorrelationRule(alertname)?.service
   return getDependencies(state)
     .services.filter((service) => service.kind === kind && service.name === (device ?? ups ?? storage ?? service.name))

@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { DownList } from '../down/types.ts'
 import type { Consequence, ProblemAlert, ProblemBase, ProblemKind, Site } from '../types.ts'
@@ -79,7 +80,7 @@ type CausePart = Pick<CauseBase, 'id' | 'hosts'> & { readonly isPassing?: boolea
 export type WorkCause = CauseBase & {
   readonly kind: 'work'
   /** The names of alerts that are expected at this stage of the work. They do not escalate the problem. */
-  readonly expects?: readonly string[]
+  readonly expects?: AlertNames
   /** When a host that was shut down fell silent. It is the current time until then. */
   readonly leftMs?: number
   /** True if a host has been switched on or woken, and has its time to boot. */

@@ -72,7 +72,7 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
       : `Rolling update: ${finishedCount} of ${formatCount(run.hosts.length, 'host')} done`,
     // In a two-node cluster, the remaining node is expected to lose quorum during the reboot. The update has disarmed
     // HA in advance.
-    expects: isRebooting && current.reboot?.survivor !== undefined ? ['PveQuorumLost'] : [],
+    expects: isRebooting && current.reboot?.survivor !== undefined ? (['PveQuorumLost'] as const) : [],
     sinceMs: run.startedAt.wallMs,
   }
   if (hasUpdateStopped(run)) {

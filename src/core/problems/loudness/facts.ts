@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { AlertSeverity, Incident } from '../../alert-catalog/types.ts'
 import type { ChannelRecord } from '../grouping/record.ts'
@@ -91,5 +92,7 @@ export function gatherOpenFacts(situation: ChannelSituation, { severity, isRemin
 /** `isOutdated` is set for a warning about the connection whose own delivery shows that the connection is back. */
 export function isHarmlessAlert({ source, status, severity, labels }: Incident, isOutdated: boolean): boolean {
   if (source !== 'own') return false
-  return status === 'resolved' || severity === 'info' || labels.alertname === 'ProxmoxServiceStarted' || isOutdated
+  return (
+    status === 'resolved' || severity === 'info' || isAlert(labels.alertname, 'ProxmoxServiceStarted') || isOutdated
+  )
 }

@@ -1,3 +1,4 @@
+import type { AlertNames, BuiltInAlertName } from '../../alert-catalog/names.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { alertToCause } from '../grouping/causes.ts'
 import { isUrgentRole } from '../grouping/members.ts'
@@ -20,14 +21,14 @@ export type PastProblem = {
 }
 
 /** These notices can be the only trace of a failure. If it has one of the listed alerts too, they join its problem. */
-const REPAIR_NOTICES = new Map<string | undefined, readonly unknown[]>([
+const REPAIR_NOTICES = new Map<BuiltInAlertName | undefined, AlertNames>([
   ['ProxmoxGuestsBroughtBack', ['PveNodeRebooted', 'ProxmoxHostDown', 'PveGuestNotStarted']],
   ['ProxmoxServiceStarted', ['PveServiceDown']],
   ['ProxmoxGuestReset', ['ProxmoxGuestHung', 'PveGuestFrozen', 'PveGuestStuck', 'ProxmoxGuestReset']],
   ['ProxmoxNetworkRescued', ['ProxmoxHostDown', 'PveNodeOffline']],
   ['ProxmoxNetworkCardReset', ['ProxmoxHostDown', 'PveNodeOffline']],
 ])
-const OWNER_NOTICES: readonly unknown[] = ['ProxmoxHostShutDown', 'ProxmoxSwitchedOff', 'OutletSwitchedByPerson']
+const OWNER_NOTICES: AlertNames = ['ProxmoxHostShutDown', 'ProxmoxSwitchedOff', 'OutletSwitchedByPerson']
 
 /** Returns the failures that have ended, newest first. `alerts` are sorted oldest first. */
 export function listPastProblems(
@@ -121,18 +122,23 @@ function explainsNotice(problem: PastProblem, notice: ProblemAlert): boolean {
 }
 
 /** The alerts about the failures that each kind of repair ends. A guest that is lost with its host may have none. */
-const REPAIRED_ALERTS: Readonly<Record<Repair['kind'], RegExp>> = {
-  host: /^ProxmoxHost(?:Down|Wedged)$/,
-  guest: /^Pve(?:Guest(?:Down|LeftDown|Frozen|OomKilled)|HaError)$/,
-  reset: /^ProxmoxGuestReset$/,
-  application: /^PveApplicationRestart$/,
-  service: /^ProxmoxServiceStarted$/,
-  network: /^ProxmoxNetwork/,
-  power: /^PowerFailureOver$/,
+const REPAIRED_ALERTS: Readonly<Record<Repair['kind'], AlertNames>> = {
+  host: ['ProxmoxHostDown', 'ProxmoxHostWedged'],
+  guest: ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveGuestOomKilled', 'PveHaError'],
+  reset: ['ProxmoxGuestReset'],
+  application: ['PveApplicationRestart'],
+  service: ['ProxmoxServiceStarted'],
+  network: [
+    'ProxmoxNetworkRescued',
+    'ProxmoxNetworkRescueFailed',
+    'ProxmoxNetworkCardReset',
+    'ProxmoxNetworkCardResetFailed',
+  ],
+  power: ['PowerFailureOver'],
 }
 
 function isRepairOf(problem: PastProblem, { kind, subject, atMs }: Repair): boolean {
   if (!isDuring(problem, atMs, MINUTE_MS) || !problem.subjects.has(subject)) return false
   if (kind === 'guest' && problem.cause.hosts !== undefined) return true
-  return problem.alerts.some(({ name = '' }) => REPAIRED_ALERTS[kind].test(name))
+  return problem.alerts.some(({ name }) => REPAIRED_ALERTS[kind].includes(name))
 }

@@ -1,3 +1,4 @@
+import type { AlertNames, BuiltInAlertName } from '../../alert-catalog/names.ts'
 import type { EventCode } from '../../codes.ts'
 import { isSignAwaited, isSilentSinceReset } from '../../guests/life-signs.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
@@ -99,13 +100,13 @@ function isFollowedByEvent({ event, later }: Attempt, codes: readonly EventCode[
   return later.some(({ code, at }) => codes.includes(code) && at.wallMs - event.at.wallMs < withinMs)
 }
 
-function isFollowedByAlert({ event: { at }, alerts }: Attempt, names: readonly string[], withinMs: number): boolean {
+function isFollowedByAlert({ event: { at }, alerts }: Attempt, names: AlertNames, withinMs: number): boolean {
   return alerts.some(
-    ({ name = '', startsMs }) => names.includes(name) && startsMs > at.wallMs && startsMs < at.wallMs + withinMs,
+    ({ name, startsMs }) => names.includes(name) && startsMs > at.wallMs && startsMs < at.wallMs + withinMs,
   )
 }
 
-function findFiringAlert({ alerts }: Attempt, name: string, atMs: number): ProblemAlert | undefined {
+function findFiringAlert({ alerts }: Attempt, name: BuiltInAlertName, atMs: number): ProblemAlert | undefined {
   return alerts.find((alert) => alert.name === name && alert.startsMs <= atMs && atMs <= (alert.endsMs ?? atMs))
 }
 

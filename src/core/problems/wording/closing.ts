@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { formatPastSummary, formatRoundedDuration, mergeGuestDescriptions } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
@@ -15,7 +16,7 @@ import type { MessageContext, ProblemText } from './types.ts'
 const FINAL_ADVICE = 'Action required: Something is still down. Check the hosts and the guests in Proxmox.'
 const LATE_SUMMARY_MS = 10 * 60_000
 /** The end of these alerts does not undo what they report. */
-const LASTING_HARMS: readonly string[] = [
+const LASTING_HARMS: AlertNames = [
   'PveBackupFailed',
   'PveRaidDegraded',
   'PveGuestOomKilled',
@@ -111,7 +112,7 @@ function listOpenConsequences(
  * ended with its cause is left to the problem's screen.
  */
 function isWorthRecalling({ alert, role }: ProblemMember, cause: Cause, namedGuests: readonly string[]): boolean {
-  const { name = '', status, labels } = alert
+  const { name, status, labels } = alert
   const rule = findCorrelationRule(name)
   if (status === 'firing' || rule?.isSymptom) return false
   if (LASTING_HARMS.includes(name) || rule?.opens === 'disk') return true

@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import { findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
@@ -118,8 +119,10 @@ function describeAlerts({ cause, title, lead }: Outline, alerts: readonly Proble
   const isMerged = (cause.kind === 'group' && alerts.length > 1) || listGuestTitles(alerts).length > MAX_NAMES
   if (isMerged && isStandingNotice(cause)) return [findAlertDefinition(lead?.name ?? '')?.firstStep ?? '']
   // Only the description of a check names its subject. The others rely on their summary.
-  const describe = ({ name = '', summary, description }: ProblemAlert) =>
-    description !== '' && (summary === title || isCheckAlert(name)) ? description : `${summary}. ${description}`.trim()
+  const describe = ({ name, summary, description }: ProblemAlert) =>
+    description !== '' && (summary === title || isCheckAlert(name ?? ''))
+      ? description
+      : `${summary}. ${description}`.trim()
   const descriptions = isMerged ? truncateLines(mergeGuestDescriptions(alerts)) : alerts.map(describe).toReversed()
   return descriptions.map((description, index) => (index === 0 ? description : withoutAdvice(description, lead?.name)))
 }
@@ -129,7 +132,7 @@ function describeCause({ context, cause, problem, title, urgent, lead }: Outline
   const { doing, due, action, status } = problem
   const progress = doing === undefined ? '' : formatProgressText(doing, due?.what, due && due.atMs - context.nowMs)
   // Which peer misses a node matters only to an owner who has to act.
-  const isPeerReport = cause.labels?.alertname === 'PveNodeOffline' && problem.detail?.startsWith(problem.title)
+  const isPeerReport = isAlert(cause.labels?.alertname, 'PveNodeOffline') && problem.detail?.startsWith(problem.title)
   const detail = status === 'handled' && isPeerReport ? '' : problem.detail
   if (cause.kind === 'group') {
     // The alerts of a group give the advice, unless they still belong to the problem that caused them.

@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import { highestSeverity, severityRank } from '../../alert-catalog/severity.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { formatNameList, formatNamesWithState, listGuestTitles, listNodeLabels } from '../format.ts'
@@ -104,7 +105,7 @@ function describeClearedCause({ record: { cause, goneMs }, members }: MessageCon
       ? 'The watchdog had lost its network'
       : `${formatNameList(hosts ?? ['Several hosts'])} had stopped responding`
   const isReworded =
-    isOutage(cause) && cause.labels?.alertname !== 'PveNodeRebooted' && !(origin === 'blackout' && cause.parts)
+    isOutage(cause) && !isAlert(cause.labels?.alertname, 'PveNodeRebooted') && !(origin === 'blackout' && cause.parts)
   return {
     ...cause,
     doing: cause.planned ? undefined : settling,

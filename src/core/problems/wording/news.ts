@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
 import { MINUTE_MS, skipStep } from '../../time.ts'
 import { reportsStoppedGuest } from '../down/guest-alerts.ts'
@@ -28,7 +29,7 @@ import type { MessageContext, ProblemText } from './types.ts'
 const MAINS_BACK_DELAY_MS = 2 * MINUTE_MS
 
 /** Each of these alerts asks something else of the owner. */
-const TASK_ALERTS: readonly unknown[] = [
+const TASK_ALERTS: AlertNames = [
   'ProxmoxHostWedged',
   'ProxmoxHostDown',
   'PveGuestStuck',

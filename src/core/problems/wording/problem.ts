@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
 import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { isOverdue } from '../down/records.ts'
@@ -139,7 +140,7 @@ function listConsequences(cause: Cause, members: readonly ProblemMember[]): Cons
   const { effects = [], kind, labels } = cause
   const { bootedMs, origin } = asOutage(cause) ?? {}
   const isBlackoutInTitle = origin === 'blackout' && kind === 'storm'
-  const isRebootInTitle = bootedMs !== undefined && (labels?.alertname === 'PveNodeRebooted' || isBlackoutInTitle)
+  const isRebootInTitle = bootedMs !== undefined && (isAlert(labels?.alertname, 'PveNodeRebooted') || isBlackoutInTitle)
   const downGuests = new Set(effects.flatMap((effect) => effect.downGuests ?? []))
   const isRepeated = ({ alert, role }: ProblemMember) =>
     (alert.name === 'PveGuestDown' && downGuests.has(alert.labels.guest ?? '')) ||

@@ -1,3 +1,4 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import { isLeftDown } from '../../checks/guests/losses.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { formatCount, formatGuestName } from '../../format.ts'
@@ -41,7 +42,7 @@ import { listFrozenGuests } from './problem.ts'
 import { describeFailureCause, describeReboots } from './reboots.ts'
 
 /** The one-time alerts that report the end of a rolling update or a recovery test. */
-const RUN_REPORT_ALERTS: readonly unknown[] = ['UpdateEnded', 'ProxmoxRecoveryTestEnded']
+const RUN_REPORT_ALERTS: AlertNames = ['UpdateEnded', 'ProxmoxRecoveryTestEnded']
 
 /** Summarizes a problem that has ended: what was done, what remains, and when its last consequence ended. */
 export function buildResolutionSummary(

@@ -1,4 +1,5 @@
 import { listActiveHolds } from '../../actions/holds.ts'
+import { type AlertNames, isAlert } from '../../alert-catalog/names.ts'
 import type { Hold } from '../../codes.ts'
 import { formatDurationText, formatList } from '../../format.ts'
 import { VERIFICATION_OFF_TIME_MS } from '../../orders/switch-order.ts'
@@ -42,7 +43,7 @@ export type OutletTestInput = {
 }
 
 /** These alerts do not block an outlet test, because running the test is the way to resolve them. */
-const ALERTS_RESOLVED_BY_TEST = ['OutletMappingSuspect', 'OutletNameMismatch']
+const ALERTS_RESOLVED_BY_TEST: AlertNames = ['OutletMappingSuspect', 'OutletNameMismatch']
 
 const needsDrain = ({ drain, byLoad, timer }: OutletTestOptions) => drain === true || timer === true || byLoad !== true
 
@@ -158,7 +159,7 @@ function createInitialHostUpdate(
 }
 
 function drainBlockers({ state, policy, now }: OutletTestInput, context: InspectedHostContext): Hold[] {
-  const alerts = context.alerts.filter(({ name }) => !ALERTS_RESOLVED_BY_TEST.includes(name))
+  const alerts = context.alerts.filter(({ name }) => !isAlert(name, ...ALERTS_RESOLVED_BY_TEST))
   return [
     ...clusterBlockers(state, context, now),
     ...updateStartBlockers(state, policy, { ...context, alerts }, now),

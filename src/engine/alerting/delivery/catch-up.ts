@@ -1,4 +1,5 @@
 import type { AlertRecord } from '../../../core/alert-catalog/built-in-types.ts'
+import { type AlertNames, isAlert, toRecordKey } from '../../../core/alert-catalog/names.ts'
 import { severityRank } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
 import type { ProblemContent } from '../../../core/alerts/delivery/compose.ts'
@@ -42,7 +43,7 @@ type Story = Pick<ProblemContent, 'title' | 'lines' | 'status' | 'severity' | 'p
 /** `lead` is the most important of `stories`, and gives the account its title. */
 export type CatchUp = { readonly lead: Story; readonly lines: readonly string[]; readonly stories: readonly Story[] }
 
-const CONNECTION_ALERTS: readonly string[] = [
+const CONNECTION_ALERTS: AlertNames = [
   'WatchdogSelfIsolated',
   'WatchdogDnsFailing',
   'WatchdogUplinkDown',
@@ -86,7 +87,7 @@ export function isAwaitingConnectionAlerts(tx: AlertTransaction, { id, channel }
   const isEnding = ({ overSince, flapping }: AlertRecord) => overSince !== undefined && flapping !== true
   if (site === undefined) return false
   const alerts = listAlertRecords(site.state.alerts).filter(
-    ({ name, state }) => CONNECTION_ALERTS.includes(name) && state === 'firing',
+    ({ name, state }) => isAlert(name, ...CONNECTION_ALERTS) && state === 'firing',
   )
   if (alerts.length === 0) return false
   // Some of these alerts begin to end only when a summary that is still awaited has been delivered.
@@ -97,7 +98,7 @@ export function isAwaitingConnectionAlerts(tx: AlertTransaction, { id, channel }
 }
 
 const isAboutConnection = ({ source, labels }: Incident) =>
-  source === 'own' && CONNECTION_ALERTS.includes(labels.alertname ?? '')
+  source === 'own' && isAlert(labels.alertname, ...CONNECTION_ALERTS)
 
 /** A warning about the connection that could not leave at first is about an outage that its own delivery has ended. */
 export function isOutdatedByDelivery({ nowMs }: AlertTransaction, delivery: Delivery, incident: Incident): boolean {
@@ -164,8 +165,8 @@ export function isAwaitingRepeatedDrill(
   { cause }: ProblemRecord,
   channel: string,
 ): boolean {
-  if (cause.labels?.alertname !== 'WatchdogDrillFailed' || setup.channel(channel)?.local) return false
-  return setup.site?.().state.alerts['WatchdogUplinkDown/']?.state === 'firing'
+  if (!isAlert(cause.labels?.alertname, 'WatchdogDrillFailed') || setup.channel(channel)?.local) return false
+  return setup.site?.().state.alerts[toRecordKey('WatchdogUplinkDown')]?.state === 'firing'
 }
 
 /** Returns a channel's queued deliveries, if they have been held up. */

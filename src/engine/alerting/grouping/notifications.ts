@@ -1,3 +1,4 @@
+import type { BuiltInAlertName } from '../../../core/alert-catalog/names.ts'
 import { highestSeverity } from '../../../core/alert-catalog/severity.ts'
 import type {
   AlertEvent,
@@ -26,7 +27,6 @@ import {
 } from '../../../core/alerts/delivery/events.ts'
 import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
 import { eventKey, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
-import type { BuiltInAlertName } from '../../../core/alerts/own/catalog.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'

@@ -1,3 +1,4 @@
+import { isAlert } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
 import { hasTag } from '../../../core/alerts/delivery/events.ts'
@@ -83,7 +84,7 @@ export function loadSituation(
 
 /** A message that reaches a person through the internet must not say that the internet connection is down. */
 export function isDisprovedByDelivery({ setup }: AlertTransaction, incident: Incident, channel: string): boolean {
-  const isUplinkDown = incident.source === 'own' && incident.labels.alertname === 'WatchdogUplinkDown'
+  const isUplinkDown = incident.source === 'own' && isAlert(incident.labels.alertname, 'WatchdogUplinkDown')
   return isUplinkDown && incident.status === 'firing' && setup.isHumanFacing(channel) && !setup.channel(channel)?.local
 }
 

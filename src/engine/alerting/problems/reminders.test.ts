@@ -252,7 +252,7 @@ test('a storage that gets worse while its first post cannot leave is posted once
 })
 
 test.each([
-  ['at once makes a sound', 0, undefined],
+  ['at once makes a sound', 0, false],
   ['only after the same outage is silent', 1, true],
 ])('a warning about another channel that arrives %s', async (_, failures, isSilent) => {
   const update = alertUpdate('WatchdogChannelFailing', { severity: 'warning', labels: { channel: 'mail' } })

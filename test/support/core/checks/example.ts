@@ -1,4 +1,5 @@
-import { type Check, MINUTE } from '../../../../src/core/checks/frame/check.ts'
+import type { CheckAlertName } from '../../../../src/core/alert-catalog/names.ts'
+import { type Check, type CheckAlert, MINUTE } from '../../../../src/core/checks/frame/check.ts'
 import { fail, get, NOT_APPLICABLE, type Reading, tryGet } from '../../../../src/core/checks/frame/reading.ts'
 import { asRows, asText } from '../../../../src/core/lenient-parse.ts'
 
@@ -25,29 +26,29 @@ export const fansReading: Reading<readonly Fan[]> = {
   },
 }
 
+const fanStopped: CheckAlert = {
+  ...{
+    severity: 'warning',
+    subjectKind: ['node', 'fan'],
+    description: 'A fan has stopped.',
+    firstStep: 'Replace it.',
+  },
+  ...{ forMs: 0, keepFiringMs: 0, summary: (subjectName) => `Fan ${subjectName} has stopped` },
+  findProblems: (context) =>
+    context
+      .listKnownValues(fansReading)
+      .flatMap(({ node, value }) => value.filter(({ state }) => state !== 'ok').map(({ name }) => `${node}/${name}`))
+      .map((subject) => ({ subject, sentence: `Fan ${subject} has stopped.` })),
+  describeResolution: (subject) => `Fan ${subject} runs again.`,
+}
+
 export const fanCheck: Check = {
   name: 'fans',
   title: 'Fans',
   area: 'nodes',
   readings: [fansReading],
   alerts: {
-    PveFanStopped: {
-      ...{
-        severity: 'warning',
-        subjectKind: ['node', 'fan'],
-        description: 'A fan has stopped.',
-        firstStep: 'Replace it.',
-      },
-      ...{ forMs: 0, keepFiringMs: 0, summary: (subjectName) => `Fan ${subjectName} has stopped` },
-      findProblems: (context) =>
-        context
-          .listKnownValues(fansReading)
-          .flatMap(({ node, value }) =>
-            value.filter(({ state }) => state !== 'ok').map(({ name }) => `${node}/${name}`),
-          )
-          .map((subject) => ({ subject, sentence: `Fan ${subject} has stopped.` })),
-      describeResolution: (subject) => `Fan ${subject} runs again.`,
-    },
+    ['PveFanStopped' as CheckAlertName]: fanStopped,
   },
   rows: (context) =>
     context.listKnownValues(fansReading).map(({ node }) => ({ subject: node, name: `Fans of ${node}`, values: [] })),
