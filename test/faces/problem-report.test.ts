@@ -77,6 +77,14 @@ async function hang() {
 const STORY = ['Down.', 'Power is cut.', 'No spare vote']
 const WHOLE_STORY = [...STORY, 'Back.', 'Resolved: No spare vote']
 
+test('each alert of a problem shows why the newest post was as loud as it was', async () => {
+  const { id, recover } = await hang()
+  const readReason = async (alert: number) => (await open(alert)).newestPost?.sentence
+  expect(await readReason(idOf('PveMarginZero'))).toBe('Delivered by mail. It rang because its severity is critical.')
+  await recover()
+  expect(await readReason(id)).toBe('Delivered by mail. It did not ring because the problem was over.')
+})
+
 test('each alert of a problem opens the same story, with the power cycle and without other hosts', async () => {
   const { id } = await hang()
   expect(await open(id)).toMatchObject({ id: 'host/pve2', link: { screen: 'hosts', id: 'pve2' } })

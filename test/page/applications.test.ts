@@ -177,6 +177,7 @@ test('on a phone, the card of a dead application restarts its guest after a warn
   openPorts.delete(2283)
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationDown')}`, { ...SCREENS.phone, as: 'admin' })
   await shows(card(page, 'Problem'), /as essential.*Restart guest Acknowledge .*More actions$/)
+  await shows(card(page, 'The newest message'), /Delivered by \S+ It rang because/)
   expect(await accessibilityProblems(page)).toEqual([])
   await button(card(page, 'Problem'), 'Restart guest').click()
   await shows(dialog(page), /will be rebooted cleanly.*what still answers/)

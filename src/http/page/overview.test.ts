@@ -119,6 +119,18 @@ test.each([
   },
 )
 
+test.each([
+  ['ProxmoxRecoveryHeld', 'paused', { order: 'resume', target: '*' }, /by hand, or use the “Resume” button\.$/],
+  ['ProxmoxMaxPowerCycles', 'cycle-limit', { order: 'clear-lockout', host: 'pve2' }, /fixed, use the “Clear lockout”/],
+] as const)('the advice of %s has its button, whatever text was stored', async (alertname, code, remedy, action) => {
+  const annotations = { summary: 'pve2 is blocked', description: 'An earlier wording.' }
+  const { problems } = await look({
+    ...pve2({ ...hostNow('pve2', 'down', 5), refusals: [{ code, sentence: '' }] }),
+    ...firing(incident(1, { source: 'own', labels: { alertname, host: 'pve2' }, annotations })),
+  })
+  expect(problems).toMatchObject([{ remedy, action: expect.stringMatching(action) }])
+})
+
 test('a host that is down for maintenance is shown calmly, with the action that ends the maintenance', async () => {
   const { hosts, problems } = await look({ current: inMaintenance() })
   expect(hosts[0]).toMatchObject({ id: 'pve2', state: 'offline', tone: 'info' })

@@ -34,6 +34,7 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   updateIncident: (rows) => rows.updateIncident({ ...sampleIncident('f'), id: 1 }),
   addTimelineEntries: (rows) => rows.addTimelineEntries([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }]),
   timeline: (rows) => rows.timeline(1, 10),
+  findNewestPost: (rows) => rows.findNewestPost([1, 2]),
   countInhibitedBy: (rows) => rows.countInhibitedBy(1),
   silences: (rows) => rows.silences(1),
   insertSilence: (rows) => rows.insertSilence({ matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),

@@ -3,7 +3,7 @@ import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import type { ClosingFacts, NetworkFacts, OpenFacts, PlainFacts } from './facts.ts'
 
 // This file decides how loud each message to a person is. In each list, the first rule that matches wins. A critical
-// message rings, also in quiet hours. Any other waits for the morning, and makes an ordinary sound unless it is silent.
+// message rings, also in quiet hours. Any other may wait for the morning, and makes a sound unless it is silent.
 
 export type Level = { readonly severity: AlertSeverity; readonly isSilent: boolean }
 type Rule<Facts> = { readonly name: string; when(facts: Facts): boolean; level(facts: Facts): Level }

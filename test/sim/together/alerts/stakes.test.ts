@@ -175,13 +175,25 @@ deepTest('a router that restarts three times in a day gets a warning afterwards,
   expect(sounding.map(({ text }) => text)).toEqual([expect.stringMatching(/^\S+ WARNING.*failure number 3/s)])
 })
 
-test('a watchdog that has lost its references, but can still post, rings a minute after a silent post', async () => {
-  const { site, wait, titles, posts } = await open()
-  site.network.hiddenFromFirstWatchdog.add(site.surroundings.gateway)
-  await wait(4)
-  expect(titles()).toEqual(['WARNING', 'CRITICAL'].map((label) => `${label} The watchdog has lost its network`))
-  expect(posts().map(({ text }) => text.includes('Action required'))).toEqual([false, true])
-})
+test.each([
+  ['by day', undefined],
+  ['in quiet hours', { from: '07:00', to: '12:00', timeZone: 'UTC' }],
+])(
+  'a watchdog that has lost its references %s, but can still post, rings a minute after a silent post',
+  async (_, quietHours) => {
+    const { site, wait, titles, posts } = await open({}, ({ surroundings }) => {
+      const { configure } = surroundings
+      surroundings.configure = (home) => {
+        const configuration = configure(home)
+        return { ...configuration, alerts: { ...configuration.alerts, quietHours } }
+      }
+    })
+    site.network.hiddenFromFirstWatchdog.add(site.surroundings.gateway)
+    await wait(4)
+    expect(titles()).toEqual(['WARNING', 'CRITICAL'].map((label) => `${label} The watchdog has lost its network`))
+    expect(posts().map(({ text }) => text.includes('Action required'))).toEqual([false, true])
+  },
+)
 
 deepTest('the plugs of a hub whose guest was shut down are not said to have a new address', async () => {
   const { site, act, wait, posts } = await open({ hub: 'guest' })
