@@ -2,8 +2,9 @@ import { highestSeverity, isCriticalOrWorse } from '../../alert-catalog/severity
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import type { ClosingFacts, NetworkFacts, OpenFacts, PlainFacts } from './facts.ts'
 
-// This file decides how loud each message to a person is. In each list, the first rule that matches wins. A critical
-// message rings, also in quiet hours. Any other may wait for the morning, and makes a sound unless it is silent.
+// This file decides how loud each message to a person is. In each list, the first rule that matches wins. A new post
+// rings if it is critical or an emergency, and has not resolved. It then passes quiet hours. Any other may wait for
+// the morning, and makes a sound unless it is silent. With `ring: critical`, `mayBeSilent` is false.
 
 export type Level = { readonly severity: AlertSeverity; readonly isSilent: boolean }
 type Rule<Facts> = { readonly name: string; when(facts: Facts): boolean; level(facts: Facts): Level }
@@ -16,7 +17,10 @@ const silent = ({ severity }: Stated): Level => ({ severity: atMostWarning(sever
 const unchanged = ({ severity }: Stated): Level => ({ severity, isSilent: false })
 const always = () => true
 
-/** A match also forces a new post. `unrung` has the grounds to wake the owner for which this channel has not rung yet. */
+/**
+ * A ground is a cause to wake the owner: something is down or data is at risk, and that will not pass by itself.
+ * `unrung` has those for which this channel has not rung yet. If one of these rules matches, posting makes a new post.
+ */
 const RING_RULES = [
   { name: 'not-repaired-in-time', when: ({ unrung }) => unrung.includes('overdue'), level: ring },
   { name: 'nothing-will-repair', when: ({ unrung }) => unrung.includes('beyond-repair'), level: ring },
@@ -24,11 +28,13 @@ const RING_RULES = [
   { name: 'needs-a-person', when: ({ unrung }) => unrung.includes('person'), level: ring },
   { name: 'keeps-failing', when: ({ unrung }) => unrung.includes('repeats'), level: ring },
   { name: 'further-harm', when: ({ unrung }) => unrung.includes('harm'), level: ring },
+  // Reminders ring while something is down, unless the owner may have stopped it.
   {
     name: 'still-down',
     when: (facts) => facts.isReminder && facts.hasGroundToRing && facts.isAvailabilityAtStake && !facts.mayBeIntended,
     level: ring,
   },
+  // A critical alert that was already firing has become worse, as when its pool loses a further disk.
   { name: 'got-worse', when: (facts) => facts.hasCriticalAlertWorsened, level: ring },
 ] as const satisfies readonly Rule<OpenFacts>[]
 
@@ -44,21 +50,23 @@ const OPEN_RULES = [
   },
   // A channel that cannot edit gets a short post about the alerts that have joined a problem that needs the owner.
   { name: 'newcomers-only', when: (facts) => facts.form === 'addendum', level: sound },
-  // A failing disk and its degraded pool can be two problems.
+  // A failing disk and its degraded pool can be two problems. Only the first rings, unless something is down.
   {
     name: 'same-disk-has-rung',
     when: (facts) => facts.hasRungForDisk && !facts.isAvailabilityAtStake && matchesRingRule(facts),
     level: (facts) => (facts.isOwnerNeeded ? sound(facts) : silent(facts)),
   },
   ...RING_RULES,
+  // A repair is under way, or the owner has caused this on purpose.
   { name: 'being-handled', when: (facts) => !facts.isOwnerNeeded, level: silent },
   { name: 'only-info', when: (facts) => facts.severity === 'info', level: silent },
-  // The owner is needed, but only for a warning or for a lost protection.
+  // The owner is needed, but only for a warning, or for a lost protection such as a smart plug that is away.
   { name: 'can-wait', when: (facts) => !facts.hasGroundToRing, level: sound },
+  // Every ground has rung before.
   { name: 'has-rung', when: always, level: sound },
 ] as const satisfies readonly Rule<OpenFacts>[]
 
-/** For the last message about a problem. With `ring: critical`, `mayBeSilent` is false, here and below. */
+/** For the last message about a problem. */
 const CLOSING_RULES = [
   // The problem has ended badly before its ring could reach the channel.
   { name: 'ring-still-owed', when: (facts) => facts.isRingOwed, level: () => ring({ severity: 'critical' }) },
@@ -77,7 +85,7 @@ const CLOSING_RULES = [
 
 /** For an open problem with `ring: critical`, for alerts that belong to no problem, and for a summary of delayed posts. */
 const PLAIN_RULES = [
-  // A failure that has rung and ended rings again only if an alert that it has left is critical.
+  // A failure has rung and ended, but alerts that it has caused remain. It rings again only if one of them is critical.
   {
     name: 'aftermath',
     when: (facts) => facts.hasRungAndEnded === true,
@@ -89,7 +97,7 @@ const PLAIN_RULES = [
     when: (facts) => facts.mayBeSilent && facts.isHarmless === true,
     level: ({ severity }) => ({ severity, isSilent: true }),
   },
-  // No channel rings for a resolved message, whatever its severity.
+  // The last three differ only in the reason that they give.
   { name: 'has-ended', when: (facts) => facts.isResolved === true, level: unchanged },
   { name: 'ring-still-owed', when: (facts) => facts.isRingOwed === true, level: unchanged },
   { name: 'alert-severity', when: always, level: unchanged },
@@ -110,7 +118,7 @@ function applyFirstMatch<Facts>(rules: readonly (Rule<Facts> & { name: RuleName 
 
 /**
  * The last step, for a ring that is only about the watchdog's lost network. If it gets through, the network may be back.
- * So it is first posted silently, and rings only if the probes still fail after that. This step follows quiet hours,
+ * So it is first posted silently, and rings only if the probes still fail after that. This step runs after quiet hours,
  * which would otherwise hold the silent post, and with it the ring.
  */
 export function confirmNetworkRing(facts: NetworkFacts): Loudness | 'wait' | 'ring' {
