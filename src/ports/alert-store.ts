@@ -63,8 +63,8 @@ export interface AlertRows {
   addTimelineEntries(entries: readonly TimelineEntry[]): void
   /** Returns the newest `limit` timeline entries, oldest first. */
   timeline(incident: number, limit: number): readonly TimelineEntry[]
-  /** Returns the newest entry with `isPost` in the timelines of these incidents. */
-  findNewestPost(incidents: readonly number[]): TimelineEntry | undefined
+  /** Returns the newest entry with `isPost` in the timelines of these incidents, up to `untilMs`. */
+  findNewestPost(incidents: readonly number[], untilMs?: number): TimelineEntry | undefined
   /** Returns the number of firing incidents that this incident inhibits. */
   countInhibitedBy(incident: number): number
 

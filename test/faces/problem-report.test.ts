@@ -82,7 +82,19 @@ test('each alert of a problem shows why the newest post was as loud as it was', 
   const readReason = async (alert: number) => (await open(alert)).newestPost?.sentence
   expect(await readReason(idOf('PveMarginZero'))).toBe('Delivered by mail. It rang because its severity is critical.')
   await recover()
-  expect(await readReason(id)).toBe('Delivered by mail. It did not ring because the problem was over.')
+  expect(await readReason(id)).toBe(
+    'Delivered by mail. It came as an ordinary notification and did not ring, because the problem was over.',
+  )
+})
+
+test('a problem does not show the later posts of an alert that has outlasted it', async () => {
+  const { id, recover } = await hang()
+  await recover(1)
+  const closing = (await open(id)).newestPost
+  await resolve(own('PveMarginZero', 'No spare vote', {}))
+  expect((await open(idOf('PveMarginZero'))).newestPost?.sentence).toContain('what it reports was over')
+  expect(closing?.sentence).toContain('what remained had messages of its own')
+  expect((await open(id)).newestPost).toEqual(closing)
 })
 
 test('each alert of a problem opens the same story, with the power cycle and without other hosts', async () => {

@@ -18,7 +18,7 @@ describe('an alert', () => {
       'fired: HostDown fires',
       'sent: Delivered by chat. It rang because its severity is critical.',
       'resolved: The alert resolved after 1 min.',
-      'sent: Delivered by chat. It did not ring because what it reports was over.',
+      'sent: Delivered by chat. It came as an ordinary notification and did not ring, because what it reports was over.',
     ])
     await bench.stop()
   })

@@ -243,12 +243,13 @@ export function createTimelineAccessors(
         .rows('select * from timeline where incident = ? order by id desc limit +?', incident, clampPageSize(limit))
         .map(decodeTimelineEntry)
         .reverse(),
-    findNewestPost: (incidents) =>
+    findNewestPost: (incidents, untilMs = Number.MAX_SAFE_INTEGER) =>
       sql
         .rows(
-          'select * from timeline where id = (select max(id) from timeline where incident in (select value from json_each(?)) and kind = ?)',
+          'select * from timeline where id = (select max(id) from timeline where incident in (select value from json_each(?)) and kind = ? and at_ms <= ?)',
           encodeIds(incidents),
           POST_KIND,
+          untilMs,
         )
         .map(decodeTimelineEntry)[0],
   }

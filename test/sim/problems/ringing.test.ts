@@ -168,6 +168,11 @@ test('a site that is predicted to stay off rings once, before its router stops',
   site.act({ kind: 'mains-off' })
   await wait(15, () => !site.network.isRouting)
   expect(rings()).toEqual([expect.stringContaining('Action required: No NUT primary')])
+  const { alerting } = site.watchdog.daemon
+  const timelines = alerting.list({ limit: 50 }).flatMap(({ id }) => alerting.getIncident(id).timeline)
+  expect(timelines.map(({ sentence }) => sentence)).toContain(
+    'Delivered by slack. It rang because the site may not come back by itself.',
+  )
 })
 
 test('the clock keeps running if only one of two UPSes has lost its input', async () => {

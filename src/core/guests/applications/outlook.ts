@@ -1,4 +1,4 @@
-import type { CheckAlertName } from '../../alert-catalog/names.ts'
+import type { AlertNames } from '../../alert-catalog/names.ts'
 import { isWorthRinging } from '../../checks/guests/applications.ts'
 import type { Hold } from '../../codes.ts'
 import type {
@@ -26,10 +26,12 @@ export function predictRestart(evidence: RestartEvidence, index: number, globalH
   return { needsOthers, hold: 'hold' in decision ? decision.hold : undefined }
 }
 
-export type ApplicationAlertName = Extract<
-  CheckAlertName,
-  'PveApplicationDown' | 'PveApplicationMissing' | 'PveApplicationRestart'
->
+const APPLICATION_ALERTS = [
+  'PveApplicationDown',
+  'PveApplicationMissing',
+  'PveApplicationRestart',
+] as const satisfies AlertNames
+export type ApplicationAlertName = (typeof APPLICATION_ALERTS)[number]
 
 /** `label` fits into a row, and `sentence` explains it. */
 export type FailureOutlook = { readonly label: string; readonly sentence: string; readonly rings: boolean }

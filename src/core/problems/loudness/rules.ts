@@ -68,7 +68,7 @@ const OPEN_RULES = [
 
 /** For the last message about a problem. */
 const CLOSING_RULES = [
-  // The problem has ended badly before its ring could reach the channel.
+  // The problem has ended before its ring could reach the channel. With `when-needed`, only a bad ending owes one.
   { name: 'ring-still-owed', when: (facts) => facts.isRingOwed, level: () => ring({ severity: 'critical' }) },
   {
     name: 'all-clear',

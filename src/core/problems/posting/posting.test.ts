@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { DAY_MS, HOUR_MS } from '../../time.ts'
 import { parseProblemRecord } from '../grouping/record.ts'
-import { nextProblemMessage, recordSentMessage } from './notify.ts'
+import { EMPTY_CHANNEL_RECORD, followQuietHours, nextProblemMessage, recordSentMessage } from './notify.ts'
 import { getRingMode } from './ring-modes.ts'
 
 test('a guest that its owner has stopped gets one silent reminder, after a day', () => {
@@ -76,4 +76,12 @@ test('what joins a problem that rang in version 0.6 is named after the upgrade',
     channels: { chat: { refs: [], news: ['ring-guests'], severity: 'critical', postedMs: 1 } },
   })
   expect(post([NOT_STARTED, GUEST_DOWN], channels.chat)?.text.lines.slice(1)).toEqual(['• PveGuestDown'])
+})
+
+test('a hold for quiet hours is remembered until its post leaves, or is no longer due', () => {
+  const [asPost, asEdit] = ['post', 'edit'].map((how) => ({ sendOptions: { how } }))
+  const held = followQuietHours(EMPTY_CHANNEL_RECORD, asPost, 'quiet-hours')
+  const isStillHeld = (message) => followQuietHours(held, message, undefined).isHeldByQuietHours === true
+  expect([asPost, asEdit, undefined].map(isStillHeld)).toEqual([true, false, false])
+  expect(followQuietHours(EMPTY_CHANNEL_RECORD, asPost, 'premature')).toBe(EMPTY_CHANNEL_RECORD)
 })

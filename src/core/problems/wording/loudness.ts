@@ -12,7 +12,7 @@ const REASONS: Readonly<Record<Loudness['reason'], string>> = {
   'not-repaired-in-time': 'the failure was not repaired in time',
   'nothing-will-repair': 'nothing will repair the failure without you',
   'may-not-return': 'the site may not come back by itself',
-  'needs-a-person': 'the problem needs you',
+  'needs-a-person': 'the problem would not go away without you',
   'keeps-failing': 'the failure keeps coming back',
   'further-harm': 'a further critical alert has fired',
   'still-down': 'the problem was still there when a reminder was due',
@@ -21,11 +21,11 @@ const REASONS: Readonly<Record<Loudness['reason'], string>> = {
   'only-info': 'it is only for your information',
   'can-wait': 'the problem can wait',
   'has-rung': 'an earlier message has rung for the same failure',
-  'ring-still-owed': 'the failure had left something down, and had not rung yet',
+  'ring-still-owed': 'the failure had ended before it could ring',
   'all-clear': 'the problem was over',
-  'rest-has-own-posts': 'what remains has messages of its own',
+  'rest-has-own-posts': 'what remained had messages of its own',
   'something-remains': 'the cause was gone, although not everything was back to normal',
-  aftermath: 'only the alerts that remain count once a failure has rung and ended',
+  aftermath: 'of the alerts that the failure had left behind',
   harmless: 'nothing in it needed you',
   'has-ended': 'what it reports was over',
   'alert-severity': 'its severity is',
@@ -39,7 +39,7 @@ export function explainPost(
   hasWaitedForQuietHours: boolean,
 ): string {
   const isRing = isCriticalOrWorse(severity) && status !== 'resolved'
-  const sound = isSilent ? 'was silent' : isRing ? 'rang' : 'did not ring'
+  const sound = isSilent ? 'was silent' : isRing ? 'rang' : 'came as an ordinary notification and did not ring,'
   const because = reason === 'alert-severity' ? `${REASONS[reason]} ${severity}` : REASONS[reason]
   const wait = hasWaitedForQuietHours ? ' It had waited for the end of quiet hours.' : ''
   return `It ${sound} because ${because}.${wait}`

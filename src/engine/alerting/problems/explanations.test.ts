@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { ahead, NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState, hostNow } from '../../../../test/faces/situation.ts'
+import { fakeSendFailure } from '../../../../test/support/engine/alert-channel.ts'
 import { AlertHarness, SkewableClock } from '../../../../test/support/engine/alert-harness.ts'
 import { alertUpdate, channelPolicy, MINUTE, receiverPolicy } from '../../../../test/support/engine/alert-samples.ts'
 
@@ -91,11 +92,44 @@ test('a ring that overtakes a held post has not waited, and neither has the next
   ])
 })
 
+test('the warning that opens a problem says that it has waited', async () => {
+  await start(quietFor(5))
+  await bench.submitAlerts(
+    alertUpdate('PveDiskBadSectors', { severity: 'warning', labels: { node: 'pve2', disk: 'sda' } }),
+  )
+  await bench.advance(6 * MINUTE)
+  expect(listSent('PveDiskBadSectors')).toEqual([expect.stringContaining(WAITED)])
+})
+
+test('a second failure that needs the owner says that it is further harm', async () => {
+  await start()
+  await setHost('down', [{ code: 'dry-run', sentence: '' }])
+  await bench.submitAlerts(alertUpdate('PveCephError', { labels: { cluster: 'home' }, startsMs: bench.wallMs }))
+  expect(bench.path.getProblems(1).newestPost?.sentence).toContain(
+    'It rang because a further critical alert has fired.',
+  )
+})
+
+test('a summary of delayed posts has a reason', async () => {
+  await start()
+  bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+  const alerts = ['First', 'Second'].map((name) => alertUpdate(name, { severity: 'warning' }))
+  for (const alert of alerts) await bench.submitAlerts(alert)
+  await bench.submitAlerts(...alerts.map((alert) => ({ ...alert, status: 'resolved' })))
+  await bench.advance(2 * MINUTE)
+  bench.channel('chat').respond = () => undefined
+  await bench.advance(20 * MINUTE)
+  expect(bench.channel('chat').alerts.at(-1)?.description).toContain('Also while messages were delayed')
+  expect(listSent('Second')).toEqual(['Delivered by chat. It was silent because nothing in it needed you.'])
+})
+
 test('a warning from another system says that it has waited', async () => {
   await start(quietFor(5))
   await bench.submitAlerts(alertUpdate('Slow', { severity: 'warning', source: 'alertmanager' }))
   await bench.advance(6 * MINUTE)
-  expect(listSent('Slow')).toEqual([`Delivered by chat. It did not ring because its severity is warning.${WAITED}`])
+  expect(listSent('Slow')).toEqual([
+    `Delivered by chat. It came as an ordinary notification and did not ring, because its severity is warning.${WAITED}`,
+  ])
 })
 
 test('a delivery to a program has no reason, and is not the newest post', async () => {

@@ -74,7 +74,18 @@ export function readIncidentProblems(rows: AlertRows, id: number) {
   )
   const ids = new Set([id, ...records.flatMap(({ members }) => members.map((member) => member.id))])
   const incidents = rows.incidents([...ids]).toSorted((a, b) => a.id - b.id)
-  return { records, incidents, newestPost: rows.findNewestPost([...ids]) }
+  return { records, incidents, newestPost: findNewestPost(rows, records, id) }
+}
+
+/** An alert that has outlasted a problem may carry that problem's last post, but its later posts are its own. */
+function findNewestPost(rows: AlertRows, records: readonly ProblemRecord[], id: number) {
+  const record = records.findLast(({ members }) => members.some((member) => member.id === id && !member.left))
+  if (record === undefined) return rows.findNewestPost([id])
+  const postedMs = Object.values(record.channels).map((sent) => sent.postedMs)
+  // An open problem has no such alerts, and a past one no longer knows when it has posted.
+  const untilMs = record.ending !== undefined && postedMs.length > 0 ? Math.max(...postedMs) : undefined
+  const ids = record.members.flatMap((member) => (member.left && untilMs === undefined ? [] : member.id))
+  return rows.findNewestPost(ids, untilMs)
 }
 
 export function readProblemsSince(store: AlertStore, sinceMs: number) {
