@@ -189,6 +189,7 @@ paths:
                         silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
                       required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
+                  pastReboots: { description: "how many of the critical alerts only record a reboot whose problem is over, if any", type: integer }
                   troubles:
                     description: the problems with hosts, power and clusters, most severe first; superseded by `problems`
                     type: array

@@ -184,6 +184,10 @@ export const statusResponse = z.object({
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
   headline: headlineSchema.optional().describe('the headline of the page; absent in older versions'),
   problems: z.array(problemSchema).optional().describe('the current problems and planned work, most important first'),
+  pastReboots: z
+    .int()
+    .optional()
+    .describe('how many of the critical alerts only record a reboot whose problem is over, if any'),
   troubles: z
     .array(siteProblemSchema)
     .optional()

@@ -135,6 +135,7 @@ export const EVENT_CODES = {
     'Too many hosts are still down although the reference targets are healthy, so one host is being power-cycled as a test.',
   ],
   refused: ['info', 'A safety guard has blocked a power cycle.'],
+  'cut-announced': ['warning', 'A host has not come back from its reboot, and will soon be power-cycled.'],
   'recovery-held': ['critical', 'A safety guard has been blocking the recovery of a dead host for a long time.'],
   'cycle-would-begin': ['warning', 'This host would be power-cycled now if the watchdog were not in dry-run mode.'],
   'cycle-planned': ['warning', 'A power cycle is planned; no outlet has been switched yet.'],

@@ -311,6 +311,15 @@ spec:
             summary: The root disk of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
             description: A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes. Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.
             runbook_url: docs/runbook.md#pvenoderootdiskfull
+        - alert: PveNodeRootDiskOutOfSpace
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRootDiskOutOfSpace"})
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: The root disk of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is full
+            description: A node's root file system has been at least 99.5 % full, with less than 500 MiB available, for five minutes. Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.
+            runbook_url: docs/runbook.md#pvenoderootdiskoutofspace
         - alert: PveServiceDown
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveServiceDown"})
           for: 7m
@@ -361,7 +370,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} is down"
-            description: An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.
+            description: An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. During a backup that has lost its storage, it may fail for 15 minutes. Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.
             runbook_url: docs/runbook.md#pveapplicationdown
         - alert: PveApplicationMissing
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationMissing"})

@@ -185,7 +185,9 @@ function watchdogHealthLines(status: Status, { paint, columns }: Canvas): string
     ),
     ...healthProblems.map((sentence) => paint('red', wrap(`! ${sentence}`, columns, '  '))),
     ...formatDryRunNotice(status).map((sentence) => paint('yellow', wrap(sentence, columns, '  '))),
-    ...(health.alerting === undefined ? [] : [wrap(alertSummaryLine(health.alerting, paint), columns, '  ')]),
+    ...(health.alerting === undefined
+      ? []
+      : [wrap(alertSummaryLine(health.alerting, paint, status.pastReboots), columns, '  ')]),
   ]
 }
 
@@ -374,10 +376,15 @@ function renderSection(title: string, lines: readonly string[], { paint, columns
 }
 
 /** Summarizes the firing alerts and any delivery problems in one line. */
-export function alertSummaryLine(summary: AlertingSummary, paint: Paint): string {
+export function alertSummaryLine(all: AlertingSummary, paint: Paint, pastReboots = 0): string {
+  const summary = { ...all, firing: { ...all.firing, critical: (all.firing.critical ?? 0) - pastReboots } }
+  const past = pastReboots > 0 ? [`${formatCount(pastReboots, 'unexpected reboot')} in the last hour`] : []
   const problems = listDeliveryProblems(summary)
   const isWarning = problems.length > 0 || firingAlertCount(summary) > (summary.ignored ?? 0)
-  return paint(isWarning ? 'yellow' : undefined, `Alerts: ${[describeFiringAlerts(summary), ...problems].join('; ')}.`)
+  return paint(
+    isWarning ? 'yellow' : undefined,
+    `Alerts: ${[describeFiringAlerts(summary), ...past, ...problems].join('; ')}.`,
+  )
 }
 
 export function firingAlertCount({ firing }: AlertingSummary): number {

@@ -114,6 +114,15 @@ const GUEST_HOLD_RULES = {
   battery: [guestPowerFailureRule],
 } as const
 
+const GUEST_ORDER_HOLD_RULES = {
+  ...OPERATOR_HOLD_RULES,
+  work: [
+    powerCutBlockedRule('updating', 'update', 'recovery'),
+    guestPatchingRule('Guest patching is in progress and may involve this guest.'),
+  ],
+  battery: GUEST_HOLD_RULES.battery,
+} as const
+
 /** The rules that can block each kind of action. `npm run generate` writes this table to docs/holds.md. */
 export const HOLD_RULES_BY_PURPOSE = {
   ...SWITCH_RULES_BY_PURPOSE,
@@ -204,12 +213,13 @@ export const HOLD_RULES_BY_PURPOSE = {
   },
   'guest-order': {
     description: 'Start, resume or restart a guest at an operator’s request',
-    ...OPERATOR_HOLD_RULES,
-    work: [
-      powerCutBlockedRule('updating', 'update', 'recovery'),
-      guestPatchingRule('Guest patching is in progress and may involve this guest.'),
-    ],
-    battery: GUEST_HOLD_RULES.battery,
+    ...GUEST_ORDER_HOLD_RULES,
+  },
+  'late-start': {
+    description: 'Start a guest that has shut down only after its ordered restart had failed',
+    ...GUEST_ORDER_HOLD_RULES,
+    pause: GUEST_HOLD_RULES.pause,
+    maintenance: GUEST_HOLD_RULES.maintenance,
   },
   'service-repair': {
     description: 'Start a Proxmox service that has failed',

@@ -42,6 +42,12 @@ export type Gravity =
       readonly disruptiveIf?: string
     }
 
+/**
+ * An alert that fires after it has ended `afterEnds` times within an hour keeps firing until its condition has been
+ * false for `cooldownMs`.
+ */
+export type FlapDamping = { readonly afterEnds: number; readonly cooldownMs: number }
+
 /** The definition of a built-in alert. The reference documentation is generated from these definitions. */
 export type AlertDefinition = Gravity & {
   readonly about: AlertSubjectKind
@@ -69,6 +75,7 @@ export type AlertDefinition = Gravity & {
    * watchdog's own actions.
    */
   readonly everyTime?: boolean
+  readonly flapDamping?: FlapDamping
   /** Disables reminders, and the repetition by a new leader. */
   readonly isReportedOnce?: boolean
   /**
@@ -127,6 +134,12 @@ export type AlertRecord = {
   }
 }
 
+/**
+ * How far a fault has gone. It only rises while its alert fires, and each rise is posted without a ring. A count has
+ * risen when it has doubled, and a list of faults when it has had a further one for five minutes.
+ */
+export type Extent = number | readonly string[]
+
 /** The fields of an alert that other code reads. Unlike labels, facts are not sent and do not identify the alert. */
 export type AlertFacts = {
   /** The display name of the alert's guest, such as `web1 (100)`. */
@@ -153,12 +166,21 @@ export type AlertFacts = {
   readonly applicationIds?: readonly string[]
   /** True if availability is at stake, whatever the alert declares. */
   readonly isDisruptive?: boolean
+  /** True if the owner has probably caused this on purpose, so that only a protection is at stake. */
+  readonly isIntended?: true
+  /** The only faulty disk of a pool when its alert fired. It is empty if there was no such disk. */
+  readonly firstDisk?: string
+  readonly extent?: Extent
   /** The fraction of the space that is free. A firing alert keeps the value from which the next halving counts. */
   readonly freeRatio?: number
   /** The number of disks that a pool or an array has lost. */
   readonly failedMembers?: number
   /** When the restart that an operator ordered for a dead application failed, or 0 if none has. */
   readonly orderFailedMs?: number
+  /** When a flapping application went down to stay down, or 0 if it has not. */
+  readonly relapsedMs?: number
+  /** Set if an application has failed during the backup of its guest. */
+  readonly isInBackup?: true
 }
 
 /**

@@ -60,6 +60,7 @@ export const CHECK_ALERT_NAMES = [
   'PveNodeOffline',
   'PveNodeRebooted',
   'PveNodeRootDiskFull',
+  'PveNodeRootDiskOutOfSpace',
   'PvePoolStopped',
   'PvePrivilegeLost',
   'PvePrivilegeMissing',
@@ -116,6 +117,7 @@ export type OwnAlertName =
   | 'PowerReturnStuck'
   | 'ProxmoxBootGateTimedOut'
   | 'ProxmoxBreadcrumbHonoured'
+  | 'ProxmoxCutAnnounced'
   | 'ProxmoxGuestHung'
   | 'ProxmoxGuestReset'
   | 'ProxmoxGuestStartedWithoutShare'

@@ -40,3 +40,12 @@ test('a firing alert follows whether it is disruptive, such as a storage that a 
   expect(findGravityChange({ isDisruptive: false }, { isDisruptive: true })).toEqual({ isDisruptive: true })
   expect(findGravityChange({ isDisruptive: true }, {})).toBeUndefined()
 })
+
+test.each([
+  { extents: [8, 15, 16, 31, 4, 2400], worse: [16, 2400] },
+  { extents: [0, 0, 1], worse: [1] },
+  { extents: [undefined, 8, 9], worse: [] },
+  { extents: [['a'], ['a', 'b'], ['a'], ['b', 'a'], ['c']], worse: [['a', 'b'], ['c']] },
+])('an alert with the extents $extents is reported again at $worse', ({ extents, worse }) => {
+  expect(listWorsenings<unknown>(extents, (extent) => ({ extent }))).toEqual(worse)
+})

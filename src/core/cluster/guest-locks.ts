@@ -1,5 +1,6 @@
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { CONSOLE_TASKS, findGuestTask, isRunning } from './tasks.ts'
+import type { Task } from './types.ts'
 
 /** A clone's task has the ID of the original, and locks the copy (PVE/API2/Qemu.pm and PVE/API2/LXC.pm). */
 const CLONE_TASKS: Readonly<Record<string, string>> = { clone: 'qmclone', create: 'vzclone' }
@@ -17,4 +18,11 @@ export function isLockInUse(guest: GuestModel, { tasks, sections }: ClusterModel
   const running = tasks.filter((task) => isRunning(task) && !CONSOLE_TASKS.has(task.type))
   const mayBeCopy = running.some(({ type }) => type === CLONE_TASKS[lock])
   return mayBeCopy || findGuestTask(running, guest.vmid, guest.node) !== undefined
+}
+
+/** Returns the task that explains why a guest is stopped. A backup can take all night, and locks each guest for its turn. */
+export function findOwnTask({ task, lock, vmid, node }: GuestModel, { tasks }: ClusterModel): Task | undefined {
+  if (task?.type !== 'vzdump' || lock !== undefined) return task
+  const others = tasks.filter((each) => isRunning(each) && each.type !== 'vzdump')
+  return findGuestTask(others, vmid, node)
 }

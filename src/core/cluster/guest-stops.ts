@@ -1,3 +1,4 @@
+import { toRecordKey } from '../alert-catalog/names.ts'
 import { activeUpdateRun, currentHost } from '../queries/active-update.ts'
 import { isGuestPending } from '../queries/plan-progress.ts'
 import { activePowerOutage } from '../queries/supply.ts'
@@ -124,6 +125,11 @@ export function findFailureS(guest: GuestModel, history: GuestHistory, evidence:
   if (stop?.cause === 'power-failure' || (stoppedMs !== undefined && progress?.stopAskedAt !== undefined)) return nowS
   if (isLoss(stop)) return Math.max(stop.atS, bootedS)
   if (stop?.cause === 'person' || stop?.cause === 'update') return undefined
+  // The owner has been told that the guest is down, and must not get an all-clear for a boot that sticks.
+  const isReported = (['PveGuestDown', 'PveGuestStopped'] as const).some(
+    (name) => state.alerts[toRecordKey(name, `${model.cluster}/${guest.id}`)]?.state === 'firing',
+  )
+  if (stop?.cause === 'unknown' && isReported) return nowS
   if (history.node !== guest.node) return hasNodeFailed(history.node, seenS, evidence) ? nowS : undefined
   if (seenS < bootedS) {
     const known: GuestStop = stop ?? { cause: 'unknown', atS: nowS }

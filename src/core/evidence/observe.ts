@@ -144,6 +144,7 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
     refusals: before.refusals,
     refusedSince: before.refusedSince,
     holdReported: before.holdReported,
+    isCutAnnounced: before.isCutAnnounced,
     abandoned: before.abandoned,
   }
   draft.put('liveHosts', host.name, after)

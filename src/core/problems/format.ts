@@ -103,3 +103,12 @@ export function mergeGuestDescriptions(alerts: readonly ProblemAlert[]): readonl
 export function listGuestTitles(alerts: readonly Pick<ProblemAlert, 'guestTitle'>[]): readonly string[] {
   return [...new Set(alerts.flatMap(({ guestTitle }) => guestTitle ?? []))]
 }
+
+/** Names what each alert is about: its guest, or else its outlet, device or node. */
+export function listSubjectTitles(alerts: readonly ProblemAlert[]): readonly string[] {
+  const titles = alerts.map(({ guestTitle, labels: { vmid, guest = vmid, device, outlet, node } }) => {
+    const part = outlet === undefined ? device : `${device}/${outlet}`
+    return guestTitle ?? guest ?? part ?? node
+  })
+  return [...new Set(titles)].filter((title) => title !== undefined)
+}

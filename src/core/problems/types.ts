@@ -62,6 +62,10 @@ export type ProblemAlert = {
   readonly severity: AlertSeverity
   /** The alert's stake. It is undefined unless the alert is declared as critical. */
   readonly stake?: Stake
+  /** Set if the alert gets worse by its `Extent`. */
+  readonly hasExtent?: true
+  /** Set if the alert's storage may only be asleep. */
+  readonly maySleep?: true
   readonly status: Incident['status']
   readonly summary: string
   readonly description: string

@@ -17,6 +17,7 @@ import { getHostRecord, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { HostRecord, LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { announceCut } from './announce-cut.ts'
 import { trackStorms } from './storms.ts'
 import { advanceMappingVerification, checkRestartAfterShortCut, recordRecoveryProof } from './verification.ts'
 
@@ -57,6 +58,7 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHos
       refusals: [],
       refusedSince: undefined,
       holdReported: undefined,
+      isCutAnnounced: undefined,
       abandoned: undefined,
     })
   }
@@ -163,6 +165,7 @@ function handleDeadHost(
   recordRefusals(draft, host, getLiveHostState(draft, host.name), refusals)
   if (refusals.length === 0) return requestCycleWithBackoff(draft, host, liveState)
   if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportDryRunCycle(draft, host)
+  if (refusals.length === 1 && refusals[0]?.code === 'rebooting') announceCut(draft, host)
 }
 
 /**

@@ -302,6 +302,7 @@ export type LiveHostState = {
   readonly refusals: readonly Hold<GuardCode>[]
   readonly refusedSince?: Instant
   readonly holdReported?: boolean
+  readonly isCutAnnounced?: true
   /** The last operation that was cancelled before cutting power, and the number of consecutive cancellations. */
   readonly abandoned?: { readonly at: Instant; readonly times: number; readonly sentence: string }
 }

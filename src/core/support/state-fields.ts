@@ -49,6 +49,9 @@ const ALERT_FACTS = {
   occurrenceId: 'omit',
   applicationIds: 'omit',
   ...keep('outageMs', 'isAsleep', 'isDisruptive', 'freeRatio', 'failedMembers'),
+  ...keep('isIntended', 'relapsedMs', 'isInBackup'),
+  extent: 'omit',
+  firstDisk: 'omit',
 } as const
 const STAGE = {
   ...keep('afterMs', 'chargeBelowPercent', 'runtimeBelowMs'),
@@ -538,7 +541,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'kernelBackAt',
       'earlierWatts',
     ),
-    ...keep('bootingSince', 'refusedSince', 'holdReported'),
+    ...keep('bootingSince', 'refusedSince', 'holdReported', 'isCutAnnounced'),
     ...keys('host'),
     latest: [EVIDENCE, PROBE],
     refusals: { ...HOLD, ...keep('code') },

@@ -50,6 +50,7 @@ const ALERTS_SAFE_TO_DRAIN: ReadonlySet<string> = new Set<BuiltInAlertName>([
   'PveNodeMemoryHigh',
   'PveNodeRebooted',
   'PveNodeRootDiskFull',
+  'PveNodeRootDiskOutOfSpace',
   'PveRaidDegraded',
   'PveRebootRequired',
   'PveStorageFull',

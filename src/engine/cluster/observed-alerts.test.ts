@@ -20,3 +20,20 @@ test.each([
   for (; minute < 90; minute += 0.5) reporter.reportFindings([{ ...finding, sentence }], reporter.open())
   expect(dispatchedMinutes[1]).toBe(expectedMinute)
 })
+
+test('a further fault of a firing alert is passed on once it has been found for five minutes without a break', () => {
+  const finding = { name: 'PveCephWarning', subject: 'home', holds: true, sentence: 'Ceph warns.' } as const
+  const raised = { ...finding, facts: { extent: ['OLD'] } }
+  const risesAt: number[] = []
+  let minute = 0
+  const reporter = new AlertConditionReporter({
+    alerts: () => ({ 'PveCephWarning/home': { ...finding, state: 'firing', raised } }),
+    clock: { now: () => ahead(minute * MINUTE) },
+    dispatch: ({ facts }) => facts.extent.includes('NEW') && risesAt.push(minute),
+  } as never)
+  for (; minute < 12; minute += 1) {
+    const extent = minute === 4 ? ['OLD'] : ['OLD', 'NEW']
+    reporter.reportFindings([{ ...finding, facts: { extent } }], reporter.open())
+  }
+  expect(risesAt[0]).toBe(10)
+})

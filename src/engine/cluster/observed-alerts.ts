@@ -1,4 +1,4 @@
-import { findGravityChange } from '../../core/alert-catalog/worsening.ts'
+import { findGravityChange, withoutBriefFaults } from '../../core/alert-catalog/worsening.ts'
 import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
 import type { OpenAlert, SourceKind } from '../../core/checks/frame/check.ts'
 import type { AlertObservation } from '../../core/checks/frame/evaluate.ts'
@@ -21,6 +21,8 @@ export class AlertConditionReporter {
   readonly #reported = new Map<string, AlertObservation & { readonly since: Instant }>()
   /** The words of each firing alert whose stored text is outdated, and since when they have been the same. */
   readonly #newTexts = new Map<string, { readonly words: string; readonly since: Instant }>()
+  /** Since when each fault in the `extent` of an alert has been found. */
+  readonly #faultTimes = new Map<string, ReadonlyMap<string, Instant>>()
   /** The conditions that must be reported again even if they have not changed. */
   #keysToResend = new Set<string>()
 
@@ -58,8 +60,9 @@ export class AlertConditionReporter {
   /** Reports the alert conditions that have changed. */
   reportFindings(findings: readonly AlertObservation[], open: readonly OpenAlert[]): void {
     const firing = new Set(open.filter((alert) => alert.firing).map(keyOf))
-    for (const finding of findings) {
-      const key = keyOf(finding)
+    for (const observation of findings) {
+      const key = keyOf(observation)
+      const finding = this.#followFaults(observation, firing.has(key))
       const previous = this.#reported.get(key)
       const mustResend = this.#keysToResend.delete(key)
       if (finding.holds) {
@@ -76,6 +79,19 @@ export class AlertConditionReporter {
       this.#newTexts.delete(key)
       this.#deps.dispatch({ kind: 'observed', ...finding })
     }
+  }
+
+  #followFaults(finding: AlertObservation, isFiring: boolean): AlertObservation {
+    const key = keyOf(finding)
+    const { facts } = finding
+    const known = this.#faultTimes.get(key)
+    this.#faultTimes.delete(key)
+    if (!isFiring || typeof facts?.extent !== 'object') return finding
+    const now = this.#deps.clock.now()
+    const times = new Map(facts.extent.map((fault) => [fault, known?.get(fault) ?? now]))
+    this.#faultTimes.set(key, times)
+    const agesMs = new Map([...times].map(([fault, since]) => [fault, elapsedMs(since, now)]))
+    return { ...finding, facts: withoutBriefFaults(this.#deps.alerts()[key]?.raised?.facts, facts, agesMs) }
   }
 
   /**

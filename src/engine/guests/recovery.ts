@@ -271,7 +271,11 @@ export class GuestRecovery {
       this.#reportedReasons.delete(id)
       const guest = model.guests.find((candidate) => candidate.id === id)
       if (guest !== undefined) this.#recordTime(guest, 'hangEndedAt')
-      this.#setHungAlert(id, false, '')
+      this.#setHungAlert(
+        id,
+        false,
+        `VM ${guest === undefined ? id : formatGuestName(guest)} is no longer considered hung.`,
+      )
     }
   }
 

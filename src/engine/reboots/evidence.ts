@@ -11,6 +11,8 @@ export type DetectedBoot = NodeKey & {
   readonly host?: string
   readonly bootId?: string
   readonly bootedMs: number
+  /** How far the node's clock is ahead of the watchdog's. */
+  readonly clockSkewMs?: number
   readonly kernel?: string
   /** The last observation from the previous boot. Undefined if the node was never observed before. */
   readonly previousObservation?: NodeObservation
@@ -32,6 +34,7 @@ export type RebootEvidenceBundle = {
 /** The longest expected gap between the last journal line of an idle node and its reboot. */
 const MAX_JOURNAL_IDLE_MS = 2 * HOUR_MS
 const LAST_SEEN_TOLERANCE_MS = 30_000
+const MAX_USUAL_SKEW_MS = 60_000
 const DEFAULT_DOWNTIME_MS = 900_000
 const NETCONSOLE_LOOKBACK_MS = 60_000
 const NETCONSOLE_LOOKAHEAD_MS = 2_000
@@ -103,15 +106,21 @@ function buildEvidenceBundle(
   { lines, endMs, atMs, nextBootLines }: Reboot,
   { isFirst, isLast }: { readonly isFirst: boolean; readonly isLast: boolean },
 ): RebootEvidenceBundle {
-  const { node, previousObservation, kernel, bootId } = detectedBoot
+  const { node, previousObservation, kernel, bootId, clockSkewMs = 0 } = detectedBoot
   const seenMs = isFirst ? previousObservation?.seenMs : undefined
   // If these journal lines end long before the node was last seen, they belong to an older boot. In that case, the
   // journal has no record of the boot that the watchdog last observed.
   const isOlderBoot = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
   const previous: BootRecord | undefined = isOlderBoot || lines.length === 0 ? undefined : { lines, endMissing: false }
-  const aliveTimes = [seenMs, isOlderBoot ? undefined : endMs].filter((ms) => ms !== undefined)
-  const lastLifeMs = aliveTimes.length === 0 ? undefined : Math.min(atMs, Math.max(...aliveTimes))
-  const window = { fromMs: lastLifeMs ?? atMs - DEFAULT_DOWNTIME_MS, untilMs: atMs }
+  const findLastLifeMs = (lastSeenMs: number | undefined) => {
+    const aliveTimes = [lastSeenMs, isOlderBoot ? undefined : endMs].filter((ms) => ms !== undefined)
+    return aliveTimes.length === 0 ? undefined : Math.min(atMs, Math.max(...aliveTimes))
+  }
+  // A watchdog without a clock battery boots with an old time, by which it has seen the node only a moment ago. The
+  // window for evidence is not moved, because the stored events have the right time.
+  const behindMs = clockSkewMs > MAX_USUAL_SKEW_MS ? clockSkewMs : 0
+  const lastLifeMs = findLastLifeMs(seenMs === undefined ? undefined : seenMs - behindMs)
+  const window = { fromMs: findLastLifeMs(seenMs) ?? atMs - DEFAULT_DOWNTIME_MS, untilMs: atMs }
   const copiedLines =
     isFirst && previousObservation?.bootId !== undefined
       ? deps.journalTails.tail(detectedBoot, previousObservation.bootId)

@@ -328,6 +328,7 @@ export class NodeRebootTracker {
     return {
       ...this.key,
       bootedMs: observation.bootedMs,
+      clockSkewMs: this.#clockSkewS * 1000,
       peers,
       peerBootsMs: peers.flatMap((node) => this.#findUnplannedBootMs({ ...this.key, node }) ?? []),
       host,

@@ -18,6 +18,7 @@ import { buildGuestSections } from '../views/guest-tiles.ts'
 import { assessSite, MAX_PAGE_ALERTS } from '../views/headline.ts'
 import { listOutletViews } from '../views/power.ts'
 import { findProblemRequest, getReleaseAction } from '../views/problem-rows.ts'
+import { listPastReboots } from '../views/problems.ts'
 import { compareByTone, toStableTimestamp } from '../views/row-values.ts'
 import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
@@ -62,11 +63,12 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
       const site = checkCurrentClusters(daemon).then((clusters) => buildSiteOverview(daemon, clusters, alerting.alerts))
       cached = { sources, at: now, site }
     }
-    const { watchdog, requests, ...site } = await cached.site
+    const { watchdog, requests, pastReboots, ...site } = await cached.site
     const disarmRows = daemon.nodeWatchdogs?.()?.rows() ?? []
     return {
       ...site,
       ...alerting,
+      alerts: alerting.alerts.map((row) => (pastReboots.includes(row.id) ? { ...row, severity: 'info' } : row)),
       patching: buildPatchingSection(daemon, now),
       watchdog: { ...watchdog, channels },
       requests: [...requests, ...disarmRows.map((row) => toDisarmRequestRow(row, now))],
@@ -87,6 +89,7 @@ async function buildSiteOverview(daemon: Daemon, clusters: readonly WatchedClust
   return {
     headline,
     problems,
+    pastReboots: listPastReboots(status.problems ?? [], alerts),
     risks: buildRiskRows(status),
     protection: status.protection ?? [],
     mode: buildModeSection(status),

@@ -1,5 +1,7 @@
+import type { AlertRow } from '../../api/page.ts'
 import type { Problem } from '../../api/problems.ts'
 import { createTimeFormatter } from '../../api/text/format.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import { listProblems } from '../../core/problems/list.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
@@ -48,4 +50,19 @@ function readAlerts({ alerting }: Daemon) {
   } catch {
     return { firing: [] }
   }
+}
+
+/** Returns the IDs of the alerts about reboots whose problem is over. They keep firing only for the record. */
+export function listPastReboots(
+  problems: readonly Problem[],
+  alerts: readonly Pick<AlertRow, 'id' | 'name'>[],
+): number[] {
+  const over = new Set(problems.flatMap(({ status, alerts }) => (status === 'over' ? alerts : [])))
+  return alerts.flatMap(({ id, name }) => (over.has(id) && isAlert(name, 'PveNodeRebooted') ? id : []))
+}
+
+export function countPastReboots(daemon: Daemon, problems: readonly Problem[]): number | undefined {
+  if (!problems.some(({ status }) => status === 'over')) return undefined
+  const alerts = readAlerts(daemon).firing.map(({ id, labels }) => ({ id, name: labels.alertname ?? '' }))
+  return listPastReboots(problems, alerts).length || undefined
 }

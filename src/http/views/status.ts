@@ -11,7 +11,7 @@ import { toEventsView } from './events.ts'
 import { createViewContext, isHealthy, toHostView, type ViewContext } from './hosts.ts'
 import { toPairView } from './instances.ts'
 import { listDeviceViews, listOperationViews, toRequestView } from './power.ts'
-import { listProblemViews } from './problems.ts'
+import { countPastReboots, listProblemViews } from './problems.ts'
 import { listProtectionViews } from './protection.ts'
 import { toRiskViews } from './risks.ts'
 import { mapDefined, toIsoTimestamp, toPastTime } from './timestamps.ts'
@@ -51,6 +51,7 @@ export function buildStatusView(
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: toPastTime(at, now) })),
     brokenProbes: [...(round?.brokenProbes ?? [])],
     problems,
+    pastReboots: countPastReboots(daemon, problems),
     troubles: toLegacyProblems(problems),
     risks: mapDefined(risks, toRiskViews),
     protection: risks && listProtectionViews(daemon, risks),

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
+import { alertSummaryLine } from '../../../src/cli/render/status.ts'
 import { createOverviewBuilder } from '../../../src/http/page/overview.ts'
+import { buildStatusView } from '../../../src/http/views/status.ts'
 import { addTask, guestTask } from '../../../src/lab/world/cluster/tasks.ts'
 import { deepTest } from '../../support/sampling.ts'
 import { openSite } from '../together/open-faults/known-failure.ts'
@@ -92,6 +94,16 @@ test('a guest that a crash leaves down rings in quiet hours, although its alert 
   site.act(CRASH)
   await wait(20)
   expect(rings()).toEqual([expect.stringContaining('minecraft (103) is still down')])
+})
+
+deepTest('after the all-clear of a crash, neither `status` nor the list of alerts has anything critical', async () => {
+  const { site, wait, readPage } = await open(LONE)
+  site.act(CRASH)
+  await wait(8)
+  const status = buildStatusView(site.watchdog.daemon, [])
+  expect(alertSummaryLine(status.health.alerting, (_, text) => text, status.pastReboots)).not.toContain('critical')
+  expect(status.health.alerting.firing.critical).toBe(1)
+  expect((await readPage()).alerts.find(({ name }) => name === 'PveNodeRebooted').severity).toBe('info')
 })
 
 deepTest('the page is not red once everything runs again after a crash', async () => {
@@ -283,6 +295,19 @@ test('a third crash that leaves a guest down rings once, and names that guest', 
   await wait(12)
   expect(rings()).toHaveLength(1)
   expect(titles().at(-1)).toContain('minecraft (103) is still down')
+})
+
+test('the survivor of two nodes has its guests named, with the way out and without blame for the network', async () => {
+  const { site, wait, rings } = await open({ nodes: '2' })
+  site.act({ kind: 'break-boot', host: 'pve2', bootCount: 99 })
+  site.act({ kind: 'mains-off' })
+  await wait(2)
+  site.act({ kind: 'mains-on' })
+  await wait(20, () => rings().length > 0)
+  expect(rings()).toEqual([
+    expect.stringMatching(/webshop.*because pve1 starts no guest.*certainly off.*`pvecm expected 1`/s),
+  ])
+  expect(rings()[0]).not.toContain('network between')
 })
 
 test('a second blackout does not give the guests that wait for the NAS another 15 minutes', async () => {

@@ -1,5 +1,5 @@
 import type { NodeStatusReading } from '../../../core/cluster/types.ts'
-import { asRow, asText, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
+import { asRow, asText, maybeNumber, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
 
 /**
  * Parses `GET /nodes/{node}/status`. The API returns load averages as strings. The kernel release has its own field
@@ -22,6 +22,7 @@ export function readNodeStatus(data: unknown): NodeStatusReading | undefined {
     memoryMaxBytes: numberOrZero(memory?.total),
     rootUsedBytes: numberOrZero(root?.used),
     rootTotalBytes: numberOrZero(root?.total),
+    rootAvailableBytes: maybeNumber(root?.avail),
   }
 }
 

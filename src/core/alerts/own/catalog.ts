@@ -46,7 +46,7 @@ export const BUILT_IN_ALERTS: Readonly<Record<BuiltInAlertName, AlertDefinition>
 }
 
 function toDefinition(alert: DeclaredAlert): AlertDefinition {
-  const { description, firstStep, forMs, keepFiringMs, everyTime } = alert
+  const { description, firstStep, forMs, keepFiringMs, everyTime, flapDamping } = alert
   const gravity =
     alert.severity === 'critical'
       ? { severity: alert.severity, stake: alert.stake, disruptiveIf: alert.disruptiveIf }
@@ -60,6 +60,7 @@ function toDefinition(alert: DeclaredAlert): AlertDefinition {
     forMs,
     keepFiringMs,
     everyTime,
+    flapDamping,
   }
 }
 

@@ -26,12 +26,13 @@ export function findFiringRecord(state: State, { status, fingerprint }: Incident
 /** Returns the incident unchanged if the state does not show its condition, as after a restart or just before its end. */
 export function withCurrentDescription(incident: Incident, { state, now }: Moment): Incident {
   const record = findFiringRecord(state, incident)
-  const condition = record && findAlertCondition(record.name)?.condition
-  if (record === undefined || condition === undefined || condition.quotesEvent) return incident
+  const registered = record && findAlertCondition(record.name)
+  if (record === undefined || registered === undefined || registered.condition.quotesEvent) return incident
+  const { alert, condition } = registered
   const context = new AlertContext(new Draft(state, now), state, false)
   const { subject } = record
   const isShown = condition.canDescribe?.(context, subject) ?? condition.evaluate(context, subject, record) === 'holds'
   if (!isShown) return incident
-  const description = withFlappingNote(condition.describe(context, subject, record), record.flapping)
+  const description = withFlappingNote(condition.describe(context, subject, record), alert, record.flapping)
   return { ...incident, annotations: { ...incident.annotations, description } }
 }

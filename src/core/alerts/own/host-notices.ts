@@ -13,6 +13,14 @@ export const HOST_NOTICES = {
     events: ['host-shut-down'],
     summary: firstClause,
   }),
+  ProxmoxCutAnnounced: notice({
+    severity: 'warning',
+    about: 'host',
+    means:
+      'A host has not come back from its reboot, and will be power-cycled in about three minutes. This notice is dropped in quiet hours, and after the cut.',
+    events: ['cut-announced'],
+    summary: (host) => `${host} is about to be power-cycled`,
+  }),
   ProxmoxSwitchedOff: notice({
     severity: 'warning',
     about: 'target',

@@ -1,4 +1,4 @@
-import type { AlertFacts, AlertRecord } from '../../alert-catalog/built-in-types.ts'
+import type { AlertDefinition, AlertFacts, AlertRecord, FlapDamping } from '../../alert-catalog/built-in-types.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { findGravityChange, isWorse } from '../../alert-catalog/worsening.ts'
@@ -17,9 +17,8 @@ import type { AlertContext } from './condition.ts'
 import { targetDisplayName } from './condition.ts'
 
 /** An alert that resolves this many times within an hour is flapping, and keeps firing until it has stabilized. */
-const FLAP_THRESHOLD = 3
+const USUAL_DAMPING: FlapDamping = { afterEnds: 3, cooldownMs: 600_000 }
 const FLAP_WINDOW_MS = HOUR_MS
-const FLAP_COOLDOWN_MS = 600_000
 /** How long a new process may take to make its own observations. */
 const FIRST_OBSERVATION_MS = 30_000
 
@@ -71,7 +70,7 @@ export function raiseAlert(
     (existing.state === 'pending' &&
       (existing.raised.sentence !== sentence || existing.raised.facts?.forMs !== facts?.forMs || change !== undefined))
   ) {
-    context.draft.put('alerts', key, { ...existing, raised })
+    context.draft.put('alerts', key, { ...existing, raised: withFirstOutage(existing, raised) })
   } else if (change !== undefined || isNewText(name, existing.raised, sentence)) {
     // A firing alert keeps the other facts that decisions read.
     const known = existing.raised.facts ?? (change && facts)
@@ -96,7 +95,16 @@ function isNewText(name: ConditionAlertName, stored: NonNullable<AlertRecord['ra
 export function clearAlert(context: AlertContext, name: ConditionAlertName, subject: string, sentence: string): void {
   const existing = context.state.alerts[toRecordKey(name, subject)]
   if (existing?.raised?.holds !== true) return
-  context.draft.put('alerts', existing.key, { ...existing, raised: { holds: false, sentence } })
+  context.draft.put('alerts', existing.key, {
+    ...existing,
+    raised: withFirstOutage(existing, { holds: false, sentence }),
+  })
+}
+
+/** A flapping alert keeps the outage with which it fired, because that identifies its problem. */
+function withFirstOutage(record: AlertRecord, raised: NonNullable<AlertRecord['raised']>): AlertRecord['raised'] {
+  const outageMs = record.flapping ? record.raised?.facts?.outageMs : undefined
+  return outageMs === undefined ? raised : { ...raised, facts: { ...raised.facts, outageMs } }
 }
 
 /**
@@ -201,7 +209,7 @@ function fireAlertWhenDue(
   }
   const { name, condition } = registered
   const labels = { ...buildAlertLabels(context, name, record.subject), ...record.raised?.labels }
-  const flapping = registered.alert.everyTime !== true && isAlertFlapping(context, record)
+  const flapping = registered.alert.everyTime !== true && isAlertFlapping(context, registered.alert, record)
   const fired = {
     labels,
     fingerprint: computeFingerprint(labels),
@@ -210,7 +218,7 @@ function fireAlertWhenDue(
   }
   saveAlertRecord(context, { ...record, state: 'firing', fired, ...(flapping ? { flapping } : {}) })
   const description = condition.describe(context, record.subject, record)
-  transitions.fired.push(buildFiringUpdate(fired, withFlappingNote(description, flapping)))
+  transitions.fired.push(buildFiringUpdate(fired, withFlappingNote(description, registered.alert, flapping)))
   const { kind, severity } = registered.alert
   if (kind !== 'observed') return
   context.draft.report('trouble-observed', description, {
@@ -225,14 +233,16 @@ function toEventSubject(context: AlertContext, { host, cluster, node, guest }: L
   return { ...(name && { host: name }), ...(guest && { facts: { guest: `${cluster}/${guest}` } }) }
 }
 
-const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(FLAP_COOLDOWN_MS)}.`
+const getDamping = ({ flapDamping = USUAL_DAMPING }: AlertDefinition) => flapDamping
 
-export function withFlappingNote(description: string, isFlapping = false): string {
-  return isFlapping ? `${description} ${FLAPPING_NOTE}` : description
+export function withFlappingNote(description: string, alert: AlertDefinition, isFlapping = false): string {
+  if (!isFlapping) return description
+  const { afterEnds, cooldownMs } = getDamping(alert)
+  return `${description} It has flapped ${afterEnds} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(cooldownMs)}.`
 }
 
-function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord): boolean {
-  return resolvedAt.filter((at) => context.elapsedMs(at) < FLAP_WINDOW_MS).length >= FLAP_THRESHOLD
+function isAlertFlapping(context: AlertContext, alert: AlertDefinition, { resolvedAt = [] }: AlertRecord): boolean {
+  return resolvedAt.filter((at) => context.elapsedMs(at) < FLAP_WINDOW_MS).length >= getDamping(alert).afterEnds
 }
 
 /**
@@ -250,7 +260,7 @@ function resolveAlertWhenDue(
   record: AlertRecord,
   transitions: AlertTransitions,
 ): void {
-  const delayMs = record.flapping === true ? FLAP_COOLDOWN_MS : registered.alert.keepFiringMs
+  const delayMs = record.flapping === true ? getDamping(registered.alert).cooldownMs : registered.alert.keepFiringMs
   const overSince = record.overSince ?? context.now
   const remainingMs = delayMs - context.elapsedMs(overSince)
   const clearedRecord = { ...record, overSince }
@@ -281,7 +291,8 @@ function resolveAlert(
     )
   }
   if (registered.alert.everyTime === true) context.draft.put('alerts', record.key, undefined)
-  else markRecentlyResolved(context, record, [...(record.resolvedAt ?? []), context.now].slice(-FLAP_THRESHOLD))
+  else
+    markRecentlyResolved(context, record, [...(record.resolvedAt ?? []), context.now].slice(-USUAL_DAMPING.afterEnds))
 }
 
 /** Deletes an alert that never fired, but keeps any history that is needed to detect flapping. */

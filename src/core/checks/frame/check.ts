@@ -1,4 +1,4 @@
-import type { AlertFacts, ClusterSubjectKind, Gravity } from '../../alert-catalog/built-in-types.ts'
+import type { AlertFacts, ClusterSubjectKind, FlapDamping, Gravity } from '../../alert-catalog/built-in-types.ts'
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { BootsByNode } from '../../cluster/boots.ts'
@@ -104,6 +104,8 @@ export type CheckAlert<Context = ClusterContext> = Gravity & {
   readonly keepFiringMs: number
   /** Disables flap damping, so that every occurrence is reported. */
   readonly everyTime?: boolean
+  /** Replaces the usual flap damping. The cooldown then starts again whenever `isKnown` is false. */
+  readonly flapDamping?: FlapDamping
   /** Disables reminders. */
   readonly isReportedOnce?: boolean
   /** Suppresses new alerts while the power failure plan shuts the cluster down and starts it again. */

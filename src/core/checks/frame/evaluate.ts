@@ -224,7 +224,9 @@ function isAllClearOutdated(
   const subject = qualified.slice(context.source.length + 1)
   const finding = evaluated.findings.find((each) => each.subject === subject)
   if (finding !== undefined) return finding.suppressedBy !== undefined
-  return !isDataCurrent(evaluated.check, context, subject) && evaluated.alert.isKnown?.(context, subject) !== true
+  const { check, alert } = evaluated
+  const needsProof = alert.flapDamping !== undefined || !isDataCurrent(check, context, subject)
+  return needsProof && alert.isKnown?.(context, subject) !== true
 }
 
 function findingToObservations(

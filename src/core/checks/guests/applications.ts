@@ -1,9 +1,11 @@
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
+import { CONSOLE_TASKS, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
-import type { Check, CheckAlert, ClusterContext, Finding } from '../frame/check.ts'
+import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
 import { APPLICATION_METRICS, listApplicationRows } from './application-results.ts'
 import { describeWait } from './guest-stuck.ts'
@@ -80,6 +82,60 @@ function lacksEssentialMark(reported: ReportedGuest): boolean {
   return isAnyUp && dead.length > 0 && !dead.some(({ isEssential }) => isEssential)
 }
 
+/** A console that has been open for longer than this has probably been forgotten. */
+const RECENT_CONSOLE_MS = HOUR
+const CONSOLE_HOLD_MS = 30 * MINUTE
+
+/** Reports whether the owner was at the guest's console when an application failed, and still is. */
+function isOwnerAtConsole(
+  { guest, restart }: ReportedGuest,
+  { down }: ApplicationStatus,
+  context: ClusterContext,
+): boolean {
+  const { model, now } = context
+  if (down === undefined || restart !== undefined || now.wallMs - down.sinceMs >= CONSOLE_HOLD_MS) return false
+  const failedS = getNodeTimes(model, guest.node).nowS - (model.at.wallMs - down.sinceMs) / 1000
+  return model.tasks
+    .filter((task) => CONSOLE_TASKS.has(task.type) && isRunning(task) && isTaskForGuest(task, guest.vmid))
+    .some(({ startS }) => startS <= failedS && (failedS - startS) * 1000 < RECENT_CONSOLE_MS)
+}
+
+/** Flap damping keeps an alert firing, so a later failure has no ring of its own. Returns when one began that has lasted. */
+function findLastingRelapseMs(subject: string, { down }: ApplicationStatus, context: ClusterContext): number {
+  const { since } = context.open('PveApplicationDown').find((alert) => alert.subject === subject) ?? {}
+  const isRelapse = down !== undefined && since !== undefined && down.sinceMs > since.wallMs
+  return isRelapse && context.now.wallMs - down.sinceMs >= HOUR ? down.sinceMs : 0
+}
+
+function describeFullDisk({ guest }: ReportedGuest, context: ClusterContext): string {
+  const { sentence } = context.open('PveGuestDiskFull').find(({ subject }) => subject === guest.id) ?? {}
+  return sentence === undefined ? '' : ` ${sentence}`
+}
+
+function formatSubjectTitle({ guest }: ReportedGuest, { title, name, host }: ApplicationStatus): string {
+  return `${(name ?? host) === undefined ? `The application on ${title}` : title} in ${formatGuestName(guest)}`
+}
+
+/** Lists the applications that a backup has frozen. They have no outage, so that nothing restarts their guest. */
+function listHungBackupFindings(context: ClusterContext): Finding[] {
+  return listTroubledGuests(context).flatMap((reported) => {
+    const { guest, applications } = reported
+    const hung = applications.filter(({ hungBackup, state }) => hungBackup !== undefined && state !== 'down')
+    const titles = formatShortList(hung.map(({ title }) => title))
+    return hung.map((application) => ({
+      subject: toSubject(reported, application),
+      sentence: `During the backup of ${formatGuestName(guest)}, storage ${application.hungBackup?.storage} went away, and ${titles} stopped answering.`,
+      labels: { guest: guest.id },
+      facts: {
+        guestTitle: formatSubjectTitle(reported, application),
+        outageMs: Math.min(...hung.flatMap(({ hungBackup }) => hungBackup?.sinceMs ?? [])),
+        firstStep: 'Bring the storage back, or stop the backup’s task.',
+        isInBackup: true,
+      },
+    }))
+  })
+}
+
 /** The applications of a guest that failed together get the same sentence, so that their message has it only once. */
 function listFindings(
   context: ClusterContext,
@@ -91,17 +147,28 @@ function listFindings(
     // An alert that has rung before the order rings again, because this fact makes it worse.
     const orderFailedMs = restart?.isOrdered && restart.stage === 'failed' ? restart.at.wallMs : 0
     return selected.map((application) => {
-      const { title, name, host, down } = application
+      const { down } = application
+      const subject = toSubject(reported, application)
+      const isIntended = isWorthRinging(reported, application) && isOwnerAtConsole(reported, application, context)
+      const relapsedMs = findLastingRelapseMs(subject, application, context)
+      const remarks = [
+        relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
+        describeFullDisk(reported, context),
+        isIntended
+          ? ' Its console is open, so you are called only when that closes, or after half an hour.'
+          : explainNoRestart(reported),
+      ]
       const together = selected.filter((other) => other.down?.outageMs === down?.outageMs)
-      const subjectTitle = (name ?? host) === undefined ? `The application on ${title}` : title
       return {
-        subject: toSubject(reported, application),
-        sentence: describeFailures(reported, together) + explainNoRestart(reported),
+        subject,
+        sentence: describeFailures(reported, together) + remarks.join(''),
         labels: { guest: reported.guest.id },
         facts: {
-          guestTitle: `${subjectTitle} in ${formatGuestName(reported.guest)}`,
+          guestTitle: formatSubjectTitle(reported, application),
           outageMs: down?.outageMs,
           orderFailedMs,
+          relapsedMs,
+          ...(isIntended && { isIntended }),
         },
         suppressedBy: findSuppression(reported, application) ?? describeWait(reported.guest, context),
       }
@@ -136,24 +203,32 @@ const applicationDown: CheckAlert = {
   stake: 'availability',
   subjectKind: ['vmid', 'application'],
   description:
-    'An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one.',
+    'An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. During a backup that has lost its storage, it may fail for 15 minutes.',
   firstStep:
     'Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.',
   forMs: 0,
   keepFiringMs: 0,
+  flapDamping: { afterEnds: 2, cooldownMs: 30 * MINUTE },
   summary: (subjectName) => `${subjectName} is down`,
-  findProblems: (context) => listFindings(context, isWorthRinging),
+  findProblems: (context) => [...listFindings(context, isWorthRinging), ...listHungBackupFindings(context)],
   isKnown(context, subject) {
     const { guest, reported, application } = findSubject(subject, context)
-    return (
-      isGuestListFresh(context) && (guest === undefined || (reported !== undefined && application?.state !== 'down'))
-    )
+    const { state, downAfterMs } = application ?? {}
+    const isFailing = state === 'down' || (state === 'failing' && downAfterMs === undefined)
+    return isGuestListFresh(context) && (guest === undefined || (reported !== undefined && !isFailing))
   },
   describeResolution(subject, context) {
     const { guest, application } = findSubject(subject, context)
     if (guest === undefined) return `Guest ${subject.split('/')[0]} was removed.`
     if (application === undefined) return describeRetirement(guest)
-    if (application.state !== 'up') return describeAllowance(guest, [application]) ?? describeRetirement(guest)
+    // During a backup, the state stays unknown, and only an answer ends the finding.
+    const wasInBackup = context
+      .open('PveApplicationDown')
+      .some((alert) => alert.subject === subject && alert.facts?.isInBackup)
+    const hasAnswered =
+      application.state === 'up' ||
+      (wasInBackup && application.state === 'unknown' && guest.running && !isSilenced(guest))
+    if (!hasAnswered) return describeAllowance(guest, [application]) ?? describeRetirement(guest)
     const { title, name, host } = application
     return `${(name ?? host) === undefined ? capitalize(title) : title} in ${formatGuestName(guest)} answers again.`
   },

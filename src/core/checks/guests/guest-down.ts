@@ -1,4 +1,5 @@
 import { isFirstStartPending } from '../../cluster/boots.ts'
+import { findOwnTask } from '../../cluster/guest-locks.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { describeStop, ranUntilLastReboot } from '../../cluster/guest-stops.ts'
@@ -73,7 +74,8 @@ const guestDown: CheckAlert = {
   isKnown(context, subject) {
     if (!isGuestListFresh(context) || isProlongedByBoot('PveGuestDown', subject, context)) return false
     const guest = findGuestById(context.model, subject)
-    if (guest === undefined || isSilenced(guest) || guest.template || guest.running === true) return true
+    if (guest === undefined || isSilenced(guest) || guest.template) return true
+    if (guest.running === true) return !isStartedOnlyForBackup(guest, context)
     if (isAwaitingHaRepair('PveGuestDown', subject, context)) return false
     return (
       guest.running === false &&
@@ -137,6 +139,7 @@ const guestStopped: CheckAlert = {
       })),
   isKnown(context, subject) {
     if (!isGuestListFresh(context) || context.evidence.applications === undefined) return false
+    if (isProlongedByBoot('PveGuestStopped', subject, context)) return false
     const guest = findGuestById(context.model, subject)
     return guest === undefined || !hasStoppedWithApplication(guest, context)
   },
@@ -202,6 +205,14 @@ function isStranded({ node, ha }: GuestModel, { evidence }: ClusterContext): boo
   return (ha?.state === 'recovery' || ha?.state === 'freeze') && evidence.nodesLeftOff?.includes(node) === true
 }
 
+/** Proxmox starts the process of a stopped VM to read its disks, but does not let it boot. */
+function isStartedOnlyForBackup({ id, type, frozen, lock }: GuestModel, { evidence }: ClusterContext): boolean {
+  const wasStopped = evidence.guestRuns?.[id]?.stoppedMs !== undefined
+  return (
+    type === 'qemu' && (lock === 'backup' ? wasStopped || frozen === 'prelaunch' : wasStopped && frozen === 'prelaunch')
+  )
+}
+
 /** Reports whether a user hibernated the guest. Proxmox never hibernates a guest automatically. */
 function isHibernated(guest: GuestModel): boolean {
   return guest.lock === 'suspended' && !isManagedByHa(guest)
@@ -232,12 +243,15 @@ export function describeStoppedGuest(guest: GuestModel, context: ClusterContext)
  * Explains why a guest is expected to be down: it has a running task, or its node is stopping, booting or in
  * maintenance.
  */
-function suppressionReason(
-  { node, task, ha }: GuestModel,
-  { model, boots, presence }: ClusterContext,
-): string | undefined {
+function suppressionReason(guest: GuestModel, context: ClusterContext): string | undefined {
+  const { model, boots, presence, evidence } = context
+  const { node, ha } = guest
+  const task = findOwnTask(guest, model)
   if (task !== undefined) return `A ${task.type} task is running on it.`
-  const { reason } = presence(node)
+  const { reason, stop } = presence(node)
+  // Maintenance is no excuse for a guest that the watchdog's own restart has left off.
+  if (stop === undefined && findLoss(evidence.guestRuns, guest)?.cause === 'restart' && guest.running === false)
+    return undefined
   if (reason !== undefined) return reason
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
   if (boots[node]?.areGuestsDue === false) return `${node} is starting its guests.`

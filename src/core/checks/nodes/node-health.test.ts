@@ -79,6 +79,15 @@ describe('memory and root disks', () => {
     expect(observations[0]?.facts).toEqual({ freeRatio: 0.07 })
   })
 
+  test.each([
+    [99.5, 499, true],
+    [99.4, 0, false],
+    [99.9, 500, false],
+  ])('a root disk at %s %% with %i MiB available is out of space: %s', (rootUsedBytes, mebibytes, isOut) => {
+    const cluster = using({ memoryBytes: 1, rootUsedBytes, rootAvailableBytes: mebibytes * 2 ** 20 })
+    expect(evaluateCheck(nodePressure, { cluster }).failing.includes('PveNodeRootDiskOutOfSpace home/pve1')).toBe(isOut)
+  })
+
   test('memory and a root disk over their thresholds are reported, unless an override for the node allows it', () => {
     const cluster = using({ memoryBytes: 96, rootUsedBytes: 91 })
     const settings = { overrides: [{ node: 'pve1', thresholds: { nodeMemory: 98, rootDiskFull: 95 } }] }

@@ -108,6 +108,36 @@ const rootDiskFull: CheckAlert = {
   ),
 }
 
+const OUT_OF_SPACE_RATIO = 0.995
+/** Half a percent of a very large disk is still plenty. */
+const OUT_OF_SPACE_BYTES = 500 * 2 ** 20
+
+function isRootDiskOutOfSpace(node: NodeModel): boolean {
+  if (node.own === undefined || (rootDiskUsageRatio(node) ?? 0) < OUT_OF_SPACE_RATIO) return false
+  const { rootTotalBytes, rootUsedBytes, rootAvailableBytes = rootTotalBytes - rootUsedBytes } = node.own.value
+  return rootAvailableBytes < OUT_OF_SPACE_BYTES
+}
+
+const rootDiskOutOfSpace: CheckAlert = {
+  severity: 'critical',
+  stake: 'data',
+  subjectKind: 'node',
+  description:
+    "A node's root file system has been at least 99.5 % full, with less than 500 MiB available, for five minutes.",
+  firstStep: rootDiskFull.firstStep,
+  forMs: 5 * MINUTE,
+  keepFiringMs: 5 * MINUTE,
+  summary: (subjectName) => `The root disk of ${subjectName} is full`,
+  findProblems: (context) =>
+    findingsPerNode(context.model.nodes, (node) =>
+      isRootDiskOutOfSpace(node)
+        ? `The root disk of ${node.name} has no space left, so Proxmox may be unable to save its configuration, start tasks or let you log in.`
+        : undefined,
+    ),
+  isKnown: rootDiskFull.isKnown,
+  describeResolution: nodeResolutionMessage((node) => `The root disk of ${node.name} has some space again.`),
+}
+
 export const nodePressure: Check = {
   name: 'node-pressure',
   title: 'Memory and root disks',
@@ -115,7 +145,11 @@ export const nodePressure: Check = {
   sections: ['node'],
   readings: [zfsCacheReading],
   thresholds: [NODE_MEMORY_THRESHOLD, ROOT_DISK_FULL_THRESHOLD],
-  alerts: { PveNodeMemoryHigh: memoryHigh, PveNodeRootDiskFull: rootDiskFull },
+  alerts: {
+    PveNodeMemoryHigh: memoryHigh,
+    PveNodeRootDiskFull: rootDiskFull,
+    PveNodeRootDiskOutOfSpace: rootDiskOutOfSpace,
+  },
   metrics: {
     proxmox_watchdog_cluster_node_memory_used_ratio: {
       help: 'Fraction of the node’s memory that is in use, from 0 to 1, excluding the ZFS cache if Proxmox reports its size.',

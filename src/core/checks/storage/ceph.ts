@@ -58,6 +58,8 @@ export const cephFallbackReading: Reading<CephStatusLookup> = {
   },
 }
 
+const toCheckCode = (check: string) => check.split(':')[0] ?? ''
+
 type CephHealth = { readonly status: CephStatus['health']; readonly reasons: readonly string[] }
 
 /**
@@ -71,7 +73,7 @@ function getEffectiveHealth(context: ClusterContext): CephHealth | undefined {
   if (ceph === undefined) return undefined
   const { health, checks, muted = [] } = ceph
   const reasons = checks
-    .filter((check) => !muted.includes(check.split(':')[0] ?? ''))
+    .filter((check) => !muted.includes(toCheckCode(check)))
     .filter((check) => check !== NOOUT_FLAG_WARNING || evidence.ownsNoout !== true)
   const areAllChecksIgnored = checks.length > 0 && reasons.length === 0 && health !== 'unknown'
   return { status: areAllChecksIgnored ? 'HEALTH_OK' : health, reasons }
@@ -82,7 +84,14 @@ function describeHealth({ status, reasons }: CephHealth, cluster: string): strin
   return `Ceph reports ${status === 'unknown' ? 'an unknown health status' : status} in cluster ${cluster}${reasonsText}.`
 }
 
-function suppressionReason({ reasons }: CephHealth, context: ClusterContext): string | undefined {
+/** Lists the codes of the checks that fail, except for those that planned work explains. */
+function listUnexplainedChecks({ reasons }: CephHealth, context: ClusterContext): readonly string[] {
+  const ofNodes = reasons.filter((reason) => NODE_DOWN_WARNING_PATTERN.test(reason))
+  const explained = suppressionReason(ofNodes, context) === undefined ? [] : ofNodes
+  return reasons.filter((reason) => !explained.includes(reason)).map(toCheckCode)
+}
+
+function suppressionReason(reasons: readonly string[], context: ClusterContext): string | undefined {
   if (reasons.length === 0 || !reasons.every((reason) => NODE_DOWN_WARNING_PATTERN.test(reason))) return undefined
   const { nodesLeftOff = [] } = context.evidence
   if (areOnlyLeftOffNodesDown(reasons, nodesLeftOff, context))
@@ -143,7 +152,8 @@ const cephWarning: CheckAlert = {
       {
         subject: '',
         sentence: describeHealth(health, context.source),
-        suppressedBy: suppressionReason(health, context),
+        facts: { extent: listUnexplainedChecks(health, context) },
+        suppressedBy: suppressionReason(health.reasons, context),
       },
     ]
   },
@@ -164,7 +174,9 @@ const cephError: CheckAlert = {
   summary: (subjectName) => `Ceph reports an error in ${subjectName}`,
   findProblems(context) {
     const health = getEffectiveHealth(context)
-    return health?.status === 'HEALTH_ERR' ? [{ subject: '', sentence: describeHealth(health, context.source) }] : []
+    if (health?.status !== 'HEALTH_ERR') return []
+    const facts = { extent: listUnexplainedChecks(health, context) }
+    return [{ subject: '', sentence: describeHealth(health, context.source), facts }]
   },
   isKnown: (context) => (getEffectiveHealth(context)?.status ?? 'unknown') !== 'unknown' || isCephRemoved(context),
   describeResolution,

@@ -165,6 +165,11 @@ function hasNormalTemperature({ failures, warningBits }: Disk): boolean {
   return failures === 0 || (warningBits !== undefined && (warningBits & TEMPERATURE_BIT) === 0)
 }
 
+/** A sector can be both pending and uncorrectable, so the two counts do not add up. */
+function countBadSectors({ facts }: Finding): number {
+  return Math.max(0, ...(facts?.smartdMessages ?? []).map((text) => Number.parseInt(text, 10) || 0))
+}
+
 const badSectors: CheckAlert = {
   severity: 'warning',
   subjectKind: ['node', 'disk'],
@@ -180,7 +185,7 @@ const badSectors: CheckAlert = {
       const isSsdQuirk = kind === 'pending' && isSsd(findDisk(context, node, disk) ?? { type: '' })
       const limit = Math.max(context.threshold(BAD_SECTORS_THRESHOLD, { node }), Number(isSsdQuirk))
       return kind === 'self-test' || (kind !== 'health' && Number.parseInt(text, 10) > limit)
-    }),
+    }).map((finding) => ({ ...finding, facts: { ...finding.facts, extent: countBadSectors(finding) } })),
   isKnown: keepFiringUntil('PveDiskBadSectors', (context, { subject, since, facts }) => {
     const [node, name] = splitNodeSubject(subject)
     const reports = context

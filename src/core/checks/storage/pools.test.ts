@@ -74,7 +74,12 @@ describe('ZFS pools', () => {
     ['DEGRADED', new FailedRequest('server-error'), { isDisruptive: false, failedMembers: undefined }],
     ['SUSPENDED', detailsWith({ state: 'REMOVED' }), { isDisruptive: true, failedMembers: 1 }],
   ])('the alert about a %s pool says how bad it is', (health, details, facts) => {
-    expect(judged(details, {}, health).observations[0]?.facts).toEqual(facts)
+    expect(judged(details, {}, health).observations[0]?.facts).toEqual({ ...facts, firstDisk: '' })
+  })
+
+  test('a disk that is OFFLINE counts as a failure if its node does not list it', () => {
+    const { observations } = judged(detailsWith({ state: 'OFFLINE' }, { state: 'DEGRADED' }), {}, 'DEGRADED')
+    expect(observations.map(({ facts }) => [facts?.isIntended, facts?.failedMembers])).toEqual([[undefined, 1]])
   })
 
   test('the alert about a degraded pool names the failed disk', () => {
@@ -270,6 +275,13 @@ describe('Ceph', () => {
     const updating = { evidence: { nodesExpectedDown: ['pve2'] } }
     expect(judged('HEALTH_WARN', [OSD_DOWN], updating).failing).toEqual([])
     expect(judged('HEALTH_WARN', [OSD_DOWN, 'OSD_NEARFULL: 1 nearfull osd(s)'], updating).failing).toEqual(WARNING)
+  })
+
+  test('the extent of a warning has neither the muted checks nor those that an update explains', () => {
+    const checks = [OSD_DOWN, 'OSD_NEARFULL: 1 nearfull osd(s)', 'RECENT_CRASH: 1 daemons have recently crashed']
+    const readExtent = (scene) => judged('HEALTH_WARN', checks, scene, ['RECENT_CRASH']).observations[0]?.facts?.extent
+    expect(readExtent({})).toEqual(['OSD_DOWN', 'OSD_NEARFULL'])
+    expect(readExtent({ evidence: { nodesExpectedDown: ['pve2'] } })).toEqual(['OSD_NEARFULL'])
   })
 
   test('an unknown status is a warning, and a warning does not end by becoming an error', () => {

@@ -5,6 +5,7 @@ import { fail, NOT_APPLICABLE, type Reading, tryGet } from '../frame/reading.ts'
 import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { splitNodeSubject } from '../nodes/persistent-faults.ts'
+import { type Disk, getLatestDiskList } from './disk-list.ts'
 
 /** A disk in a pool, or a vdev that groups disks, such as `mirror-0`. */
 type PoolMember = {
@@ -24,6 +25,8 @@ type PoolDetails = {
   readonly scan: string
   /** The `errors` line of `zpool status`, or undefined if it reports no errors. */
   readonly dataErrors?: string
+  /** True if that line says that there are none. */
+  readonly isDataIntact?: boolean
 }
 
 export type ZfsPool = {
@@ -50,7 +53,7 @@ const ZFS_ERROR_THRESHOLD: Threshold = {
 }
 
 /** The states of a healthy pool member. `AVAIL` and `INUSE` apply to spares. */
-export const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
+const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
 const WORKING_POOL_STATES = ['ONLINE', 'DEGRADED']
 
 /** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither command accesses the disks. */
@@ -101,8 +104,9 @@ function parseDetails(data: unknown): PoolDetails | undefined {
   const state = maybeLine(pool?.state)
   if (pool === undefined || state === undefined) return undefined
   const errors = maybeLine(pool.errors)
-  const dataErrors = errors === 'No known data errors' ? undefined : errors?.replace(/, use '-v'.*/, '')
-  return { state, members: collectMembers(pool), scan: asText(pool.scan), dataErrors }
+  const isDataIntact = errors === 'No known data errors'
+  const dataErrors = isDataIntact ? undefined : errors?.replace(/, use '-v'.*/, '')
+  return { state, members: collectMembers(pool), scan: asText(pool.scan), dataErrors, isDataIntact }
 }
 
 /**
@@ -165,6 +169,45 @@ function listActiveSpares({ details }: ZfsPool): readonly PoolMember[] {
   return hasSpareVdev ? members.filter(({ state }) => state === 'INUSE') : []
 }
 
+/** ZFS names a member by its device, or by a link that ends in its serial number or WWN. */
+function findMemberDisk(member: PoolMember, disks: readonly Disk[]): Disk | undefined {
+  const path = member.name.replace(/-part\d+$|(?<=\/[sv]d[a-z]+)\d+$|(?<=n\d+)p\d+$/, '')
+  return disks.find(({ name, serial, wwn }) =>
+    [`/${name}`, `_${serial}`, `-${wwn}`].some((ending) => path.endsWith(ending)),
+  )
+}
+
+/** A member that has errors or has failed, with the name of its disk if that is known. */
+export type FaultyMember = { readonly disk?: string; readonly hasFailed: boolean }
+
+export function listFaultyMembers({ details }: ZfsPool, node: string, context: ClusterContext): FaultyMember[] {
+  const { disks = [], removed = [] } = getLatestDiskList(context, node) ?? {}
+  return (details?.members ?? [])
+    .filter(({ isDisk, state, errors }) => isDisk && (errors > 0 || !HEALTHY_STATES.has(state)))
+    .map((member) => ({
+      disk: findMemberDisk(member, [...disks, ...removed])?.name,
+      hasFailed: !HEALTHY_STATES.has(member.state),
+    }))
+}
+
+export function findOnlyDisk([member, ...others]: readonly FaultyMember[]): string | undefined {
+  return others.length > 0 ? undefined : member?.disk
+}
+
+/** Only `zpool offline` leaves a disk OFFLINE that its node still has. The rest of the pool must be in order. */
+function hasOnlyOfflineDisks(pool: ZfsPool, node: string, context: ClusterContext): boolean {
+  const { members = [], isDataIntact } = pool.details ?? {}
+  const { disks = [] } = getLatestDiskList(context, node) ?? {}
+  const unhealthy = unhealthyMembers(pool)
+  const isRestSound = members.every(
+    (member) => unhealthy.includes(member) || (member.errors === 0 && !member.mayBeAbbreviated),
+  )
+  const isTakenOffline = (member: PoolMember) =>
+    member.state === 'OFFLINE' && findMemberDisk(member, disks) !== undefined
+  const isWorking = WORKING_POOL_STATES.includes(getPoolState(pool)) && isDataIntact === true
+  return isWorking && isRestSound && unhealthy.length > 0 && unhealthy.every(isTakenOffline)
+}
+
 function describeDegradedPool(pool: ZfsPool, node: string): string {
   const unhealthyDevices = unhealthyMembers(pool).filter(({ name }) => name !== pool.name)
   const members = formatTruncatedList([
@@ -225,6 +268,10 @@ function poolResolutionMessage(recoveredText: string): CheckAlert['describeResol
   }
 }
 
+const OFFLINE_ADVICE = 'When you have finished, run zpool online or zpool replace on the node.'
+const INTACT_ADVICE =
+  'Check the disk and its cable, and reset the counters with zpool clear. Replace the disk if the errors return.'
+
 const poolDegraded: CheckAlert = {
   severity: 'critical',
   stake: 'data',
@@ -238,14 +285,19 @@ const poolDegraded: CheckAlert = {
   findProblems: (context) =>
     listZfsPools(context)
       .filter((pool) => !isHealthy(pool))
-      .map((pool) => ({
-        subject: pool.subject,
-        sentence: describeDegradedPool(pool, pool.node),
-        facts: {
-          isDisruptive: !WORKING_POOL_STATES.includes(getPoolState(pool)),
-          failedMembers: pool.details && unhealthyMembers(pool).length,
-        },
-      })),
+      .map((pool) => {
+        const isIntended = hasOnlyOfflineDisks(pool, pool.node, context)
+        return {
+          subject: pool.subject,
+          sentence: describeDegradedPool(pool, pool.node),
+          facts: {
+            isDisruptive: !WORKING_POOL_STATES.includes(getPoolState(pool)),
+            failedMembers: isIntended ? 0 : pool.details && unhealthyMembers(pool).length,
+            firstDisk: findOnlyDisk(listFaultyMembers(pool, pool.node, context)) ?? '',
+            ...(isIntended && { isIntended, firstStep: OFFLINE_ADVICE }),
+          },
+        }
+      }),
   isKnown: isPoolStateKnown,
   describeResolution: poolResolutionMessage('is ONLINE again, including all its members'),
 }
@@ -261,8 +313,17 @@ const poolErrors: CheckAlert = {
   findProblems: (context) =>
     listZfsPools(context).flatMap((pool): Finding[] => {
       const errors = describeErrors(pool, context.threshold(ZFS_ERROR_THRESHOLD, { node: pool.node }))
-      const sentence = [`ZFS pool ${pool.name} on ${pool.node} has errors.`, ...errors].join(' ')
-      return errors.length === 0 ? [] : [{ subject: pool.subject, sentence }]
+      if (errors.length === 0) return []
+      const isDamaged = countScanErrors(pool) > 0 || pool.details?.dataErrors !== undefined
+      const isIntact = !isDamaged && pool.details?.isDataIntact === true
+      const verdict = isIntact ? ['No data is damaged, as far as ZFS knows.'] : []
+      const facts = {
+        extent: isDamaged ? ['damaged-data'] : [],
+        firstDisk: findOnlyDisk(listFaultyMembers(pool, pool.node, context)) ?? '',
+        firstStep: isIntact ? INTACT_ADVICE : undefined,
+      }
+      const sentence = [`ZFS pool ${pool.name} on ${pool.node} has errors.`, ...errors, ...verdict].join(' ')
+      return [{ subject: pool.subject, sentence, facts }]
     }),
   // Keep the alert open during a scrub. A running scrub hides the previous result and has not yet shown that the errors
   // are gone.

@@ -46,6 +46,7 @@ function toStatus(
   const { id } = application
   const { excuse, health } = watched.observations
   const reply = state === 'ignored' ? undefined : health[id]?.reply
+  const stall = watched.record.stalls?.find((each) => each.id === id)
   const detail = isOnlyLooping(watched, id) ? 'it answers only now and then, as in a restart loop' : reply?.detail
   return {
     ...application,
@@ -60,7 +61,9 @@ function toStatus(
     downAfterMs: findAllowanceMs(watched, id),
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
-    isStalled: watched.record.stalls?.some((stall) => stall.id === id && stall.isReported),
+    isStalled: stall?.isReported,
+    hungBackup: stall?.isDown &&
+      stall.lostStorage && { storage: stall.lostStorage.name, sinceMs: Math.round(stall.since.wallMs) },
     isUnchecked: excuse === undefined && reply?.outcome === 'unknown',
   }
 }

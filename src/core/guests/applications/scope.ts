@@ -1,3 +1,4 @@
+import { listNodeStorages } from '../../cluster/storage-problems.ts'
 import type {
   Application,
   ApplicationObservations,
@@ -8,7 +9,7 @@ import { findExcuse, findExcusingBackup, isOnlyAsleep, isRetired, type Surroundi
 import { listConfirmed, listLearning, listWatched, recordExcuse } from './health.ts'
 import { listScanTargets } from './mute-ports.ts'
 import type { WatchedGuest } from './restart-evidence.ts'
-import { dropUnreportedStalls } from './stalls.ts'
+import { dropUnreportedStalls, recordBackupStorages } from './stalls.ts'
 
 // This file decides which applications of a guest are probed. Sleep and backups excuse only the unconfirmed ones.
 
@@ -37,7 +38,8 @@ export function chooseScope(watched: WatchedGuest, surroundings: Surroundings): 
   const excused = recordExcuse(observations, excuse)
   const upid = hasConfirmed ? findExcusingBackup(guest, surroundings)?.upid : undefined
   if (upid === undefined) return { scope: 'none', observations: excused, record: endFailures(watched, surroundings) }
-  const backup = observations.backup?.upid === upid ? observations.backup : { upid, failingSince: {} }
+  const known = observations.backup?.upid === upid ? observations.backup : { upid, failingSince: {} }
+  const backup = recordBackupStorages(known, listNodeStorages(guest.node, surroundings.model), watched.now)
   return { scope: 'confirmed', observations: { ...excused, backup } }
 }
 

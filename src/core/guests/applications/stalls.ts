@@ -1,3 +1,4 @@
+import type { StorageModel } from '../../cluster/model-types.ts'
 import {
   type ApplicationRecord,
   type ApplicationReply,
@@ -14,6 +15,7 @@ import { findDown, listConfirmed } from './health.ts'
 // health, so that they count towards no outage, absence or restart.
 
 const STALLED_AFTER_MS = HOUR_MS
+const LOST_STORAGE_AFTER_MS = 15 * MINUTE_MS
 const LOG_INTERVAL_MS = 10 * MINUTE_MS
 /** These modes take the guest away on purpose. */
 const EXEMPT_MODES: readonly unknown[] = ['stop', 'suspend']
@@ -23,6 +25,22 @@ type Replies = ReadonlyMap<string, ApplicationReply>
 export function recordBackupReplies(backup: BackupObservations, replies: Replies, now: Instant): BackupObservations {
   const failures = [...replies].filter(([, { outcome, isExcused }]) => outcome === 'failed' && !isExcused)
   return { ...backup, failingSince: Object.fromEntries(failures.map(([id]) => [id, backup.failingSince[id] ?? now])) }
+}
+
+/** Follows which of a node's storages for backups have gone away. One that was away all along is not the backup's. */
+export function recordBackupStorages(
+  backup: BackupObservations,
+  storages: readonly StorageModel[],
+  now: Instant,
+): BackupObservations {
+  const activeStorages = storages.flatMap(({ storage, active, content }) =>
+    active && content.includes('backup') ? storage : [],
+  )
+  const candidates = [
+    ...(backup.lostStorages ?? []),
+    ...(backup.activeStorages ?? []).map((name) => ({ name, since: now })),
+  ]
+  return { ...backup, activeStorages, lostStorages: candidates.filter(({ name }) => !activeStorages.includes(name)) }
 }
 
 /** The log is read only once a failure has lasted, so that an ordinary backup costs no request. */
@@ -36,6 +54,7 @@ export function followStalls(guest: GuestApplications, replies: Replies): Applic
   const stalls = listConfirmed(guest)
     .filter(({ id }) => replies.get(id)?.outcome !== 'answered')
     .flatMap(({ id }) => followStall(guest, id) ?? [])
+    .map((stall) => followLostStorage(guest, stall))
   return stalls.length === 0 ? undefined : stalls
 }
 
@@ -44,8 +63,9 @@ function followStall(guest: GuestApplications, id: string): ApplicationStall | u
   const { record, observations, now } = guest
   const { backup } = observations
   const stored = record.stalls?.find((each) => each.id === id)
-  if (stored?.isReported) return stored
-  if (backup === undefined || EXEMPT_MODES.includes(backup.log?.mode)) return undefined
+  if (stored?.isReported || stored?.isDown) return stored
+  const isExempt = EXEMPT_MODES.includes(backup?.log?.mode)
+  if (backup === undefined || (isExempt && findLostStorage(backup, stored) === undefined)) return undefined
   // An application that was down before the backup has its alert already.
   if (findDown(guest, id) !== undefined) return undefined
   const current = stored?.upid === backup.upid ? stored : undefined
@@ -53,10 +73,29 @@ function followStall(guest: GuestApplications, id: string): ApplicationStall | u
   if (since === undefined || elapsedMs(since, now) < DOWN_AFTER_MS) return current
   const stall = current ?? { id, upid: backup.upid, since }
   const limitMs = Math.max(STALLED_AFTER_MS, findAllowanceMs(guest, id) ?? 0)
-  return backup.log !== undefined && elapsedMs(stall.since, now) >= limitMs ? { ...stall, isReported: true } : stall
+  const isDue = backup.log !== undefined && !isExempt && elapsedMs(stall.since, now) >= limitMs
+  return isDue ? { ...stall, isReported: true } : stall
+}
+
+/** A restart of the watchdog forgets its observations, but not the storage that is stored with the stall. */
+function findLostStorage({ activeStorages, lostStorages }: BackupObservations, stall: ApplicationStall | undefined) {
+  const stored = stall?.lostStorage
+  return stored === undefined || activeStorages?.includes(stored.name) ? lostStorages?.[0] : stored
+}
+
+/** A guest's writes wait for its backup, and that waits for its storage. */
+function followLostStorage(guest: GuestApplications, stall: ApplicationStall): ApplicationStall {
+  const { observations, now } = guest
+  const { backup } = observations
+  if (stall.isDown || backup?.upid !== stall.upid) return stall
+  const lostStorage = findLostStorage(backup, stall)
+  const limitMs = Math.max(LOST_STORAGE_AFTER_MS, findAllowanceMs(guest, stall.id) ?? 0)
+  const hasFailed = backup.failingSince[stall.id] !== undefined && elapsedMs(stall.since, now) >= limitMs
+  const isDown = hasFailed && lostStorage !== undefined && elapsedMs(lostStorage.since, now) >= LOST_STORAGE_AFTER_MS
+  return { ...stall, lostStorage, ...(isDown && { isDown }) }
 }
 
 /** The time in which a guest is paused does not count, so the hour begins again. */
 export function dropUnreportedStalls({ stalls }: ApplicationRecord): ApplicationRecord['stalls'] {
-  return stalls?.filter(({ isReported }) => isReported)
+  return stalls?.filter(({ isReported, isDown }) => isReported || isDown)
 }

@@ -35,7 +35,9 @@ export function reportAttempt(draft: Draft, code: 'guest-starting' | 'guest-woul
   const basis = [
     `Guest: ${EVIDENCE[loss.cause]}`,
     `Storage: ${loss.hadStorageFault ? 'it was away or full, and is active now' : 'it is active'}.`,
-    ...(purpose === 'guest-order' ? [] : ['Other guests: they leave it enough memory, and none has taken its place.']),
+    ...(purpose === 'guest-order' || purpose === 'late-start'
+      ? []
+      : ['Other guests: they leave it enough memory, and none has taken its place.']),
   ]
   if (code === 'guest-starting')
     report(draft, code, repair, `. The watchdog will ${getVerb(repair)} it now.`, { basis })

@@ -27,7 +27,10 @@ const REPEAT_PAUSE_MS = 5 * MINUTE_MS
 /** Returns the setting or the order that permits a repair, as the purpose of its actions. */
 export function findRepairPurpose(state: State, key: string, cause: LossCause): RepairPurpose | undefined {
   const { guests } = state.policy
-  if (state.guestRepairs[key]?.orderedAt !== undefined || completesOrder(state, key, cause)) return 'guest-order'
+  if (state.guestRepairs[key]?.orderedAt !== undefined) return 'guest-order'
+  // An owner who has heard that the restart has failed may have begun to work on the guest.
+  if (completesOrder(state, key, cause))
+    return state.guestApplications[key]?.restart?.stage === 'failed' ? 'late-start' : 'guest-order'
   if (cause === 'boot-start' && guests?.startMissed) return 'missed-start'
   // The consent to restart a guest includes starting it again.
   return guests?.restart || cause === 'restart' ? 'guest-repair' : undefined

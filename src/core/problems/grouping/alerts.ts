@@ -1,5 +1,5 @@
 import type { AlertRecord, Stake } from '../../alert-catalog/built-in-types.ts'
-import { type BuiltInAlertName, isAlert } from '../../alert-catalog/names.ts'
+import { type BuiltInAlertName, isAlert, toRecordKey } from '../../alert-catalog/names.ts'
 import type { AlertSeverity, Incident, Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { getAlertDescription, getAlertSummary } from '../../alerts/incidents/incident.ts'
@@ -21,12 +21,13 @@ import { wordForSingleNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { assessGuestAlert, isAboutSleep } from '../down/guest-alerts.ts'
-import { findAlertGuest, findCheckContext } from '../down/site.ts'
+import { findAlertGuest, findCheckContext, findClusterModel } from '../down/site.ts'
 import { stripClusterName } from '../format.ts'
 import type { ProblemAlert } from '../types.ts'
 import { rewordRestart } from './applications.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import { listAlertHosts } from './subjects.ts'
+import { adviseSurvivor } from './survivor.ts'
 import type { ProblemContext } from './types.ts'
 
 /**
@@ -76,6 +77,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
   const { id, fingerprint, labels, severity, status, startsMs, endsMs, muted, source } = incident
   const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
   const hold = adviseOnCurrentHold(incident, site)
+  const record = source === 'own' && site !== undefined ? findFiringRecord(site.state, incident) : undefined
   const alert = rewordGuestAlert(site, {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? (labels.alertname as BuiltInAlertName) : undefined,
@@ -83,21 +85,43 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     description: hold === undefined ? reword(describeFinding(incident, site)) : formatAdvice(hold),
     advice: hold ?? adviseOnCurrentLockout(incident, site),
     acknowledgedBy: incident.acknowledged?.by,
-    stake: source === 'own' ? findStake(labels, site, site && findFiringRecord(site.state, incident)) : undefined,
+    stake: source === 'own' ? findStake(labels, site, record) : undefined,
+    ...(record?.raised?.facts?.extent !== undefined && { hasExtent: true }),
+    ...(source === 'own' && site !== undefined && isAboutAbsentServer(site, labels) && { maySleep: true }),
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
     ...(source === 'own' && site !== undefined && status === 'firing' && assessGuestAlert(site, labels, startsMs)),
   })
-  return rewordRestart(alert, site)
+  return rewordRestart(adviseSurvivor(rewordFullDisk(alert, site), site), site)
 }
 
-/** Returns the stake that an alert declares, unless this occurrence of it puts availability at stake. */
+/** The types of storage that come from a server of their own, such as a NAS. */
+const SERVER_STORAGE_TYPES = ['nfs', 'cifs', 'pbs', 'iscsi', 'iscsidirect', 'zfs']
+
+/** The alert about a shared storage names no node if the storage is away on all of them. */
+function isAboutAbsentServer(site: ProblemContext, { alertname, cluster, node, storage }: Labels): boolean {
+  if (!isAlert(alertname, 'PveStorageInactive') || node !== undefined) return false
+  const { storages = [] } = findClusterModel(site, cluster) ?? {}
+  return storages.some((entry) => entry.storage === storage && SERVER_STORAGE_TYPES.includes(entry.type))
+}
+
+/** The warnings about a root disk and its storage `local` have fired before the disk was full, and keep their summaries. */
+function rewordFullDisk(alert: ProblemAlert, site: ProblemContext | undefined): ProblemAlert {
+  const { name, labels, summary } = alert
+  if (name !== 'PveNodeRootDiskFull' && !(name === 'PveStorageFull' && labels.storage === 'local')) return alert
+  const full = site?.state.alerts[toRecordKey('PveNodeRootDiskOutOfSpace', `${labels.cluster}/${labels.node}`)]
+  return full?.raised?.holds ? { ...alert, summary: summary.replace('nearly full', 'full') } : alert
+}
+
+/** Returns the stake that an alert declares, unless this occurrence of it is disruptive or intended. */
 function findStake(
   { alertname = '' }: Labels,
   site: ProblemContext | undefined,
   record: AlertRecord | undefined,
 ): Stake | undefined {
   const stake = findAlertDefinition(alertname)?.stake
-  if (site === undefined || record === undefined || stake === undefined || stake === 'availability') return stake
+  if (site === undefined || record === undefined || stake === undefined) return stake
+  if (record.raised?.facts?.isIntended) return 'protection'
+  if (stake === 'availability') return stake
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
   const isDisruptive =
     record.raised?.facts?.isDisruptive ??
@@ -188,7 +212,8 @@ export function listCurrentAlerts(site: ProblemContext, firing: readonly Inciden
   const alerts = new Map<string, ProblemAlert>()
   for (const record of listAlertRecords(site.state.alerts)) {
     const alert = recordToProblemAlert(site, context, record)
-    if (alert !== undefined && !isTransientAfterRecovery(site, alert)) alerts.set(alert.fingerprint, alert)
+    if (alert !== undefined && !isTransientAfterRecovery(site, alert))
+      alerts.set(alert.fingerprint, adviseSurvivor(rewordFullDisk(alert, site), site))
   }
   for (const incident of firing) {
     const startsMs = alerts.get(incident.fingerprint)?.startsMs ?? incident.startsMs

@@ -9,8 +9,10 @@ const RESTARTING = 'The guest is being restarted. You are needed only if that do
 export function findApplicationOutage({ state }: ProblemContext, labels: Labels): Pick<PlainCause, 'id' | 'outageMs'> {
   const { alertname, cluster, guest, vmid, application } = labels
   const subject = application === undefined ? guest : `${vmid}/${application}`
-  const outageMs = state.alerts[`${alertname}/${cluster}/${subject}`]?.raised?.facts?.outageMs
-  return { id: `applications/${cluster}/${outageMs}`, outageMs }
+  const { raised, flapping } = state.alerts[`${alertname}/${cluster}/${subject}`] ?? {}
+  const outageMs = raised?.facts?.outageMs
+  // The problem of a flapping application spans several outages, and so has no length.
+  return { id: `applications/${cluster}/${outageMs}`, outageMs: flapping ? undefined : outageMs }
 }
 
 /** The alerts about applications keep firing until those are back. This says how far the restart of their guest is. */

@@ -34,7 +34,14 @@ import { describeGuestFates, listGuestFates } from './guests.ts'
 import { listHostCauses } from './hosts.ts'
 import { describeReboot, findNetworkOutage } from './outages.ts'
 import { findPowerFailureCause } from './power.ts'
-import { findAlertDisk, listAlertHosts, listAlertNodes, listAlertStorages, listProviders } from './subjects.ts'
+import {
+  findAlertDisk,
+  findFirstDisk,
+  listAlertHosts,
+  listAlertNodes,
+  listAlertStorages,
+  listProviders,
+} from './subjects.ts'
 import { describeSuspects, describeUnconfirmedFailure } from './suspects.ts'
 import {
   type AlertRole,
@@ -369,7 +376,7 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
     case 'stake':
       return alertToCause(alert)
     case 'disk': {
-      const disk = findAlertDisk(site, labels)
+      const disk = findFirstDisk(site, labels)
       return { ...alertToCause(alert), ...(disk && { id: `disk/${cluster}/${labels.node}/${disk}` }) }
     }
     case 'host': {

@@ -3,7 +3,7 @@ import type { Labels } from '../../alert-catalog/types.ts'
 import { API_SERVICES } from '../../cluster/types.ts'
 import type { ServiceKind } from '../../state/features/dependencies.ts'
 import { MINUTE_MS } from '../../time.ts'
-import { formatNameList } from '../format.ts'
+import { formatNameList, formatNamesWithState } from '../format.ts'
 import type { ProblemKind } from '../types.ts'
 import type { AlertRole } from './types.ts'
 
@@ -94,18 +94,29 @@ export type CorrelationRule = {
   readonly repeats?: BuiltInAlertName
   /**
    * Combines all alerts with this name into one problem per cluster. Alerts that have a known cause are not included.
-   * `title` returns the title while the problem is open, and `over` is the title after it is resolved.
+   * `title` returns the title while the problem is open, and `over` the one after it is resolved, which names its subjects.
    */
   readonly together?: {
     readonly title: (amount: number, nodes: readonly string[], guests: readonly string[]) => string
-    readonly over: string
+    readonly over: (subjects: readonly string[]) => string
   }
 }
+
+type EndTitle = NonNullable<CorrelationRule['together']>['over']
+const noLonger =
+  (state: string): EndTitle =>
+  (names) =>
+    formatNamesWithState(names, `no longer ${state}`)
+const endFor =
+  (sentence: string): EndTitle =>
+  (names) =>
+    `${sentence} for ${formatNameList(names)}`
 
 const SCHEDULER_DOWN: CauseSelector = { alert: 'PveServiceDown', same: 'node', where: { service: 'pvescheduler' } }
 const API_DOWN = API_SERVICES.map(
   (service): CauseSelector => ({ alert: 'PveServiceDown', same: 'api', where: { service } }),
 )
+const LOCAL_STORAGE_FULL: CauseSelector = { alert: 'PveStorageFull', same: 'node', where: { storage: 'local' } }
 const QDEVICE_GUEST_DOWN: CauseSelector = { alert: 'PveGuestDown', same: 'service' }
 const MISSING_VOTES: CorrelationRule = {
   role: 'effect',
@@ -117,14 +128,14 @@ const DISK_FAULT: CorrelationRule = { role: 'effect', by: [], opens: 'disk' }
 /** Applications are not probed while something else explains their failure, so their alerts have no causes. */
 const DEAD_APPLICATIONS: CorrelationRule['together'] = {
   title: (_amount, _nodes, guests) => `Applications in ${formatNameList(guests)} are down`,
-  over: 'The applications are no longer reported as down',
+  over: (names) => `The applications in ${formatNameList(names)} are no longer reported as down`,
 }
 
 export const isApplicationAlert = (name: string | undefined) =>
   findCorrelationRule(name)?.together === DEAD_APPLICATIONS
 
 /** Returns the rule of a notice that is one line for all nodes. Only the first node triggers a notification. */
-function standingNotice(predicate: string, over: string): CorrelationRule {
+function standingNotice(predicate: string, over: EndTitle): CorrelationRule {
   const title = (_: number, nodes: readonly string[]) => `${formatNameList(nodes)} ${predicate}`
   return { role: 'effect', by: [], milestone: 'notice', together: { title, over } }
 }
@@ -132,7 +143,7 @@ function standingNotice(predicate: string, over: string): CorrelationRule {
 const LOST_PROTECTION: CorrelationRule = { role: 'effect', by: [], opens: 'stake' }
 
 /** Returns the rule of a fault that several power devices or outlets often have at once. */
-function sharedDeviceFault(predicate: string, over: string): CorrelationRule {
+function sharedDeviceFault(predicate: string, over: EndTitle): CorrelationRule {
   const title = (amount: number) => `${amount} ${predicate}`
   return { ...LOST_PROTECTION, burstMs: 5 * MINUTE_MS, together: { title, over } }
 }
@@ -157,15 +168,20 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
   KasaOutletHighPower: { role: 'effect', by: ['host'] },
   OutletNameMismatch: sharedDeviceFault(
     'outlets have different names on their power devices',
-    'The names of the outlets no longer block recovery',
+    (names) => `The names of ${formatNameList(names)} no longer block recovery`,
   ),
-  OutletMissing: sharedDeviceFault('configured outlets do not exist', 'No configured outlet is missing any more'),
+  OutletMissing: sharedDeviceFault('configured outlets do not exist', noLonger('missing')),
   OutletCannotRecover: {
-    ...sharedDeviceFault('outlets cannot be used to recover their hosts', 'The outlets can be used again'),
+    ...sharedDeviceFault(
+      'outlets cannot be used to recover their hosts',
+      (names) => `${formatNameList(names)} can be used again`,
+    ),
     isAbsence: true,
   },
   PowerDeviceUnreachable: {
-    ...sharedDeviceFault('power devices are not responding', 'The power devices are responding again'),
+    ...sharedDeviceFault('power devices are not responding', (names) =>
+      formatNamesWithState(names, 'responding again'),
+    ),
     by: ['provider', 'network'],
     service: 'power-device',
     expected: true,
@@ -173,15 +189,15 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
   },
   PowerDeviceCredentialsRefused: sharedDeviceFault(
     'power devices have rejected the watchdog’s credentials',
-    'The power devices no longer reject the watchdog’s credentials',
+    endFor('The watchdog’s credentials are no longer rejected'),
   ),
   PowerDeviceProtocolUnsupported: sharedDeviceFault(
     'power devices use an unsupported protocol',
-    'The power devices no longer use an unsupported protocol',
+    noLonger('using an unsupported protocol'),
   ),
   PowerDeviceIdentityMismatch: sharedDeviceFault(
     'power devices have changed their identities',
-    'No power device has a changed identity any more',
+    endFor('A changed identity is no longer reported'),
   ),
   WatchdogDrillFailed: LOST_PROTECTION,
   WatchdogNodeLeftDisarmed: LOST_PROTECTION,
@@ -213,7 +229,7 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
       { alert: 'PveGuestStuck', same: 'guest' },
       { alert: 'PveGuestNotStarted', same: 'boot' },
     ],
-    together: { title: (amount) => `${amount} guests are stopped`, over: 'No guest is stopped that should be running' },
+    together: { title: (amount) => `${amount} guests are stopped`, over: noLonger('reported as stopped') },
   },
   PveGuestFrozen: {
     role: 'effect',
@@ -238,7 +254,7 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     burstMs: 5 * MINUTE_MS,
     together: {
       title: (amount) => `${amount} certificates need to be renewed`,
-      over: 'No certificate is reported as expiring any more',
+      over: endFor('No certificate is reported as expiring any more'),
     },
   },
   PveGuestLeftDown: {
@@ -246,7 +262,7 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     by: ['storage', { alert: 'PveGuestOomKilled', same: 'guest' }, 'aftermath'],
     together: {
       title: (amount) => `${amount} guests are still down`,
-      over: 'No guest is waiting to be started any more',
+      over: noLonger('waiting to be started'),
     },
   },
   PveGuestOffAfterReboot: {
@@ -254,21 +270,21 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     by: [],
     together: {
       title: (amount) => `${amount} guests have stayed off after a reboot`,
-      over: 'No guest is reported as off after a reboot any more',
+      over: noLonger('reported as off after a reboot'),
     },
   },
   PveGuestStuck: {
     role: 'effect',
     by: ['host', 'storage', { alert: 'PveGuestOomKilled', same: 'guest' }],
     burstMs: 5 * MINUTE_MS,
-    together: { title: (amount) => `${amount} guests show no sign of life`, over: 'No guest is stuck any more' },
+    together: { title: (amount) => `${amount} guests show no sign of life`, over: noLonger('stuck') },
   },
   ProxmoxGuestsBroughtBack: { role: 'step', by: ['host'] },
   PveGuestNotStarted: { role: 'effect', by: ['host', 'storage'] },
   PveHaError: {
     role: 'person',
     by: ['host', 'storage'],
-    together: { title: (amount) => `HA has given up on ${amount} guests`, over: 'HA no longer reports errors' },
+    together: { title: (amount) => `HA has given up on ${amount} guests`, over: endFor('HA no longer reports errors') },
   },
   WatchdogDnsFailing: { role: 'effect', by: ['host', 'provider', 'power', 'network'], service: 'name-server' },
   WatchdogUplinkDown: { role: 'effect', by: ['provider', 'network'], service: 'gateway', expected: true },
@@ -279,7 +295,7 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     role: 'effect',
     by: ['storage', { alert: 'PvePoolStopped', same: 'local-pool' }, { alert: 'PveCephError', same: 'ceph' }],
     burstMs: 5 * MINUTE_MS,
-    together: { title: (amount) => `${amount} VMs are hung`, over: 'No VM is hung any more' },
+    together: { title: (amount) => `${amount} VMs are hung`, over: noLonger('hung') },
   },
 
   PveStorageInactive: {
@@ -289,7 +305,11 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     opens: 'storage',
     isAbsence: true,
   },
-  PveNodeRootDiskFull: { role: 'effect', by: [{ alert: 'PveStorageFull', same: 'node', where: { storage: 'local' } }] },
+  PveNodeRootDiskFull: {
+    role: 'effect',
+    by: [LOCAL_STORAGE_FULL, { alert: 'PveNodeRootDiskOutOfSpace', same: 'node' }],
+  },
+  PveNodeRootDiskOutOfSpace: { role: 'worse', by: [LOCAL_STORAGE_FULL] },
   PveBackupJobOverdue: { role: 'effect', by: [SCHEDULER_DOWN] },
   PveCorosyncLinkDown: { role: 'worse', by: [{ alert: 'PveCorosyncLinkFlapping', same: 'cluster' }] },
   PveDiskFailing: DISK_FAULT,
@@ -314,19 +334,19 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     role: 'effect',
     by: ['host', 'storage'],
     showsHostAlive: true,
-    together: { title: (amount) => `${amount} backups have failed`, over: 'Backups are no longer failing' },
+    together: { title: (amount) => `${amount} backups have failed`, over: endFor('Backups are no longer failing') },
   },
   PveBackupOverdue: {
     role: 'effect',
     by: ['host', 'storage', SCHEDULER_DOWN],
-    together: { title: (amount) => `${amount} backups are overdue`, over: 'Backups are no longer overdue' },
+    together: { title: (amount) => `${amount} backups are overdue`, over: endFor('Backups are no longer overdue') },
   },
   PbsSnapshotOverdue: {
     role: 'effect',
     by: ['storage'],
     together: {
       title: (amount) => `${amount} guests have no recent snapshot`,
-      over: 'Snapshots are no longer overdue',
+      over: endFor('Snapshots are no longer overdue'),
     },
   },
   PbsVerificationFailed: {
@@ -334,18 +354,18 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     by: [],
     together: {
       title: (amount) => `The backups of ${amount} guests are damaged`,
-      over: 'Backups are no longer reported as damaged',
+      over: endFor('Backups are no longer reported as damaged'),
     },
   },
   PbsJobFailed: { role: 'effect', by: [{ alert: 'PbsVerificationFailed', same: 'verification' }] },
-  PveUpdatesPending: standingNotice('have updates to install', 'No more updates are pending'),
-  PveRebootRequired: standingNotice('need a reboot to load their new kernels', 'No node needs a reboot any more'),
+  PveUpdatesPending: standingNotice('have updates to install', endFor('No more updates are pending')),
+  PveRebootRequired: standingNotice('need a reboot to load their new kernels', endFor('No reboot is needed any more')),
   PveGuestNotBackedUp: {
     role: 'effect',
     by: [],
     together: {
       title: (amount) => `${amount} guests are not backed up`,
-      over: 'All guests now have a backup job',
+      over: noLonger('without a backup job'),
     },
   },
 

@@ -81,5 +81,6 @@ const RESTATEMENTS: AlertNames = [
 /** Reports whether an alert only says again that a node is away, or shows the extent of its cause. */
 export function isRestatement({ alert: { name, labels } }: ProblemMember, members: readonly ProblemMember[]): boolean {
   if (RESTATEMENTS.includes(name)) return true
+  if (name === 'PveNodeRootDiskFull') return members.some(({ alert }) => alert.name === 'PveNodeRootDiskOutOfSpace')
   return labels.service === 'pveproxy' && members.some(({ alert }) => alert.name === 'ProxmoxHostWedged')
 }

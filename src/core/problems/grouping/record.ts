@@ -73,6 +73,8 @@ export type ResolutionSummary = {
   readonly stillOpen?: readonly string[]
   /** Set if each thing that remains is posted by an alert of its own, so that the summary need not notify. */
   readonly isQuiet?: boolean
+  /** Set for a message only, if what the summary reports as back is down again. */
+  readonly isRelapsed?: true
   /** Set if nothing had failed after all, so that only a channel that has heard of the problem needs the summary. */
   readonly isFalseAlarm?: boolean
 }

@@ -1,7 +1,6 @@
 import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
-import { getLatestDiskList } from '../../checks/storage/disk-list.ts'
-import { HEALTHY_STATES, zfsPoolsReading } from '../../checks/storage/zfs-pools.ts'
+import { type FaultyMember, findOnlyDisk, listFaultyMembers, zfsPoolsReading } from '../../checks/storage/zfs-pools.ts'
 import { getDependencies } from '../../dependencies/queries.ts'
 import { OUTLET_PREFIX } from '../../power/arbiter.ts'
 import type { Provider } from '../../state/features/dependencies.ts'
@@ -54,32 +53,26 @@ export function listProviders(
 
 /** Returns the disk that an alert is about. For a ZFS pool, that is the only member with a fault, if it is known. */
 export function findAlertDisk(site: ProblemContext, labels: Labels): string | undefined {
-  if (labels.disk !== undefined) return labels.disk
-  const [member, ...others] = listFaultyPoolMembers(site, labels)
-  return others.length > 0 ? undefined : member?.disk
+  return labels.disk ?? findOnlyDisk(listFaultyPoolMembers(site, labels))
 }
 
-/** Returns the members of a ZFS pool that have errors or have failed, each with its disk if that is known. */
+/** The alert about a pool stays in the problem in which it began, even if a further disk fails. */
+export function findFirstDisk(site: ProblemContext, labels: Labels): string | undefined {
+  const { alertname, cluster, node, pool } = labels
+  const { firstDisk } = site.state.alerts[`${alertname}/${cluster}/${node}/${pool}`]?.raised?.facts ?? {}
+  return firstDisk ?? findAlertDisk(site, labels)
+}
+
 export function listFaultyPoolMembers(
   site: ProblemContext,
   { cluster, node = '', pool }: Labels,
-): readonly { readonly disk?: string; readonly hasFailed: boolean }[] {
+): readonly FaultyMember[] {
   const context = findCheckContext(site, cluster)
   if (context === undefined) return []
   const reading = context.read(zfsPoolsReading, node)
   const pools = reading.state === 'known' ? reading.value : reading.state === 'unknown' ? reading.last?.value : []
-  const members = (pools?.find(({ name }) => name === pool)?.details?.members ?? []).filter(
-    ({ isDisk, state, errors }) => isDisk && (errors > 0 || !HEALTHY_STATES.has(state)),
-  )
-  const { disks = [], removed = [] } = getLatestDiskList(context, node) ?? {}
-  return members.map((member) => {
-    // ZFS names a member by its device, or by a link that ends in its serial number or WWN.
-    const path = member.name.replace(/-part\d+$|(?<=\/[sv]d[a-z]+)\d+$|(?<=n\d+)p\d+$/, '')
-    const disk = [...disks, ...removed].find(({ name, serial, wwn }) =>
-      [`/${name}`, `_${serial}`, `-${wwn}`].some((ending) => path.endsWith(ending)),
-    )
-    return { disk: disk?.name, hasFailed: !HEALTHY_STATES.has(member.state) }
-  })
+  const found = pools?.find(({ name }) => name === pool)
+  return found === undefined ? [] : listFaultyMembers(found, node, context)
 }
 
 export function listAlertStorages(site: ProblemContext, labels: Labels): readonly string[] {

@@ -24,8 +24,11 @@ export type OpenFacts = {
   readonly isAvailabilityAtStake: boolean
   /** True if the owner may have caused the failure on purpose. */
   readonly mayBeIntended: boolean
+  /** True if an application is down whose ring is held, because its owner is at the guest's console. */
+  readonly isOwnerAtConsole: boolean
   /** True if the message reminds the channel of an earlier post. */
   readonly isReminder: boolean
+  /** A rise of an alert's `Extent` does not count, because that is only posted. */
   readonly hasCriticalAlertWorsened: boolean
   readonly wasLastPostRing: boolean
   /** True if the channel has just rung for the same failing disk, in another problem. */
@@ -71,7 +74,7 @@ type Draft = {
 
 /** Gathers the facts about a message as if it were a new post. */
 export function gatherOpenFacts(situation: ChannelSituation, { severity, isReminder, worsened }: Draft): OpenFacts {
-  const { cause, channel, channelRecord } = situation
+  const { cause, members, channel, channelRecord } = situation
   const { rings = [], postedMs = 0, severity: lastSeverity = 'info' } = channelRecord ?? {}
   return {
     form: 'post',
@@ -81,9 +84,12 @@ export function gatherOpenFacts(situation: ChannelSituation, { severity, isRemin
     unrung: listRings(situation, { channel, rings }).map(({ ground }) => ground),
     isAvailabilityAtStake: isAvailabilityAtStake(situation),
     mayBeIntended: cause.mayBeIntended === true,
+    isOwnerAtConsole: members.some(
+      ({ alert }) => alert.name === 'PveApplicationDown' && alert.status === 'firing' && alert.stake === 'protection',
+    ),
     // An alert that has outlasted another problem begins this one with a reminder.
     isReminder: isReminder && postedMs > 0,
-    hasCriticalAlertWorsened: worsened.some(({ stake }) => stake !== undefined),
+    hasCriticalAlertWorsened: worsened.some(({ stake, hasExtent }) => stake !== undefined && !hasExtent),
     wasLastPostRing: isCriticalOrWorse(lastSeverity),
     hasRungForDisk: situation.hasRungForDisk === true,
   }

@@ -33,6 +33,8 @@ test.each([
   ['has-rung: warning', { isReminder: true, mayBeIntended: true }],
   ['can-wait: warning', { isReminder: true, hasGroundToRing: false }],
   ['got-worse: critical', { hasCriticalAlertWorsened: true }],
+  ['owner-at-console: silent warning', { isOwnerAtConsole: true, hasGroundToRing: false }],
+  ['has-rung: warning', { isOwnerAtConsole: true }],
   ['only-info: silent info', { hasGroundToRing: false, severity: 'info' }],
 ])('an open message gets "%s" with %j', (expected, facts) => {
   expect(show(rateOpenMessage({ ...RUNG, ...facts }))).toBe(expected)

@@ -59,6 +59,8 @@ const OPEN_RULES = [
   ...RING_RULES,
   // A repair is under way, or the owner has caused this on purpose.
   { name: 'being-handled', when: (facts) => !facts.isOwnerNeeded, level: silent },
+  // An update at the console often takes an application away. Its ring follows if it stays away.
+  { name: 'owner-at-console', when: (facts) => facts.isOwnerAtConsole && !facts.hasGroundToRing, level: silent },
   { name: 'only-info', when: (facts) => facts.severity === 'info', level: silent },
   // The owner is needed, but only for a warning, or for a lost protection such as a smart plug that is away.
   { name: 'can-wait', when: (facts) => !facts.hasGroundToRing, level: sound },

@@ -1,5 +1,5 @@
 import { findAlertDefinition } from '../../alerts/own/catalog.ts'
-import { MINUTE_MS } from '../../time.ts'
+import { DAY_MS, MINUTE_MS } from '../../time.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { isOngoing } from '../grouping/members.ts'
 import { SAME_OUTAGE_MS } from '../grouping/outages.ts'
@@ -10,12 +10,14 @@ import type { NotificationContext } from './types.ts'
 // A plug or a storage that is only there for protection often comes back by itself. This file holds its post back.
 
 const BRIEF_ABSENCE_MS = 10 * MINUTE_MS
+/** A NAS that holds only backups may sleep between them. */
+const SLEEP_MS = DAY_MS
 
 /** Returns the alerts that a channel may hear of. An absence that is still brief causes no post, but may appear in one. */
 export function withoutBriefAbsences(context: NotificationContext): readonly ProblemMember[] {
   const { members, nowMs } = context
   const untold = listUntoldAbsences(context)
-  const lasting = untold.filter((member) => measureAbsenceMs(member, nowMs) >= BRIEF_ABSENCE_MS)
+  const lasting = untold.filter((member) => hasLasted(member, nowMs))
   // Things that left together are reported together.
   const brief = untold.filter(({ alert }) =>
     lasting.every((other) => Math.abs(other.alert.startsMs - alert.startsMs) >= SAME_OUTAGE_MS),
@@ -27,9 +29,7 @@ export function withoutBriefAbsences(context: NotificationContext): readonly Pro
 export function isAbsenceDue(context: NotificationContext): boolean {
   return listUntoldAbsences(context).some(
     (member) =>
-      (member.role === 'cause' || member.role === 'worse') &&
-      isOngoing(member) &&
-      measureAbsenceMs(member, context.nowMs) >= BRIEF_ABSENCE_MS,
+      (member.role === 'cause' || member.role === 'worse') && isOngoing(member) && hasLasted(member, context.nowMs),
   )
 }
 
@@ -42,6 +42,10 @@ function listUntoldAbsences({ record, members, channelRecord }: NotificationCont
     const mayHaveRung = !isOngoing(member) && record.calls !== undefined
     return findCorrelationRule(name)?.isAbsence && stake === 'protection' && !isTold && !mayHaveRung
   })
+}
+
+function hasLasted(member: ProblemMember, nowMs: number): boolean {
+  return measureAbsenceMs(member, nowMs) >= (member.alert.maySleep ? SLEEP_MS : BRIEF_ABSENCE_MS)
 }
 
 /** An alert that keeps firing only in case the absence returns counts as brief, until its end shows the true length. */

@@ -6,6 +6,7 @@ import { isOverdue } from '../down/records.ts'
 import { getFailureMs } from '../grouping/downtime.ts'
 import { isLeftBehind, isOngoing, isPrimaryAlert } from '../grouping/members.ts'
 import type { RingReason } from '../grouping/record.ts'
+import type { ProblemMember } from '../grouping/types.ts'
 import { gatherOpenFacts } from '../loudness/facts.ts'
 import { isAvailabilityAtStake, isCovered, listRingReasons } from '../loudness/rings.ts'
 import { atMostWarning, matchesRingRule, rateOpenMessage, ratePlainMessage } from '../loudness/rules.ts'
@@ -118,7 +119,7 @@ function decideByNeed(context: NotificationContext): PostDecision {
   }
 }
 
-/** A root disk that fills up with its storage is left to the post about that storage. */
+/** A consequence is left to the post about its cause, such as a root disk to its storage. Damaged data is not. */
 function listWorsenedAlerts({ events, members, channelRecord }: NotificationContext): readonly ProblemAlert[] {
   const { postedMs = 0, severity = 'info' } = channelRecord ?? {}
   // A post that was delayed may have told it already.
@@ -126,9 +127,10 @@ function listWorsenedAlerts({ events, members, channelRecord }: NotificationCont
     postedMs > atMs && severityRank(severity) >= severityRank(alert.severity)
   const isWorse = (alert: ProblemAlert) =>
     events.some((event) => event.isWorse && event.incident === alert.id && !isTold(alert, event.atMs))
-  const isCauseShown = members.some(isPrimaryAlert)
+  const isLeftToCause = ({ role, alert }: ProblemMember) =>
+    role === 'effect' && alert.name !== 'PveZfsErrors' && members.some(isPrimaryAlert)
   return members
-    .filter((member) => isOngoing(member) && isWorse(member.alert) && !(member.role === 'effect' && isCauseShown))
+    .filter((member) => isOngoing(member) && isWorse(member.alert) && !isLeftToCause(member))
     .map(({ alert }) => alert)
 }
 

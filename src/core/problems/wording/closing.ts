@@ -37,7 +37,8 @@ export function buildClosingText(
   const { cause } = record
   const { title, lines, isClean, namedGuests = [], stillOpen = [], calledDown } = withoutOutdatedGuests(ending, context)
   const isGroup = cause.kind === 'group'
-  const story = isGroup ? describeOutcomes(members.filter(({ alert }) => alert.status !== 'firing')) : lines
+  const story =
+    isGroup && !ending.isRelapsed ? describeOutcomes(members.filter(({ alert }) => alert.status !== 'firing')) : lines
   const consequences = members.filter((member) => isListedConsequence(member) && member.role !== 'why')
   const open = listOpenConsequences(consequences, calledDown?.guests ?? [])
   // A ring is about what is still down, and not about the setbacks on the way.

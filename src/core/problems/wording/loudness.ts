@@ -18,6 +18,7 @@ const REASONS: Readonly<Record<Loudness['reason'], string>> = {
   'still-down': 'the problem was still there when a reminder was due',
   'got-worse': 'a critical alert has become worse',
   'being-handled': 'you were not needed',
+  'owner-at-console': 'the guest’s console was open',
   'only-info': 'it is only for your information',
   'can-wait': 'the problem can wait',
   'has-rung': 'an earlier message has rung for the same failure',

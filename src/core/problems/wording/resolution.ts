@@ -17,6 +17,7 @@ import {
   formatRoundedDuration,
   formatStorageName,
   listGuestTitles,
+  listSubjectTitles,
   MAX_NAMES,
   splitTitle,
 } from '../format.ts'
@@ -199,7 +200,8 @@ function describeEnding(
   }
   const together =
     cause.kind === 'group' && members.length > 1 ? findCorrelationRule(members[0]?.alert.name)?.together : undefined
-  if (together !== undefined) return { title: together.over, lines: [], isClean: true }
+  if (together !== undefined)
+    return { title: together.over(listSubjectTitles(members.map(({ alert }) => alert))), lines: [], isClean: true }
   const node = findLocalStorageNode(site, cause.labels ?? {})
   const isActiveAgain = findClusterModel(site, cluster)?.storages.some(
     (entry) => entry.storage === cause.storage && entry.active === true && (node ?? entry.node) === entry.node,

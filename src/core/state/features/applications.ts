@@ -77,7 +77,7 @@ export type ApplicationAbsence = {
   readonly isLooping?: true
 }
 
-/** A failure during the backup of the application's guest. It can lead to a warning, and to nothing else. */
+/** A failure during the backup of the application's guest. It can lead to an alert, but to no restart. */
 export type ApplicationStall = {
   readonly id: string
   /** The backup's task. */
@@ -85,13 +85,22 @@ export type ApplicationStall = {
   readonly since: Instant
   /** A stall that has been reported outlasts its backup, until the application answers. */
   readonly isReported?: true
+  readonly lostStorage?: LostStorage
+  /** Set once `lostStorage` shows that the backup will not end. Such a stall outlasts its backup too. */
+  readonly isDown?: true
 }
+
+/** A storage for backups that has gone away during a backup. */
+export type LostStorage = { readonly name: string; readonly since: Instant }
 
 /** What has been seen during a guest's backup. Any other excuse discards it. */
 export type BackupObservations = {
   readonly upid: string
   /** Since when every probe has failed, by ID. */
   readonly failingSince: Readonly<Record<string, Instant>>
+  /** The storages for backups that are active on the guest's node, and those that were earlier in this backup. */
+  readonly activeStorages?: readonly string[]
+  readonly lostStorages?: readonly LostStorage[]
   /** When the task's log was last requested, and the mode that it has shown. */
   readonly log?: { readonly at: Instant; readonly mode?: string }
 }
@@ -295,6 +304,8 @@ export type ApplicationStatus = Application & {
   readonly isProvenDown: boolean
   /** Set if it has failed for too long during a backup, and has not answered since. */
   readonly isStalled?: boolean
+  /** Set if it has failed during a backup that has lost its storage, and has not answered since. */
+  readonly hungBackup?: { readonly storage: string; readonly sinceMs: number }
   /** Set if it should have been probed, but could not be. */
   readonly isUnchecked: boolean
   readonly isDownAfterConfigured: boolean

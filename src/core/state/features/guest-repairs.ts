@@ -128,7 +128,7 @@ export type RepairOutlook = {
   readonly isUnready?: true
 }
 
-export type RepairPurpose = 'missed-start' | 'guest-repair' | 'guest-order' | 'ha-enable'
+export type RepairPurpose = 'missed-start' | 'guest-repair' | 'guest-order' | 'late-start' | 'ha-enable'
 
 export type RepairAction = {
   readonly id: string

@@ -19,6 +19,7 @@ import { elapsedMs } from '../../../core/time.ts'
 import {
   buildNextProblemMessage,
   findMessageHold,
+  isCutAnnouncement,
   loadProblemMembers,
   loadSituation,
   type SentProblemMessage,
@@ -216,7 +217,7 @@ function listAlertStories(tx: AlertTransaction, delivery: Delivery, allEvents: r
   const incidents = tx.rows.incidents(listIncidentIds(allEvents))
   const isStory = ({ id, source, status }: Incident) =>
     source === 'own' && status !== 'firing' && tx.rows.findPostedMessage(delivery.channel, id) === undefined
-  if (!incidents.every(isStory)) return []
+  if (!incidents.every(isStory) || incidents.some(isCutAnnouncement)) return []
   return incidents.map((incident) => {
     const events = allEvents.filter((event) => event.incident === incident.id)
     return { ...incident, ...describeOwnAlert(tx, incident), planned: false, delivery, events, incident }

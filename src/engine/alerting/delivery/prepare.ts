@@ -40,6 +40,7 @@ import {
   findMessageHold,
   hasWaitedForQuietHours,
   isDisprovedByDelivery,
+  isOutdatedAnnouncement,
   type LoadedProblemMember,
   loadProblemMembers,
   precedesProgram,
@@ -310,7 +311,9 @@ function prepareMessage(
   const isPostForPeople = edit === undefined && setup.isHumanFacing(channel)
   const notified = loadNotifiedIncidents(tx, allEvents, setup.requiresResend(channel)).filter(
     ({ incident }) =>
-      !isDisprovedByDelivery(tx, incident, channel) && !(isPostForPeople && isReplaced(tx, incident, allEvents)),
+      !isDisprovedByDelivery(tx, incident, channel) &&
+      !isOutdatedAnnouncement(tx, incident) &&
+      !(isPostForPeople && isReplaced(tx, incident, allEvents)),
   )
   if (notified.length === 0) return dropDelivery(tx, delivery)
   const thread = buildThreadId(findThreadRootIncident(tx, channel, notified))

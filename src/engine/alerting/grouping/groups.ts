@@ -17,6 +17,7 @@ import {
   selectReceivers,
 } from '../../../core/alerts/routing/routing.ts'
 import type { Relay } from '../delivery/relay.ts'
+import { isCutAnnouncement } from '../problems/messages.ts'
 import { splitByProblem } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import { openNotifications, queueMessageEdits } from './notifications.ts'
@@ -48,6 +49,7 @@ function bufferEvent(tx: AlertTransaction, receiver: string, incident: Incident,
   const relayDelayMs = isFromWebhook(incident) ? setup.relayWaitMs : 0
   const isDeferred =
     isStillInQuietHours(tx, incident) && !(event.kind === 'firing' && ignoresQuietHours(incident.labels))
+  if (isDeferred && isCutAnnouncement(incident)) return
   const why: DeferredAlertEvent['why'] = isDeferred ? 'quiet-hours' : relayDelayMs > 0 ? 'relay' : 'group'
   const groupDelayMs = severity === 'emergency' ? 0 : policy.groupWaitMs
   tx.rows.holdEvent({

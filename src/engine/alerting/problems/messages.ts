@@ -22,6 +22,7 @@ import {
 } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/posting/types.ts'
+import { withoutRelapses } from '../../../core/problems/wording/relapses.ts'
 import { withoutReturnedGuests } from '../../../core/problems/wording/resolution.ts'
 import { findClockStep } from '../../../core/queries/clock-step.ts'
 import type { AlertingSetup } from '../deps.ts'
@@ -88,6 +89,16 @@ export function isDisprovedByDelivery({ setup }: AlertTransaction, incident: Inc
   return isUplinkDown && incident.status === 'firing' && setup.isHumanFacing(channel) && !setup.channel(channel)?.local
 }
 
+export const isCutAnnouncement = ({ source, labels }: Incident) =>
+  source === 'own' && isAlert(labels.alertname, 'ProxmoxCutAnnounced')
+
+/** The announcement of a cut is of no use once the host is back, is being cut, or has been held. */
+export function isOutdatedAnnouncement({ setup }: AlertTransaction, incident: Incident): boolean {
+  if (!isCutAnnouncement(incident)) return false
+  const { refusals = [] } = setup.site?.().state.liveHosts[incident.labels.host ?? ''] ?? {}
+  return refusals.length !== 1 || refusals[0]?.code !== 'rebooting'
+}
+
 /** A warning that rings for a lost guest also goes where critical alerts go, because that is where the phone is. */
 export function listReceivers(
   { setup: { routing } }: AlertTransaction,
@@ -151,9 +162,13 @@ export function buildNextProblemMessage(
   ).length
   const isLeftToLeader = (incident: Incident) => setup.shouldRemind?.(incident) === false
   const site = setup.site?.()
+  const told =
+    site === undefined
+      ? { record, members }
+      : withoutRelapses(site, { record: withoutReturnedGuests(site, record), members })
   return nextProblemMessage({
-    ...loadSituation(tx, record, members),
-    record: site === undefined ? record : withoutReturnedGuests(site, record),
+    ...loadSituation(tx, record, told.members),
+    record: told.record,
     channel,
     calls: listCalledReasons(record, hasChannel),
     events: events.map((event) => ({

@@ -99,3 +99,49 @@ test('a node that becomes wedged after a slow reboot has ended rings at once', a
   await night.wait(2)
   expect(night.sounds()).toEqual([expect.stringContaining('CRITICAL pve1 is wedged')])
 })
+
+async function rebootIntoInstaller(sections = {}, prepareMore = (_site) => {}) {
+  const audience = new Audience()
+  const prepare = (site) => {
+    const { configure } = site.surroundings
+    site.watchdog.configuredMode = sections.mode ?? 'act'
+    site.surroundings.configure = (home) => {
+      const configuration = configure(home)
+      return { ...configuration, ...sections, alerts: { ...configuration.alerts, ...sections.alerts } }
+    }
+    prepareMore(site)
+  }
+  const night = await openSite({ nodes: '1' }, prepare, audience)
+  night.site.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 180 * MINUTE })
+  night.site.act({ kind: 'reboot', host: 'pve1' })
+  const announcements = () =>
+    audience.on('slack', 'post').filter(({ text }) => text.includes('will be power-cycled in'))
+  return { ...night, announcements }
+}
+
+test('the cut of a node that stays silent after a reboot is announced in time, with a sound and the way to hold it', async () => {
+  const { site, wait, cuts, announcements } = await rebootIntoInstaller()
+  await wait(20, () => cuts().length > 0)
+  const [{ text, message, atMs }, ...others] = announcements()
+  expect([message.severity, message.isSilent, others]).toEqual(['warning', false, []])
+  expect(text).toContain('maintenance pve1')
+  expect(site.world.cuts[0].atMs - atMs).toBeGreaterThan(2.5 * MINUTE)
+})
+
+deepTest.each([
+  ['in dry-run mode', { mode: 'dry-run' }, 0],
+  ['in quiet hours, or after them', { alerts: { quietHours: { from: '07:00', to: '08:12', timeZone: 'UTC' } } }, 1],
+])('no cut is announced %s', async (_, sections, cutCount) => {
+  const { wait, cuts, announcements } = await rebootIntoInstaller(sections)
+  await wait(14)
+  expect([announcements(), cuts().length]).toEqual([[], cutCount])
+})
+
+test('the cut does not wait for its announcement, which is dropped if it could not leave in time', async () => {
+  const { site, wait, cuts, announcements } = await rebootIntoInstaller()
+  site.network.isInternetDown = true
+  await wait(14, () => cuts().length > 0)
+  site.network.isInternetDown = false
+  await wait(5)
+  expect([announcements(), cuts()]).toEqual([[], ['pve1']])
+})

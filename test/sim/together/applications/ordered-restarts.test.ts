@@ -136,6 +136,19 @@ test('a guest that powers off late after an order is started again, even in dry-
   expect(guestPosts().join()).not.toContain('will not start it')
 })
 
+test.each([
+  ['pause', { order: 'pause', target: '*' }],
+  ['maintenance', { order: 'maintenance', host: 'pve1' }],
+])('a %s holds the late start after an ordered restart has failed, and a post says so', async (_, hold) => {
+  const { wait, ask, order, requests, guestPosts } = await openOutage(WATCHED, { guest: { shutdownMs: 12 * MINUTE } })
+  await order()
+  await wait(11)
+  await ask((daemon) => daemon.order({ ...hold, forMs: 60 * MINUTE, reason: 'repair', by: 'anna' }))
+  await wait(6)
+  expect(requests()).toEqual(['reboot'])
+  expect(guestPosts().at(-1)).toMatch(/minecraft \(103\) is still down/)
+})
+
 deepTest('the dialog warns of each harm, and neither those nor dry-run mode refuse the order', async () => {
   const checks = [{ port: 8096 }, { port: 81 }]
   const guest = { applications: checks, addresses: ['192.0.2.53'], tags: ['provides-proxy', 'no-recover'] }

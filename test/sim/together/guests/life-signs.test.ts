@@ -44,6 +44,22 @@ test('a VM that sticks in its boot after a crash rings once after 15 minutes, an
   expect(posts(/RESOLVED/)).toHaveLength(1)
 })
 
+test('a VM that has stopped by itself, and sticks in the boot that its owner starts, gets no all-clear until it answers', async () => {
+  const { guest, act, wait, posts } = await open({}, { agent: true, onboot: true })
+  await wait(2)
+  act({ kind: 'guest-stop' })
+  await wait(5)
+  expect(posts(/CRITICAL wiki/)).toHaveLength(1)
+  act({ kind: 'guest-start' })
+  await wait(2, () => guest.running)
+  act({ kind: 'guest-hang' })
+  await wait(6)
+  expect(posts(/RESOLVED/)).toEqual([])
+  guest.system.frozen = undefined
+  await wait(3)
+  expect(posts(/RESOLVED/)).toHaveLength(1)
+})
+
 deepTest('the ring, the closing message and the history tell one story about a stuck VM', async () => {
   const { site, audience, guest, act, wait, stick, posts } = await open(
     { watchdog: 'guest', outlets: 'none' },

@@ -33,12 +33,15 @@ const CALENDAR: readonly Row[] = [
   [[9], '07:50', 'drillFails'],
   [[9], '10:30', 'storageIsTidied'],
   [[11], '17:00', 'plugGetsNewAddress'],
+  [[12], '19:00', 'applicationIsUpdated'],
   [[13], '13:00', 'diskIsHot'],
   [[15], '16:00', 'clockSteps'],
   [[15], '16:00', 'upsBridgesPowerFailure'],
   [[18], '19:00', 'rebootIsSlow'],
   [[20], '05:00', 'verificationFails'],
   [[20], '19:00', 'verificationPasses'],
+  [[22, 23], '00:40', 'nasFallsAsleep'],
+  [[22, 23], '08:40', 'nasWakes'],
   [[25], '07:30', 'internetFails'],
 ]
 

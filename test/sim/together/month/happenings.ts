@@ -1,4 +1,5 @@
 import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
+import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import type { ClusterNode, Storage } from '../../../../src/lab/world/index.ts'
 import { BY, powerFailure, update } from '../episodes.ts'
 import { MINUTE_MS } from '../site.ts'
@@ -49,6 +50,7 @@ async function reboot(home: Home, { host }: ClusterNode): Promise<void> {
 }
 
 const firstNode = ({ site }: Home) => site.cluster.nodes[0] as ClusterNode
+const findNas = ({ site }: Home) => site.cluster.storages.find(({ name }) => name === 'nas') as Storage
 const lastNode = ({ site }: Home) => site.cluster.nodes.at(-1) as ClusterNode
 
 export const HAPPENINGS = {
@@ -71,6 +73,13 @@ export const HAPPENINGS = {
       return disturb(home, 5, (isOn) => Object.assign(share, { serverHost: isOn ? 'rebooting' : undefined }))
     },
   },
+  nasFallsAsleep: {
+    sentence: 'A NAS that holds only backups sleeps for eight hours.',
+    settleMinutes: 12,
+    warnings: ['PveStorageInactive'],
+    play: (home) => Object.assign(findNas(home), { serverHost: 'asleep' }),
+  },
+  nasWakes: { settleMinutes: 6, play: (home) => Object.assign(findNas(home), { serverHost: undefined }) },
   storageFills: {
     sentence: 'The backup share becomes 97 % full.',
     settleMinutes: 20,
@@ -236,6 +245,20 @@ export const HAPPENINGS = {
       home.site.act({ kind: 'backup-start', guest: 'nextcloud', forMs: 10 * MINUTE_MS })
       return disturb(home, 10, (isOn) =>
         home.site.act({ kind: isOn ? 'application-die' : 'application-revive', guest: 'nextcloud' }),
+      )
+    },
+  },
+  applicationIsUpdated: {
+    sentence: 'The owner updates the application of photos at its console, which takes 14 minutes.',
+    settleMinutes: 4,
+    warnings: ['PveApplicationDown'],
+    async play(home) {
+      const { site } = home
+      const { node, vmid } = home.guest('photos')
+      addTask(site.world, site.cluster, { node, type: 'vncproxy', id: `${vmid}`, forMs: 18 * MINUTE_MS })
+      await site.sleep(MINUTE_MS)
+      await disturb(home, 14, (isOn) =>
+        site.act({ kind: isOn ? 'application-die' : 'application-revive', guest: 'photos' }),
       )
     },
   },

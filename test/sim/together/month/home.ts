@@ -136,7 +136,7 @@ export class Home {
 }
 
 /**
- * Adds two Backup Servers and a share for backups. `vault` is always on, and also has an unplugged removable datastore
+ * Adds two Backup Servers and two shares for backups. `vault` is always on, and also has an unplugged removable datastore
  * and one in S3. `attic` sleeps for most of the day.
  */
 function furnishCluster(cluster: ClusterSpec): ClusterSpec {
@@ -154,6 +154,7 @@ function furnishCluster(cluster: ClusterSpec): ClusterSpec {
         storage.shared ? { ...storage, content: 'images,rootdir' } : storage,
       ),
       { name: 'dumps', type: 'nfs', content: 'backup', shared: true },
+      { name: 'nas', type: 'cifs', content: 'backup', shared: true },
       { ...pbs, name: 'pbs' },
       { ...pbs, name: 'attic', disabled: true },
       { ...pbs, name: 'travel', datastore: 'usb', serverHost: 'unplugged' },

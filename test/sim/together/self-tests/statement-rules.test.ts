@@ -16,6 +16,8 @@ beforeAll(async () => {
   site = new Site(buildLayout(SPEC), 0)
   replaceMachine(site, SPEC)
   site.watchdog.sections = { channels: [] }
+  for (const guest of site.cluster.guests) guest.applications = [{ port: 80 }]
+  site.act({ kind: 'application-die', guest: 'webshop' })
   const chronicle = new Chronicle(site)
   rules = new StatementRules(site, chronicle, (_kind, subject) => reported.push(subject))
   const inspect = () => {
@@ -74,4 +76,12 @@ test.each([
   ['pve3 is down', 'It appears to have been shut down on purpose.', ['pve3']],
 ])('under the title "%s", the judge compares "%s" with the world', (summary, line, subjects) => {
   expect(judge(line, { summary })).toEqual(subjects)
+})
+
+test.each([
+  ['Port 80 in webshop (100) answers again.', ['webshop']],
+  ['The applications in webshop (100) and wiki (102) are no longer reported as down', ['webshop']],
+  ['wiki (102) answers again on port 80, without a restart by the watchdog.', []],
+])('the judge compares the all-clear "%s" with the applications', (line, subjects) => {
+  expect(judge(line, { status: 'resolved' })).toEqual(subjects)
 })

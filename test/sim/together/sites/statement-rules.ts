@@ -1,4 +1,5 @@
 import type { MessageAlert } from '../../../../src/core/alerts/message.ts'
+import { findOwnFailure } from '../../../../src/lab/world/cluster/applications.ts'
 import { selectRecoveryNode } from '../../../../src/lab/world/cluster/ha-recovery.ts'
 import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
 import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
@@ -23,6 +24,12 @@ const STATEMENTS = {
   'brought back': /^The watchdog has brought back (.+)/,
 } as const
 type Statement = keyof typeof STATEMENTS
+
+/** An all-clear says this about now, however long it has waited. The first group has the names of the guests. */
+const ANSWERING = [
+  /^(?:.* in )?(\w+ \(\d+\)) answers again/,
+  /^The applications in (.+) are no longer reported as down/,
+]
 
 /** What the text of a message implies about the node in its title. The power button would shut a working node down. */
 const IMPLICATIONS = {
@@ -62,6 +69,7 @@ export class StatementRules {
       const truths = {
         down: isDown || isUnreachable,
         running: !isDown,
+        answering: 'vmid' in subject && !isDown && subject.applications?.some((each) => !findOwnFailure(subject, each)),
         'stopped on purpose': absence?.by === 'owner' || absence?.by === 'watchdog',
         ...('vmid' in subject && this.#describeGuest(subject, isDown, isUnreachable)),
       }
@@ -100,6 +108,9 @@ export class StatementRules {
         for (const name of names.match(/\d+(?=\))|pve\d/g)?.map(nameOf) ?? [])
           this.#checkStatement(statement, name, sentence, asOfMs)
       }
+      for (const pattern of alert.status === 'resolved' ? ANSWERING : [])
+        for (const id of pattern.exec(sentence)?.[1]?.match(/\d+(?=\))/g) ?? [])
+          this.#checkStatement('answering', nameOf(id), sentence, time.nowMs)
       for (const [statement, pattern] of Object.entries(IMPLICATIONS))
         if (titleNode !== undefined && pattern.test(sentence))
           this.#checkStatement(statement, /pve\d/.exec(sentence)?.[0] ?? titleNode, sentence, asOfMs)

@@ -1,0 +1,80 @@
+import type { AlertNames } from '../../alert-catalog/names.ts'
+import { capitalize } from '../../format.ts'
+import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
+import { findAlertGuest, findCheckContext } from '../down/site.ts'
+import { formatNameList, formatNamesWithState, listSubjectTitles } from '../format.ts'
+import { listCurrentAlerts } from '../grouping/alerts.ts'
+import { findCorrelationRule, isApplicationAlert } from '../grouping/correlation-rules.ts'
+import type { ProblemRecord } from '../grouping/record.ts'
+import type { ProblemContext, ProblemMember } from '../grouping/types.ts'
+import type { ProblemAlert } from '../types.ts'
+
+// An all-clear can leave long after one of its subjects came back. This file keeps it from naming one that is down again.
+
+const HOST_ALERTS: AlertNames = ['ProxmoxHostDown', 'ProxmoxHostWedged']
+const GUEST_ALERTS: AlertNames = [...GUEST_DOWN_ALERTS, 'ProxmoxGuestHung', 'PveGuestStopped']
+
+type Story<Member> = { readonly record: ProblemRecord; readonly members: readonly Member[] }
+
+/** The all-clear of a group leaves out what is down again. Any other stops being an all-clear. */
+export function withoutRelapses<Member extends ProblemMember>(
+  site: ProblemContext,
+  story: Story<Member>,
+): Story<Member> {
+  const { record, members } = story
+  const { cause, ending } = record
+  if (!ending?.isClean) return story
+  const current = listCurrentAlerts(site, [])
+  const relapsed = members.filter(({ alert }) => isDownAgain(site, alert, current)).map(({ alert }) => alert)
+  if (relapsed.length === 0) return story
+  const others = members.filter(({ alert }) => !relapsed.includes(alert))
+  const together = cause.kind === 'group' ? findCorrelationRule(others[0]?.alert.name)?.together : undefined
+  if (together !== undefined) {
+    const title = together.over(listSubjectTitles(others.map(({ alert }) => alert)))
+    return { record: { ...record, ending: { ...ending, title } }, members: others }
+  }
+  const names = [...new Set(relapsed.map(nameSubject))]
+  const isOnlyGuests = cause.hosts !== undefined && relapsed.every(({ name }) => !HOST_ALERTS.includes(name))
+  const title = isOnlyGuests
+    ? `${ending.title}, but ${formatNamesWithState(names, 'down again')}`
+    : `${formatNameList(names)} had recovered, but ${names.length === 1 ? 'is' : 'are'} down again`
+  const worded = relapsed.some(({ name }) => isApplicationAlert(name)) ? capitalize(title) : title
+  return {
+    members,
+    record: {
+      ...record,
+      ending: { ...ending, title: worded, lines: [], isClean: false, isQuiet: true, isRelapsed: true },
+    },
+  }
+}
+
+function nameSubject({ name, labels, guestTitle = labels.guest }: ProblemAlert): string {
+  return isApplicationAlert(name) ? `an application in ${guestTitle}` : (guestTitle ?? labels.host ?? '')
+}
+
+function isDownAgain(site: ProblemContext, alert: ProblemAlert, current: readonly ProblemAlert[]): boolean {
+  const { name, status, labels, endsMs = 0 } = alert
+  if (status !== 'resolved') return false
+  const later = current.filter(({ startsMs, guestState }) => startsMs >= endsMs && guestState !== 'intended')
+  if (HOST_ALERTS.includes(name))
+    return later.some((other) => HOST_ALERTS.includes(other.name) && other.labels.host === labels.host)
+  if (!GUEST_ALERTS.includes(name) && !isApplicationAlert(name)) return false
+  const isGuestDown = later.some(
+    (other) =>
+      GUEST_ALERTS.includes(other.name) &&
+      other.labels.cluster === labels.cluster &&
+      other.labels.guest === labels.guest,
+  )
+  return isGuestDown || (isApplicationAlert(name) && isApplicationFailing(site, alert))
+}
+
+/** The probes show a failure minutes before its alert does. An application that may be off for longer does not count. */
+function isApplicationFailing(site: ProblemContext, { labels, endsMs = 0 }: ProblemAlert): boolean {
+  const guest = findAlertGuest(site, labels)
+  const report = guest && findCheckContext(site, labels.cluster)?.evidence.applications?.describe(guest)
+  return (report?.applications ?? [])
+    .filter(({ id }) => id === (labels.application ?? id))
+    .some(({ state, down, downAfterMs }) =>
+      down === undefined ? state === 'failing' && downAfterMs === undefined : down.sinceMs >= endsMs,
+    )
+}

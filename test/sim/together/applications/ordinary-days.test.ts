@@ -1,0 +1,137 @@
+import { expect, test } from 'vitest'
+import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import { deepTest } from '../../../support/sampling.ts'
+import { HOUR, MINUTE } from '../../setup.ts'
+import { CHECKED, OTHER_CHECKED, open } from './night.ts'
+
+const WATCHED = { guests: [CHECKED] }
+const startTask = (site, type, id, forMs = 9 * HOUR) =>
+  site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', type, id, forMs }))
+
+test('a VM that crashes while others are backed up is reported, and its own backup is not taken for its return', async () => {
+  const { site, wait, act, guest, guestPosts } = await open(WATCHED, { guest: { onboot: true } })
+  startTask(site, 'vzdump', '')
+  await wait(1)
+  act('guest-stop')
+  await wait(5)
+  expect(guestPosts()).toEqual([expect.stringMatching(/CRITICAL minecraft \(103\) is down/)])
+  act('guest-lock', { lock: 'backup' })
+  Object.assign(guest, { running: true, sinceMs: site.time.nowMs }).system.haltReason = 'prelaunch'
+  await wait(3)
+  expect(guestPosts()).toHaveLength(1)
+})
+
+async function openWithBackupShare(isAwayBefore = false) {
+  const share = { name: 'dumps', type: 'nfs', content: 'backup', shared: true, path: '/mnt/pve/dumps' }
+  const prepare = ({ cluster: { storages } }) =>
+    storages.push({ ...storages[0], ...share, serverHost: isAwayBefore ? 'nowhere' : undefined })
+  const night = await open({ guests: [{ ...CHECKED, restart: true }] }, { prepare })
+  night.act('backup-start', { forMs: 9 * HOUR })
+  await night.wait(2)
+  night.site.cluster.storages.at(-1).serverHost = 'nowhere'
+  night.act('application-die', { how: 'timeout' })
+  return night
+}
+
+test('an application that a dead backup storage has frozen rings after 15 minutes, through a restart of the watchdog', async () => {
+  const { site, wait, act, guestPosts, requests } = await openWithBackupShare()
+  await wait(8)
+  site.watchdog.kill()
+  await wait(6)
+  expect(guestPosts()).toEqual([])
+  await wait(4)
+  expect(guestPosts()).toEqual([expect.stringMatching(/CRITICAL.*storage dumps went away/s)])
+  act('application-revive')
+  await wait(3)
+  expect(guestPosts().at(-1)).toMatch(/RESOLVED.* answers again/)
+  expect(requests()).toEqual([])
+})
+
+deepTest('a backup storage that was away before the backup rings for nothing', async () => {
+  const { wait, guestPosts } = await openWithBackupShare(true)
+  await wait(20)
+  expect(guestPosts()).toEqual([])
+})
+
+test('an application that keeps failing gets no all-clear from its third failure on, and rings if it stays down', async () => {
+  const { wait, act, levels } = await open(WATCHED)
+  // The fourth failure is too short for an alert, and comes just before the cooldown would end.
+  for (const [downMinutes, upMinutes] of [
+    [8, 7],
+    [8, 7],
+    [8, 29],
+    [4, 5],
+  ]) {
+    act('application-die')
+    await wait(downMinutes)
+    act('application-revive')
+    await wait(upMinutes)
+  }
+  expect(levels()).toEqual(['CRITICAL', 'RESOLVED', 'CRITICAL', 'RESOLVED', 'CRITICAL'])
+  act('application-die')
+  await wait(58)
+  expect(levels()).toHaveLength(5)
+  await wait(4)
+  expect(levels().slice(5)).toEqual(['CRITICAL'])
+})
+
+test.each([
+  ['is closed', 12, 13],
+  ['stays open', 540, 31],
+])('the ring for an application waits for its console, which %s', async (_, openMinutes, ringMinute) => {
+  const { site, wait, act, levels } = await open(WATCHED)
+  startTask(site, 'vncproxy', '103', openMinutes * MINUTE)
+  await wait(0.2)
+  act('application-die')
+  await wait(ringMinute - 3)
+  expect(levels()).toEqual(['WARNING'])
+  await wait(4)
+  expect(levels()).toEqual(['WARNING', 'CRITICAL'])
+})
+
+test('a console that is opened after the failure holds no ring', async () => {
+  const { site, wait, act, levels } = await open(WATCHED)
+  act('application-die')
+  await wait(3)
+  startTask(site, 'vncproxy', '103')
+  await wait(5)
+  expect(levels()).toEqual(['CRITICAL'])
+})
+
+test('the all-clear of two applications leaves out the one that is failing again', async () => {
+  const { site, wait, act, posts } = await open({ guests: [CHECKED, OTHER_CHECKED] })
+  const actOnOther = (kind) => site.act({ kind, guest: 'postgres' })
+  act('application-die')
+  actOnOther('application-die')
+  await wait(8)
+  act('application-revive')
+  await wait(3)
+  act('application-die')
+  actOnOther('application-revive')
+  await wait(3)
+  expect(posts().at(-1)).toMatch(/^\S+ RESOLVED The applications in postgres \(101\) are/)
+  expect(posts().at(-1)).not.toContain('minecraft')
+})
+
+test('an all-clear that has waited for quiet hours is none if its application is down again', async () => {
+  const alerts = { quietHours: { from: '07:00', to: '08:24', timeZone: 'UTC' } }
+  const { site, wait, act, guestPosts } = await open(WATCHED, { alerts })
+  startTask(site, 'vncproxy', '103')
+  await wait(0.2)
+  act('application-die')
+  await wait(8)
+  act('application-revive')
+  await wait(9)
+  act('application-die')
+  await wait(5)
+  expect(guestPosts()).toEqual([expect.stringMatching(/WARNING An application in minecraft .* is down again/)])
+})
+
+deepTest('the ring for an application names the full disk of its guest', async () => {
+  const { wait, act, posts, daemon } = await open(WATCHED)
+  act('guest-disk-full')
+  await wait(90, () => daemon().state().alerts['PveGuestDiskFull/main/qemu/103'] !== undefined)
+  act('application-die')
+  await wait(8)
+  expect(posts().at(-1)).toMatch(/CRITICAL.*probes of.*% full/s)
+})
