@@ -13,7 +13,6 @@ import {
   type UncheckedItem,
 } from './check.ts'
 import { asClusterContext } from './context.ts'
-import { isDataCurrent } from './evaluate.ts'
 import type { Reading } from './reading.ts'
 
 /**
@@ -31,6 +30,9 @@ export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
   'too-large',
 ])
 
+/** The persistent failures that concern one request, and say nothing about the others to the same node. */
+const REQUEST_FAILURES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'malformed-answer', 'too-large'])
+
 const SERVER_OFF_FAILURES: ReadonlySet<ApiFailure> = new Set(['unreachable', 'timeout'])
 
 export type BlindSpot = UncheckedItem & {
@@ -38,6 +40,8 @@ export type BlindSpot = UncheckedItem & {
   readonly forbiddenReading?: Pick<Reading, 'description' | 'requiredPrivileges'>
   /** True if the data is expected to be unavailable, or if another alert already reports the cause. */
   readonly hasKnownCause?: boolean
+  /** True if only this data is affected, and PveApiUnreadable reports it for as long as that lasts. */
+  readonly hasOwnAlert?: boolean
 }
 
 /**
@@ -90,7 +94,9 @@ function findUnreadableSections(check: AnyCheck, context: ClusterContext): Blind
       const error = errors[section]
       if (online !== true || error === undefined || error.code === 'not-supported') continue
       const hasKnownCause = viewQuality !== 'fresh' || PERSISTENT_FAILURES.has(error.code)
-      spots.push({ node: dataScope === 'node' ? name : undefined, description, why: error.sentence, hasKnownCause })
+      const hasOwnAlert = viewQuality === 'fresh' && REQUEST_FAILURES.has(error.code)
+      const node = dataScope === 'node' ? name : undefined
+      spots.push({ node, description, why: error.sentence, hasKnownCause, hasOwnAlert })
     }
   }
   return spots
@@ -133,6 +139,29 @@ function isExplainedByOutage(context: CheckContext, subject: string): boolean {
   )
 }
 
+/**
+ * Reports whether each reading has current data, or has failed in a way that `isAccepted` allows. A reading of nodes is
+ * considered only on `subject` if that is a node, and otherwise on all online nodes.
+ */
+function areReadingsSettled(
+  readings: readonly Reading[],
+  context: CheckContext,
+  subject: string,
+  isAccepted: (error: ReadError, node: string) => boolean,
+): boolean {
+  const { trusted = true, nodes = [] } = asClusterContext(context)?.model ?? {}
+  if (!trusted) return false
+  const names = nodes.some(({ name }) => name === subject)
+    ? [subject]
+    : nodes.flatMap(({ name, online }) => (online === true ? name : []))
+  return readings.every((reading) =>
+    (reading.scope === 'node' ? names : ['']).every((node) => {
+      const result = context.read(reading, node)
+      return result.state !== 'unknown' || (result.error !== undefined && isAccepted(result.error, node))
+    }),
+  )
+}
+
 const MAX_REASONS = 3
 
 function describeBlindSpots(location: string, spots: readonly BlindSpot[]): string {
@@ -168,26 +197,27 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
   const getForbiddenReadings = (context: CheckContext) => [
     ...new Set(getBlindSpots(context).flatMap((spot) => spot.forbiddenReading ?? [])),
   ]
+  const allReadings = [...new Set(checks.flatMap((check) => check.readings ?? []))]
   /**
-   * Reports whether every API query of the checks has either returned current data or failed for lack of a privilege.
-   * After the watchdog restarts, open alerts do not resolve until this returns true. `skipsNeverRead` also accepts the
-   * queries that have never been answered.
+   * Reports whether the readings permit the end of an alert about `subject`. Its own readings must have returned current
+   * data or lack a privilege, and `skipsNeverRead` also accepts those that have never been answered. A failed reading of
+   * another subject has an alert of its own, so it only has to have been tried since the watchdog started.
    */
   const hasTriedAll = (context: CheckContext, subject: string, skipsNeverRead: boolean) =>
-    checks.every((check) => {
-      const permittedReadings = check.readings?.filter((reading) => {
-        const result = context.read(reading, reading.scope === 'node' ? subject : '')
-        const error = result.state === 'unknown' ? result.error : undefined
-        return error?.code !== 'forbidden' && !(skipsNeverRead && error?.isNeverRead)
-      })
-      return isDataCurrent({ ...check, sections: [], readings: permittedReadings }, context, subject)
-    })
+    areReadingsSettled(
+      allReadings,
+      context,
+      subject,
+      (error, node) => node !== subject || error.code === 'forbidden' || (skipsNeverRead && error.isNeverRead === true),
+    )
   /** Builds the functions of the alert about data that has never been readable, or of the one about all other data. */
   const reportBlindSpots = (
     isNeverRead: boolean,
   ): Pick<CheckAlert<CheckContext>, 'findProblems' | 'isKnown' | 'describeResolution'> => {
     const listSpots = (context: CheckContext) =>
-      getBlindSpots(context).filter((spot) => !spot.forbiddenReading && (spot.isNeverRead === true) === isNeverRead)
+      getBlindSpots(context).filter(
+        (spot) => !spot.forbiddenReading && !spot.hasOwnAlert && (spot.isNeverRead === true) === isNeverRead,
+      )
     return {
       findProblems(context) {
         const spots = listSpots(context).filter(({ hasKnownCause }) => hasKnownCause !== true)
@@ -255,7 +285,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
       const sentence = `The watchdog does not have permission to read ${formatList(readings.map(({ description }) => description))} on ${noun} ${context.source}. Its token needs ${formatList(privileges)}.`
       return [{ subject: '', sentence: command === undefined ? sentence : `${sentence} ${command}` }]
     },
-    isKnown: (context) => checks.every((check) => isDataCurrent({ ...check, sections: [] }, context)),
+    isKnown: (context) => areReadingsSettled(allReadings, context, '', ({ isNeverRead }) => isNeverRead === true),
     describeResolution: () => 'The token now has the privileges that the checks need.',
   }
   return {

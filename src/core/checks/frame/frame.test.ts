@@ -134,6 +134,56 @@ describe('blind spots', () => {
     expect(evaluateCheck(fanCheck, { open: firing, readings: onPve1(ok) }).resolved).toEqual(['PveUnwatched home/pve1'])
   })
 
+  const neverRead = Object.assign(new FailedRequest('server-error'), { isNeverRead: true })
+  const rackReading = { ...fansReading, name: 'rack', scope: 'source' } as const
+  const rackCheck: Check = { ...fanCheck, readings: [fansReading, rackReading] }
+  const listResolved = (name: string, subject: string, fans: unknown, rack: unknown) => {
+    const readings = [...(onPve1(fans) ?? []), [rackReading, '', rack] as const]
+    return evaluateCheck(rackCheck, { open: [buildOpenAlert(name, subject)], readings }).resolved
+  }
+
+  it.each([
+    ['has never worked', neverRead],
+    ['is forbidden', new FailedRequest('forbidden')],
+    ['hangs', new FailedRequest('timeout')],
+  ])('a reading that %s keeps no alert about unwatched data of another subject open', (_, failure) => {
+    for (const name of ['PveUnwatched', 'PveNeverReadable']) {
+      expect(listResolved(name, 'home', failure, ok)).toEqual([`${name} home`])
+      expect(listResolved(name, 'home/pve1', ok, failure)).toEqual([`${name} home/pve1`])
+      expect(listResolved(name, 'home/removed', failure, ok)).toEqual([`${name} home/removed`])
+    }
+  })
+
+  it('after a restart, the alert about an unwatched cluster lasts until every node has been asked', () => {
+    const open = [buildOpenAlert('PveUnwatched', 'home')]
+    expect(evaluateCheck(fanCheck, { open, readings: [[fansReading, 'pve1', neverRead]] }).resolved).toEqual([])
+  })
+
+  it('the alert about an unwatched node does not end because the node has gone offline', () => {
+    const open = [buildOpenAlert('PveUnwatched', 'home/pve3')]
+    const readings = [[fansReading, 'pve3', broken] as const]
+    expect(evaluateCheck(fanCheck, { open, readings, cluster: { specs: pve3Dead } }).resolved).toEqual([])
+  })
+
+  it('the notice about data that was never readable outlasts a loss of the API', () => {
+    expect(listResolved('PveNeverReadable', 'home/pve1', new FailedRequest('timeout'), ok)).toEqual([])
+  })
+
+  it.each([
+    ['forbidden', ['PveUnwatched home/pve1']],
+    ['malformed-answer', ['PveUnwatched home/pve1']],
+    ['unauthorized', []],
+  ] as const)('beside a section that fails as %s, the alerts that end are %j', (code, resolved) => {
+    const cluster = { specs: { pve1: { view: { errors: { storage: { at: NOW, code, sentence: 'No.' } } } } } }
+    const scenario = { cluster, readings: onPve1(ok), open: [buildOpenAlert('PveUnwatched', 'home/pve1')] }
+    expect(evaluateCheck({ ...fanCheck, sections: ['storage'] }, scenario).resolved).toEqual(resolved)
+  })
+
+  it('the notice about a privilege ends although a reading has never worked, but not while one gets no reply', () => {
+    expect(listResolved('PvePrivilegeMissing', 'home', neverRead, ok)).toEqual(['PvePrivilegeMissing home'])
+    expect(listResolved('PvePrivilegeMissing', 'home', new FailedRequest('timeout'), ok)).toEqual([])
+  })
+
   it('a missing privilege is one notice for all nodes, with the command that grants it', () => {
     const readings = ['pve1', 'pve2', 'pve3'].map(
       (node) => [fansReading, node, new FailedRequest('forbidden')] as const,
