@@ -43,17 +43,18 @@ test('a card forgets Wake-on-LAN without power, until its host has booted again'
   expect(canBeWoken(host)).toBe(true)
 })
 
-test('a node that shuts down waits for its guests, which stop in reverse order', () => {
+test('a node that shuts down waits for its guests, which stop in reverse order, and then for those of HA', () => {
   const { world, host, cluster, at } = openWorld()
   at(0, 'shutdown')
-  const steps = [99, 109, 129, 130].map((seconds) => {
+  const steps = [99, 109, 139, 159, 160].map((seconds) => {
     at(seconds)
     const running = cluster.guests.filter((guest) => guest.running).map(({ name }) => name)
     return [host.state, simulateProbe(world, host, 'http').says, ...running]
   })
   expect(steps).toEqual([
-    ['shutting-down', 'life', 'database', 'router'],
-    ['shutting-down', 'life', 'router'],
+    ['shutting-down', 'life', 'database', 'router', 'shop'],
+    ['shutting-down', 'life', 'router', 'shop'],
+    ['shutting-down', 'life', 'shop'],
     ['shutting-down', 'silence'],
     ['standby', 'silence'],
   ])

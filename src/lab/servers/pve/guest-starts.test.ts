@@ -111,6 +111,19 @@ test("a token's start leaves one task, and a reboot stops guests as root inside 
   ])
 })
 
+test('a node that reboots waits for a guest of HA, which runs until its own task after stopall has ended', () => {
+  const site = siteWith({ shutdownMs: 8_000 }, { ha: 'started', shutdownMs: 60_000 })
+  site.act({ kind: 'reboot', host: 'pve2' })
+  site.pass(65)
+  expect(site.call('GET', 'qemu').map(({ status }) => status)).toEqual(['stopped', 'running'])
+  site.pass(5)
+  expect(site.tasks()).toMatchObject([
+    { type: 'stopall', starttime: 60, endtime: 68 },
+    { type: 'qmshutdown', id: '100', starttime: 60, endtime: 68 },
+    { type: 'qmshutdown', id: '101', starttime: 69, endtime: 129 },
+  ])
+})
+
 test('a shutdown just before a hang is in no task list until the node boots, and its own list may be unreadable', () => {
   const site = siteWith({})
   site.act({ kind: 'guest-shutdown', guest: '100' })

@@ -44,23 +44,51 @@ export function requestGuestStop(
   return addTask(world, cluster, { ...request, forMs })
 }
 
-/** Runs a `stopall` task, which shuts guests down in the reverse of their `startup` order, each with a task of its own. */
+/**
+ * Runs a `stopall` task, which shuts guests down in the reverse of their `startup` order, each with a task of its own. It
+ * does not wait for a guest of HA, but only passes the request on.
+ */
 export function stopAll(world: World, cluster: Cluster, node: Node, guests: readonly Guest[], user?: string): Task {
-  const groups = [...Map.groupBy(guests, parseStartupOrder)].toSorted(([a], [b]) => b - a)
-  const haGuests = guests.filter((guest) => guest.running && findManagingService(cluster, guest) !== undefined)
-  let waitMs = 0
-  for (const [, group] of groups) {
-    for (const guest of group) {
-      const failure = guest.reboot && configLockFailure(guest)
-      const request = { ...guestTask(guest, 'shutdown'), user, forMs: guest.shutdownMs, ...failure }
-      if (guest.running && !haGuests.includes(guest)) cluster.queuedTasks.set(request, world.nowMs + waitMs)
-      if (failure === undefined) shutDownGuest(world, cluster, guest, waitMs + guest.shutdownMs)
-    }
-    waitMs = Math.max(waitMs, ...group.map(({ stopsAtMs = world.nowMs }) => stopsAtMs - world.nowMs))
+  const ownGuests: Guest[] = []
+  for (const guest of guests) {
+    const service = findManagingService(cluster, guest)
+    if (service === undefined) ownGuests.push(guest)
+    else requestHaState(world, cluster, service, 'stopped', user)
   }
-  for (const guest of haGuests)
-    cluster.queuedTasks.set({ ...guestTask(guest, 'shutdown'), forMs: 0 }, world.nowMs + waitMs + HA_STOP_DELAY_MS)
+  const groups = [...Map.groupBy(ownGuests, parseStartupOrder)].toSorted(([a], [b]) => b - a)
+  let waitMs = 0
+  for (const [, group] of groups) waitMs = shutDownGroup(world, cluster, group, { waitMs, user })
   return addTask(world, cluster, { node: node.name, type: 'stopall', id: '', user, forMs: waitMs })
+}
+
+/**
+ * Stops the guests of a node that shuts down, and returns how long that takes. `stopall` skips HA's guests
+ * (`get_start_stop_list` in PVE/API2/Nodes.pm). pve-ha-lrm stops them afterwards, regardless of their `startup` order
+ * (`shutdown_request` in PVE/HA/LRM.pm, and `After=` in pve-guests.service).
+ */
+export function stopGuestsWithNode(world: World, cluster: Cluster, node: Node, guests: readonly Guest[]): number {
+  const haGuests = guests.filter((guest) => findManagingService(cluster, guest) !== undefined)
+  const ownGuests = guests.filter((guest) => !haGuests.includes(guest))
+  const waitMs = stopAll(world, cluster, node, ownGuests).endsAtMs - world.nowMs
+  return shutDownGroup(world, cluster, haGuests, { waitMs, taskDelayMs: HA_STOP_DELAY_MS })
+}
+
+type GroupShutdown = { readonly waitMs: number; readonly taskDelayMs?: number; readonly user?: string }
+
+/** Shuts guests down together after `waitMs`, and returns the time from now until the last of them has stopped. */
+function shutDownGroup(
+  world: World,
+  cluster: Cluster,
+  guests: readonly Guest[],
+  { waitMs, taskDelayMs = 0, user }: GroupShutdown,
+): number {
+  for (const guest of guests) {
+    const failure = guest.reboot && configLockFailure(guest)
+    const request = { ...guestTask(guest, 'shutdown'), user, forMs: guest.shutdownMs, ...failure }
+    if (guest.running) cluster.queuedTasks.set(request, world.nowMs + waitMs + taskDelayMs)
+    if (failure === undefined) shutDownGuest(world, cluster, guest, waitMs + guest.shutdownMs)
+  }
+  return Math.max(waitMs, ...guests.map(({ stopsAtMs = world.nowMs }) => stopsAtMs - world.nowMs))
 }
 
 /** Stops the guests whose shutdown has finished. */

@@ -1,7 +1,7 @@
 import type { HostState } from '../machines.ts'
 import type { World } from '../types.ts'
 import { logBoot, logShutdownEnd, logShutdownStart } from './boot-log.ts'
-import { haltGuest, stopAll } from './guest-shutdown.ts'
+import { haltGuest, stopGuestsWithNode } from './guest-shutdown.ts'
 import { fireTimerForTest, startTimer } from './hardware-timer.ts'
 import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'
@@ -156,7 +156,7 @@ function beginNodeShutdown(world: World, cluster: Cluster, node: Node): void {
   )
   const guests = cluster.guests.filter((guest) => guest.node === node.name && !migratingGuestIds.has(guest.id))
   abortBackups(world, cluster, node)
-  node.host.guestShutdownMs = stopAll(world, cluster, node, guests).endsAtMs - world.nowMs
+  node.host.guestShutdownMs = stopGuestsWithNode(world, cluster, node, guests)
 }
 
 /** Migrates the node's HA services to another node, if one is available. */
