@@ -158,7 +158,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is stuck shutting down its guests'
-          description: A node’s bulk shutdown has made no progress for 30 minutes, or for the guest’s own shutdown timeout if that is longer. Stop the guest in Proxmox. If that fails, check the storages and shares that it uses.
+          description: The shutdown of a node’s guests has made no progress for 15 minutes, or for the guest’s own shutdown timeout if that is longer. Stop the guest in Proxmox. If that fails, check the storages and shares that it uses.
           runbook_url: docs/runbook.md#pveshutdownstuck
       - alert: PveCertificateExpiring
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
