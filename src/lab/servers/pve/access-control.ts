@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { ProxmoxVersion } from '../../world/index.ts'
-import { type AccountDirectory, type Caller, checkPermission } from './auth.ts'
+import { type AccountDirectory, type Caller, checkPermission, hasPrivilege } from './auth.ts'
 import { PveHttpError } from './http-error.ts'
 import { ALL_PRIVILEGES, type ApiToken, type ApiUser, type Grants } from './options.ts'
 import { type ApiMethodSchema, type ApiParameters, checkParameters } from './parameters.ts'
@@ -26,13 +26,22 @@ const PRIVILEGES = [
 /** The paths that `GET /access/permissions` lists even without an ACL entry. */
 const DEFAULT_ACL_PATHS = ['/', '/access', '/access/groups', '/nodes', '/pool', '/sdn', '/storage', '/vms']
 
-type User = { readonly password?: string; readonly tokens: Map<string, { secret: string; privsep: boolean }> }
+/** `token-policy` of datacenter.cfg, as `GET /cluster/options` returns it. `max-lifetime` is in seconds. */
+export type TokenPolicy = {
+  readonly 'require-expiry'?: 0 | 1
+  readonly 'max-lifetime'?: number
+  readonly 'require-privilege-separation'?: 0 | 1
+}
+
+/** `expire` is in Unix seconds. A token never expires if it is 0 or missing. */
+type Token = { secret: string; privsep: boolean; expire?: number }
+type User = { readonly password?: string; readonly tokens: Map<string, Token> }
 type AclEntry = { path: string; type: 'user' | 'token'; ugid: string; roleid: string; propagate: 0 | 1 }
 type Operation = {
   /** The names of the parameters. Optional ones end with `?`. */
   readonly parameterNames: readonly string[]
   readonly requiredPrivilege?: readonly [path: string, privilege: string]
-  readonly run: (params: ApiParameters, version: ProxmoxVersion) => unknown
+  readonly run: (params: ApiParameters, version: ProxmoxVersion, caller: Caller) => unknown
 }
 
 /**
@@ -49,7 +58,14 @@ export class AccessControl implements AccountDirectory {
     [LAB_ROOT, LAB_ADMINISTRATOR].map(({ name, password }) => [name, { password, tokens: new Map() }]),
   )
   acl: AclEntry[] = [{ path: '/', type: 'user', ugid: LAB_ADMINISTRATOR.name, roleid: 'Administrator', propagate: 1 }]
+  /** Applies to new tokens only. Existing ones stay valid. */
+  tokenPolicy: TokenPolicy | undefined
   #hasRecoveryKey = true
+  readonly #nowS: () => number
+
+  constructor(nowS: () => number) {
+    this.#nowS = nowS
+  }
 
   user(name: string): ApiUser | undefined {
     const user = this.users.get(name)
@@ -63,7 +79,9 @@ export class AccessControl implements AccountDirectory {
   token(id: string): ApiToken | undefined {
     const [user = '', name = ''] = id.split('!')
     const token = this.users.get(user)?.tokens.get(name)
-    return token && { secret: token.secret, grants: this.#computeGrants(token.privsep ? [user, id] : [user]) }
+    if (token === undefined) return undefined
+    const { secret, privsep, expire } = token
+    return { secret, expire, grants: this.#computeGrants(privsep ? [user, id] : [user]) }
   }
 
   getSecondFactorChallenge(user: string): object | undefined {
@@ -93,7 +111,7 @@ export class AccessControl implements AccountDirectory {
     checkParameters(path, { parameters }, params, version)
     // A deleted token's entries stay in user.cfg, and cause warnings, until the next change rewrites that file.
     if (verb !== 'GET') this.acl = this.#listValidAcl()
-    return operation.run(params, version) ?? null
+    return operation.run(params, version, caller) ?? null
   }
 
   #operations(id: string, name: string): Readonly<Record<string, Operation>> {
@@ -102,13 +120,15 @@ export class AccessControl implements AccountDirectory {
     return {
       'GET users': {
         parameterNames: ['full?', 'enabled?'],
-        run: ({ full }) =>
-          [...this.users].map(([userid, { tokens }]) => ({
-            userid,
-            enable: 1,
-            expire: 0,
-            ...(full === '1' ? { groups: '', tokens: tokens.size === 0 ? null : listTokens(tokens) } : {}),
-          })),
+        run: ({ full }, _version, caller) =>
+          [...this.users]
+            .filter(([userid]) => maySeeUser(caller, userid))
+            .map(([userid, { tokens }]) => ({
+              userid,
+              enable: 1,
+              expire: 0,
+              ...(full === '1' ? { groups: '', tokens: tokens.size === 0 ? null : listTokens(tokens) } : {}),
+            })),
       },
       'POST users': {
         parameterNames: ['userid', 'comment?'],
@@ -121,13 +141,19 @@ export class AccessControl implements AccountDirectory {
       'POST users {id} token {name}': {
         parameterNames: ['privsep?', 'comment?', 'expire?'],
         requiredPrivilege: modifyUsers,
-        run: ({ privsep = '1' }) => {
+        run: ({ privsep = '1', expire }) => {
+          if (expire !== undefined && !/^\+?\d+$/.test(expire)) {
+            const errors = { expire: `type check ('integer') failed - got '${expire}'` }
+            throw new PveHttpError(400, 'Parameter verification failed.', { errors })
+          }
           const { tokens } = this.#requireUser(id)
           const errors = { tokenid: 'Token already exists.' }
           if (tokens.has(name)) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
-          const secret = randomUUID()
-          tokens.set(name, { secret, privsep: privsep === '1' })
-          return { 'full-tokenid': `${id}!${name}`, info: { privsep }, value: secret }
+          const token = { secret: randomUUID(), privsep: privsep === '1', expire: Number(expire ?? 0) }
+          const violation = findPolicyViolation(this.tokenPolicy ?? {}, token, this.#nowS())
+          if (violation !== undefined) throw new PveHttpError(500, `generating token failed: ${violation}`)
+          tokens.set(name, token)
+          return { 'full-tokenid': `${id}!${name}`, info: { privsep, expire }, value: token.secret }
         },
       },
       'DELETE users {id} token {name}': {
@@ -218,7 +244,25 @@ export class AccessControl implements AccountDirectory {
 }
 
 function listTokens(tokens: User['tokens']) {
-  return [...tokens].map(([tokenid, { privsep }]) => ({ tokenid, privsep: Number(privsep), expire: 0 }))
+  return [...tokens].map(([tokenid, { privsep, expire = 0 }]) => ({ tokenid, privsep: Number(privsep), expire }))
+}
+
+/** Without one of these privileges, a user sees only itself, and a token does not even see its own user. */
+function maySeeUser(caller: Caller, userid: string): boolean {
+  const isSelf = caller.tokenId === undefined && caller.user === userid
+  return isSelf || hasPrivilege(caller, '/access/groups', 'User.Modify', 'Sys.Audit')
+}
+
+/** Follows `assert_token_policy` in PVE/AccessControl.pm, which also binds root and accepts a date in the past. */
+function findPolicyViolation(policy: TokenPolicy, { privsep, expire = 0 }: Token, nowS: number): string | undefined {
+  const maxLifetimeS = policy['max-lifetime']
+  if (expire === 0 && (policy['require-expiry'] || maxLifetimeS))
+    return 'the datacenter token policy requires an expiration date'
+  if (maxLifetimeS && expire > nowS + maxLifetimeS)
+    return `the expiration date exceeds the maximum token lifetime of ${maxLifetimeS} seconds set by the datacenter token policy`
+  if (policy['require-privilege-separation'] && !privsep)
+    return 'the datacenter token policy requires privilege separation'
+  return undefined
 }
 
 /** Parses a list of privileges. As in Proxmox, a single unknown privilege makes the whole call fail. */

@@ -1,4 +1,5 @@
 import type { Cluster, ClusterNode, ProxmoxVersion, World } from '../../world/index.ts'
+import type { TokenPolicy } from './access-control.ts'
 import type { Caller } from './auth.ts'
 import type { PveFaults } from './faults.ts'
 import type { NodeWallClock } from './node-wall-clock.ts'
@@ -17,6 +18,7 @@ export type ApiCall = {
   readonly caller: Caller
   readonly delays: PveDelays
   readonly faults: PveFaults
+  readonly tokenPolicy?: TokenPolicy
   /** The node's certificates, in PEM form. */
   readonly certificates?: { readonly builtIn: string; readonly custom?: string }
 }

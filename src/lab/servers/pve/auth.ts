@@ -103,6 +103,8 @@ export class PveAuthenticator {
     if (token === undefined) throw new PveHttpError(401, 'invalid token value!', { afterMs })
     if (!constantTimeEqual(secret, token.secret)) throw new PveHttpError(401, 'invalid token value!', { afterMs })
     const [user = '', tokenId] = id.split('!')
+    if (token.expire && token.expire < this.#nowSeconds())
+      throw new PveHttpError(401, `token '${tokenId}' access expired`, { afterMs })
     return { user, tokenId, grants: token.grants }
   }
 

@@ -72,9 +72,15 @@ export const getQdeviceStatus: RouteHandler = ({ world, cluster, node, wallClock
   }
 }
 
-export const getClusterOptions: RouteHandler = ({ cluster }) => {
+export const getClusterOptions: RouteHandler = ({ cluster, tokenPolicy }) => {
   const tags = [...new Set(cluster.guests.flatMap((guest) => guest.tags))].toSorted()
-  return { keyboard: 'en-us', mac_prefix: 'BC:24:11', description: '', 'allowed-tags': tags }
+  return {
+    keyboard: 'en-us',
+    mac_prefix: 'BC:24:11',
+    description: '',
+    'allowed-tags': tags,
+    ...(tokenPolicy && { 'token-policy': tokenPolicy }),
+  }
 }
 
 /** Lists the nodes. Uptime and load are omitted for a node that is not currently a cluster member. */

@@ -2,8 +2,8 @@
 export type Grants = Readonly<Record<string, readonly string[]>>
 
 export type ApiUser = { readonly password?: string; readonly grants: Grants }
-/** An API token. Its ID has the form `user@realm!name`. */
-export type ApiToken = { readonly secret: string; readonly grants: Grants }
+/** An API token. Its ID has the form `user@realm!name`. `expire` is in Unix seconds, and 0 means never. */
+export type ApiToken = { readonly secret: string; readonly grants: Grants; readonly expire?: number }
 
 /** The privileges that the watchdog needs if all of its Proxmox features are enabled. */
 export const ALL_PRIVILEGES = [

@@ -47,7 +47,7 @@ export class PveApi {
   readonly #authenticator: PveAuthenticator
   readonly #certificates: NodeCertificates
   /** The users, roles, ACL entries and tokens that can be changed through the API. */
-  readonly accessControl = new AccessControl()
+  readonly accessControl: AccessControl
   readonly #faults = new Map<string, PveFaults>()
   readonly #stopController = new AbortController()
   readonly #recordedCalls: RecordedCall[] = []
@@ -56,6 +56,7 @@ export class PveApi {
     this.#environment = environment
     this.#delays = { ...DEFAULT_PVE_DELAYS, ...options.delays }
     const nowS = () => environment.wallClock.toUnixSeconds(environment.world.nowMs)
+    this.accessControl = new AccessControl(nowS)
     this.#authenticator = new PveAuthenticator(options, this.accessControl, this.#delays, nowS)
     this.#certificates = new NodeCertificates(environment.world, options)
   }
@@ -146,6 +147,7 @@ export class PveApi {
         return { reply: toSuccessReply(Object.fromEntries(grants), false), isJournalResponse: false }
       }
       if (path.startsWith('/access/')) {
+        if (path.startsWith('/access/users')) requirePvedaemon(found.node)
         const data = this.accessControl.serve(
           request.method ?? '',
           path,
@@ -175,6 +177,7 @@ export class PveApi {
         caller,
         delays: this.#delays,
         faults,
+        tokenPolicy: this.accessControl.tokenPolicy,
       }
       const result = route.handler({ ...call, certificates: this.#certificates.get(node.name) })
       if (isWrite) this.#applyWrites()
