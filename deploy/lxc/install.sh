@@ -424,14 +424,28 @@ grant_privileges() {
 
 has_token() { [[ $(pveum user token list $API_USER --output-format json 2>/dev/null) == *"\"tokenid\":\"$1\""* ]]; }
 
+# Prints the Unix time at which a new token must expire, or nothing unless the datacenter's token policy requires one.
+# The rule is that of src/core/audit/access/token-policy.ts.
+token_expiry() {
+  local options limit
+  options=$(api /cluster/options)
+  limit=$(field max-lifetime <<<"$options")
+  if [[ $limit =~ ^[1-9][0-9]*$ ]]; then
+    echo $(($(date +%s) + (limit > 7200 ? limit - 3600 : limit / 2)))
+  elif [[ $(field require-expiry <<<"$options") =~ ^(1|true)$ ]]; then
+    echo $(($(date +%s) + 3650 * 86400))
+  fi
+}
+
 # Creates a token under a name that is still free, and copies it into the container.
 create_token() {
-  local number=1
+  local number=1 expire
+  expire=$(token_expiry)
   pveum user token list $API_USER &>/dev/null || pveum user add $API_USER --comment proxmox-watchdog || return
   token=watchdog
   while has_token $token; do token=watchdog-$((++number)); done
   pveum user token add $API_USER $token --privsep 1 --comment "proxmox-watchdog in container $id" \
-    --output-format json >"$scratch/token" || return
+    ${expire:+--expire "$expire"} --output-format json >"$scratch/token" || return
   if ! push "$scratch/token" $TOKEN_FILE 600; then
     pveum user token remove $API_USER $token
     return 1

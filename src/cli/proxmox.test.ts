@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { run } from '../../test/faces/command-line.ts'
+import { buildAdditiveRoleCommands } from './setup/privileges.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const PVEUM = new URL('../../test/fixtures/pve/', import.meta.url).pathname
@@ -56,6 +57,27 @@ describe('proxmox role', () => {
       expect(granted('ProxmoxWatchdogNodes')).toContain('Sys.PowerMgmt')
     },
   )
+
+  it.each([
+    ['', undefined],
+    ['{"require-expiry":0,"require-privilege-separation":1}', undefined],
+    ['{"max-lifetime":"86400","require-expiry":1}', 82_800],
+    ['{"max-lifetime":3600}', 1_800],
+    ['{"require-expiry":1}', 315_360_000],
+  ])('under the token policy "%s", proxmox role creates a token whose lifetime is %s', async (policy, lifetimeS) => {
+    const state = mkdtempSync(join(directory, 'policy-'))
+    writeFileSync(join(state, 'token-policy'), policy)
+    const env = { PATH: `${PVEUM}:${process.env.PATH}`, PVEUM_STATE: state, PVEUM_PRIVILEGES: ` ${FROM_9} ` }
+    const printed = (await run(['proxmox', 'role', '--features', 'views'])).out
+    const scripts = { watchdog: printed, pasted: buildAdditiveRoleCommands('watchdog@pve!pasted', ['views'], 9) }
+    for (const [token, input] of Object.entries(scripts)) {
+      const startS = Math.floor(Date.now() / 1000)
+      expect(spawnSync('sh', { input, env, encoding: 'utf8' }).stderr).not.toContain('token')
+      const expireS = Number(readFileSync(join(state, 'users/watchdog@pve', token), 'utf8'))
+      expect(expireS).toBeGreaterThanOrEqual(lifetimeS === undefined ? 0 : startS + lifetimeS)
+      expect(expireS).toBeLessThanOrEqual(lifetimeS === undefined ? 0 : Date.now() / 1000 + lifetimeS)
+    }
+  })
 
   it('proxmox role creates no token for a user that logs in with a password', async () => {
     const { out } = await run(['proxmox', 'role', '--no-token', '--user', 'eye@pam'])

@@ -207,6 +207,21 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     expect(out + read('log')).not.toContain('5ec2e7')
   })
 
+  test.each([
+    ['{"require-expiry":0}', undefined],
+    ['{"max-lifetime":"86400","require-expiry":1}', 82_800],
+    ['{"max-lifetime":3600}', 1_800],
+    ['{"require-expiry":1}', 315_360_000],
+  ])('under the token policy %s, the installer creates a token whose lifetime is %s', (policy, lifetimeS) => {
+    have({ 'token-policy': [policy] })
+    const startS = Math.floor(Date.now() / 1000)
+    const { status, err } = install(['--yes', '--package', file])
+    expect(status, err).toBe(0)
+    const expireS = Number(/--expire (\d+)/.exec(read('log'))?.[1] ?? 0)
+    expect(expireS).toBeGreaterThanOrEqual(lifetimeS === undefined ? 0 : startS + lifetimeS)
+    expect(expireS).toBeLessThanOrEqual(lifetimeS === undefined ? 0 : Date.now() / 1000 + lifetimeS)
+  })
+
   test('the installer neither replaces a token nor takes a privilege from a role', () => {
     const before = ['user watchdog@pve', 'token watchdog@pve!watchdog', 'role ProxmoxWatchdogView Pool.Audit']
     have({ access: before })

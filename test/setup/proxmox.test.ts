@@ -254,7 +254,7 @@ describe('a second run', () => {
     expect(site.written().proxmox[0].token.id).toBe('watchdog@pve!watchdog-2')
     expect(tokensOf(site).get('watchdog').secret).toBe('theirs')
     await site.setup('proxmox', { ...site.asRoot(), tokenId: 'watchdog@pve!watchdog', replaceToken: true })
-    expect(tokensOf(site).get('watchdog').secret).not.toBe('theirs')
+    expect([...tokensOf(site).keys()]).toEqual(['watchdog-3'])
     expect((await site.check()).ok).toBe(true)
   })
 

@@ -23,6 +23,8 @@ const schema = z.object({
    * against this fingerprint, so that the token is never sent to a different server.
    */
   fingerprint: z.string(),
+  /** The token that had the requested name, and that the owner wanted to replace. */
+  displacedId: z.string().optional(),
 })
 
 export type PendingToken = z.output<typeof schema>

@@ -4,7 +4,8 @@ import { readPermissions } from '../../clients/proxmox/reading/permissions.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { findMissingPrivileges } from '../../core/audit/access/privileges.ts'
 import type { ProxmoxRole } from '../../core/audit/access/role-commands.ts'
-import { asBoolean, asRow, asRows, asText, maybeText, type Row } from '../../core/lenient-parse.ts'
+import { chooseTokenLifetimeS } from '../../core/audit/access/token-policy.ts'
+import { asBoolean, asRow, asRows, asText, maybeNumber, maybeText, type Row } from '../../core/lenient-parse.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
 const ACCOUNT_COMMENT = 'proxmox-watchdog'
@@ -35,27 +36,36 @@ export function hasToken({ users }: AccessState, id: string): boolean {
 }
 
 /**
- * Creates an API token with privilege separation, and creates its user if needed. If `replace` is set, the existing
- * token is deleted first.
+ * Returns the expiry for a new token in Unix seconds, or undefined unless the cluster's token policy requires one. `node`
+ * is the node that `admin` talks to, which checks the expiry by its own clock.
  */
+export async function chooseTokenExpiry(admin: ApiCaller, node: string | undefined): Promise<number | undefined> {
+  // Most clusters have no policy, so a failure here does not end setup. If there is one, Proxmox's refusal names it.
+  const options = await admin({ method: 'GET', path: '/cluster/options' })
+  const lifetimeS = options.ok ? chooseTokenLifetimeS(options.data) : undefined
+  if (lifetimeS === undefined) return undefined
+  const clock =
+    node === undefined ? undefined : await admin({ method: 'GET', path: '/nodes/{node}/time', params: { node } })
+  const nodeTimeS = clock?.ok ? maybeNumber(asRow(clock.data)?.time) : undefined
+  return (nodeTimeS ?? Math.floor(Date.now() / 1000)) + lifetimeS
+}
+
+/** Creates an API token with privilege separation, and creates its user if needed. `expireS` is in Unix seconds. */
 export async function createToken(
   admin: ApiCaller,
   state: AccessState,
   id: string,
-  replace: boolean,
+  expireS: number | undefined,
 ): Promise<Result<{ secret: string }, CodedFailure>> {
   const [userid = '', tokenid = ''] = id.split('!')
-  const setupRequests: ApiRequest[] = []
   if (!state.users.some((user) => user.userid === userid)) {
-    setupRequests.push({ method: 'POST', path: '/access/users', params: { userid, comment: ACCOUNT_COMMENT } })
+    const added = await admin({ method: 'POST', path: '/access/users', params: { userid, comment: ACCOUNT_COMMENT } })
+    if (!added.ok) return added
   }
-  if (replace) setupRequests.push({ method: 'DELETE', path: TOKEN_PATH, params: { userid, tokenid } })
-  const prepared = await sendAllRequests(admin, setupRequests)
-  if (!prepared.ok) return prepared
   const created = await admin({
     method: 'POST',
     path: TOKEN_PATH,
-    params: { userid, tokenid, privsep: true, comment: ACCOUNT_COMMENT },
+    params: { userid, tokenid, privsep: true, expire: expireS, comment: ACCOUNT_COMMENT },
   })
   if (!created.ok) return created
   const secret = maybeText(asRow(created.data)?.value)

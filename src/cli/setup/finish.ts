@@ -11,7 +11,7 @@ import type { ExitStatus } from '../exit-codes.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { passSettingsToNodes } from './node-package.ts'
 import { reconcilePrivileges, showPrivileges } from './privileges.ts'
-import { retireReplacedToken } from './retire-token.ts'
+import { retireReplacedTokens } from './retire-token.ts'
 import {
   applyConfiguration,
   createSessionClient,
@@ -90,7 +90,7 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   if (writeResult.exit !== 'ok') return writeResult.exit
   removePendingToken(installation, session.configuration())
   for (const revoke of revocations) await revoke()
-  const isOldTokenGone = await retireReplacedToken(session, writeResult.usesOldConfiguration === true)
+  const isOldTokenGone = await retireReplacedTokens(session, writeResult.usesOldConfiguration === true)
   await passSettingsToNodes(session, finishOptions.previousConfiguration)
 
   const configuration = session.configuration()

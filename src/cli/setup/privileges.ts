@@ -235,7 +235,7 @@ async function grantManually({ dialogue }: SetupSession, principal: Principal): 
 export function buildAdditiveRoleCommands(id: string, features: readonly ProxmoxFeature[], major: number): string {
   const [user = '', token] = id.split('!')
   return buildRoleCommands({ features, user, token, major })
-    .filter((line) => /^\s*pveum/.test(line) && !/^pveum user (?:token )?permissions/.test(line))
+    .filter((line) => /^\s*(?:pveum|expire=)/.test(line) && !/^pveum user (?:token )?permissions/.test(line))
     .map((line) => (line.includes('pveum role modify') ? `${line} --append 1` : line))
     .join('\n')
 }

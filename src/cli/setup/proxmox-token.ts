@@ -9,11 +9,19 @@ import {
 } from '../../app/setup/cluster-discovery.ts'
 import { findUnusedName } from '../../app/setup/draft.ts'
 import { readPendingToken, savePendingToken } from '../../app/setup/pending-token.ts'
-import { copyTokenRoles, createToken, hasToken, parseToken, readAccessState } from '../../app/setup/proxmox-access.ts'
+import {
+  chooseTokenExpiry,
+  copyTokenRoles,
+  createToken,
+  hasToken,
+  parseToken,
+  readAccessState,
+} from '../../app/setup/proxmox-access.ts'
 import type { ProxmoxAuth } from '../../clients/proxmox/settings.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { isTokenName, isUserName } from '../../core/audit/access/role-commands.ts'
+import { formatTimestamp } from '../../core/checks/backups/calendar.ts'
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
 import { buildAdditiveRoleCommands, grantAsAdministrator } from './privileges.ts'
 import { type ConfirmedNode, DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
@@ -22,7 +30,7 @@ import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 const DEFAULT_TOKEN_ID = 'watchdog@pve!watchdog'
 const NUMBER_SUFFIX = /-(\d+)$/
 
-type Token = { readonly id: string; readonly secret: string }
+type Token = { readonly id: string; readonly secret: string; readonly displacedId?: string }
 
 export type ClusterAccess = {
   readonly survey: DiscoveredCluster
@@ -30,6 +38,8 @@ export type ClusterAccess = {
   /** The token to store. It is undefined if the configuration already has working credentials. */
   readonly token?: Token
   readonly admin?: AdminSession
+  /** The token that had the requested name. It is to be deleted once `token` is in use. */
+  readonly displacedId?: string
 }
 
 const toTokenAuth = ({ id, secret }: Token): ProxmoxAuth => ({ kind: 'token', id, secret: new InMemorySecret(secret) })
@@ -217,12 +227,12 @@ async function obtainTokenAsAdmin(
   const isUsable =
     pendingToken?.cluster === survey.name &&
     pendingToken.id !== replacedId &&
-    (needsNewName || matchesRequestedId(pendingToken.id)) &&
+    (needsNewName || matchesRequestedId(pendingToken.id) || (replaceToken && pendingToken.displacedId === tokenId)) &&
     (await isAccepted(toTokenAuth(pendingToken)))
   if (isUsable) session.dialogue.print('good', `Continuing with the token ${pendingToken.id} from the previous run.`)
-  const tokenResult = isUsable
-    ? { ok: true as const, token: pendingToken }
-    : await createOrReplaceToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID, needsNewName)
+  const tokenResult: SetupResult<{ token: Token }> = isUsable
+    ? { ok: true, token: pendingToken }
+    : await createOrReplaceToken(session, admin, survey, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID, needsNewName)
   if (!tokenResult.ok) return tokenResult
   const { token } = tokenResult
   savePendingToken(session.installation, { ...token, cluster: survey.name, fingerprint: node.fingerprint })
@@ -235,12 +245,16 @@ async function obtainTokenAsAdmin(
       : copied
   if (!grantResult.ok) return adminErrorToSetupFailure(admin, grantResult)
   const accessResult = await tryToken(session, node, token)
-  return accessResult.ok ? { ...accessResult, admin } : accessResult
+  // The owner may have cancelled the previous run in order to keep the old token, so that run's consent does not count.
+  const displacedId = isUsable && !replaceToken ? undefined : token.displacedId
+  return accessResult.ok ? { ...accessResult, admin, displacedId } : accessResult
 }
 
+/** Creates a token under a free name. If it replaces the one that has the requested name, that one is not deleted yet. */
 async function createOrReplaceToken(
   session: SetupSession,
   admin: AdminSession,
+  survey: DiscoveredCluster,
   requestedId: string,
   needsNewName: boolean,
 ): Promise<SetupResult<{ token: Token }>> {
@@ -258,13 +272,18 @@ async function createOrReplaceToken(
   }
   method ??= await dialogue.select(existsMessage, [
     { value: 'new', label: `Keep it, and create ${freeId}` },
-    { value: 'replace', label: 'Replace it', hint: 'anything still using it will lose access' },
+    { value: 'replace', label: `Replace it with ${freeId}`, hint: 'anything still using it will lose access' },
   ])
-  const id = method === 'new' ? freeId : requestedId
-  const created = await createToken(admin.call, result.state, id, method === 'replace')
+  const expireS = await chooseTokenExpiry(admin.call, survey.nodes.find(({ local }) => local)?.name)
+  const created = await createToken(admin.call, result.state, freeId, expireS)
   if (!created.ok) return adminErrorToSetupFailure(admin, created)
-  dialogue.print('good', `Created the token ${id}.`)
-  return { ok: true, token: { id, secret: created.secret } }
+  dialogue.print('good', `Created the token ${freeId}.`)
+  if (expireS !== undefined) {
+    const notice = `It expires on ${formatTimestamp(expireS)}, because the cluster’s token policy requires an expiry.`
+    dialogue.print('plain', `${notice} The watchdog will warn you before then.`)
+  }
+  const displacedId = method === 'replace' ? requestedId : undefined
+  return { ok: true, token: { id: freeId, secret: created.secret, displacedId } }
 }
 
 function adminErrorToSetupFailure(admin: AdminSession, failure: { readonly sentence: string; readonly code?: string }) {

@@ -122,7 +122,7 @@ async function confirmNode(session: SetupSession): Promise<SetupResult<Confirmed
 async function connect(session: SetupSession, trustedNode?: ConfirmedNode): Promise<ConnectedCluster> {
   const { draft, options } = session
   const node = trustedNode ?? (await session.attempt(() => confirmNode(session)))
-  const { survey, auth, token, admin } = await obtainAccess(session, node)
+  const { survey, auth, token, admin, displacedId } = await obtainAccess(session, node)
   const existing = findConfiguredCluster(session, node, survey)?.settings
   const existingName = existing?.cluster
   const names = session.configuration().proxmox.map(({ cluster }) => cluster)
@@ -132,10 +132,11 @@ async function connect(session: SetupSession, trustedNode?: ConfirmedNode): Prom
   }
   if (admin !== undefined) session.adminSessions.set(name, admin)
   const tokenEntry = token && { id: token.id, secret: session.storeSecret(`${name}-token`, token.secret) }
+  const replacedIds = new Set(displacedId === undefined ? [] : [displacedId])
   if (existingName !== undefined && tokenEntry !== undefined) {
     if (options.replaceToken === true && existing?.auth.kind === 'token') {
       const { id } = existing.auth
-      if (id !== tokenEntry.id) session.replacedToken = { cluster: name, id }
+      if (id !== tokenEntry.id) replacedIds.add(id)
       else if (admin === undefined && (await createApiCaller(node.endpoint, existing.auth)(VERSION_REQUEST)).ok)
         throw new SetupAbortedError(
           'usage',
@@ -145,6 +146,8 @@ async function connect(session: SetupSession, trustedNode?: ConfirmedNode): Prom
     draft.set(['proxmox', names.indexOf(name), 'token'], tokenEntry)
     draft.remove(['proxmox', names.indexOf(name), 'login'])
   }
+  if (token !== undefined)
+    for (const id of replacedIds) session.replacedTokens.push({ cluster: name, id, successorId: token.id })
   return {
     name,
     survey,

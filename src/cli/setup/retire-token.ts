@@ -1,15 +1,26 @@
 import { deleteToken } from '../../app/setup/proxmox-access.ts'
 import { formatTokenRemoval } from '../../core/audit/access/role-commands.ts'
-import type { SetupSession } from './session.ts'
+import type { ReplacedToken, SetupSession } from './session.ts'
 
 /**
- * Deletes the token that `--replace-token` has replaced, unless a watchdog may still use it. Call it after the new
- * configuration has been written. Returns false if the old token still works.
+ * Deletes the tokens that this run has replaced, unless a watchdog may still use them. Call it after the new
+ * configuration has been written. Returns false if an old token still works.
  */
-export async function retireReplacedToken(session: SetupSession, usesOldConfiguration: boolean): Promise<boolean> {
-  const { dialogue, replacedToken } = session
-  if (replacedToken === undefined) return true
-  const { cluster, id } = replacedToken
+export async function retireReplacedTokens(session: SetupSession, usesOldConfiguration: boolean): Promise<boolean> {
+  const results: boolean[] = []
+  for (const token of session.replacedTokens) results.push(await retireToken(session, token, usesOldConfiguration))
+  return results.every(Boolean)
+}
+
+async function retireToken(
+  session: SetupSession,
+  { cluster, id, successorId }: ReplacedToken,
+  usesOldConfiguration: boolean,
+): Promise<boolean> {
+  const { dialogue } = session
+  // If the step was skipped after it had created the successor, nothing was replaced.
+  const auth = session.configuration().proxmox.find((entry) => entry.cluster === cluster)?.auth
+  if (auth?.kind !== 'token' || auth.id !== successorId) return true
   const keep = (reason: string) => {
     dialogue.print('warning', `The old token ${id} was not deleted. ${reason}, run this command as root on a node:`)
     dialogue.print('copy', formatTokenRemoval(id))

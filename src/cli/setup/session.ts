@@ -35,6 +35,8 @@ export type SetupEnvironment = {
   readonly readMacAddresses?: () => ReadonlyMap<string, string>
 }
 
+export type ReplacedToken = { readonly cluster: string; readonly id: string; readonly successorId: string }
+
 export type SetupResult<Value = unknown> = Result<Value, Failure<{ exit?: ExitStatus }>>
 
 export function setupFailure(sentence: string, exit: ExitStatus = 'usage'): Failure<{ exit: ExitStatus }> {
@@ -72,8 +74,8 @@ export class SetupSession {
   localHostName: string | undefined
   /** The web UI account to create when the changes are saved. */
   login: { readonly name: string; readonly password: string } | undefined
-  /** The token to delete once the watchdog uses its replacement. */
-  replacedToken: { readonly cluster: string; readonly id: string } | undefined
+  /** The tokens to delete once the watchdog uses their successors. */
+  readonly replacedTokens: ReplacedToken[] = []
   #lastLoad: { readonly text: string; readonly result: LoadResult } | undefined
 
   constructor(

@@ -7,6 +7,7 @@ import {
   type ProxmoxFeature,
   ROOT_IN_VMS_WARNING,
 } from './features.ts'
+import { SET_EXPIRE_COMMAND } from './token-policy.ts'
 
 export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]
@@ -85,10 +86,12 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
   const addUserCommand = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
   if (token === undefined) return ['# Create the user. Set its password with pveum passwd.', addUserCommand]
   return [
+    '# Let a new token expire only if the token policy of the datacenter requires it, and then as late as it allows.',
+    SET_EXPIRE_COMMAND,
     '# Create a user that cannot log in, and a privilege-separated token. The token secret is shown only once.',
     addUserCommand,
     `pveum user token list ${user} --output-format json | grep -q '"tokenid" *: *"${token}"' ||`,
-    `  pveum user token add ${user} ${token} --privsep 1 --comment "proxmox-watchdog"`,
+    `  pveum user token add ${user} ${token} --privsep 1 --comment "proxmox-watchdog" \${expire:+--expire} $expire`,
   ]
 }
 
