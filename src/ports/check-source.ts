@@ -16,6 +16,8 @@ export type ReadOptions = {
 
 /** A system that the health checks query, such as a Proxmox cluster or a Proxmox Backup Server. */
 export interface CheckSource {
+  /** The ID of the API token that a cluster is queried with. Undefined for a login with a password. */
+  readonly tokenId?: string
   /** Sends one request without retrying, and returns the `data` field of the response. Never throws. */
   get(request: ReadRequest, options: ReadOptions): Promise<ReadResponse>
   /** Returns a hint that shows the user how to grant these privileges to the watchdog's API token. */

@@ -214,6 +214,14 @@ spec:
             summary: The QDevice for cluster {{ $labels.cluster }} is not voting
             description: The QDevice is not voting. The cluster still has quorum, but can tolerate fewer failures. Check that the QDevice host is reachable and that corosync-qnetd is running.
             runbook_url: docs/runbook.md#pveqdevicedown
+        - alert: PveTokenExpiring
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveTokenExpiring"})
+          labels:
+            severity: warning
+          annotations:
+            summary: The API token for cluster {{ $labels.cluster }} expires soon
+            description: The API token expires within 14 days, and is in the last quarter of its life. This is reported again two days before it expires. Run proxmox-watchdog setup proxmox --replace-token.
+            runbook_url: docs/runbook.md#pvetokenexpiring
         - alert: PveViewsDisagree
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveViewsDisagree"})
           for: 1m

@@ -123,6 +123,7 @@ class PollingClusterWatch implements WritableCluster {
       return endpointPoller
     })
     this.checkSource = {
+      tokenId: auth.kind === 'token' ? auth.id : undefined,
       get: (request, options) => this.#read(request, options),
       grantCommand: (privileges) => formatGrantInstructions(auth, privileges),
     }

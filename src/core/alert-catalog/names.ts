@@ -76,6 +76,7 @@ export const CHECK_ALERT_NAMES = [
   'PveStorageInactive',
   'PveThinPoolMetadataFull',
   'PveTimeSkew',
+  'PveTokenExpiring',
   'PveUnwatched',
   'PveUpdatesPending',
   'PveViewStale',

@@ -2,6 +2,7 @@ import { updateEndedFailures } from '../../core/checks/backups/backup-results.ts
 import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
 import { buildFailoverFacts, clusterSettingsReading } from '../../core/checks/cluster/failover-readings.ts'
 import { tokenPrivilegesReading } from '../../core/checks/cluster/lost-privileges.ts'
+import { createTokenExpiryReading } from '../../core/checks/cluster/token-expiry.ts'
 import { type CheckInputs, type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
 import {
   type AlertObservation,
@@ -113,7 +114,8 @@ export class WatchedCluster {
     this.#poller =
       source &&
       new ReadingPoller({
-        ...{ clock: deps.clock, source, readings: READINGS, journals: this.#journals },
+        ...{ clock: deps.clock, source, journals: this.#journals },
+        readings: [...READINGS, createTokenExpiryReading(source.tokenId)],
         store: this.#store,
         targets: () => this.#readTargets(),
         clusters: () => [this.getLatestModel()],
